@@ -5,7 +5,7 @@ mod acks;
 mod admin_load;
 pub mod balancing;
 mod commands;
-mod disks;
+pub mod disks;
 mod documented_guarantees;
 mod failover;
 mod failure_detection;

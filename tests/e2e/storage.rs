@@ -6,6 +6,8 @@ mod indexes;
 pub mod kafka_dump_log;
 pub mod kafka_logs;
 pub mod log_dirs;
+mod lost_logs;
 mod retention;
 mod scrubber;
 mod slow_disk;
+mod wrong_clock;

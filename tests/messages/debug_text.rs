@@ -29,14 +29,16 @@ pub fn ours(value: &impl Debug) -> String {
 
 /// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits them: newer
 /// fields of Kafka, and extensions of Ottla.
-const OUR_FIELDS: [&str; 15] = [
+const OUR_FIELDS: [&str; 17] = [
     ", log_epoch: -1",
     ", continued_broker_epoch: -1",
     ", include_status: false",
     ", last_own_api_key: 0",
     ", status: NodeStatus { node_id: -1, is_starting: false, active_controller_id: -1, metadata_age_ms: 0, voters: [], \
      cordoned_brokers: [], former_brokers: [], offline_replicas: 0, overridden_settings: [], \
-     exempts_adding_replicas: false }",
+     exempts_adding_replicas: false, clock_jump_ms: 0, clock_ahead_ms: 0, losses: [] }",
+    ", clock_ms: -9223372036854775808",
+    ", majority_clock_ms: -9223372036854775808",
     ", ack_when_committed: true",
     ", cordoned_log_dirs: None",
     ", transaction_version: 0",

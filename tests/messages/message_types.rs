@@ -268,6 +268,8 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     write_txn_markers::WriteTxnMarkersRequest
     write_txn_markers::WriteTxnMarkersResponse
 } without_oracle {
+    accept_lost_logs::AcceptLostLogsRequest
+    accept_lost_logs::AcceptLostLogsResponse
     check_access::CheckAccessRequest
     check_access::CheckAccessResponse
     commit_topic_copy::CommitTopicCopyRequest

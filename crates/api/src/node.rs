@@ -83,7 +83,7 @@ impl Node {
     /// A new topic would give the ids of the deleted one again.
     pub fn is_kept_registry_topic(&self, name: &str) -> bool {
         let registry = &self.config.registry;
-        let is_it = |kept: &Arc<KeptTopicRecord>| *kept.name == *name && !kept.is_expired(self.clock.now_ms());
+        let is_it = |kept: &Arc<KeptTopicRecord>| *kept.name == *name && !kept.is_expired(self.clock.expiry_ms());
         registry.is_enabled && registry.topic == name && self.view().image().deleted_topics().iter().any(is_it)
     }
 

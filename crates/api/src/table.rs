@@ -176,6 +176,7 @@ pub const TABLE: &[Api] = &[
     api!(cluster::describe_history::DescribeHistoryRequest),
     api!(everywhere clients::describe_refusals::DescribeRefusalsRequest),
     api!(schemas::schema_registry::SchemaRegistryRequest),
+    api!(replicas::accept_lost_logs::AcceptLostLogsRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

@@ -61,7 +61,7 @@ impl RequestService {
         work: impl FnOnce(&mut TurnState<'_, 'f>) -> R,
     ) -> (R, Option<Duration>) {
         requests::turn_began();
-        let now = Timestamp(self.0.clock.now_ms());
+        let now = Timestamp(self.0.clock.stamp_ms());
         // One view for the whole turn, so that its requests agree on the metadata.
         let view = self.0.view();
         // Borrowed by the turn, because a move would copy its kilobytes of unused room.

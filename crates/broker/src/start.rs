@@ -250,7 +250,7 @@ fn invited(options: &ServeOptions) -> CertificateRequestOptions<'_> {
 
 fn observed(config: &Config, options: &ServeOptions) -> MonitoredNode {
     MonitoredNode {
-        metrics: Metrics::new(Clock::real()),
+        metrics: Metrics::new(Clock::real().checked()),
         data_dirs: config.log_dirs.clone(),
         partitions_max: options.metrics_partitions.unwrap_or(PARTITION_SERIES_MAX),
         dirs: OnceLock::new(),

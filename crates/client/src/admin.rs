@@ -53,7 +53,9 @@ pub use groups::{
 };
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
 pub use nodes::{HistoryStep, Latencies, NodeHistory};
-pub use nodes::{NodeDescription, NodeStatus, OverriddenSetting, RegisteredBroker, StopBlocker};
+pub use nodes::{
+    NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StopBlocker,
+};
 pub use offset_lookup::{OffsetFound, OffsetSpec};
 pub use quorum::{Quorum, QuorumReplica};
 pub use quotas::{QuotaOwner, Quotas};

@@ -66,9 +66,9 @@ pub use admin::{
     CreatedTopic, DeleteBefore, Follower, GroupDescription, GroupHappening, GroupListing, GroupMember, LagTrend,
     LogCompaction, LogDescription, LogDirSpace, LogReads, MemberToRemove, NewTopic, NodeDescription, NodeStatus,
     OffsetFound, OffsetSpec, OpenTransaction, OverriddenSetting, PartitionLag, Quorum, QuorumReplica, QuotaOwner,
-    Quotas, Reassignment, RegisteredBroker, Replica, ScramCredentialInfo, ScramUser, SharePartitionLag,
-    StreamsApplication, StreamsMember, StreamsTask, Subtopology, TopicConfig, TransactionDescription,
-    TransactionListing, UnreadRecords,
+    Quotas, Reassignment, RecordLoss, RecordLossKind, RegisteredBroker, Replica, ScramCredentialInfo, ScramUser,
+    SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology, TopicConfig,
+    TransactionDescription, TransactionListing, UnreadRecords,
 };
 pub use admin::{
     BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,

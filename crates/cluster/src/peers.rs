@@ -3,6 +3,7 @@
 //! All of it runs on the thread `peers`. A single node has no such thread.
 
 mod broker_lifecycle;
+mod clock_comparison;
 mod forwarded_config_changes;
 mod forwarding;
 mod last_quorum_contact;
@@ -19,6 +20,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use config::ClusterTimeouts;
+use host::Clock;
 use metadata::records::RegisterControllerRecord;
 use metadata::{Image, Voter};
 use net::outgoing::{Address, ClientSecurity, ConnectOptions, Links};
@@ -33,6 +35,7 @@ use crate::membership::fatal_error::ClusterError;
 use crate::membership::quorum_roster_exchange::{QuorumRosterExchange, RosterExchangeContext};
 use broker_lifecycle::leadership_lease::BrokerLease;
 pub use broker_lifecycle::{BrokerLifecycleContext, LeaderLogEnds, LifecycleEnd};
+use clock_comparison::ClockReports;
 pub use forwarding::ForwardedClient;
 use last_quorum_contact::LastQuorumContactTimes;
 pub use last_quorum_contact::QuorumHealth;
@@ -95,6 +98,7 @@ struct SharedPeerState {
     suspects_silent: bool,
     /// The times at which this node has heard from the quorum.
     contact: Mutex<LastQuorumContactTimes>,
+    clocks: ClockReports,
     stopping: watch::Sender<bool>,
     thread: Mutex<Option<PeersThread>>,
     running: OnceLock<PeerRuntime>,
@@ -174,6 +178,7 @@ impl Peers {
             lease: BrokerLease::default(),
             suspects_silent: times.suspects_silent,
             contact: Mutex::default(),
+            clocks: ClockReports::default(),
             stopping: watch::Sender::new(false),
             thread: Mutex::default(),
             running: OnceLock::new(),
@@ -259,6 +264,12 @@ impl Peers {
     /// is fenced.
     pub fn has_lost_session(&self, now: Duration) -> bool {
         now.as_millis() >= u128::from(self.0.fenced_from.load(Ordering::Relaxed))
+    }
+
+    /// Takes the time in a heartbeat that this node's controller has accepted from `broker`, and checks `clock`, that
+    /// of this node. Returns the time of the cluster's majority, for the response.
+    pub fn compare_clocks(&self, broker: BrokerId, clock_ms: i64, clock: &Clock, image: &Image) -> i64 {
+        self.0.clocks.report((broker, clock_ms), (self.0.node, clock), image)
     }
 
     /// Returns the lease of this node's broker.

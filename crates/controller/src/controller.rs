@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use host::Disk;
 use metadata::decide::{
-    FenceBroker, RegisterBroker, ShutDownBroker, TopicReplicationDefaults, UnfenceBroker, unclean_elections,
+    FenceBroker, RegisterBroker, ShutDownBroker, TopicReplicationDefaults, UnfenceBroker, refuted_elections,
+    unclean_elections,
 };
 use metadata::records::{RegisterControllerRecord, VotersRecord};
 use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
@@ -526,6 +527,7 @@ impl Controller {
         }
         // Found now, because the proposal takes the records, and counted only if it is accepted.
         let unclean: Vec<_> = unclean_elections(image, &records).collect();
+        let refuted: Vec<_> = refuted_elections(&records).collect();
         let proposed = self.quorum.propose(records, now.unix_ms).map_err(|error| match error {
             ProposeError::StorageFull => RequestError::StorageFull,
             ProposeError::NotLeader => RequestError::NotController,
@@ -538,7 +540,15 @@ impl Controller {
                 "no replica with all records can lead; the new leader may lack acknowledged ones"
             );
         }
-        self.unclean_elections += unclean.len() as u64;
+        for election in &refuted {
+            tracing::warn!(
+                topic = image.topic_by_id(election.topic_id).map(|topic| &*topic.name),
+                partition = election.index.0,
+                leader_epoch = election.leader_epoch.0,
+                "an election was unclean after all: a replica that was absent has records that the leader lacks"
+            );
+        }
+        self.unclean_elections += (unclean.len() + refuted.len()) as u64;
         Ok(Some(proposed))
     }
 

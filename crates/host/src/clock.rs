@@ -1,102 +1,170 @@
-//! A clock that shows the time of the system, or one that a simulation sets.
+//! A clock that shows the time of the system or of a simulation, and keeps a wrong wall clock from deleting data.
+//!
+//! Whatever expires by its age asks [`Clock::expiry_ms`] for the time, and the age begins at [`Clock::stamp_ms`]. So a
+//! clock in doubt makes data stay longer, never shorter. Sessions and time-outs use the monotonic time, and go on.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, Instant, SystemTime};
+mod source;
+mod trust;
+
+use std::mem::discriminant;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use crate::os_filesystem::boot_id;
+use source::TimeSource;
+pub use source::{SimClock, coarse_monotonic_ms};
+pub use trust::{ClockDoubt, ClockNote};
+use trust::{ClockTrust, Reading};
 
 /// The clock of the system or of a simulation. Clones read the same clock.
 #[derive(Clone, Debug)]
-pub struct Clock(ClockBackend);
+pub struct Clock {
+    source: TimeSource,
+    check: Option<Arc<ClockCheck>>,
+}
 
-#[derive(Clone, Debug)]
-enum ClockBackend {
-    Real { start: Instant },
-    Sim(SimClock),
+/// The state of the checks, which all clones of a checked clock share.
+#[derive(Debug)]
+struct ClockCheck {
+    /// The knowledge about the clock, with the doubt at the latest reading.
+    state: Mutex<(ClockTrust, Option<ClockDoubt>)>,
+    /// `true` if the latest reading was behind, so that a time stamp needs the lock.
+    is_behind: AtomicBool,
 }
 
 impl Clock {
     /// Returns the clock of the system.
-    #[expect(clippy::disallowed_methods, reason = "only this module reads the clock")]
     pub fn real() -> Clock {
-        Clock(ClockBackend::Real { start: Instant::now() })
+        Clock { source: TimeSource::real(), check: None }
     }
 
     /// Returns a clock that shows the time of `clock`, which a simulation moves.
     pub fn sim(clock: SimClock) -> Clock {
-        Clock(ClockBackend::Sim(clock))
+        Clock { source: TimeSource::Sim(clock), check: None }
     }
 
     /// Returns the wall-clock time in milliseconds since the Unix epoch. It may jump in both directions.
     pub fn now_ms(&self) -> i64 {
-        match &self.0 {
-            ClockBackend::Real { .. } => wall_ms(),
-            ClockBackend::Sim(clock) => clock.0.wall_ms.load(Relaxed),
-        }
+        self.source.wall_ms()
     }
 
     /// Returns the time since an arbitrary start, to measure durations. It never goes back.
     pub fn monotonic(&self) -> Duration {
-        match &self.0 {
-            ClockBackend::Real { start } => start.elapsed(),
-            ClockBackend::Sim(clock) => Duration::from_nanos(clock.0.monotonic_ns.load(Relaxed)),
+        self.source.monotonic()
+    }
+
+    /// Returns this clock with checks of its wall-clock time. Nothing expires by it before [`Clock::compare`]. A clock
+    /// without checks is always trusted.
+    #[must_use]
+    pub fn checked(self) -> Clock {
+        let state = Mutex::new((ClockTrust::new(self.reading()), Some(ClockDoubt::Unconfirmed)));
+        Clock { check: Some(Arc::new(ClockCheck { state, is_behind: AtomicBool::new(false) })), ..self }
+    }
+
+    /// Returns the reason why nothing may expire by the wall clock; `None` if it is trusted.
+    pub fn doubt(&self) -> Option<ClockDoubt> {
+        self.judge(|_, _| ())?.1
+    }
+
+    /// Returns the wall-clock time in milliseconds since the Unix epoch; `None` while the clock is in doubt.
+    pub fn trusted_ms(&self) -> Option<i64> {
+        match self.judge(|_, now| now.wall) {
+            Some((wall, doubt)) => doubt.is_none().then_some(wall),
+            None => Some(self.now_ms()),
         }
     }
-}
 
-#[expect(clippy::disallowed_methods, reason = "only this module reads the clock")]
-fn wall_ms() -> i64 {
-    let ms = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
-    match SystemTime::now().duration_since(SystemTime::UNIX_EPOCH) {
-        Ok(since) => ms(since),
-        Err(before) => -ms(before.duration()),
+    /// Returns the time by which data expires: [`Clock::trusted_ms`], or the earliest possible time while the clock is
+    /// in doubt.
+    pub fn expiry_ms(&self) -> i64 {
+        self.trusted_ms().unwrap_or(i64::MIN)
+    }
+
+    /// Returns the time at which the age of new data begins. That is [`Clock::now_ms`], unless the clock is known to be
+    /// behind: the data would then look old to other nodes, and to this one after a correction. Takes no lock
+    /// otherwise.
+    #[inline]
+    pub fn stamp_ms(&self) -> i64 {
+        let is_behind = self.check.as_ref().is_some_and(|check| check.is_behind.load(Relaxed));
+        let latest = is_behind.then(|| self.judge(|trust, now| trust.latest_ms(now))).flatten();
+        latest.map_or_else(|| self.now_ms(), |(latest, _)| latest)
+    }
+
+    /// Returns the time that this node tells others: that of the wall clock without a jump that is in doubt.
+    pub fn believed_ms(&self) -> i64 {
+        self.judge(|trust, now| trust.believed(now).wall).map_or_else(|| self.now_ms(), |(believed, _)| believed)
+    }
+
+    /// Takes the present time of the cluster's majority; `None` if no other node tells its time.
+    pub fn compare(&self, majority_ms: Option<i64>) {
+        self.judge(|trust, now| trust.compare(majority_ms, now));
+    }
+
+    /// Believes the wall clock without waiting, unless the majority has another time.
+    pub fn believe(&self) {
+        self.judge(|trust, now| trust.believe(now));
+    }
+
+    /// Returns the note for the next process; `None` while this one knows no more than the last one did.
+    pub fn note(&self) -> Option<ClockNote> {
+        let (believed, _) = self.judge(|trust, now| trust.is_confirmed().then(|| trust.believed(now)))?;
+        Some(ClockNote { believed: believed?, boot_id: boot_id().ok()? })
+    }
+
+    /// Takes over the note of the last process. Must be called before [`Clock::compare`].
+    pub fn resume(&self, note: &ClockNote) {
+        let is_same_boot = boot_id().is_ok_and(|id| id == note.boot_id);
+        if let Some((Some(stop_ms), _)) = self.judge(|trust, now| trust.resume(note.believed, is_same_boot, now)) {
+            tracing::info!(
+                hours = stop_ms / 3_600_000,
+                "the clock says that this node was stopped for long; nothing expires by its age in the next hour, \
+                 unless other nodes confirm the time or the disk is short"
+            );
+        }
+    }
+
+    /// Calls `work` with the knowledge about the clock and a new reading. Returns its result with the doubt that
+    /// follows; `None` if the clock has no checks.
+    fn judge<T>(&self, work: impl FnOnce(&mut ClockTrust, Reading) -> T) -> Option<(T, Option<ClockDoubt>)> {
+        let check = self.check.as_ref()?;
+        let mut state = check.state.lock().unwrap_or_else(PoisonError::into_inner);
+        // Read under the lock, so that readings are judged in their order.
+        let (now, (trust, known)) = (self.reading(), &mut *state);
+        trust.judge(now);
+        let result = work(trust, now);
+        let doubt = trust.judge(now);
+        let before = std::mem::replace(known, doubt);
+        check.is_behind.store(matches!(doubt, Some(ClockDoubt::Jumped(..0) | ClockDoubt::Differs(..0))), Relaxed);
+        // Before the log line, which may block.
+        drop(state);
+        if before.as_ref().map(discriminant) != doubt.as_ref().map(discriminant) {
+            report(before, doubt);
+        }
+        Some((result, doubt))
+    }
+
+    fn reading(&self) -> Reading {
+        Reading { wall: self.source.wall_ms(), since_boot: self.source.since_boot_ms() }
     }
 }
 
-/// Returns the milliseconds since the machine started, as of the kernel's latest tick, which is up to 10 ms old. Costs
-/// a few nanoseconds, so it can time each append. No simulation moves it: it measures how long threads really wait.
-#[inline]
-#[allow(unsafe_code)]
-pub fn coarse_monotonic_ms() -> u64 {
-    let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-    // Not by rustix, whose own search for the kernel's vDSO crashes under valgrind.
-    // SAFETY: the pointer is to a live `timespec`. The call can't fail, because every Linux has this clock.
-    unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC_COARSE, &raw mut now) };
-    now.tv_sec as u64 * 1000 + now.tv_nsec as u64 / NS_PER_MS
-}
-
-/// A clock that stands still until a simulation moves it. Clones move the same clock.
-#[derive(Clone, Debug)]
-pub struct SimClock(Arc<SimTime>);
-
-#[derive(Debug)]
-struct SimTime {
-    wall_ms: AtomicI64,
-    monotonic_ns: AtomicU64,
-}
-
-impl SimClock {
-    /// Returns a simulated clock that stands at `wall_ms`, in milliseconds since the Unix epoch.
-    pub fn at(wall_ms: i64) -> SimClock {
-        SimClock(Arc::new(SimTime { wall_ms: AtomicI64::new(wall_ms), monotonic_ns: AtomicU64::new(0) }))
-    }
-
-    /// Moves the clock forward by `by`. The wall clock moves in whole milliseconds.
-    pub fn advance(&self, by: Duration) {
-        let by_ns = u64::try_from(by.as_nanos()).expect("simulations end within 584 years");
-        let before_ns = self.0.monotonic_ns.fetch_add(by_ns, Relaxed);
-        // Computed from the totals, so that steps below a millisecond add up.
-        let passed_ms = (before_ns + by_ns) / NS_PER_MS - before_ns / NS_PER_MS;
-        self.0.wall_ms.fetch_add(passed_ms.cast_signed(), Relaxed);
-    }
-
-    /// Sets the wall clock to `wall_ms`, in milliseconds since the Unix epoch, as an administrator or NTP does. The
-    /// monotonic time stays.
-    pub fn set_wall_ms(&self, wall_ms: i64) {
-        self.0.wall_ms.store(wall_ms, Relaxed);
+fn report(before: Option<ClockDoubt>, doubt: Option<ClockDoubt>) {
+    match (before, doubt) {
+        (_, Some(ClockDoubt::Jumped(ms))) => tracing::warn!(
+            seconds = ms / 1000,
+            "the clock of this node has jumped; nothing expires here by its age until the clock is trusted again"
+        ),
+        (_, Some(ClockDoubt::Differs(ms))) => tracing::warn!(
+            seconds_ahead = ms / 1000,
+            "the clock of this node differs from those of the others; nothing expires here by its age until they agree"
+        ),
+        (Some(ClockDoubt::Jumped(_) | ClockDoubt::Differs(_)), None) => {
+            tracing::info!("the clock of this node is trusted again");
+        }
+        _ => {}
     }
 }
-
-const NS_PER_MS: u64 = 1_000_000;
 
 #[cfg(test)]
 mod tests {
@@ -112,6 +180,22 @@ mod tests {
         assert_eq!((clock.now_ms(), clock.monotonic()), (1_001, Duration::from_micros(1_200)));
         time.set_wall_ms(-5);
         assert_eq!((clock.now_ms(), clock.monotonic()), (-5, Duration::from_micros(1_200)));
+    }
+
+    #[test]
+    fn a_jump_makes_data_neither_expire_nor_look_older() {
+        const DAY_MS: i64 = 86_400_000;
+        let time = SimClock::at(100 * DAY_MS);
+        let clock = Clock::sim(time.clone()).checked();
+        assert_eq!(clock.trusted_ms(), None);
+        clock.compare(None);
+        assert_eq!(clock.trusted_ms(), Some(100 * DAY_MS));
+        for (wall, stamp) in [(130, 130), (70, 100)] {
+            time.set_wall_ms(wall * DAY_MS);
+            assert_eq!((clock.expiry_ms(), clock.stamp_ms()), (i64::MIN, stamp * DAY_MS));
+        }
+        clock.believe();
+        assert_eq!((clock.expiry_ms(), clock.stamp_ms()), (70 * DAY_MS, 70 * DAY_MS));
     }
 
     #[test]

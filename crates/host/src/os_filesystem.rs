@@ -218,8 +218,12 @@ pub(crate) fn cache_identity(path: &Path) -> io::Result<Option<String>> {
         Ok(_) | Err(Errno::NOSYS | Errno::INVAL) => return Ok(None),
         Err(errno) => return Err(errno.into()),
     };
-    let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id")?;
-    Ok(Some(format!("boot {} mount {}", boot.trim(), stat.stx_mnt_id)))
+    Ok(Some(format!("boot {} mount {}", boot_id()?, stat.stx_mnt_id)))
+}
+
+/// Returns the random id that the kernel has got when the machine started.
+pub(crate) fn boot_id() -> io::Result<String> {
+    Ok(fs::read_to_string("/proc/sys/kernel/random/boot_id")?.trim().to_owned())
 }
 
 /// The flag with which `statx` returns the unique id of a mount, in Linux since 6.8.

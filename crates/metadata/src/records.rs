@@ -40,7 +40,9 @@ pub use security::{
     AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, QuotaEntity, RemoveAccessControlEntryRecord,
     RemoveDelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
 };
-pub use topic::{ClearElrRecord, PartitionChangeRecord, PartitionRecord, RemoveTopicRecord, TopicRecord};
+pub use topic::{
+    ClearElrRecord, DoubtfulElection, PartitionChangeRecord, PartitionRecord, RemoveTopicRecord, TopicRecord,
+};
 pub use topic_copy::{
     DiscardKeptTopicRecord, KeptConfig, KeptPartition, KeptTopicRecord, PartitionOrigin, TopicOriginRecord,
 };

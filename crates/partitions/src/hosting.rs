@@ -5,6 +5,7 @@ mod kept_topics;
 mod log_dir_move;
 mod log_opener;
 mod logs_open_flag;
+mod only_replicas;
 mod replica_integrity;
 mod staged_logs;
 mod stray_logs;
@@ -26,7 +27,7 @@ use storage::{
 };
 
 use crate::internal_topics::{SHARE_STATE_TOPIC, is_internal};
-use crate::log_dirs::{DuplicateLogError, LogDirs, LogsFoundAtStartup, Trash, in_parallel, log_name};
+use crate::log_dirs::{DuplicateLogError, LogDirs, LogsFoundAtStartup, Trash, in_parallel, log_name, store_clock_note};
 use crate::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 use crate::replica_fetcher::{FollowedPartition, ReplicaFetchers};
 use crate::replication_throttle::ReplicationThrottles;
@@ -36,7 +37,8 @@ pub use log_dir_move::{FinishedFutureLog, LogDirMove};
 pub use log_opener::LogOpener;
 use log_opener::{LogToOpen, LogUnavailableError};
 pub use logs_open_flag::LogsLoadedFlag;
-pub use replica_integrity::{PossiblyIncompleteReplicas, ReplicaDataLossTracker};
+use only_replicas::OnlyReplica;
+pub use replica_integrity::{PossiblyIncompleteReplicas, ReplicaDataLossTracker, refuted_elections};
 pub use staged_logs::{inherited_end, place_staged_logs};
 pub use stray_logs::KnownTopics;
 use stray_logs::LogMetadataMatch;
@@ -124,6 +126,10 @@ impl HostedLogs {
         for (_, dir) in dirs.working() {
             // An error fails the directory, whose partitions are offline then.
             let _ = dir.begin_session();
+            store_clock_note(dir, &self.opener.clock);
+            if let Err(error) = dir.read_loss_notes() {
+                tracing::error!(dir = %dir.path().display(), %error, "cannot read the notes about lost records");
+            }
         }
         let mut listed = LogsFoundAtStartup(dirs.all().iter().map(|_| Vec::new()).collect());
         let mut leftovers = Vec::new();
@@ -390,13 +396,17 @@ impl HostedLogs {
         for ((topic, hosted), settings) in topics.iter().zip(&settings) {
             let here = topic.partitions().filter(|(_, partition)| self.has_replica(partition));
             let closed = here.filter(|(index, _)| open_partition(*hosted, *index).is_none());
-            needed.extend(closed.map(|(index, _)| LogToOpen {
-                name: log_name(&topic.name, index),
-                topic_id: topic.id,
-                config: Arc::clone(settings.log()),
-                // An offline partition may have its log in a failed directory, and must not get an empty one.
-                is_new: is_new && !hosted.is_some_and(|hosted| hosted.is_offline(index)),
-                must_exist: staged_logs::is_relied_on(topic, index, self.broker),
+            needed.extend(closed.map(|(index, partition)| {
+                LogToOpen {
+                    name: log_name(&topic.name, index),
+                    topic_id: topic.id,
+                    config: Arc::clone(settings.log()),
+                    // An offline partition may have its log in a failed directory, and must not get an empty one.
+                    is_new: is_new && !hosted.is_some_and(|hosted| hosted.is_offline(index)),
+                    must_exist: staged_logs::is_relied_on(topic, index, self.broker),
+                    only_replica: (partition.replicas.len() == 1)
+                        .then(|| OnlyReplica { index, directory: partition.directory(self.broker) }),
+                }
             }));
         }
         let mut logs = self.opener.open_all(needed, self.log_counts(view), listed).into_iter();
@@ -445,6 +455,7 @@ impl HostedLogs {
         let log = log.inspect_err(|error| match error {
             // The start has logged this error already. Later attempts repeat it every 30 s.
             LogUnavailableError::Missing if self.is_started => {}
+            LogUnavailableError::Lost => {}
             _ => {
                 tracing::error!(
                     topic = &*topic.name,

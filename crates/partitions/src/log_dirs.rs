@@ -4,6 +4,7 @@
 //! Each directory has its own lock, checkpoints and state. A directory that fails or is full affects its own partitions
 //! only.
 
+mod lost_logs;
 mod preferred_dirs;
 mod trash;
 
@@ -13,10 +14,11 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use config::cordoned_log_dirs;
-use host::absolute;
+use host::{Clock, absolute};
 use record::{PartitionIndex, Uuid};
 use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
+pub use lost_logs::LostLogs;
 use preferred_dirs::PreferredLogDirs;
 pub use trash::Trash;
 
@@ -36,6 +38,8 @@ pub struct LogDirs {
     cordoned: Mutex<BTreeSet<usize>>,
     /// The directories that clients chose for logs that do not exist yet. As in Apache Kafka, a restart forgets them.
     preferred: Mutex<PreferredLogDirs>,
+    /// The logs that no directory has, although they existed.
+    pub lost: LostLogs,
 }
 
 /// The reason why no log directory takes new logs.
@@ -79,7 +83,7 @@ impl LogDirs {
     pub fn new(dirs: Vec<Arc<LogDir>>, metadata: Option<usize>, is_dir_missing: bool) -> LogDirs {
         assert!(!dirs.is_empty(), "the configuration refuses an empty list of directories");
         let ids = vec![None; dirs.len()];
-        LogDirs { dirs, ids, metadata, is_dir_missing, cordoned: Mutex::default(), preferred: Mutex::default() }
+        LogDirs { dirs, ids, metadata, is_dir_missing, ..LogDirs::none() }
     }
 
     /// Returns the log directories of a node that is only a controller. It leaves logs on its disks alone, because they
@@ -92,6 +96,7 @@ impl LogDirs {
             is_dir_missing: false,
             cordoned: Mutex::default(),
             preferred: Mutex::default(),
+            lost: LostLogs::default(),
         }
     }
 
@@ -114,6 +119,11 @@ impl LogDirs {
     /// Returns the `directory.id` of the log directory `dir`; `None` if the directory couldn't be read at the start.
     pub fn id_of(&self, dir: &Arc<LogDir>) -> Option<Uuid> {
         self.ids[self.index_of(dir)]
+    }
+
+    /// Returns whether one of the log directories has the `directory.id` `id`.
+    pub fn has_id(&self, id: Uuid) -> bool {
+        self.ids.contains(&Some(id))
     }
 
     /// Returns the `directory.id` of each log directory that has failed since the start.
@@ -347,6 +357,13 @@ pub enum DuplicateLogError {
 /// Returns the name of a partition's log and of its directory, `<topic>-<partition>`.
 pub fn log_name(topic: &str, index: PartitionIndex) -> String {
     format!("{topic}-{}", index.0)
+}
+
+/// Stores the time that `clock` believes in `dir`, for the next start.
+pub fn store_clock_note(dir: &LogDir, clock: &Clock) {
+    if let Some(Err(error)) = clock.note().map(|note| dir.store_clock_note(&note)) {
+        tracing::warn!(dir = %dir.path().display(), %error, "the time of the clock could not be stored");
+    }
 }
 
 /// Returns whether the log directory `dir` has the log `name` of the topic `id`. A log of another topic is renamed as a

@@ -261,7 +261,7 @@ impl Leader {
 
     /// Appends the records of `verdict` as one batch, if the log ends where the decision has seen it end. Blocks.
     fn append(&self, client: &ClientRequest, verdict: Verdict) -> Result<Appended, KafkaError> {
-        let now = Timestamp(self.clock.now_ms());
+        let now = Timestamp(self.clock.stamp_ms());
         let rules = self.partition.rules(now);
         let mut batch = BatchBuilder::new(rules.encoding.map_or(Compression::None, |encoding| encoding.compression));
         for record in &verdict.records {

@@ -114,7 +114,7 @@ pub struct CompactionOutcome {
 
 impl Compaction {
     /// Sets whether tombstones and the markers of transactions stay even after `delete.retention.ms`, because a
-    /// follower still has to copy them.
+    /// follower still has to copy them, or because the clock is in doubt.
     #[must_use]
     pub fn keeping_deletions(self, keeps_deletions: bool) -> Compaction {
         Compaction { keeps_deletions, ..self }

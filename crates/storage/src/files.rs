@@ -115,6 +115,9 @@ pub(crate) fn replace(disk: &Disk, path: &Path, bytes: &[u8], durable: Durable) 
     disk.rename(&temporary, path)
 }
 
+/// The largest log start offset that is accepted: above it there is no room for the offsets of a segment.
+pub(crate) const START_MAX: Offset = Offset(i64::MAX - (1 << 33));
+
 /// Returns the content of a file, or `None` if there is no such file.
 pub(crate) fn read_if_there(disk: &Disk, path: &Path) -> io::Result<Option<Vec<u8>>> {
     match disk.read(path) {

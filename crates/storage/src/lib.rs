@@ -88,8 +88,8 @@ pub use log::{
 };
 pub use log_dir::{
     FlushEveryMessageTopics, KeptLog, KeptTopic, LastDirUse, LastShutdown, LeftoverPartitionDir,
-    LeftoverPartitionDirKind, LogDir, LogDirContents, LogDirFailed, ReplicaDurabilityMarker, StagedLog,
-    find_old_format, last_use,
+    LeftoverPartitionDirKind, LogDir, LogDirContents, LogDirFailed, LossKind, LossNote, ReplicaDurabilityMarker,
+    StagedLog, find_old_format, last_use,
 };
 pub use log_dir_move::{FutureLog, LogDirMoveResult};
 pub use log_position::{AtomicLogPosition, LogPosition};

@@ -4,12 +4,15 @@
 //! - State: `last_shutdown` tells how the last process stopped, `closed_logs` describes the logs that it closed, and
 //!   `replica_durability` says which replicas have lost nothing. `free_space` handles a full disk, and `stalls` notices
 //!   a slow one.
+//! - Losses: `missing_logs` tells a lost log from one that was never created, and `loss_notes` remembers lost records
+//!   for the operator. `clock_note` keeps a restart from hiding a jump of the clock.
 //! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log.
 //! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of
 //!   two logs, and `old_message_format` finds logs that only Kafka reads. `kept_logs` keeps the logs of deleted topics
 //!   for an undelete; `kept_topic_file` describes them on disk, and `kept_topic_table` in memory. `staged_logs` are
 //!   logs of forks and undeleted topics that wait for the creation of their topics.
 
+mod clock_note;
 pub(crate) mod closed_logs;
 mod free_space;
 mod kept_logs;
@@ -18,6 +21,8 @@ mod kept_topic_table;
 mod last_shutdown;
 mod leftover_dirs;
 mod leftover_names;
+mod loss_notes;
+mod missing_logs;
 pub(crate) mod move_marker;
 mod offset_checkpoints;
 mod old_message_format;
@@ -52,6 +57,7 @@ pub use last_shutdown::{LastDirUse, LastShutdown, last_use};
 pub use leftover_dirs::{LeftoverPartitionDir, LogDirContents};
 pub use leftover_names::LeftoverPartitionDirKind;
 pub(crate) use leftover_names::leftover as leftover_name;
+pub use loss_notes::{LossKind, LossNote};
 pub use old_message_format::find_old_format;
 pub use replica_durability::{FlushEveryMessageTopics, ReplicaDurabilityMarker};
 pub use staged_logs::StagedLog;
@@ -92,6 +98,10 @@ pub struct LogDir {
     kept: KeptLogs,
     /// The logs that wait for the creation of their topics.
     staged: Mutex<Vec<StagedLog>>,
+    /// The notes about lost records that nobody has dealt with.
+    losses: Mutex<BTreeSet<LossNote>>,
+    /// The number of times that logs were added to the list of new logs since a checkpoint has replaced it.
+    new_log_appends: Mutex<u64>,
     stalls: StallDetector,
     /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
     closed: ClosedLogSummaries,
@@ -131,6 +141,8 @@ impl LogDir {
             room: FreeSpaceReserve::default(),
             kept: KeptLogs::default(),
             staged: Mutex::default(),
+            losses: Mutex::default(),
+            new_log_appends: Mutex::default(),
             stalls: StallDetector::new(u64::MAX),
             closed: ClosedLogSummaries::default(),
             closing: Mutex::default(),
@@ -203,6 +215,11 @@ impl LogDir {
             self.room.note_available(&self.path, self.disk.available_bytes(&self.path)?);
         }
         Ok(self.is_full())
+    }
+
+    /// Returns whether the disk is so short of room that kept logs of deleted topics are given up.
+    pub fn is_short_of_room(&self) -> io::Result<bool> {
+        Ok(self.room.shortage(&self.disk, &self.path)? > 0)
     }
 
     /// Checks that the disk has room for `bytes` more, besides the bytes that appends must leave free
@@ -461,9 +478,8 @@ impl LogDir {
     /// # Errors
     /// On a full disk the old checkpoints stay. That doesn't fail the directory.
     pub fn write_checkpoints(&self) -> io::Result<()> {
-        [&self.log_start_offsets, &self.recovery_points, &self.high_watermarks, &self.compacted]
-            .into_iter()
-            .try_for_each(|file| self.store(file))
+        let files = [&self.log_start_offsets, &self.recovery_points, &self.high_watermarks, &self.compacted];
+        self.replacing_new_logs(|| files.into_iter().try_for_each(|file| self.store(file)))
     }
 
     fn store(&self, file: &OffsetCheckpointFile) -> io::Result<()> {

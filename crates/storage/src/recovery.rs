@@ -52,6 +52,7 @@ use record::Offset;
 
 use crate::config::LogConfig;
 use crate::files::Durable;
+use crate::files::START_MAX;
 use crate::files::offset_gaps;
 use crate::files::open_files::LogFiles;
 use crate::leader_epochs::LeaderEpochs;
@@ -179,9 +180,6 @@ pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result
         RecoveredLog { durability: LogDurability::AfterSync, ..created }
     })
 }
-
-/// The largest log start offset that is accepted: above it there is no room for the offsets of a segment.
-pub(crate) const START_MAX: Offset = Offset(i64::MAX - (1 << 33));
 
 impl RecoveryContext<'_> {
     /// Opens the log without syncs if that risks no record that was durable. That is so if only the process died, the

@@ -4,6 +4,7 @@
 //! [`overview`] adds topics and disks, and lists what is wrong.
 
 pub mod balance;
+pub mod data_risks;
 pub mod disks;
 pub mod drain;
 pub mod feature_levels;

@@ -133,6 +133,7 @@ api_keys! { OWN_DEFINITIONS:
     20021 DESCRIBE_HISTORY "DescribeHistory" 0..=0 0;
     20022 DESCRIBE_REFUSALS "DescribeRefusals" 0..=0 0;
     20023 SCHEMA_REGISTRY "SchemaRegistry" 0..=0 0;
+    20024 ACCEPT_LOST_LOGS "AcceptLostLogs" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

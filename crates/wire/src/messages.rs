@@ -4,6 +4,7 @@
 //! defaults and tags. Names are those of Kafka's message definitions, in snake case. Decoding sets a field that the
 //! version lacks to its default, and encoding leaves it out.
 
+pub mod accept_lost_logs;
 pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;
 pub mod add_raft_voter;

@@ -4,7 +4,9 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use kafka_protocol::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -52,15 +54,28 @@ impl Connection {
 
     /// Creates a topic with `configs`, and returns when its first partition has a leader.
     pub fn create_topic_with(&mut self, topic: &str, partitions: i32, configs: &[(&str, &str)]) {
+        self.create(
+            CreatableTopic::default().with_num_partitions(partitions).with_replication_factor(1),
+            topic,
+            configs,
+        );
+    }
+
+    /// Creates a topic with one partition on `replicas`, the first of which must be the broker of this connection.
+    /// Returns when it leads.
+    pub fn create_topic_on(&mut self, topic: &str, replicas: &[i32], configs: &[(&str, &str)]) {
+        let replicas = replicas.iter().copied().map(Into::into).collect();
+        let placed = CreatableTopic::default().with_num_partitions(-1).with_replication_factor(-1);
+        let assignment = CreatableReplicaAssignment::default().with_broker_ids(replicas);
+        self.create(placed.with_assignments(vec![assignment]), topic, configs);
+    }
+
+    fn create(&mut self, placed: CreatableTopic, topic: &str, configs: &[(&str, &str)]) {
         let config = |(key, value): &(&str, &str)| {
             let text = |text: &str| StrBytes::from_string(text.to_owned());
             CreatableTopicConfig::default().with_name(text(key)).with_value(Some(text(value)))
         };
-        let creatable = CreatableTopic::default()
-            .with_name(topic_name(topic))
-            .with_configs(configs.iter().map(config).collect())
-            .with_num_partitions(partitions)
-            .with_replication_factor(1);
+        let creatable = placed.with_name(topic_name(topic)).with_configs(configs.iter().map(config).collect());
         let response =
             self.call(7, &CreateTopicsRequest::default().with_topics(vec![creatable]).with_timeout_ms(30_000));
         assert_eq!(error_name(response.topics[0].error_code), "None", "{:?}", response.topics[0].error_message);

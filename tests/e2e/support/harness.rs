@@ -31,6 +31,8 @@ pub struct Broker {
     bootstrap: String,
     ready_line: String,
     options: Vec<String>,
+    /// The variables that the process gets besides those of the test.
+    environment: Vec<(&'static str, PathBuf)>,
     process: Option<Child>,
     place: BrokerPlacement,
     home: TempDir,
@@ -129,7 +131,17 @@ impl Broker {
     fn stopped(home: TempDir, place: BrokerPlacement, options: Vec<String>) -> Broker {
         let data = place.log_dirs.first().cloned().unwrap_or_else(|| home.path().join("data"));
         let (bootstrap, ready_line) = Default::default();
-        Broker { bootstrap, ready_line, options, process: None, place, home, data, other_program: None }
+        Broker {
+            bootstrap,
+            ready_line,
+            options,
+            environment: Vec::new(),
+            process: None,
+            place,
+            home,
+            data,
+            other_program: None,
+        }
     }
 
     /// Starts the broker's process again on the existing data, on a new port.
@@ -161,6 +173,7 @@ impl Broker {
             command = in_network_of(process, &command);
         }
         let mut child = command
+            .envs(self.environment.iter().cloned())
             .stdout(Stdio::piped())
             .stderr(File::options().create(true).append(true).open(self.stderr_path()).unwrap())
             .spawn()
@@ -190,6 +203,11 @@ impl Broker {
     /// A running process keeps its options.
     pub fn set_options(&mut self, options: Vec<String>) -> Vec<String> {
         std::mem::replace(&mut self.options, options)
+    }
+
+    /// Sets variables for the next starts of the broker.
+    pub fn set_environment(&mut self, environment: Vec<(&'static str, PathBuf)>) {
+        self.environment = environment;
     }
 
     /// Returns the command that starts this broker on its existing data, on a new port.

@@ -40,10 +40,11 @@ structs! {
 
     broker_heartbeat::BrokerHeartbeatRequest<'static> {
         broker_id, broker_epoch, current_metadata_offset, want_fence, want_shut_down, offline_log_dirs,
-        cordoned_log_dirs,
+        cordoned_log_dirs; clock_ms = broker_heartbeat::NO_TIME
     }
     broker_heartbeat::BrokerHeartbeatResponse {
-        throttle_time_ms, error_code, is_caught_up, is_fenced, should_shut_down,
+        throttle_time_ms, error_code, is_caught_up, is_fenced, should_shut_down;
+        majority_clock_ms = broker_heartbeat::NO_TIME
     }
 
     allocate_producer_ids::AllocateProducerIdsRequest { broker_id, broker_epoch }
@@ -145,13 +146,18 @@ structs! {
         first_timestamp, last_timestamp,
     }
 
-    report_logs::ReportLogsRequest<'static> { broker_id, broker_epoch, logs }
+    report_logs::ReportLogsRequest<'static> { broker_id, broker_epoch, logs, refuted }
+    report_logs::ReportedElection { topic_id, partition_index, leader_epoch }
     report_logs::ReportedLog<'static> {
         topic_id, partition_index, leader_epoch, log_start_offset, log_end_offset, high_watermark, epochs, is_intact,
         is_damaged,
     }
     report_logs::ReportedEpoch { epoch, start_offset }
     report_logs::ReportLogsResponse { throttle_time_ms, error_code }
+
+    accept_lost_logs::AcceptLostLogsRequest<'static> { partitions }
+    accept_lost_logs::LostPartition<'static> { topic, partition_index }
+    accept_lost_logs::AcceptLostLogsResponse { error_code }
 
     report_sizes::ReportSizesRequest<'static> {
         broker_id, broker_epoch, metadata_offset, total_bytes, usable_bytes, logs,

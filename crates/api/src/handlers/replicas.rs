@@ -1,5 +1,6 @@
 //! The handlers for the replicas of partitions: leaders, in-sync sets, reassignments and log directories.
 
+pub mod accept_lost_logs;
 pub mod alter_partition;
 pub mod alter_partition_reassignments;
 pub mod alter_replica_log_dirs;

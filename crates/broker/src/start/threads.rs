@@ -238,6 +238,10 @@ fn start_source(
     driver.publish_state();
     // A sole voter commits without the network, so the first image has the registration that lets the logs open.
     if driver.state.borrow().is_alone() {
+        // No heartbeat will tell a node without others the time.
+        if driver.controller.quorum().image().brokers().all(|broker| broker.id == registration.id) {
+            metrics.clock.compare(None);
+        }
         if has_broker {
             driver.register(registration)?
         } else {
@@ -275,6 +279,9 @@ fn hosting(
     };
     let log_dirs = Arc::new(log_dirs);
     let _ = observed.dirs.set(Arc::clone(&log_dirs));
+    if let Some(note) = log_dirs.working().find_map(|(_, dir)| dir.clock_note()) {
+        observed.metrics.clock.resume(&note);
+    }
     let integrity =
         ReplicaDataLossTracker::read(config.broker_id(), log_dirs.all().iter().cloned().zip(stops.iter().copied()));
     let opener = LogOpener {

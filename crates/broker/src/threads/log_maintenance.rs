@@ -58,6 +58,7 @@ fn tasks_threads(
             open_offline: Arc::clone(&open_offline),
             published: Arc::clone(&node.partitions.published),
             trash: node.partitions.trash.clone(),
+            logs_open: Arc::clone(&node.partitions.logs_open),
             reopen_offline: Box::new(move || control.open_offline()),
             clock: node.clock.clone(),
             metrics: Arc::clone(&node.metrics),

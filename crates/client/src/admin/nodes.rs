@@ -2,12 +2,14 @@
 //! can stop.
 
 mod history;
+mod losses;
 mod own_apis;
 mod registration;
 mod status;
 mod stop_safety;
 
 pub use history::{HistoryStep, Latencies, NodeHistory};
+pub use losses::{RecordLoss, RecordLossKind};
 pub use registration::RegisteredBroker;
 pub use status::{NodeDescription, NodeStatus, OverriddenSetting};
 pub use stop_safety::StopBlocker;

@@ -6,6 +6,7 @@ mod balancer_state;
 mod drain;
 mod elect;
 mod features;
+mod lost_logs;
 mod overview;
 mod recover_quorum;
 mod remove_node;
@@ -110,7 +111,7 @@ pub async fn run(args: ClusterArgs, connect: &ConnectionArgs, output: OutputForm
         (ClusterCommand::Balance(args), _) => balance::run(&args, &client.admin(), output).await,
         (ClusterCommand::Drain(args), _) => drain::run(&args, &client.admin(), &survey.answers, output).await,
         (ClusterCommand::Features(args), _) => features::run(&args, &survey.admin, output).await,
-        (ClusterCommand::Elect(args), _) => elect::run(&args, &survey.admin, output).await,
+        (ClusterCommand::Elect(args), _) => elect::run(&args, &survey.admin, &survey.answers, output).await,
         (ClusterCommand::Remove(args), _) => remove_node::run(&args, &survey.admin, &survey.answers, output).await,
         (_, QuorumState::Working(described)) => quorum(&described, output),
         (_, QuorumState::Untold(error)) => Err(error.into()),

@@ -381,6 +381,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
                     if !deleted.is_empty() {
                         shard.topics_deleted(step, &deleted);
                     }
+                    step.is_clock_in_doubt = self.context.clock.doubt().is_some();
                     shard.tick(step);
                 });
                 // When the log refuses the records, the shard is loaded again, and does this work then.
@@ -561,7 +562,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
     }
 
     fn now(&self) -> Now {
-        Now { wall: Timestamp(self.context.clock.now_ms()), monotonic: self.context.clock.monotonic() }
+        Now { wall: Timestamp(self.context.clock.stamp_ms()), monotonic: self.context.clock.monotonic() }
     }
 
     fn lock(&self) -> MutexGuard<'_, LockedShard<S>> {

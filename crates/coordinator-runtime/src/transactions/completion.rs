@@ -104,7 +104,7 @@ impl TransactionCompletion {
     async fn mark_all(&self, end: &TransactionEnd, partitions: &TransactionPartitions) -> TransactionPartitions {
         // Loaded for each round, because leaders change between the attempts.
         let view = self.published.load_full();
-        let now = Timestamp(self.coordinators.shards.context().clock.now_ms());
+        let now = Timestamp(self.coordinators.shards.context().clock.stamp_ms());
         let mut done = TransactionPartitions::new();
         let (mut here, mut elsewhere) = (Vec::new(), BTreeMap::<BrokerId, TransactionPartitions>::new());
         for (topic, index) in each(partitions) {

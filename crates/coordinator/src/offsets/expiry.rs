@@ -26,7 +26,7 @@ pub(super) const STEP_INTERVAL: Duration = Duration::from_millis(1);
 impl Shard {
     /// Removes the next part of the expired offsets, and sets the timer for the part after it or for the next scan.
     pub(crate) fn expire_offsets(&mut self, step: &mut CoordinatorStep<'_>) {
-        self.offsets.expiry_from = self.expire_some(step);
+        self.offsets.expiry_from = if step.is_clock_in_doubt { None } else { self.expire_some(step) };
         let pause = match self.offsets.expiry_from {
             Some(_) => STEP_INTERVAL,
             None => self.settings.offsets_retention_check,

@@ -21,6 +21,8 @@ pub struct Now {
 pub struct CoordinatorStep<'s, R = Record, A = Response> {
     /// The time at which the shard is called.
     pub now: Now,
+    /// `true` if the wall clock is in doubt, so that nothing may expire by it. Time-outs don't depend on it.
+    pub is_clock_in_doubt: bool,
     /// The cluster metadata, from which the shard reads topics and configs.
     pub image: &'s Image,
     /// A random id for a new member. One call to a shard needs at most one.
@@ -34,7 +36,8 @@ pub struct CoordinatorStep<'s, R = Record, A = Response> {
 impl<'s, R, A> CoordinatorStep<'s, R, A> {
     /// Creates a step without records and responses, as the input of one call to a shard.
     pub fn new(now: Now, image: &'s Image, fresh_id: Uuid) -> CoordinatorStep<'s, R, A> {
-        CoordinatorStep { now, image, fresh_id, records: Vec::new(), responses: Vec::new(), transaction: None }
+        let (records, responses) = (Vec::new(), Vec::new());
+        CoordinatorStep { now, is_clock_in_doubt: false, image, fresh_id, records, responses, transaction: None }
     }
 
     /// Adds a record to those that the caller appends to the log. The record must already have been applied to the

@@ -81,6 +81,7 @@ pub(crate) fn partition_record(topic: &Topic, index: PartitionIndex, partition: 
         directories: partition.directories.to_vec(),
         eligible_leader_replicas: unless_empty(partition.elr()),
         last_known_elr: unless_empty(partition.last_known_elr()),
+        doubtful_election: partition.doubtful_election(),
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
 
 use super::{Configs, RecordApplyError};
-use crate::records::{PartitionChangeRecord, PartitionRecord, TopicOriginRecord, TopicRecord};
+use crate::records::{DoubtfulElection, PartitionChangeRecord, PartitionRecord, TopicOriginRecord, TopicRecord};
 use crate::reserved_directory_ids;
 
 /// All topics of the cluster, by name and by id.
@@ -200,6 +200,7 @@ struct ReassignmentAndElrState {
     elr: Vec<BrokerId>,
     last_known_elr: Vec<BrokerId>,
     leader_recovery_state: i8,
+    doubtful_election: DoubtfulElection,
 }
 
 impl Partition {
@@ -233,6 +234,11 @@ impl Partition {
     /// otherwise 0.
     pub fn leader_recovery_state(&self) -> i8 {
         self.rare.as_ref().map_or(0, |rare| rare.leader_recovery_state)
+    }
+
+    /// Returns the latest election whose leader may lack committed records; the default if there was none.
+    pub fn doubtful_election(&self) -> DoubtfulElection {
+        self.rare.as_ref().map(|rare| rare.doubtful_election).unwrap_or_default()
     }
 
     /// Returns whether replicas of the partition are moving to other brokers (KIP-455).
@@ -276,6 +282,7 @@ impl Partition {
                 elr: r.eligible_leader_replicas.clone().unwrap_or_default(),
                 last_known_elr: r.last_known_elr.clone().unwrap_or_default(),
                 leader_recovery_state: r.leader_recovery_state,
+                doubtful_election: r.doubtful_election,
             }
         });
         partition
@@ -305,6 +312,9 @@ impl Partition {
             assign_list(&mut rare.last_known_elr, &r.last_known_elr);
             if r.leader_recovery_state >= 0 {
                 rare.leader_recovery_state = r.leader_recovery_state;
+            }
+            if r.doubtful_election != DoubtfulElection::default() {
+                rare.doubtful_election = r.doubtful_election;
             }
         });
     }

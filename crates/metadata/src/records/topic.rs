@@ -56,6 +56,9 @@ pub struct PartitionRecord {
     /// The ids of the brokers that were last known to be eligible leaders (KIP-966).
     #[kafka(versions = 2.., tag = 2)]
     pub last_known_elr: Option<Vec<BrokerId>>,
+    /// The latest election whose leader may lack committed records, an extension of Ottla.
+    #[kafka(tag = 20000)]
+    pub doubtful_election: DoubtfulElection,
 }
 
 /// The change of one partition. Fields of `None` stay unchanged. The partition epoch always rises by 1.
@@ -93,6 +96,20 @@ pub struct PartitionChangeRecord {
     /// The id of the log directory of each replica, in the order of the replicas (KIP-858).
     #[kafka(versions = 1.., tag = 8)]
     pub directories: Option<Vec<Uuid>>,
+    /// The latest election whose leader may lack committed records, an extension of Ottla; the default if unchanged.
+    #[kafka(tag = 20000)]
+    pub doubtful_election: DoubtfulElection,
+}
+
+/// An election that was unclean, or that relied on the claim of a crashed replica while another one was absent. A
+/// restored snapshot makes that claim too, and only the absent replica can refute it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Message)]
+pub struct DoubtfulElection {
+    /// The leader epoch that began with the election; [`LeaderEpoch::NONE`] if there was no such election.
+    #[kafka(default = LeaderEpoch::NONE)]
+    pub leader_epoch: LeaderEpoch,
+    /// `true` if the election has been counted as unclean.
+    pub is_unclean: bool,
 }
 
 impl PartitionChangeRecord {

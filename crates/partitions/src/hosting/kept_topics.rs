@@ -87,7 +87,7 @@ impl<'i> KeptTopics<'i> {
     }
 
     fn record(&self, id: Uuid) -> Option<&'i Arc<KeptTopicRecord>> {
-        self.image.deleted_topics().by_id(id).filter(|record| !record.is_expired(self.clock.now_ms()))
+        self.image.deleted_topics().by_id(id).filter(|record| !record.is_expired(self.clock.expiry_ms()))
     }
 }
 

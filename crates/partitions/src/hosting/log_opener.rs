@@ -1,5 +1,6 @@
 //! Opens and creates the logs of many partitions at once, in all log directories at the same time.
 
+use std::collections::HashSet;
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,6 +11,7 @@ use metrics::Metrics;
 use record::Uuid;
 use storage::{LastShutdown, Log, LogConfig, LogLoadProgress, NewLog, OpenError};
 
+use super::only_replicas::{MissingLogSearch, OnlyReplica, OnlyReplicaPlan, OpenOnlyReplica, note_open};
 use crate::log_dirs::{LogDirs, LogLocation, LogsFoundAtStartup, in_parallel};
 
 /// A log that a partition needs, to be opened or created.
@@ -24,6 +26,8 @@ pub struct LogToOpen {
     pub is_new: bool,
     /// `true` when the log began with the records of another topic, and the cluster relies on this replica for them.
     pub must_exist: bool,
+    /// The facts of a replica that no other broker has a copy of; `None` for any other replica.
+    pub only_replica: Option<OnlyReplica>,
 }
 
 /// The reason why the log of a partition could not be opened or created.
@@ -46,6 +50,9 @@ pub enum LogUnavailableError {
          records"
     )]
     NotStaged(String),
+    /// The log of an only replica has existed and is gone, and its end is unknown.
+    #[error("the log of the only replica is missing")]
+    Lost,
 }
 
 impl From<io::Error> for LogUnavailableError {
@@ -74,6 +81,8 @@ pub struct LogOpener {
 #[derive(Default)]
 struct LogDirOpenPlan {
     existing: Vec<(usize, (String, Arc<LogConfig>))>,
+    /// The logs that were missing and are back, which are verified in full.
+    returned: Vec<(usize, (String, Arc<LogConfig>))>,
     new: Vec<(usize, NewLog)>,
 }
 
@@ -91,20 +100,33 @@ impl LogOpener {
         listed: &LogsFoundAtStartup,
     ) -> Vec<OpenedLog> {
         let mut results: Vec<Option<OpenedLog>> = needed.iter().map(|_| None).collect();
+        let only_replica = |(at, log): (usize, &LogToOpen)| Some((at, log.topic_id, log.only_replica?));
+        let only_replicas: Vec<_> = needed.iter().enumerate().filter_map(only_replica).collect();
         let work = self.assign_dirs(needed, log_counts, listed, &mut results);
+        let created: HashSet<usize> = work.iter().flat_map(|work| &work.new).map(|(at, _)| *at).collect();
         let progress = LogLoadingProgress::new(&self.clock, work.iter().map(|work| work.existing.len()).sum());
         // A directory without work is called too: it then knows that all of its logs are open.
         let (idle, busy): (Vec<_>, Vec<_>) = work
             .into_iter()
             .enumerate()
             .filter(|(dir, _)| !self.dirs.all()[*dir].failed())
-            .partition(|(_, work)| work.existing.is_empty() && work.new.is_empty());
+            .partition(|(_, work)| work.existing.is_empty() && work.returned.is_empty() && work.new.is_empty());
         idle.into_iter().for_each(|(dir, work)| drop(self.open_in_dir(dir, work, &progress)));
         let opened = in_parallel(busy, |(dir, work)| self.open_in_dir(dir, work, &progress));
         for (index, result) in opened.into_iter().flatten() {
             results[index] = Some(result);
         }
-        results.into_iter().map(|result| result.unwrap_or(Err(LogUnavailableError::Missing))).collect()
+        let results: Vec<_> =
+            results.into_iter().map(|result| result.unwrap_or(Err(LogUnavailableError::Missing))).collect();
+        let open = only_replicas.into_iter().filter_map(|(at, id, replica)| {
+            Some(OpenOnlyReplica {
+                key: (id, replica.index),
+                log: results[at].as_ref().ok()?,
+                is_new: created.contains(&at),
+            })
+        });
+        note_open(&self.dirs, &open.collect::<Vec<_>>());
+        results
     }
 
     /// Assigns each needed log to the log directory that opens or creates it. Stores an error in `results` for each log
@@ -117,10 +139,23 @@ impl LogOpener {
         results: &mut [Option<OpenedLog>],
     ) -> Vec<LogDirOpenPlan> {
         let mut work: Vec<LogDirOpenPlan> = log_counts.iter().map(|_| LogDirOpenPlan::default()).collect();
-        let mut not_found = Vec::new();
+        let (mut not_found, search) = (Vec::new(), MissingLogSearch::new(&self.dirs, &self.stops));
         for (index, needed) in needed.into_iter().enumerate() {
-            let LogToOpen { name, topic_id, config, is_new, must_exist } = needed;
-            match self.dirs.find(&name, topic_id, listed) {
+            let LogToOpen { name, topic_id, config, is_new, must_exist, only_replica } = needed;
+            let plan = self.dirs.find(&name, topic_id, listed).and_then(|location| match only_replica {
+                Some(replica) if !is_new => search.plan(&name, topic_id, replica, location),
+                _ => Ok(OnlyReplicaPlan::Open(location)),
+            });
+            let location = match plan {
+                Ok(OnlyReplicaPlan::Open(location)) => Ok(location),
+                Ok(OnlyReplicaPlan::Verify(dir)) => {
+                    work[dir].returned.push((index, (name, config)));
+                    continue;
+                }
+                Ok(OnlyReplicaPlan::Wait) => Err(LogUnavailableError::Lost),
+                Err(error) => Err(error.into()),
+            };
+            match location {
                 Ok(LogLocation::Found(dir)) => {
                     log_counts[dir] += 1;
                     work[dir].existing.push((index, (name, config)));
@@ -138,7 +173,7 @@ impl LogOpener {
                     results[index] = Some(Err(LogUnavailableError::NotStaged(name)));
                 }
                 Ok(LogLocation::NotFound) => not_found.push((index, NewLog { name, topic_id, config })),
-                Err(error) => results[index] = Some(Err(error.into())),
+                Err(error) => results[index] = Some(Err(error)),
             }
         }
         // New logs come last, because their directories depend on the number of logs that were found in each.
@@ -175,7 +210,11 @@ impl LogOpener {
         let opened = dir.open_logs(&existing, stop, self.threads, &progress);
         let (new_indexes, new): (Vec<usize>, Vec<_>) = work.new.into_iter().unzip();
         let created = dir.create_logs(new, self.threads);
+        let verify = |(index, (name, config)): (usize, (String, Arc<LogConfig>))| {
+            (index, Log::open(dir, &name, config, LastShutdown::Unknown))
+        };
         let opened = indexes.into_iter().zip(opened).chain(new_indexes.into_iter().zip(created));
+        let opened = opened.chain(work.returned.into_iter().map(verify));
         opened.map(|(index, result)| (index, result.map_err(LogUnavailableError::from))).collect()
     }
 }

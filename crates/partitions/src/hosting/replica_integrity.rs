@@ -12,7 +12,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use metadata::Image;
-use metadata::decide::ReplicaLogs;
+use metadata::decide::{RefutedElection, ReplicaLogs};
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
 use storage::{FlushEveryMessageTopics, LastShutdown, LogDir, ReplicaDurabilityMarker};
 
@@ -49,6 +49,12 @@ impl PossiblyIncompleteReplicas {
     fn lock(&self) -> MutexGuard<'_, BTreeSet<PartitionKey>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Returns the elections that count as clean in `view`, although their leaders lack records of this broker.
+pub fn refuted_elections(view: &View) -> Vec<RefutedElection> {
+    let partitions = view.topics().flat_map(|topic| topic.open_partitions());
+    partitions.filter_map(|open| open.refuted_election()).filter(|election| election.is_news(view.image())).collect()
 }
 
 /// The keeper of a broker's doubtful replicas, and of the notes about them in its log directories.

@@ -130,7 +130,8 @@ impl Cleaner {
     /// Compacts the dirtiest log that is not in `postponed`. Adds the log to `postponed` if it can't be compacted now.
     /// Returns `false` if no log needs a compaction.
     pub fn clean_dirtiest(&self, settings: &CleanerConfig, postponed: &mut Vec<Arc<Partition>>) -> bool {
-        let now = Timestamp(self.clock.now_ms());
+        // While the clock is in doubt, no record is older than `min.compaction.lag.ms`.
+        let now = Timestamp(self.clock.expiry_ms());
         let Some(partition) = self.dirtiest(now, postponed) else { return false };
         // Another thread may have taken the log since the search. `true` makes this one search again at once.
         if !partition.cleaning().claim(partition.reader(), self.clock.monotonic()) {
@@ -138,7 +139,7 @@ impl Cleaner {
         }
         // The search may have waited for the flushes of other logs, while this one was truncated.
         let part = partition.dirty_part(now).ok().filter(|part| part.dirty_bytes > 0);
-        let is_clean = part.is_some_and(|part| self.clean(&partition, part, settings, now));
+        let is_clean = part.is_some_and(|part| self.clean(&partition, part, settings));
         partition.cleaning().release();
         if !is_clean {
             postponed.push(partition);
@@ -178,8 +179,11 @@ impl Cleaner {
     }
 
     /// Compacts a part of the log of `partition`. Returns `false` if that was impossible.
-    fn clean(&self, partition: &Partition, part: DirtyLogRange, settings: &CleanerConfig, now: Timestamp) -> bool {
+    fn clean(&self, partition: &Partition, part: DirtyLogRange, settings: &CleanerConfig) -> bool {
+        let trusted = self.clock.trusted_ms();
+        let now = Timestamp(trusted.unwrap_or_else(|| self.clock.stamp_ms()));
         let Some(compaction) = partition.compaction() else { return false };
+        let compaction = if trusted.is_some() { compaction } else { compaction.keeping_deletions(true) };
         let (threads, mut secret) = (settings.threads.clamp(1, THREADS_MAX), [0; 16]);
         // A fresh secret for each run, so that no producer can choose keys whose hashes collide.
         self.rng.fill(&mut secret);

@@ -18,12 +18,13 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use config::LogTaskIntervals;
-use host::Clock;
+use host::{Clock, ClockDoubt};
 use metrics::{Metrics, ThreadExitFlagGuard};
 use record::Timestamp;
 use storage::{LogDir, StagedLog};
 
-use crate::log_dirs::Trash;
+use crate::hosting::LogsLoadedFlag;
+use crate::log_dirs::{Trash, store_clock_note};
 use crate::partition::{Partition, RetentionError};
 use crate::view::{HostedTopic, View};
 use clock_jumps::ClockJumpDetector;
@@ -33,6 +34,9 @@ pub use signal::{PeriodicTasksSignal, signal_channel};
 
 /// The time for which a staged log waits for its topic. The broker that asked for the log may have died.
 const STAGED_LOG_LIFETIME: Duration = Duration::from_secs(10 * 60);
+
+/// The time after its start in which a node waits for the comparison of its clock, even if its disk is short.
+const COMPARISON_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// The running thread for the periodic work on one log directory.
 pub struct PeriodicTasksThread {
@@ -51,6 +55,8 @@ pub struct PeriodicTasks {
     pub published: Arc<ArcSwap<View>>,
     /// The files of deleted logs and segments, which this thread removes when they are due.
     pub trash: Trash,
+    /// The flag that is set once the logs of the node are open.
+    pub logs_open: Arc<LogsLoadedFlag>,
     /// Asks the thread `hosting` to open the partitions that are offline.
     pub reopen_offline: Box<dyn Fn() + Send>,
     /// The clock that decides when periodic work is due and when records expire.
@@ -92,8 +98,12 @@ impl PeriodicTasksThread {
 
 impl PeriodicTasks {
     fn run(&self, mut schedule: TaskSchedule, signals: &Receiver<PeriodicTasksSignal>) {
-        let mut jumps = ClockJumpDetector::from(&self.clock);
+        let (mut jumps, mut was_in_doubt) = (ClockJumpDetector::from(&self.clock), false);
         loop {
+            let is_in_doubt = self.is_clock_in_doubt();
+            if std::mem::replace(&mut was_in_doubt, is_in_doubt) && !is_in_doubt {
+                schedule.catch_up(PeriodicTaskKind::Retention, self.clock.monotonic());
+            }
             while let Some(task) = schedule.take_due(self.clock.monotonic()) {
                 self.perform(task, &mut jumps);
             }
@@ -109,18 +119,19 @@ impl PeriodicTasks {
     }
 
     fn perform(&self, task: PeriodicTaskKind, jumps: &mut ClockJumpDetector) {
-        let now = Timestamp(self.clock.now_ms());
+        let (now, expiry) = (Timestamp(self.clock.stamp_ms()), Timestamp(self.clock.expiry_ms()));
         match task {
             // Every thread does this task, because any of them may hang with its disk. The trash runs one removal at a
             // time.
             PeriodicTaskKind::Trash => self.trash.remove_due(self.clock.monotonic()),
             PeriodicTaskKind::Room => {
-                self.give_up_unused_logs(now);
+                self.give_up_unused_logs(expiry);
                 self.check_room();
+                self.dir.check_loss_notes();
             }
             PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
-            PeriodicTaskKind::Retention => self.apply_retention(now, jumps.set_ahead_ms(&self.clock)),
-            PeriodicTaskKind::Producers => self.each(|partition| partition.expire_producers(now)),
+            PeriodicTaskKind::Retention => self.apply_retention(now, jumps),
+            PeriodicTaskKind::Producers => self.each(|partition| partition.expire_producers(expiry)),
             PeriodicTaskKind::Checkpoints => self.write_checkpoints(),
             PeriodicTaskKind::OpenOffline => {
                 // Half of the interval, because the threads of the directories reach this task at different times.
@@ -131,6 +142,21 @@ impl PeriodicTasks {
                 }
             }
         }
+    }
+
+    /// Returns whether nothing may expire by the clock. A disk that is short of room can't wait for the proof that the
+    /// clock is right, so only the majority of the cluster outweighs it.
+    fn is_clock_in_doubt(&self) -> bool {
+        let may_believe = match self.clock.doubt() {
+            None => return false,
+            Some(ClockDoubt::Unconfirmed) => self.clock.monotonic() >= COMPARISON_TIME_MAX,
+            Some(ClockDoubt::Jumped(_)) => true,
+            Some(ClockDoubt::Differs(_)) => false,
+        };
+        if may_believe && self.dir.is_short_of_room().unwrap_or(false) {
+            self.clock.believe();
+        }
+        self.clock.doubt().is_some()
     }
 
     /// Calls `work` for each open partition whose log lies in this log directory.
@@ -146,13 +172,16 @@ impl PeriodicTasks {
 
     /// Removes expired records from all logs of the directory. The new log start offsets are on disk before the first
     /// record disappears, so no crash brings one back.
-    fn apply_retention(&self, now: Timestamp, set_ahead_ms: i64) {
+    fn apply_retention(&self, now: Timestamp, jumps: &mut ClockJumpDetector) {
         if self.dir.failed() {
             return;
         }
+        let trusted = self.clock.trusted_ms().map(Timestamp);
+        // A jump that is undone before the node believes it changes no age.
+        let set_ahead_ms = trusted.map_or(0, |_| jumps.set_ahead_ms(&self.clock));
         let view = self.published.load_full();
         let expired = self.partitions(&view).filter_map(|(topic, partition)| {
-            let noted = partition.mark_expired(now, set_ahead_ms);
+            let noted = partition.mark_expired(trusted, set_ahead_ms);
             Some((topic, partition, unless_retired(topic, partition, noted)?))
         });
         let expired: Vec<_> = expired.collect();
@@ -202,6 +231,10 @@ impl PeriodicTasks {
     fn write_checkpoints(&self) {
         if self.dir.failed() {
             return;
+        }
+        // Before the logs are open, a start changes nothing in the directory.
+        if self.logs_open.is_open() {
+            store_clock_note(&self.dir, &self.clock);
         }
         self.each(|partition| {
             partition.note_high_watermark();

@@ -303,7 +303,8 @@ impl Scrubber {
             is_compacted: partition.cleanup().compacts,
             delete_retention_ms: partition.compaction_rules().delete_retention_ms,
             memory,
-            now: Timestamp(self.clock.now_ms()),
+            now: Timestamp(self.clock.stamp_ms()),
+            is_clock_in_doubt: self.clock.doubt().is_some(),
             secret,
             pace: &|bytes| self.pace(bytes, &self.repairs),
         };

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
+use metadata::decide::RefutedElection;
 use net::wake::Wake;
 use record::{BrokerId, LeaderEpoch, Offset, ReplicatedBatchError, ReplicatedBatches, Timestamp};
 use replica::{EpochEnd, OutOfRangeAction, truncation};
@@ -337,6 +338,16 @@ impl Partition {
         self.is_being_added.load(Ordering::Relaxed)
     }
 
+    /// Returns the doubtful election whose leader has lacked records of this replica; `None` if there was none.
+    pub fn refuted_election(&self) -> Option<RefutedElection> {
+        let leader_epoch = LeaderEpoch(self.replication.get()?.refuted_epoch.load(Ordering::Relaxed));
+        (leader_epoch != LeaderEpoch::NONE).then_some(RefutedElection {
+            topic_id: self.topic_id,
+            index: self.index,
+            leader_epoch,
+        })
+    }
+
     /// Returns the number of times that records were removed from the end of this log. A copy in another log directory
     /// is useless after that.
     pub fn truncations(&self) -> u64 {
@@ -360,6 +371,9 @@ impl Partition {
             let from = self.reader.end().offset;
             let removed = work(log, copy, from);
             let to = self.reader.end().offset;
+            if let Some((epoch, replication)) = copy.refuted_epoch.zip(self.replication.get()) {
+                replication.refuted_epoch.store(epoch.0, Ordering::Relaxed);
+            }
             // Counted before the error is returned: a failed truncation may have removed a part.
             if to != from {
                 self.truncations.fetch_add(1, Ordering::SeqCst);

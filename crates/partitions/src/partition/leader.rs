@@ -64,7 +64,10 @@ impl Partition {
             let copy = FollowerState::new(self.may_be_committed_at_first(log));
             Box::new(ReplicationState::new(self.committed_before_replication(), copy))
         });
-        replication.follower_state().set_in_sync(assignment.isr.contains(&this));
+        let mut copy = replication.follower_state();
+        copy.set_in_sync(assignment.isr.contains(&this));
+        copy.doubtful_epoch = assignment.doubtful_election().leader_epoch;
+        drop(copy);
         if !next.is_here {
             return replication.stop_leading();
         }

@@ -16,9 +16,12 @@ impl Partition {
     /// Takes the first step of retention: finds the log start offset that `retention.ms` and `retention.bytes` demand,
     /// stores it for the next checkpoint if it is a higher one, and returns it. [`Partition::advance_start`] takes the
     /// second step. `set_ahead_ms` is the time by which somebody has set the wall clock ahead since the last call.
-    pub fn mark_expired(&self, now: Timestamp, set_ahead_ms: i64) -> Result<Offset, RetentionError> {
+    ///
+    /// `now` is `None` while the clock is in doubt. Then only `retention.bytes` applies.
+    pub fn mark_expired(&self, now: Option<Timestamp>, set_ahead_ms: i64) -> Result<Offset, RetentionError> {
         let settings = self.settings.load();
-        let noted = self.log.with(|log| log.note_written(now, set_ahead_ms))?;
+        let noted = self.log.with(|log| now.map_or(Ok(Offset(0)), |now| log.note_written(now, set_ahead_ms)))?;
+        let now = now.unwrap_or(Timestamp(i64::MIN));
         let written_before = noted.map_err(PartitionAppendError::from)?;
         // Never beyond the high watermark: records that are not committed don't expire.
         let start = self.reader.retained_from(&settings.log, now, written_before, self.high_watermark().offset)?;

@@ -6,10 +6,11 @@
 
 mod follower_state;
 
+use std::sync::atomic::AtomicI32;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use record::{BrokerId, Offset};
+use record::{BrokerId, LeaderEpoch, Offset};
 use replica::{Leader, PartitionState};
 use storage::{AtomicLogPosition, LogPosition, LogReader, ReadError, ReadMode};
 
@@ -27,6 +28,8 @@ pub struct ReplicationState {
     high_watermark: AtomicLogPosition,
     /// The state of this replica as a follower. It changes only while the log is locked, and that lock comes first.
     copy: Mutex<FollowerState>,
+    /// A copy of [`FollowerState::refuted_epoch`] for threads that must not wait for the disk; -1 for `None`.
+    pub refuted_epoch: AtomicI32,
     /// The fetches of followers that wait for records, or for a higher high watermark.
     pub follower_waiters: Waiters,
     /// The DeleteRecords requests that wait until the logs of followers begin at a higher offset.
@@ -39,6 +42,7 @@ impl ReplicationState {
         ReplicationState {
             leader: Mutex::default(),
             high_watermark: AtomicLogPosition::new(high_watermark),
+            refuted_epoch: AtomicI32::new(copy.refuted_epoch.unwrap_or(LeaderEpoch::NONE).0),
             copy: Mutex::new(copy),
             follower_waiters: Waiters::default(),
             start_waiters: Waiters::default(),

@@ -110,7 +110,7 @@ impl DeadLetterWriter {
         let _place = self.calls.acquire().await.expect("the semaphore is never closed");
         let mut next = letters.ranges.first().map(|range| range.first);
         while let Some(from) = next {
-            let (of, with, now) = (Arc::clone(letters), format.clone(), Timestamp(self.clock.now_ms()));
+            let (of, with, now) = (Arc::clone(letters), format.clone(), Timestamp(self.clock.stamp_ms()));
             let built = self.pool.run(move || build_batch(&of, &with, from, now)).await;
             let built = built.map_err(|_| DeadLetterError::OutOfService)??;
             let Some(bytes) = built.bytes else { break };
@@ -173,7 +173,7 @@ impl DeadLetterWriter {
         let here = self.published.load().topic_by_id(topic.id).and_then(|topic| topic.partition(*index).ok().cloned());
         let Some(partition) = here else { return self.connections.produce(topic, *index, &batch, WRITE_MAX).await };
         // Without a connection, because a single node may have no login with which it could connect to itself.
-        let (log, now) = (Arc::clone(&partition), Timestamp(self.clock.now_ms()));
+        let (log, now) = (Arc::clone(&partition), Timestamp(self.clock.stamp_ms()));
         let appended = self.pool.run(move || append(&log, &batch, now)).await;
         let appended = appended.map_err(|_| ErrorCode::BROKER_NOT_AVAILABLE)??;
         let reached = timeout(WRITE_MAX, partition.reached(appended)).await;

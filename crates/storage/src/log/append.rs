@@ -249,7 +249,7 @@ impl Log {
     /// next start then ends the log there and removes the segments behind it.
     ///
     /// After an error no file of the new segment is left, or the next start finds an empty segment.
-    pub(super) fn roll(&mut self, now: Timestamp, durable: Durable) -> io::Result<()> {
+    pub(super) fn roll(&mut self, _now: Timestamp, durable: Durable) -> io::Result<()> {
         // Otherwise a power failure could keep the name of the next segment and take that of this one.
         self.sync_names()?;
         self.active.finish()?;
@@ -258,7 +258,6 @@ impl Log {
             self.dir.watch_sync(self.active.segment().log()?.sync_data())?;
         }
         let (disk, path) = (self.dir.disk(), self.path());
-        self.producers.expire(now, self.config.producer_id_expiration_ms);
         // The segment comes last, so that the death of the process leaves no segment without its snapshot.
         let created = self
             .note_aborted()

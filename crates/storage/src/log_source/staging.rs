@@ -98,7 +98,7 @@ impl LogSource {
             return Err(StageError::Damaged);
         }
         // The offsets come from another node, and must leave room for those of a segment.
-        if !(Offset(0)..=recovery::START_MAX).contains(&prefix.end) {
+        if !(Offset(0)..=files::START_MAX).contains(&prefix.end) {
             return Err(StageError::Mismatch);
         }
         // A compaction would remove records of the prefix because of later ones, which the new log doesn't get.

@@ -23,6 +23,8 @@ pub struct SegmentRepairOptions<'a> {
     pub memory: CompactionMemory,
     /// The present time, from which the delete horizons of restored tombstones count.
     pub now: Timestamp,
+    /// `true` if the clock is in doubt, so that no tombstone expires by `now`.
+    pub is_clock_in_doubt: bool,
     /// Random bytes, so that nobody can choose keys that count as the same one.
     pub secret: [u8; 16],
     /// The function that makes the repair wait for its budget of I/O, or ends it.

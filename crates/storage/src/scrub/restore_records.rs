@@ -111,7 +111,7 @@ fn filter<'m>(
         mapped,
         now: run.now,
         delete_retention_ms: run.delete_retention_ms,
-        keeps_deletions: false,
+        keeps_deletions: run.is_clock_in_doubt,
         last_batches,
         end: Offset(i64::MAX),
         transactions: CompactionTransactionTracker::default(),

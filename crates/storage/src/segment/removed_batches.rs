@@ -17,7 +17,7 @@ use record::{Offset, crc32c};
 
 use crate::files;
 
-const QUARANTINE: &str = "quarantine";
+pub(crate) const QUARANTINE: &str = "quarantine";
 
 /// A directory that takes the batches which a truncation removes.
 #[derive(Clone, Debug)]

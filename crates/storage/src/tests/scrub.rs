@@ -42,6 +42,7 @@ pub(super) fn repair_run<'a>(log: &Log, replica: ReadReplica<'a>, now: Timestamp
         delete_retention_ms: RULES.delete_retention_ms,
         memory: MEMORY,
         now,
+        is_clock_in_doubt: false,
         secret: [5; 16],
         pace: &|_| Ok(()),
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use client::{Address, BrokerId, Partition, RequestError, Topic};
 
+use super::data_risks;
 use super::disks::{self, NodeDisks};
 use super::feature_levels::ClusterFeatures;
 use super::finding::Finding;
@@ -96,6 +97,7 @@ impl ClusterOverview {
             Some(outage) => vec![outage.clone()],
             None => {
                 let mut problems = problems::of_nodes(&nodes, controllers.len());
+                problems.extend(survey.answers.statuses().flat_map(data_risks::findings));
                 problems.extend(disks.iter().flat_map(NodeDisks::findings));
                 problems.extend(problems::of_partitions(&nodes, &topics, replication.too_few_in_sync));
                 problems.extend(

@@ -8,6 +8,11 @@ use record::Uuid;
 
 use crate::{Array, ErrorCode, Message};
 
+/// The value of a field for a time in which a node tells none, as those of Apache Kafka and earlier releases.
+pub const NO_TIME: i64 = i64::MIN;
+/// The value of [`BrokerHeartbeatResponse::majority_clock_ms`] while the controller doesn't know the time yet.
+pub const TIME_PENDING: i64 = i64::MIN + 1;
+
 /// A sign of life of a registered broker, with the state that it wants to have.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 63, versions = 0..=2, flexible = 0..)]
@@ -29,6 +34,9 @@ pub struct BrokerHeartbeatRequest<'a> {
     /// The ids of the log directories that get no new partitions; null as long as the broker has not read its settings.
     #[kafka(versions = 2.., tag = 1)]
     pub cordoned_log_dirs: Option<Array<'a, Uuid>>,
+    /// The time of the broker's clock in milliseconds since the Unix epoch, or [`NO_TIME`]; an extension of Ottla.
+    #[kafka(tag = 20000, default = NO_TIME)]
+    pub clock_ms: i64,
 }
 
 /// The state in which the controller has a broker.
@@ -47,4 +55,8 @@ pub struct BrokerHeartbeatResponse {
     pub is_fenced: bool,
     /// `true` if the broker leads no partitions any more and can stop.
     pub should_shut_down: bool,
+    /// The time of the cluster's majority in milliseconds since the Unix epoch; an extension of Ottla. It is
+    /// [`NO_TIME`] if no other node tells its time, and [`TIME_PENDING`] while too few have done so.
+    #[kafka(tag = 20000, default = NO_TIME)]
+    pub majority_clock_ms: i64,
 }

@@ -98,7 +98,38 @@ pub struct NodeStatus<'a> {
     pub overridden_settings: Array<'a, OverriddenSetting<'a>>,
     /// `true` if no leader counts the replicas that a reassignment adds for `min.insync.replicas`.
     pub exempts_adding_replicas: bool,
+    /// The milliseconds by which the clock has jumped ahead, or back if negative; 0 if the node believes its clock.
+    #[kafka(tag = 0)]
+    pub clock_jump_ms: i64,
+    /// The milliseconds by which the clock is ahead of the majority's, or behind if negative; 0 if they agree.
+    #[kafka(tag = 1)]
+    pub clock_ahead_ms: i64,
+    /// The losses of records that nobody has dealt with.
+    #[kafka(tag = 2)]
+    pub losses: Array<'a, StatusLoss<'a>>,
 }
+
+/// Records that a partition has lost.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct StatusLoss<'a> {
+    /// The name of the topic.
+    pub topic: &'a str,
+    /// The index of the partition in its topic.
+    pub partition_index: i32,
+    /// The way in which the records were lost: [`TRUNCATED`], [`MISSING`] or [`REPLACED`].
+    pub kind: i8,
+    /// The offset after the lost records, as far as it is known.
+    pub end_offset: i64,
+    /// The path of the node's note about the loss; empty for [`MISSING`].
+    pub note_path: &'a str,
+}
+
+/// The kind of a loss in which the leader lacks records, which the node has in quarantine.
+pub const TRUNCATED: i8 = 0;
+/// The kind of a loss in which the log of an only replica is missing, and its partition waits.
+pub const MISSING: i8 = 1;
+/// The kind of a loss in which the log of an only replica was missing, and its partition has gone on.
+pub const REPLACED: i8 = 2;
 
 /// A voter of the metadata quorum.
 #[derive(Clone, Debug, PartialEq, Message)]

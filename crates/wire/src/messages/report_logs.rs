@@ -16,6 +16,20 @@ pub struct ReportLogsRequest<'a> {
     pub broker_epoch: i64,
     /// The logs, one for each partition.
     pub logs: Array<'a, ReportedLog<'a>>,
+    /// The elections that count as clean, although their leaders lack records of the broker.
+    #[kafka(tag = 0)]
+    pub refuted: Array<'a, ReportedElection>,
+}
+
+/// An election of the leader of one partition.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct ReportedElection {
+    /// The id of the topic.
+    pub topic_id: Uuid,
+    /// The index of the partition in its topic.
+    pub partition_index: i32,
+    /// The leader epoch that began with the election.
+    pub leader_epoch: i32,
 }
 
 /// The log of one replica.

@@ -1,12 +1,17 @@
 //! Tests of replicas that return after the log of their partition has changed behind their back.
 
+use std::fs;
+use std::process::Command;
 use std::time::Duration;
 
+use rustix::process::Signal;
+
 use crate::batch::{self, Identity, Record};
-use crate::harness::{Broker, BrokerPlacement};
+use crate::cluster::ended;
+use crate::harness::{Broker, BrokerPlacement, unique};
 use crate::operations::http::{address_in, get};
 use crate::raw::Connection;
-use crate::replication::{Nodes, log_bytes};
+use crate::replication::{Nodes, SETTINGS, log_bytes, signal};
 use crate::transactions::partition_view::PartitionView;
 use crate::transactions::writer::{Writer, coordinator_of};
 
@@ -51,6 +56,57 @@ fn records_that_a_new_leader_lacks_are_moved_to_quarantine() {
     assert_eq!(log_bytes(&node.data_dir().join(format!("quarantine/{topic}-0"))), before[common..]);
     assert!(node.stderr().contains("this replica has moved them to quarantine"));
     assert_eq!(metric(node, "ottla_follower_quarantines_total"), "1");
+    let (code, said) = ended(node, &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains(&format!("of topic `{topic}` lacks records")), "{said}");
+}
+
+/// Returns a controller, and three nodes that are only brokers.
+fn start_with_separate_controller() -> (Broker, Nodes) {
+    let start = |settings: [&str; 2], more: &[&str]| {
+        let settings = SETTINGS.into_iter().chain(settings).flat_map(|setting| ["--set", setting]);
+        Broker::own(&settings.chain(more.iter().copied()).collect::<Vec<_>>())
+    };
+    let controller = start(["process.roles=controller", "node.id=4"], &["--metrics", "127.0.0.1:0"]);
+    let broker = |id| start(["process.roles=broker", &format!("node.id={id}")], &["--join", controller.bootstrap()]);
+    let brokers = Nodes::of((1..=3).map(broker).collect());
+    (controller, brokers)
+}
+
+/// Node 3 is as far behind as the snapshot of node 1, so it confirms the snapshot. No stored high watermark tells node 2
+/// that its records were acknowledged.
+#[test]
+fn an_election_that_a_snapshot_has_won_turns_out_to_be_unclean() {
+    let (controller, mut nodes) = start_with_separate_controller();
+    let topic = unique("restored");
+    Connection::open(nodes.node(1)).create_topic_on(&topic, &[1, 2, 3], &[]);
+    nodes.ottla(&["produce", &topic], "all\n");
+    assert!(nodes.node_mut(3).stop().success());
+    let (data, snapshot) = (nodes.node(1).data_dir(), nodes.node(1).home().join("snapshot"));
+    signal(nodes.node(1), Signal::STOP);
+    assert!(Command::new("cp").arg("-a").args([&data, &snapshot]).status().unwrap().success());
+    signal(nodes.node(1), Signal::CONT);
+    nodes.ottla(&["produce", &topic], "acknowledged\n");
+    [2, 1].into_iter().for_each(|id| nodes.node_mut(id).kill());
+    fs::remove_dir_all(&data).unwrap();
+    fs::rename(&snapshot, &data).unwrap();
+    [1, 3].into_iter().for_each(|id| nodes.node_mut(id).start_again_there());
+    nodes.until(&topic, "two replicas are in sync", |partitions| partitions[0].isr.contains(&3));
+    assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "0");
+
+    nodes.node_mut(2).start_again_there();
+    assert_eventually!(
+        metric(&controller, "ottla_unclean_leader_elections_total") == "1",
+        "the election counts as clean"
+    );
+    assert!(nodes.node_mut(2).stop().success());
+    nodes.node_mut(2).start_again_there();
+    nodes.until_in_sync(&topic);
+    let quarantine = nodes.node(2).data_dir().join(format!("quarantine/{topic}-0"));
+    let (code, said) = ended(nodes.node(1), &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains(&format!("node 2 has them in {}", quarantine.display())), "{said}");
+    fs::remove_dir_all(quarantine).unwrap();
+    assert_eventually!(ended(nodes.node(1), &["cluster", "--check"]).0 == Some(0), "the finding stays");
+    assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "1");
 }
 
 /// Returns whether a batch is the marker of a transaction, and still has its record.

@@ -28,7 +28,7 @@ const ATTEMPTS: usize = 15;
 /// The time that the operator waits for the controller to create the copy.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time of each deletion, and a delay that no simulation outlasts.
-const KEEP: KeepDeleted = KeepDeleted { now_ms: 0, default_delay_ms: i64::MAX / 2 };
+const KEEP: KeepDeleted = KeepDeleted { now_ms: 0, is_clock_in_doubt: false, default_delay_ms: i64::MAX / 2 };
 
 /// Forks one of the topics. Deletes a fork that is not compacted, and undeletes it.
 pub(crate) fn fork_and_undelete(world: &mut World) -> Result<(), Violation> {

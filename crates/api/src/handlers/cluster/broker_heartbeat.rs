@@ -9,7 +9,7 @@ use metadata::decide::ReportLogDirs;
 use net::Outbox;
 use record::{BrokerId, Offset};
 use wire::ErrorCode;
-use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
+use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse, NO_TIME};
 
 use crate::call::{Call, HandlerResult};
 
@@ -35,6 +35,7 @@ pub fn handle(call: &Call<'_>, request: BrokerHeartbeatRequest<'_>, outbox: &mut
         cordoned: request.cordoned_log_dirs.as_ref().map(|dirs| dirs.iter().collect()),
     };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
+    let (broker, clock_ms) = (heartbeat.broker, request.clock_ms);
     HandlerResult::later(async move {
         if !report.offline.is_empty() || report.cordoned.is_some() {
             // A refusal is that of the heartbeat, too.
@@ -45,6 +46,10 @@ pub fn handle(call: &Call<'_>, request: BrokerHeartbeatRequest<'_>, outbox: &mut
                 is_caught_up: reply.is_caught_up,
                 is_fenced: reply.is_fenced,
                 should_shut_down: reply.should_shut_down,
+                majority_clock_ms: {
+                    let time = node.cluster.peers.compare_clocks(broker, clock_ms, &node.clock, node.view().image());
+                    if clock_ms == NO_TIME { NO_TIME } else { time }
+                },
                 ..Default::default()
             },
             Err(error) => BrokerHeartbeatResponse { error_code: error.code(), ..Default::default() },

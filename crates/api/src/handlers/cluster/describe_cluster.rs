@@ -88,7 +88,8 @@ fn respond_with_status(
         true => config::overridden(&node.config, call.view.image()),
         false => Vec::new(),
     };
-    let status = node_status::status(node, call.view, &health, &overridden);
+    let losses = node_status::losses(node, call.view);
+    let status = node_status::status(node, call.view, &health, &overridden, &losses);
     call.respond(outbox, &DescribeClusterResponse { status, ..response });
 }
 

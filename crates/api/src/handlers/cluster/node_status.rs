@@ -1,10 +1,13 @@
 //! The status that only a node itself can report to operators: its contact with the quorum, its replicas that are
-//! offline, its settings that are not in force, and the features that are off.
+//! offline, its lost records, its clock, its settings that are not in force, and the features that are off.
 
 use cluster::peers::QuorumHealth;
 use config::OverriddenConfigValue;
+use host::{ClockDoubt, absolute};
 use partitions::view::View;
-use wire::messages::describe_cluster::{NodeStatus, OverriddenSetting, StatusVoter};
+use record::Offset;
+use storage::LossKind;
+use wire::messages::describe_cluster::{self, NodeStatus, OverriddenSetting, StatusLoss, StatusVoter};
 
 use crate::node::Node;
 
@@ -34,13 +37,56 @@ pub fn tell_of_unused_features(node: &Node) {
     }
 }
 
+/// Records that a partition has lost, with the texts that [`StatusLoss`] refers to.
+pub struct Loss {
+    topic: String,
+    partition_index: i32,
+    kind: i8,
+    end: Offset,
+    note_path: String,
+}
+
+/// Returns the losses of records on this node that nobody has dealt with. Does no I/O.
+pub fn losses(node: &Node, view: &View) -> Vec<Loss> {
+    let dirs = &node.partitions.log_dirs;
+    let waiting = dirs.lost.waiting().into_iter().filter_map(|((topic_id, index), end)| {
+        let topic = view.topic_by_id(topic_id).filter(|topic| topic.is_offline(index))?.name.to_string();
+        Some(Loss { topic, partition_index: index.0, kind: describe_cluster::MISSING, end, note_path: String::new() })
+    });
+    let notes = dirs.all().iter().flat_map(|dir| dir.loss_notes().into_iter().map(move |note| (dir, note)));
+    let noted = notes.filter_map(|(dir, note)| {
+        let kind = match note.kind {
+            LossKind::Truncated => describe_cluster::TRUNCATED,
+            LossKind::Replaced => describe_cluster::REPLACED,
+            // The note may have outlived its topic.
+            LossKind::Missing => return None,
+        };
+        let ((topic, index), note_path) = (note.log.rsplit_once('-')?, absolute(&dir.loss_note_path(&note)));
+        Some(Loss { topic: topic.to_owned(), partition_index: index.parse().ok()?, kind, end: note.end, note_path })
+    });
+    waiting.chain(noted).collect()
+}
+
 /// Returns the status of the node for a DescribeCluster response.
 pub fn status<'s>(
     node: &Node,
     view: &View,
     health: &'s QuorumHealth,
     overridden: &'s [OverriddenConfigValue],
+    losses: &'s [Loss],
 ) -> NodeStatus<'s> {
+    let loss = |loss: &'s Loss| StatusLoss {
+        topic: &loss.topic,
+        partition_index: loss.partition_index,
+        kind: loss.kind,
+        end_offset: loss.end.0,
+        note_path: &loss.note_path,
+    };
+    let (clock_jump_ms, clock_ahead_ms) = match node.clock.doubt() {
+        Some(ClockDoubt::Jumped(ms)) => (ms, 0),
+        Some(ClockDoubt::Differs(ms)) => (0, ms),
+        Some(ClockDoubt::Unconfirmed) | None => (0, 0),
+    };
     let voter = |voter: &'s quorum::QuorumReplica| {
         let endpoint = voter.member.endpoints.first();
         StatusVoter {
@@ -70,5 +116,8 @@ pub fn status<'s>(
         overridden_settings: overridden.iter().map(setting).collect(),
         exempts_adding_replicas: view.image().exempts_adding_replicas()
             && view.image().brokers().all(|broker| broker.is_self_healing()),
+        clock_jump_ms,
+        clock_ahead_ms,
+        losses: losses.iter().map(loss).collect(),
     }
 }

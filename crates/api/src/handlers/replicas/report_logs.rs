@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use metadata::MetadataOp;
-use metadata::decide::{LeaderEpochOffsetRange, RecoverPartitions, ReplicaLog};
+use metadata::decide::{LeaderEpochOffsetRange, RecoverPartitions, RefutedElection, ReplicaLog};
 use net::Outbox;
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex};
 use wire::ErrorCode;
@@ -17,7 +17,13 @@ pub fn handle(call: &Call<'_>, request: ReportLogsRequest<'_>, _outbox: &mut Out
     let entry =
         |log: ReportedLog<'_>| ((log.topic_id, PartitionIndex(log.partition_index)), vec![replica_log(&request, &log)]);
     let logs = request.logs.iter().take(RecoverPartitions::LOGS_MAX).map(entry).collect();
-    let intent = MetadataOp::RecoverPartitions(RecoverPartitions { logs, starting: Vec::new() });
+    let refuted = request.refuted.iter().take(RecoverPartitions::LOGS_MAX).map(|election| RefutedElection {
+        topic_id: election.topic_id,
+        index: PartitionIndex(election.partition_index),
+        leader_epoch: LeaderEpoch(election.leader_epoch),
+    });
+    let report = RecoverPartitions { logs, starting: Vec::new(), refuted: refuted.collect() };
+    let intent = MetadataOp::RecoverPartitions(report);
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
         let error_code = node.cluster.control.ask(intent).await.map_or_else(|error| error.code(), |_| ErrorCode::NONE);

@@ -92,7 +92,7 @@ fn check(call: &Call<'_>, request: &CopyTopicRequest<'_>) -> Result<CheckedCopy,
         check_configs: config::topic::check,
         partitions: Vec::new(),
     };
-    let source = intent.check(image, call.node.clock.now_ms()).map_err(|refusal| refusal_error(&refusal))?;
+    let source = intent.check(image, call.node.clock.expiry_ms()).map_err(|refusal| refusal_error(&refusal))?;
     if !request.validate_only {
         call.mutations(0).spend(source.partitions.len())?;
     }

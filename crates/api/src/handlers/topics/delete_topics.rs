@@ -57,7 +57,8 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
 async fn delete(node: &Node, topics: &[TopicSelector]) -> Result<Vec<TopicDeletionResult>, ControllerCommandError> {
     let delay = node.topic_defaults(node.view().image()).deleted_topic_delay;
     let default_delay_ms = i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
-    let keep = Some(KeepDeleted { now_ms: node.clock.now_ms(), default_delay_ms });
+    let is_clock_in_doubt = node.clock.doubt().is_some();
+    let keep = Some(KeepDeleted { now_ms: node.clock.stamp_ms(), is_clock_in_doubt, default_delay_ms });
     match node.cluster.control.delete_topics(DeleteTopics { topics: topics.to_vec(), keep }).await {
         // A deletion must work on a full disk, which may have room only for the smaller records.
         Err(ControllerCommandError::DiskFull) => {

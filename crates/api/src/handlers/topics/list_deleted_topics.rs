@@ -30,7 +30,7 @@ pub fn handle(call: &Call<'_>, request: ListDeletedTopicsRequest<'_>, outbox: &m
     {
         return result;
     }
-    let now_ms = call.node.clock.now_ms();
+    let now_ms = call.node.clock.expiry_ms();
     let topics = visible(call, |kept| request.name.is_none_or(|name| *name == *kept.name) && !kept.is_expired(now_ms));
     match support {
         // Topics that were kept before an older node registered are still listed, so that they can be discarded.

@@ -173,7 +173,7 @@ async fn complete_verification(
     version: i16,
 ) -> Result<(), ErrorCode> {
     let (partition, producer) = (shard.partition(), identity(request.producer_id, request.producer_epoch));
-    let now = Timestamp(node.clock.now_ms());
+    let now = Timestamp(node.clock.stamp_ms());
     let begun = partition.begin_verification(producer.id, producer.epoch, 0, now);
     let Some(verification_guard) = begun.map_err(|_| ErrorCode::INVALID_PRODUCER_EPOCH)? else { return Ok(()) };
     let topic = view.topic(OFFSETS_TOPIC).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;

@@ -27,7 +27,7 @@ type MarkerErrorCodes = BTreeMap<i64, BTreeMap<Arc<str>, BTreeMap<i32, ErrorCode
 
 /// Writes the markers, and responds when they are safe. The sender needs CLUSTER_ACTION or ALTER on the cluster.
 pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
-    let (node, now, responder) = (call.node, Timestamp(call.node.clock.now_ms()), call.responder());
+    let (node, now, responder) = (call.node, Timestamp(call.node.clock.stamp_ms()), call.responder());
     let authorization = call.authorization();
     // `may` first, so that a broker, which needs only CLUSTER_ACTION, causes no denial in the logs.
     let checked = match authorization.may(Operation::Alter, Resource::CLUSTER) {

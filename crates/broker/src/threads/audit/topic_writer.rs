@@ -147,7 +147,7 @@ impl AuditTopicWriter {
     /// Appends lines to a partition that this node leads. A single node may have no login with which it could connect
     /// to itself.
     async fn append(&self, partition: &Arc<Partition>, lines: &[String]) -> Result<(), KafkaError> {
-        let now = Timestamp(self.node.clock.now_ms());
+        let now = Timestamp(self.node.clock.stamp_ms());
         let rules = partition.rules(now);
         let codec = rules.encoding.map_or(Compression::None, |encoding| encoding.compression);
         let batch = encode(lines, codec, now);
@@ -164,7 +164,7 @@ impl AuditTopicWriter {
         let led: Vec<_> = topic.partitions().filter_map(|(index, one)| one.leader.map(|_| index)).collect();
         let preferred = usize::try_from(self.node.config.node_id.0).unwrap_or(0) % led.len().max(1);
         let index = *led.get(preferred).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
-        let batch = encode(lines, Compression::None, Timestamp(self.node.clock.now_ms()));
+        let batch = encode(lines, Compression::None, Timestamp(self.node.clock.stamp_ms()));
         self.links.produce(topic, index, &batch, WRITE_MAX).await
     }
 }

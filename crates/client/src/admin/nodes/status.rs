@@ -5,6 +5,7 @@ use std::time::Duration;
 use record::BrokerId;
 use wire::messages::describe_cluster::{self, DescribeClusterRequest, DescribeClusterResponse};
 
+use super::losses::RecordLoss;
 use super::registration::{RegisteredBroker, registered};
 use crate::{Address, Admin, CallError, Refusal, RequestError};
 
@@ -47,6 +48,12 @@ pub struct NodeStatus {
     /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`, so that partitions take
     /// records meanwhile. They do count in a cluster with nodes of Apache Kafka or of earlier releases.
     pub exempts_adding_replicas: bool,
+    /// The milliseconds by which the node's clock has jumped ahead, or back if negative; 0 if the node believes it.
+    pub clock_jump_ms: i64,
+    /// The milliseconds by which the node's clock is ahead of the majority's, or behind if negative; 0 if they agree.
+    pub clock_ahead_ms: i64,
+    /// The losses of records on the node that nobody has dealt with.
+    pub losses: Vec<RecordLoss>,
 }
 
 /// A setting of a node's start for which the cluster has stored another value.
@@ -119,6 +126,9 @@ impl NodeStatus {
             offline_replicas: usize::try_from(status.offline_replicas).unwrap_or(0),
             overridden: status.overridden_settings.iter().map(setting).collect(),
             exempts_adding_replicas: status.exempts_adding_replicas,
+            clock_jump_ms: status.clock_jump_ms,
+            clock_ahead_ms: status.clock_ahead_ms,
+            losses: status.losses.iter().map(RecordLoss::from_wire).collect(),
         }
     }
 }

@@ -15,7 +15,7 @@ use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegis
 
 use super::registration_fields::{features, listeners};
 use super::task_dependencies::{BrokerLifecycleContext, LifecycleEnd};
-use crate::peers::Peers;
+use crate::peers::{Peers, clock_comparison};
 
 /// The longest time until the broker notices that a log directory has failed.
 const DIRS_CHECK: Duration = Duration::from_millis(500);
@@ -68,7 +68,7 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
             BrokerLifecycleAction::Heartbeat(heartbeat) => {
                 // Before the heartbeat, so that a change of the controller during it still ends the lease.
                 active.mark_unchanged();
-                let beat = beat(peers, &lifecycle.registration, heartbeat).await;
+                let beat = beat(peers, &lifecycle, heartbeat).await;
                 let (interval, lease) = interval_and_lease(peers, &lifecycle);
                 manager.set_heartbeat_interval(interval);
                 if beat.renews_lease {
@@ -163,12 +163,12 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
     }
 }
 
-async fn beat(peers: &Peers, registration: &RegisterBroker, heartbeat: observer::Heartbeat) -> HeartbeatResult {
+async fn beat(peers: &Peers, lifecycle: &BrokerLifecycleContext, heartbeat: observer::Heartbeat) -> HeartbeatResult {
     let epoch = heartbeat.epoch;
     let is_active = peers.0.quorum.borrow().is_active;
     let (response, connection) = match is_active {
-        true => (Some(beat_here(peers, registration, heartbeat).await), None),
-        false => beat_there(peers, registration, heartbeat).await.unzip(),
+        true => (Some(beat_here(peers, lifecycle, heartbeat).await), None),
+        false => beat_there(peers, lifecycle, heartbeat).await.unzip(),
     };
     let Some(BrokerHeartbeatResponse { error_code, is_caught_up, is_fenced, should_shut_down, .. }) = response else {
         return HeartbeatResult { answer: BrokerLifecycleResponse::Nothing, renews_lease: false, connection };
@@ -180,9 +180,10 @@ async fn beat(peers: &Peers, registration: &RegisterBroker, heartbeat: observer:
 /// Sends a heartbeat to the controller of this node.
 async fn beat_here(
     peers: &Peers,
-    registration: &RegisterBroker,
+    lifecycle: &BrokerLifecycleContext,
     heartbeat: observer::Heartbeat,
 ) -> BrokerHeartbeatResponse {
+    let BrokerLifecycleContext { registration, clock, images, .. } = lifecycle;
     let report = ReportLogDirs {
         broker: registration.id,
         broker_epoch: heartbeat.epoch,
@@ -200,6 +201,8 @@ async fn beat_here(
     };
     match peers.control().heartbeat(heartbeat).await {
         Ok(HeartbeatReply { is_caught_up, is_fenced, should_shut_down }) => {
+            let image = Arc::clone(&images.borrow());
+            peers.compare_clocks(registration.id, clock.believed_ms(), clock, &image);
             BrokerHeartbeatResponse { is_caught_up, is_fenced, should_shut_down, ..Default::default() }
         }
         Err(error) => BrokerHeartbeatResponse { error_code: error.code(), ..Default::default() },
@@ -209,9 +212,10 @@ async fn beat_here(
 /// Sends a heartbeat to the active controller on another node. Returns `None` without a readable response.
 async fn beat_there(
     peers: &Peers,
-    registration: &RegisterBroker,
+    lifecycle: &BrokerLifecycleContext,
     heartbeat: observer::Heartbeat,
 ) -> Option<(BrokerHeartbeatResponse, Arc<Connection>)> {
+    let BrokerLifecycleContext { registration, clock, .. } = lifecycle;
     let request = BrokerHeartbeatRequest {
         broker_id: registration.id.0,
         broker_epoch: heartbeat.epoch,
@@ -220,11 +224,17 @@ async fn beat_there(
         want_shut_down: heartbeat.want_shut_down,
         offline_log_dirs: heartbeat.offline_log_dirs.into_iter().collect(),
         cordoned_log_dirs: heartbeat.cordoned_log_dirs.map(|dirs| dirs.into_iter().collect()),
+        clock_ms: clock.believed_ms(),
     };
     let deadline = deadline(peers);
     let connection = peers.heartbeat_connection(deadline).await?;
     let response = timeout_at(deadline, connection.call(&request)).await.ok()?.ok()?;
-    Some((response.read().ok()?, connection))
+    let response: BrokerHeartbeatResponse = response.read().ok()?;
+    // A response that has waited while this process was frozen tells an old time.
+    if response.error_code.is_none() && Instant::now() <= deadline {
+        clock_comparison::compare(clock, response.majority_clock_ms);
+    }
+    Some((response, connection))
 }
 
 fn deadline(peers: &Peers) -> Instant {

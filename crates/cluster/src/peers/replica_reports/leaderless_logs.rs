@@ -1,4 +1,5 @@
 //! Reports this broker's logs of partitions without a leader to the active controller, which may be this node's own.
+//! Also reports the elections whose leaders have turned out to lack records of this broker.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,12 +7,12 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use metadata::decide::{RecoverPartitions, ReplicaLog, ReplicaLogs};
 use metadata::{Image, MetadataOp};
-use partitions::hosting::PossiblyIncompleteReplicas;
+use partitions::hosting::{PossiblyIncompleteReplicas, refuted_elections};
 use partitions::view::View;
 use record::{PartitionIndex, TopicId};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
-use wire::messages::report_logs::{ReportLogsRequest, ReportedEpoch, ReportedLog};
+use wire::messages::report_logs::{ReportLogsRequest, ReportedElection, ReportedEpoch, ReportedLog};
 
 use crate::peers::Peers;
 
@@ -35,9 +36,16 @@ impl Peers {
             images.borrow_and_update();
             let view = published.load_full();
             let logs = doubts.leaderless_logs(&view, self.0.node);
-            let is_waiting = !logs.is_empty();
+            // A follower that has refuted an election goes on to join the in-sync set, which changes the view.
+            let mut refuted = refuted_elections(&view);
+            let is_waiting = !logs.is_empty() || !refuted.is_empty();
             if is_waiting && self.has_comparing_controller(view.image()) {
                 self.send_logs(logs).await;
+                // The next report has the rest.
+                refuted.truncate(RecoverPartitions::LOGS_MAX);
+                if !refuted.is_empty() {
+                    self.send_report(RecoverPartitions { refuted, ..Default::default() }).await;
+                }
             }
             // The wait may be long, and an old view keeps retired partitions alive.
             drop(view);
@@ -63,21 +71,29 @@ impl Peers {
         let mut rest = logs.into_iter().peekable();
         while rest.peek().is_some() {
             let logs: ReplicaLogs = rest.by_ref().take(RecoverPartitions::LOGS_MAX).collect();
-            if self.0.quorum.borrow().is_active {
-                let recovery = RecoverPartitions { logs, starting: Vec::new() };
-                let _ = self.control().ask(MetadataOp::RecoverPartitions(recovery)).await;
-            } else {
-                let _ = self.call_active(&request(&logs), Instant::now() + self.0.connect.request_timeout).await;
-            }
+            self.send_report(RecoverPartitions { logs, ..Default::default() }).await;
+        }
+    }
+
+    async fn send_report(&self, report: RecoverPartitions) {
+        if self.0.quorum.borrow().is_active {
+            let _ = self.control().ask(MetadataOp::RecoverPartitions(report)).await;
+        } else {
+            let _ = self.call_active(&request(&report), Instant::now() + self.0.connect.request_timeout).await;
         }
     }
 }
 
-/// Returns the request for `logs`, which are those of one broker.
-fn request(logs: &ReplicaLogs) -> ReportLogsRequest<'static> {
-    let all = || logs.iter().flat_map(|(key, logs)| logs.iter().map(|log| (*key, log)));
+/// Returns the request for the `report` of one broker.
+fn request(report: &RecoverPartitions) -> ReportLogsRequest<'static> {
+    let refuted = report.refuted.iter().map(|election| ReportedElection {
+        topic_id: election.topic_id,
+        partition_index: election.index.0,
+        leader_epoch: election.leader_epoch.0,
+    });
+    let all = || report.logs.iter().flat_map(|(key, logs)| logs.iter().map(|log| (*key, log)));
     let (broker_id, broker_epoch) = all().next().map_or((-1, -1), |(_, log)| (log.broker.0, log.broker_epoch));
-    ReportLogsRequest { broker_id, broker_epoch, logs: all().map(reported).collect() }
+    ReportLogsRequest { broker_id, broker_epoch, logs: all().map(reported).collect(), refuted: refuted.collect() }
 }
 
 fn reported(((topic_id, index), log): ((TopicId, PartitionIndex), &ReplicaLog)) -> ReportedLog<'static> {

@@ -1,9 +1,11 @@
-//! `ottla cluster elect`: gives partitions a leader without the nodes that they wait for.
+//! `ottla cluster elect`: gives partitions a leader without the nodes or the lost logs that they wait for.
 
 use client::{Admin, BrokerId, ErrorCode, TopicPartition};
 use serde_json::json;
+use tooling::cluster::node_statuses::NodeStatuses;
 use tooling::formatting::plural;
 
+use super::lost_logs::LostLogs;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::confirmation::confirm;
 use crate::output::OutputFormat;
@@ -19,7 +21,10 @@ Examples:
 
 A partition without a leader waits for nodes that may have acknowledged records which the running nodes lack. This command makes
 the running replica with the best log the leader. Records that only the absent nodes have are then missing from the partition.
-A node of Ottla that returns moves them to the directory `quarantine` of its log.";
+A node of Ottla that returns moves them to the directory `quarantine` of its log.
+
+A partition also waits if the log of its only replica is missing after a crash. This command lets it go on with an empty log,
+at the last offset that is known.";
 
 /// Go on without the nodes that partitions wait for; records that only they have are lost to the partitions
 #[derive(Debug, clap::Args)]
@@ -32,15 +37,32 @@ pub struct UncleanElectionArgs {
     yes: bool,
 }
 
+impl UncleanElectionArgs {
+    fn includes(&self, topic: &str) -> bool {
+        self.topics.is_empty() || self.topics.iter().any(|name| name == topic)
+    }
+}
+
 /// Holds an unclean election in each partition without a leader. Fails if any is left without one.
-pub async fn run(args: &UncleanElectionArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let leaderless = leaderless(args, admin).await?;
-    if !leaderless.is_empty() {
-        let count = plural(leaderless.len() as u64, "partition");
-        let question = format!("Records that only absent nodes have will be missing from {count}. Continue?");
+pub async fn run(
+    args: &UncleanElectionArgs,
+    admin: &Admin,
+    nodes: &NodeStatuses,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
+    let lost = LostLogs::of(nodes, |topic| args.includes(topic));
+    let mut leaderless = leaderless(args, admin).await?;
+    leaderless.retain(|partition| !lost.partitions.contains(partition));
+    let absent = if lost.partitions.is_empty() { "absent nodes" } else { "absent nodes or lost logs" };
+    let waiting = leaderless.len() + lost.partitions.len();
+    if waiting > 0 {
+        let count = plural(waiting as u64, "partition");
+        let question = format!("Records that only {absent} have will be missing from {count}. Continue?");
         confirm(args.yes, &question, "nothing was changed")?;
     }
-    let (mut elected, mut refused) = (Vec::new(), Vec::new());
+    lost.accept(admin).await?;
+    let mut elected: Vec<String> = lost.partitions.iter().map(ToString::to_string).collect();
+    let mut refused = Vec::new();
     for partitions in leaderless.chunks(PARTITIONS_MAX) {
         for (partition, result) in admin.elect_unclean_leaders(Some(partitions)).await? {
             match result {
@@ -54,10 +76,10 @@ pub async fn run(args: &UncleanElectionArgs, admin: &Admin, output: OutputFormat
             }
         }
     }
-    let text = match leaderless.len() {
+    let text = match waiting {
         0 => "every partition has a leader".to_owned(),
         _ => format!(
-            "elected the leaders of {}; records that only absent nodes had are missing",
+            "elected the leaders of {}; records that only {absent} had are missing",
             plural(elected.len() as u64, "partition")
         ),
     };
@@ -75,7 +97,7 @@ async fn leaderless(args: &UncleanElectionArgs, admin: &Admin) -> Result<Vec<Top
         return Err(CommandError::of(CommandFailureKind::Existence, format!("the cluster has no topic {unknown:?}")));
     }
     let mut leaderless = Vec::new();
-    for topic in topics.iter().filter(|topic| args.topics.is_empty() || args.topics.contains(&topic.name)) {
+    for topic in topics.iter().filter(|topic| args.includes(&topic.name)) {
         let partitions = topic.partitions.iter().filter(|partition| partition.leader == BrokerId::NONE);
         leaderless.extend(partitions.map(|one| TopicPartition { topic: topic.name.clone(), partition: one.index }));
     }

@@ -11,19 +11,20 @@
 //! | neither | all replicas, because each may have committed records that the others have lost |
 //!
 //! A restored snapshot makes the claim, too. That is why other logs must confirm it, why a higher high watermark
-//! refutes it, and why a log that supersedes it wins.
+//! refutes it, and why a log that supersedes it wins. If the other logs are as old as the snapshot, the claim passes. So
+//! the metadata remember such an election, and it counts as unclean once an absent replica returns with more records.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use record::planted::{self, Bug};
-use record::{BrokerId, Offset, PartitionIndex, TopicId};
+use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use super::partition_change::{
     ElectedLeader, PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults,
 };
 use super::replica_log_comparison::ReplicaLog;
 use crate::decide::decision::ControllerDecision;
-use crate::records::PartitionChangeRecord;
+use crate::records::{DoubtfulElection, PartitionChangeRecord};
 use crate::{Image, Record};
 
 /// The logs that replicas have described, by partition.
@@ -37,6 +38,48 @@ pub struct RecoverPartitions {
     pub logs: ReplicaLogs,
     /// The fenced brokers that send heartbeats, and so will describe their logs soon. The controller fills this in.
     pub starting: Vec<BrokerId>,
+    /// The doubtful elections whose leaders have turned out to lack records of the reporting broker.
+    pub refuted: Vec<RefutedElection>,
+}
+
+/// A doubtful election whose leader lacks records that may have been committed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RefutedElection {
+    /// The id of the topic.
+    pub topic_id: TopicId,
+    /// The number of the partition in its topic.
+    pub index: PartitionIndex,
+    /// The leader epoch that began with the election.
+    pub leader_epoch: LeaderEpoch,
+}
+
+impl RefutedElection {
+    /// Returns whether the election still counts as clean in `image`.
+    pub fn is_news(&self, image: &Image) -> bool {
+        let partition = image.topic_by_id(self.topic_id).and_then(|topic| topic.partition(self.index));
+        let clean = DoubtfulElection { leader_epoch: self.leader_epoch, is_unclean: false };
+        clean != DoubtfulElection::default() && partition.is_some_and(|known| known.doubtful_election() == clean)
+    }
+
+    fn record(&self) -> PartitionChangeRecord {
+        let doubtful_election = DoubtfulElection { leader_epoch: self.leader_epoch, is_unclean: true };
+        PartitionChangeRecord {
+            topic_id: self.topic_id,
+            partition_id: self.index,
+            doubtful_election,
+            ..Default::default()
+        }
+    }
+}
+
+/// Returns the elections that `records` declare unclean after the fact.
+pub fn refuted_elections(records: &[Record]) -> impl Iterator<Item = RefutedElection> {
+    records.iter().filter_map(|record| {
+        let Record::PartitionChange(change) = record else { return None };
+        let DoubtfulElection { leader_epoch, is_unclean } = change.doubtful_election;
+        let is_afterwards = is_unclean && change.leader == PartitionChangeRecord::SAME_LEADER;
+        is_afterwards.then_some(RefutedElection { topic_id: change.topic_id, index: change.partition_id, leader_epoch })
+    })
 }
 
 impl RecoverPartitions {
@@ -59,7 +102,10 @@ pub(crate) fn decide(
         let accepts_loss = rules.permits_unclean_election(topic) && !comparison.lacks_any(&intent.starting);
         comparison.elect(&intent.starting, accepts_loss)
     };
-    ControllerDecision { records: intent.logs.iter().filter_map(recover).map(Record::from).collect(), reply: () }
+    let refuted: BTreeSet<_> = intent.refuted.iter().filter(|election| election.is_news(image)).collect();
+    // First, so that a new doubtful election of the same partition replaces the old one.
+    let changes = refuted.into_iter().map(RefutedElection::record).chain(intent.logs.iter().filter_map(recover));
+    ControllerDecision { records: changes.map(Record::from).collect(), reply: () }
 }
 
 /// Returns the change that elects the best of the live replicas, without waiting for absent ones; `None` if there is
@@ -137,7 +183,12 @@ impl<'a> ReplicaLogComparison<'a> {
             recovered: Some(ElectedLeader { leader: leader.broker, is_clean }),
             ..TargetPartitionState::present(partition)
         };
-        self.rules.change(self.known, wanted)
+        let mut change = self.rules.change(self.known, wanted)?;
+        if !is_clean || !is_certain && self.absent().any(|id| self.had_all_records(id)) {
+            let leader_epoch = partition.after(&change).leader_epoch;
+            change.doubtful_election = DoubtfulElection { leader_epoch, is_unclean: !is_clean };
+        }
+        Some(change)
     }
 
     /// Returns whether enough other logs are present to show that `claim` is no restored snapshot: one of every set of

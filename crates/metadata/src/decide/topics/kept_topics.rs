@@ -19,6 +19,8 @@ const KEPT_BYTES_MAX: usize = 4 << 20;
 pub struct KeepDeleted {
     /// The present time, in milliseconds since 1970.
     pub now_ms: i64,
+    /// `true` if the clock is in doubt, so that no topic expires by it.
+    pub is_clock_in_doubt: bool,
     /// The time for which a topic without an own `file.delete.delay.ms` is kept, in milliseconds.
     pub default_delay_ms: i64,
 }
@@ -29,9 +31,12 @@ pub(super) fn keep<'a>(image: &Image, keep: KeepDeleted, deleted: impl Iterator<
     if check_support(image).is_err() {
         return Vec::new();
     }
+    // A topic that is to be kept for no time at all needs no clock to expire.
+    let has_expired =
+        |kept: &KeptTopicRecord| kept.is_expired(if keep.is_clock_in_doubt { kept.deleted_ms } else { keep.now_ms });
     let mut room = KEPT_BYTES_MAX;
     let mut stays = |kept: &KeptTopicRecord| {
-        let left = room.checked_sub(memory(kept)).filter(|_| !kept.is_expired(keep.now_ms));
+        let left = room.checked_sub(memory(kept)).filter(|_| !has_expired(kept));
         room = left.unwrap_or(room);
         left.is_some()
     };

@@ -39,6 +39,7 @@ struct ScheduledTask {
     task: PeriodicTaskKind,
     every: Duration,
     due: Duration,
+    has_run: bool,
 }
 
 /// The shortest interval of a periodic task. Apache Kafka allows intervals of 0, which would keep a CPU core busy.
@@ -52,6 +53,7 @@ impl TaskSchedule {
             task,
             every: every.max(INTERVAL_MIN),
             due: now.saturating_add(delay),
+            has_run: false,
         };
         let checkpoint = intervals.recovery_checkpoint.min(intervals.start_checkpoint);
         TaskSchedule([
@@ -74,8 +76,14 @@ impl TaskSchedule {
     /// `now`. Returns `None` if no task is due. A task that missed several runs is returned once.
     pub fn take_due(&mut self, now: Duration) -> Option<PeriodicTaskKind> {
         let entry = self.0.iter_mut().filter(|entry| entry.due <= now).min_by_key(|entry| entry.due)?;
-        entry.due = now.saturating_add(entry.every);
+        (entry.due, entry.has_run) = (now.saturating_add(entry.every), true);
         Some(entry.task)
+    }
+
+    /// Makes the periodic task `task` due at `now`, because its last run could not do all of its work. Does nothing
+    /// before its first run.
+    pub fn catch_up(&mut self, task: PeriodicTaskKind, now: Duration) {
+        self.0.iter_mut().filter(|entry| entry.task == task && entry.has_run).for_each(|entry| entry.due = now);
     }
 
     /// Makes the periodic task `task` due at `now`, before its interval is over.

@@ -4,15 +4,17 @@
 //! |---|---|
 //! | The leader lacks them, and they are known not to be committed | deleted |
 //! | The leader lacks them, and they may be committed | moved to `quarantine/` |
+//! | The same, if they are committed or older than a doubtful election | also noted as a loss, for the operator |
 //! | The follower copies them again, because of damage or compaction | kept in `previous/` until that is done |
 //! | The leader has deleted them, by retention or DeleteRecords | deleted |
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use record::planted::{self, Bug};
 use record::{LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 use replica::{InitialReplicaCopy, has_gap};
-use storage::{AppendError, CompactionSettings, Log, SegmentsBeforeRecopy};
+use storage::{AppendError, CompactionSettings, Log, LossKind, LossNote, SegmentsBeforeRecopy};
 
 use crate::partition::replication::FollowerState;
 
@@ -47,7 +49,16 @@ pub fn truncate(
     let was_compacted = start < end && log.dir().compacted_to(log.name())?.is_some_and(|compacted| compacted > to);
     // Records that may have been acknowledged are never deleted: this replica may have their last copy.
     let mut removed = if (to.max(start) < committed || was_compacted) && !planted::is(Bug::NothingIsQuarantined) {
-        let (dir, files) = log.truncate_to_quarantine(to)?;
+        let first = to.max(start);
+        // A leader that was in sync has all committed records, so only these others can have lost any.
+        let refutes = first < committed && log.epoch_at(first) < copy.doubtful_epoch;
+        let (dir, files) = if refutes || first < high_watermark.min(end) {
+            let note = LossNote { log: log.name().to_owned(), kind: LossKind::Truncated, end };
+            Arc::clone(log.dir()).note_loss(note, || log.truncate_to_quarantine(to))?
+        } else {
+            log.truncate_to_quarantine(to)?
+        };
+        copy.refuted_epoch = refutes.then_some(copy.doubtful_epoch).or(copy.refuted_epoch);
         RemovedSegmentFiles { files, quarantined: Some(dir), is_copied_anew: false }
     } else {
         RemovedSegmentFiles::deleted(log.truncate_to(to)?)
@@ -95,7 +106,8 @@ pub fn copy_anew(log: &mut Log, copy: &mut FollowerState, start: Offset) -> Resu
     copy.may_have_previous = true;
     let files = log.copy_anew(start)?;
     // The replica lacks committed records, whatever its cluster metadata says so far.
-    *copy = FollowerState::new(Offset(0));
+    let FollowerState { doubtful_epoch, refuted_epoch, .. } = *copy;
+    *copy = FollowerState { doubtful_epoch, refuted_epoch, ..FollowerState::new(Offset(0)) };
     Ok(RemovedSegmentFiles { files, quarantined: None, is_copied_anew: true })
 }
 

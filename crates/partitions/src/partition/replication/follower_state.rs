@@ -1,6 +1,6 @@
 //! Keeps what a follower must remember between two responses of its leader.
 
-use record::Offset;
+use record::{LeaderEpoch, Offset};
 use replica::InitialReplicaCopy;
 
 /// The state of a replica beside its log. It changes only while the log is locked.
@@ -18,12 +18,24 @@ pub struct FollowerState {
     pub is_in_sync: bool,
     /// `false` once the log is known to have no old segments that wait for a new copy.
     pub may_have_previous: bool,
+    /// The leader epoch that began with the partition's latest doubtful election; [`LeaderEpoch::NONE`] without one.
+    pub doubtful_epoch: LeaderEpoch,
+    /// The leader epoch of a doubtful election whose leader has lacked records of this replica.
+    pub refuted_epoch: Option<LeaderEpoch>,
 }
 
 impl FollowerState {
     /// Creates the state of a replica whose records below `may_be_committed` may be committed.
     pub fn new(may_be_committed: Offset) -> FollowerState {
-        FollowerState { may_be_committed, is_noted: false, fresh: None, is_in_sync: false, may_have_previous: true }
+        FollowerState {
+            may_be_committed,
+            is_noted: false,
+            fresh: None,
+            is_in_sync: false,
+            may_have_previous: true,
+            doubtful_epoch: LeaderEpoch::NONE,
+            refuted_epoch: None,
+        }
     }
 
     /// Applies newer cluster metadata, which has the replica in the in-sync set or not.

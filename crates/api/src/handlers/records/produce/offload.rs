@@ -61,7 +61,7 @@ pub fn append_on_pool(
             let _held = (reserved, turn);
             if appends.decompress_all(max_bytes, || has_acks_0 || !done.is_closed()) {
                 // Other batches may have been appended meanwhile, with later times than that of this turn.
-                appends.set_pool_append_time(Timestamp(clock.now_ms()));
+                appends.set_pool_append_time(Timestamp(clock.stamp_ms()));
                 // Fails when the connection has closed.
                 let _ = done.send(appends.append_all());
             }

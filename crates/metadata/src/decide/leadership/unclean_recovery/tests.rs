@@ -60,7 +60,11 @@ fn commit(image: &Image, defaults: &TopicReplicationDefaults, intent: &MetadataO
 }
 
 fn recovered(image: &Image, defaults: &TopicReplicationDefaults, texts: [&str; 3], starting: &[i32]) -> String {
-    let intent = MetadataOp::RecoverPartitions(RecoverPartitions { logs: logs(texts), starting: ids(starting) });
+    let intent = MetadataOp::RecoverPartitions(RecoverPartitions {
+        logs: logs(texts),
+        starting: ids(starting),
+        ..Default::default()
+    });
     state(&commit(image, defaults, &intent))
 }
 
@@ -111,6 +115,29 @@ fn the_best_log_leads_once_no_absent_one_can_be_better() {
 }
 
 #[test]
+fn only_an_election_that_relied_on_a_claim_can_be_refuted_and_only_once() {
+    for (before, texts, can_be_refuted) in [
+        ("elr 2 last 1", [SHORT, SHORT, "down"], true),
+        // The absent replica was behind, or the leader has not crashed.
+        ("last 0,1", [SHORT, SHORT, "down"], false),
+        ("elr 1,2", ["down", LONG, "down"], false),
+        // The election has been counted already.
+        ("last 1,2", [LONG_DOUBTFUL, SHORT_DOUBTFUL, NEW_DISK], false),
+    ] {
+        let elect = MetadataOp::RecoverPartitions(RecoverPartitions { logs: logs(texts), ..Default::default() });
+        let image = commit(&with_elr(&cluster_with(before, texts)), &TWO_IN_SYNC, &elect);
+        let leader_epoch = image.topic("t").unwrap().partitions[0].leader_epoch;
+        let election = RefutedElection { topic_id: uuid(50), index: PartitionIndex(0), leader_epoch };
+        let refute =
+            MetadataOp::RecoverPartitions(RecoverPartitions { refuted: vec![election; 2], ..Default::default() });
+        let counted = |image: &Image| refuted_elections(&decide(image, &TWO_IN_SYNC, &refute).unwrap().records).count();
+        assert_eq!(counted(&image), usize::from(can_be_refuted), "{before}");
+        let next = commit(&image, &TWO_IN_SYNC, &refute);
+        assert_eq!((counted(&next), state(&next)), (0, state(&image)), "{before}");
+    }
+}
+
+#[test]
 fn a_claim_is_enough_where_one_replica_commits_and_no_other_is_starting() {
     let texts = ["down", LONG, "down"];
     let image = with_elr(&cluster_with("last 1", texts));
@@ -127,7 +154,7 @@ fn logs_of_earlier_epochs_do_not_count() {
         ReplicaLog { leader_epoch: record::LeaderEpoch(3), ..current },
     ] {
         let logs = [((uuid(50), PartitionIndex(0)), vec![outdated])].into();
-        let intent = MetadataOp::RecoverPartitions(RecoverPartitions { logs, starting: Vec::new() });
+        let intent = MetadataOp::RecoverPartitions(RecoverPartitions { logs, ..Default::default() });
         assert_eq!(decide(&image, &TWO_IN_SYNC, &intent).unwrap().records, []);
     }
 }

@@ -22,7 +22,7 @@ fn cluster() -> Image {
 
 fn after_deletion() -> Image {
     let topics = vec![TopicSelector { name: None, id: uuid(50) }];
-    let keep = Some(KeepDeleted { now_ms: 0, default_delay_ms: 100 });
+    let keep = Some(KeepDeleted { now_ms: 0, is_clock_in_doubt: false, default_delay_ms: 100 });
     committed(&cluster(), &delete_topics::decide(&cluster(), &DeleteTopics { topics, keep }))
 }
 

@@ -18,7 +18,7 @@ fn create_and_delete(image: &mut Image, number: u8, partitions: usize, delay: Op
     let config = ConfigRecord::new(&ConfigResource::Topic("t".into()), "file.delete.delay.ms", delay.map(Arc::from));
     *image = after(image, vec![config.into()]);
     let topics = vec![TopicSelector { name: Some("t".into()), id: Uuid::ZERO }];
-    let keep = Some(KeepDeleted { now_ms, default_delay_ms: 100 });
+    let keep = Some(KeepDeleted { now_ms, is_clock_in_doubt: false, default_delay_ms: 100 });
     *image = committed(image, &delete_topics::decide(image, &DeleteTopics { topics, keep }));
     assert!(image.topic("t").is_none());
 }

@@ -1,0 +1,65 @@
+//! Records that partitions have lost, as nodes report them, and the way to go on without a lost log.
+
+use record::{Offset, PartitionIndex};
+use wire::messages::accept_lost_logs::{AcceptLostLogsRequest, AcceptLostLogsResponse, LostPartition};
+use wire::messages::describe_cluster::{MISSING, REPLACED, StatusLoss, TRUNCATED};
+
+use crate::{Address, Admin, Refusal, RequestError, TopicPartition};
+
+const SUBJECT: &str = "the lost logs";
+
+/// Records that a partition has lost, and that nobody has dealt with.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RecordLoss {
+    /// The partition that has lost the records.
+    pub partition: TopicPartition,
+    /// The way in which the records were lost.
+    pub kind: RecordLossKind,
+    /// The offset after the lost records, as far as it is known.
+    pub end: Offset,
+    /// The path of the node's note about the loss; empty for [`RecordLossKind::Missing`].
+    pub note_path: String,
+}
+
+/// The way in which a partition has lost records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum RecordLossKind {
+    /// The log of the only replica is missing, and the partition waits for [`Admin::accept_lost_logs`].
+    Missing,
+    /// The log of the only replica was missing, and the partition has gone on at its end.
+    Replaced,
+    /// The leader lacks records that were acknowledged, or may have been. The node has them in quarantine.
+    Truncated,
+    /// A node of a later release reports another kind.
+    Other,
+}
+
+impl RecordLoss {
+    pub(super) fn from_wire(loss: StatusLoss<'_>) -> RecordLoss {
+        let kind = match loss.kind {
+            MISSING => RecordLossKind::Missing,
+            REPLACED => RecordLossKind::Replaced,
+            TRUNCATED => RecordLossKind::Truncated,
+            _ => RecordLossKind::Other,
+        };
+        let partition =
+            TopicPartition { topic: loss.topic.to_owned(), partition: PartitionIndex(loss.partition_index) };
+        RecordLoss { partition, kind, end: Offset(loss.end_offset), note_path: loss.note_path.to_owned() }
+    }
+}
+
+impl Admin {
+    /// Lets `partitions` go on with empty logs on the broker at `address`, which reports them as
+    /// [`RecordLossKind::Missing`]. Returns before the logs exist; the broker then no longer reports them.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn accept_lost_logs(&self, address: &Address, partitions: &[TopicPartition]) -> Result<(), RequestError> {
+        let lost = partitions.iter().map(|one| LostPartition { topic: &one.topic, partition_index: one.partition.0 });
+        let frame =
+            self.client.call_own(address, &AcceptLostLogsRequest { partitions: lost.collect() }, SUBJECT).await?;
+        Ok(Refusal::check(frame.read::<AcceptLostLogsResponse>()?.error_code, || SUBJECT.to_owned())?)
+    }
+}

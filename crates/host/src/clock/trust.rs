@@ -1,0 +1,244 @@
+//! Decides whether data may expire by the wall clock. Reads no clock itself.
+//!
+//! Each time is an *offset*: the wall-clock time less the time since the boot, which nobody can set. The offset of a
+//! clock that runs undisturbed stays the same.
+//!
+//! | the wall clock | is trusted again |
+//! |---|---|
+//! | has jumped | when it is back, when it shows the majority's time, after an hour, or when the disk is short |
+//! | differs from the majority's | only when it shows the majority's time |
+//! | is new to this process | when it has been compared, after an hour, or when the disk is short |
+
+use std::fmt::{self, Display, Formatter};
+
+/// The largest difference between two times that counts as none, in milliseconds.
+const TOLERANCE_MS: u64 = 5 * 60 * 1000;
+/// The time after which a node believes its clock without proof, in milliseconds.
+const PATIENCE_MS: i64 = 60 * 60 * 1000;
+/// The longest stop over a reboot after which a lone node trusts its clock at once, in milliseconds.
+const STOP_MS_MAX: i64 = 24 * PATIENCE_MS;
+
+/// The reason why nothing may expire by the wall clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClockDoubt {
+    /// The process has started, and nothing has confirmed the time yet.
+    Unconfirmed,
+    /// The clock was set ahead by this number of milliseconds; back if it is negative.
+    Jumped(i64),
+    /// The clock is ahead of the majority's by this number of milliseconds; behind if it is negative.
+    Differs(i64),
+}
+
+/// The time that a process believed, which the next process on the same data compares its clock with.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClockNote {
+    pub(super) boot_id: String,
+    pub(super) believed: Reading,
+}
+
+/// One reading of both clocks, in milliseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Reading {
+    pub(super) wall: i64,
+    pub(super) since_boot: i64,
+}
+
+/// The knowledge of a node about its wall clock.
+#[derive(Debug)]
+pub(super) struct ClockTrust {
+    /// The offset that the node believes. It follows small corrections of the clock.
+    believed: i64,
+    /// The first reading after a jump that the node doesn't believe.
+    jump: Option<Reading>,
+    /// The offset of the majority of the cluster; `None` without other nodes that tell their time.
+    majority: Option<i64>,
+    /// The first reading of this process, until something confirms the clock.
+    unconfirmed: Option<Reading>,
+    /// `true` if the clock claims a stop so long that the clock may just as well be wrong.
+    follows_long_stop: bool,
+}
+
+impl ClockNote {
+    /// Reads the text that [`Display`] writes. Returns `None` for any other text.
+    pub fn parse(text: &str) -> Option<ClockNote> {
+        let [boot_id, wall, since_boot] = text.split(' ').collect::<Vec<_>>().try_into().ok()?;
+        let believed = Reading { wall: wall.parse().ok()?, since_boot: since_boot.parse().ok()? };
+        Some(ClockNote { boot_id: boot_id.to_owned(), believed })
+    }
+
+    /// Returns whether this note tells the next process more than `stored`, an earlier one.
+    pub fn outdates(&self, stored: &ClockNote) -> bool {
+        self.boot_id != stored.boot_id
+            || self.believed.offset().abs_diff(stored.believed.offset()) > TOLERANCE_MS / 10
+            || self.believed.wall.saturating_sub(stored.believed.wall) > PATIENCE_MS
+    }
+}
+
+impl Display for ClockNote {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} {}", self.boot_id, self.believed.wall, self.believed.since_boot)
+    }
+}
+
+impl Reading {
+    fn offset(self) -> i64 {
+        self.wall.saturating_sub(self.since_boot)
+    }
+
+    fn is_an_hour_after(self, earlier: Reading) -> bool {
+        self.since_boot.saturating_sub(earlier.since_boot) >= PATIENCE_MS
+    }
+}
+
+impl ClockTrust {
+    /// Begins with the first reading of a process.
+    pub(super) fn new(now: Reading) -> ClockTrust {
+        ClockTrust {
+            believed: now.offset(),
+            jump: None,
+            majority: None,
+            unconfirmed: Some(now),
+            follows_long_stop: false,
+        }
+    }
+
+    /// Takes over the time that the last process believed, so that no restart hides a jump. Returns the length of the
+    /// stop in milliseconds if it is too long to believe.
+    pub(super) fn resume(&mut self, earlier: Reading, is_same_boot: bool, now: Reading) -> Option<i64> {
+        if is_same_boot {
+            self.believed = earlier.offset();
+            return None;
+        }
+        let stop_ms = now.wall.saturating_sub(earlier.wall);
+        self.follows_long_stop = stop_ms > STOP_MS_MAX;
+        self.follows_long_stop.then_some(stop_ms)
+    }
+
+    /// Takes the wall-clock time that the majority of the cluster has `now`; `None` if no other node tells its time.
+    pub(super) fn compare(&mut self, majority_ms: Option<i64>, now: Reading) {
+        self.majority = majority_ms.map(|wall| Reading { wall, ..now }.offset());
+        if self.majority.is_some() || !self.follows_long_stop {
+            self.unconfirmed = None;
+        }
+    }
+
+    /// Believes the clock as it is, unless the majority has another time.
+    pub(super) fn believe(&mut self, now: Reading) {
+        (self.believed, self.jump, self.unconfirmed) = (now.offset(), None, None);
+    }
+
+    /// Takes a new reading. Returns the reason why nothing may expire by it; `None` if the clock is trusted.
+    pub(super) fn judge(&mut self, now: Reading) -> Option<ClockDoubt> {
+        let offset = now.offset();
+        let is_near = |other: &i64| offset.abs_diff(*other) <= TOLERANCE_MS;
+        self.unconfirmed = self.unconfirmed.filter(|first| !now.is_an_hour_after(*first));
+        // Each further jump begins the hour anew.
+        let jump = self.jump.filter(|first| is_near(&first.offset())).unwrap_or(now);
+        if !is_near(&self.believed) && !self.majority.as_ref().is_some_and(is_near) && !now.is_an_hour_after(jump) {
+            self.jump = Some(jump);
+            return Some(ClockDoubt::Jumped(jump.offset().saturating_sub(self.believed)));
+        }
+        (self.believed, self.jump) = (offset, None);
+        match self.majority.filter(|majority| !is_near(majority)) {
+            Some(majority) => Some(ClockDoubt::Differs(offset.saturating_sub(majority))),
+            None => self.unconfirmed.map(|_| ClockDoubt::Unconfirmed),
+        }
+    }
+
+    /// Returns `now` with the time that the node believes: that of the clock without a jump in doubt.
+    pub(super) fn believed(&self, now: Reading) -> Reading {
+        Reading { wall: now.since_boot.saturating_add(self.believed), ..now }
+    }
+
+    /// Returns the latest of the times that may be right, in milliseconds since the Unix epoch.
+    pub(super) fn latest_ms(&self, now: Reading) -> i64 {
+        now.wall.max(now.since_boot.saturating_add(self.majority.unwrap_or(self.believed)))
+    }
+
+    /// Returns whether anything has confirmed the clock since the process started.
+    pub(super) fn is_confirmed(&self) -> bool {
+        self.unconfirmed.is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ClockDoubt::{Differs, Jumped, Unconfirmed};
+    use super::*;
+
+    const MINUTE: i64 = 60_000;
+    const MONTH: i64 = 30 * 24 * 60 * MINUTE;
+    const BOOT: i64 = 1_800_000_000_000;
+
+    /// Returns a reading `minutes` after the boot, by a clock that is `wrong` milliseconds ahead.
+    fn at(minutes: i64, wrong: i64) -> Reading {
+        Reading { wall: BOOT + minutes * MINUTE + wrong, since_boot: minutes * MINUTE }
+    }
+
+    fn started(wrong: i64, majority: Option<i64>) -> ClockTrust {
+        let mut trust = ClockTrust::new(at(0, wrong));
+        assert_eq!(trust.judge(at(0, wrong)), Some(Unconfirmed));
+        trust.compare(majority, at(0, wrong));
+        trust
+    }
+
+    #[test]
+    fn a_lone_node_believes_a_jump_after_an_hour() {
+        let mut trust = started(0, None);
+        for (minutes, wrong, expected) in [
+            (1, 5 * MINUTE, None),
+            (2, 0, None),
+            (3, MONTH, Some(Jumped(MONTH))),
+            (4, 0, None),
+            (5, -MONTH, Some(Jumped(-MONTH))),
+            (50, MONTH, Some(Jumped(MONTH))),
+            (109, MONTH, Some(Jumped(MONTH))),
+            (110, MONTH, None),
+        ] {
+            assert_eq!(trust.judge(at(minutes, wrong)), expected, "after {minutes} minutes");
+        }
+    }
+
+    #[test]
+    fn neither_time_nor_a_short_disk_outweighs_the_majority() {
+        let mut trust = started(0, Some(BOOT));
+        assert_eq!(trust.judge(at(1, MONTH)), Some(Jumped(MONTH)));
+        assert_eq!(trust.believed(at(1, MONTH)), at(1, 0), "a jump doesn't sway the others");
+        assert_eq!(trust.judge(at(61, MONTH)), Some(Differs(MONTH)));
+        trust.believe(at(62, MONTH));
+        assert_eq!(trust.judge(at(62, MONTH)), Some(Differs(MONTH)));
+        assert_eq!(trust.judge(at(63, 0)), None, "a jump to the majority's time is a correction");
+    }
+
+    #[test]
+    fn a_clock_that_is_behind_makes_nothing_look_older() {
+        let mut trust = started(-MONTH, Some(BOOT));
+        assert_eq!(trust.judge(at(1, -MONTH)), Some(Differs(-MONTH)));
+        assert_eq!(trust.latest_ms(at(1, -MONTH)), at(1, 0).wall);
+    }
+
+    #[test]
+    fn a_restart_hides_no_jump() {
+        let mut trust = ClockTrust::new(at(10, MONTH));
+        assert_eq!(trust.resume(at(0, 0), true, at(10, MONTH)), None);
+        trust.compare(None, at(10, MONTH));
+        assert_eq!(trust.judge(at(10, MONTH)), Some(Jumped(MONTH)));
+    }
+
+    #[test]
+    fn after_a_reboot_a_lone_node_waits_only_if_the_stop_seems_long() {
+        for (stop, expected) in [(60 * MINUTE, None), (MONTH, Some(Unconfirmed))] {
+            let mut trust = ClockTrust::new(at(0, stop));
+            trust.resume(at(0, 0), false, at(0, stop));
+            trust.compare(None, at(0, stop));
+            assert_eq!((trust.judge(at(59, stop)), trust.judge(at(60, stop))), (expected, None));
+        }
+    }
+
+    #[test]
+    fn a_note_is_read_as_it_was_written() {
+        let note = ClockNote { boot_id: "4f-2a".to_owned(), believed: at(3, -7) };
+        assert_eq!(ClockNote::parse(&note.to_string()), Some(note));
+        assert_eq!(ClockNote::parse("4f-2a 17"), None);
+    }
+}

@@ -1,0 +1,168 @@
+//! Decides what becomes of a partition whose only replica has no log, although it had one.
+//!
+//! An empty log from offset 0 would give old offsets to new records, and consumers would skip those in silence.
+//!
+//! | the last process | the partition |
+//! |---|---|
+//! | stopped cleanly, so the end of the log is known | goes on at that end, with a note for the operator |
+//! | crashed, or all disks are new | waits until the log is back, or until an operator accepts the loss |
+
+use std::cell::OnceCell;
+use std::collections::HashSet;
+use std::io;
+use std::sync::Arc;
+
+use metadata::reserved_directory_ids;
+use record::{Offset, PartitionIndex, TopicId, Uuid};
+use storage::{LastShutdown, Log, LossKind, LossNote};
+
+use crate::log_dirs::{LogDirs, LogLocation};
+
+/// A replica that no other broker has a copy of.
+#[derive(Clone, Copy, Debug)]
+pub struct OnlyReplica {
+    /// The number of the partition in its topic.
+    pub index: PartitionIndex,
+    /// The id of the log directory that the cluster metadata have for the replica.
+    pub directory: Option<Uuid>,
+}
+
+/// The way in which the log of an only replica is opened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OnlyReplicaPlan {
+    /// The log lies at this location, or has never existed.
+    Open(LogLocation),
+    /// The log is back in the log directory with this index. Nobody knows how it was closed.
+    Verify(usize),
+    /// The partition stays offline.
+    Wait,
+}
+
+/// The search for traces of missing logs in the log directories, during one opening of many logs.
+pub struct MissingLogSearch<'d> {
+    dirs: &'d LogDirs,
+    stops: &'d [LastShutdown],
+    /// The logs that each directory has got since its last checkpoint. Read on first use.
+    new_logs: Vec<OnceCell<HashSet<(Uuid, String)>>>,
+}
+
+/// The proof that a log has existed.
+#[derive(Clone, Copy, Debug)]
+struct LogTrace {
+    /// The index of the log directory that had the log, or that has replaced it.
+    dir: usize,
+    known_end: Offset,
+    /// `true` if the log had no records from `known_end` on.
+    is_end_certain: bool,
+}
+
+impl<'d> MissingLogSearch<'d> {
+    /// Begins a search in `dirs`. `stops` has the way in which the last process left each of them.
+    pub fn new(dirs: &'d LogDirs, stops: &'d [LastShutdown]) -> MissingLogSearch<'d> {
+        MissingLogSearch { dirs, stops, new_logs: stops.iter().map(|_| OnceCell::new()).collect() }
+    }
+
+    /// Returns the way to open the log `name` of a replica, for which a search has returned `location`. Gives a lost
+    /// log an empty segment if its partition may go on.
+    pub fn plan(
+        &self,
+        name: &str,
+        topic_id: TopicId,
+        replica: OnlyReplica,
+        location: LogLocation,
+    ) -> io::Result<OnlyReplicaPlan> {
+        let (key, all) = ((topic_id, replica.index), self.dirs.all());
+        let place = match location {
+            LogLocation::Found(dir) | LogLocation::FoundWithoutId(dir) => Some(dir),
+            LogLocation::NotFound => None,
+        };
+        if let Some(dir) = place
+            && all[dir].has_segment(name)?
+        {
+            let was_missing = self.dirs.working().any(|(_, dir)| dir.noted_missing(name).is_some());
+            let needs_verifying = was_missing && location == LogLocation::Found(dir);
+            return Ok(if needs_verifying { OnlyReplicaPlan::Verify(dir) } else { OnlyReplicaPlan::Open(location) });
+        }
+        let Some(trace) = self.trace(name, topic_id, replica)? else { return Ok(OnlyReplicaPlan::Open(location)) };
+        let (index, end) = (place.unwrap_or(trace.dir), trace.known_end);
+        let (dir, note) = (&all[index], |kind| LossNote { log: name.to_owned(), kind, end });
+        let path = dir.path().join(name);
+        if self.dirs.lost.is_accepted(key) {
+            dir.continue_log_at(name, end)?;
+            tracing::warn!(log = name, %end, "an operator has accepted the loss of a log; its partition goes on");
+        } else if !trace.is_end_certain || self.dirs.may_hide_logs() {
+            if self.dirs.lost.add(key, end) {
+                tracing::error!(log = name, path = %path.display(), known_end = %end,
+                    "the log of an only replica is missing, and its end is unknown; the partition is offline until \
+                     the log is back, or until `ottla cluster elect` lets it go on without its records");
+            }
+            // The note outlives a clean stop, after which the checkpoints alone would pass for the end of the log.
+            if dir.noted_missing(name).is_none() {
+                dir.note_loss(note(LossKind::Missing), || Ok::<_, io::Error>(()))?;
+            }
+            return Ok(OnlyReplicaPlan::Wait);
+        } else if end > Offset(0) {
+            dir.note_loss(note(LossKind::Replaced), || dir.continue_log_at(name, end))?;
+            tracing::error!(log = name, path = %path.display(), %end,
+                "the log of an only replica is missing, and its records are lost; the partition goes on at its end");
+        }
+        Ok(OnlyReplicaPlan::Open(LogLocation::FoundWithoutId(index)))
+    }
+
+    /// Returns the proof that the log `name` has existed; `None` without one.
+    fn trace(&self, name: &str, topic_id: TopicId, replica: OnlyReplica) -> io::Result<Option<LogTrace>> {
+        let uncertain = |dir, known_end| Ok(Some(LogTrace { dir, known_end, is_end_certain: false }));
+        if let Some((index, end)) = self.dirs.working().find_map(|(at, dir)| Some((at, dir.noted_missing(name)?))) {
+            return uncertain(index, end);
+        }
+        let (mut traces, mut has_old_dir) = (Vec::new(), self.dirs.may_hide_logs());
+        for (index, dir) in self.dirs.working() {
+            let is_end_certain = self.stops[index] == LastShutdown::Clean;
+            match dir.checkpointed_end(name)? {
+                Some(known_end) => traces.push(LogTrace { dir: index, known_end, is_end_certain }),
+                None if self.new_logs(index)?.contains(&(topic_id, name.to_owned())) => {
+                    traces.push(LogTrace { dir: index, known_end: Offset(0), is_end_certain: false });
+                }
+                None => {}
+            }
+            has_old_dir |= dir.was_used()?;
+        }
+        // An operator who takes one of several disks out of service has said that its logs are gone.
+        let is_gone = |id: Uuid| !has_old_dir && !reserved_directory_ids::is_reserved(id) && !self.dirs.has_id(id);
+        match (traces.into_iter().max_by_key(|trace| trace.known_end), self.dirs.working().next()) {
+            (None, Some((first, _))) if replica.directory.is_some_and(is_gone) => uncertain(first, Offset(0)),
+            (trace, _) => Ok(trace),
+        }
+    }
+
+    fn new_logs(&self, dir: usize) -> io::Result<&HashSet<(Uuid, String)>> {
+        if let Some(read) = self.new_logs[dir].get() {
+            return Ok(read);
+        }
+        let read = self.dirs.all()[dir].new_logs()?;
+        Ok(self.new_logs[dir].get_or_init(|| read))
+    }
+}
+
+/// An only replica whose log was just opened.
+pub struct OpenOnlyReplica<'l> {
+    /// The id of the topic, and the number of the partition.
+    pub key: (TopicId, PartitionIndex),
+    /// The open log.
+    pub log: &'l Log,
+    /// `true` if the log was created, so that no checkpoint names it yet.
+    pub is_new: bool,
+}
+
+/// Notes that the logs of these `replicas` exist, so that the next start misses them if they are gone.
+pub fn note_open(dirs: &LogDirs, replicas: &[OpenOnlyReplica<'_>]) {
+    for (_, dir) in dirs.working() {
+        let new = replicas.iter().filter(|replica| replica.is_new && Arc::ptr_eq(replica.log.dir(), dir));
+        let noted = dir.note_new_logs(new.map(|replica| (replica.key.0, replica.log.name())));
+        let withdraw = |replica: &OpenOnlyReplica<'_>| dir.withdraw_missing(replica.log.name());
+        if let Err(error) = noted.and_then(|()| replicas.iter().try_for_each(withdraw)) {
+            tracing::warn!(dir = %dir.path().display(), %error, "the existence of logs could not be noted");
+        }
+    }
+    replicas.iter().for_each(|replica| dirs.lost.remove(replica.key));
+}

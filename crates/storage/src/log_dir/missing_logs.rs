@@ -1,0 +1,87 @@
+//! Tells a log that was lost from one that was never created, and continues a lost log at its end.
+//!
+//! The checkpoints name every log that existed a minute ago. Younger ones are in the file `.ottla-new-logs`, a line
+//! `<topic id> <log>` for each. A line is appended when its log is durable, and is not synced itself. So a power failure
+//! can take the proof that a log existed, but never leaves a false one.
+
+use std::collections::HashSet;
+use std::io;
+
+use host::OpenMode;
+use record::{Offset, Uuid};
+
+use super::{LogDir, lock};
+use crate::files;
+
+const NEW_LOGS: &str = ".ottla-new-logs";
+
+impl LogDir {
+    /// Returns whether the log `name` exists and has a segment. Every log that was open has one.
+    pub fn has_segment(&self, name: &str) -> io::Result<bool> {
+        // The description of a closed log is valid only while its segments are unchanged, and saves the listing.
+        if self.closed.topic_id(&self.disk, &self.path, name).is_some() {
+            return Ok(true);
+        }
+        Ok(self.has(name)? && !self.has_no_segment(name)?)
+    }
+
+    /// Returns the highest offset that the checkpoints have for the log `name`; `None` if they don't know the log.
+    /// After a clean stop that is the end of the log.
+    pub fn checkpointed_end(&self, name: &str) -> io::Result<Option<Offset>> {
+        let files = [&self.recovery_points, &self.high_watermarks, &self.log_start_offsets];
+        let end =
+            files.iter().try_fold(None, |end, file| file.find(&self.disk, &self.path, name).map(|of| of.max(end)))?;
+        // These checkpoints have no checksum.
+        Ok(end.filter(|end| *end <= files::START_MAX))
+    }
+
+    /// Returns whether the directory has had logs before this process.
+    pub fn was_used(&self) -> io::Result<bool> {
+        self.recovery_points.was_found(&self.disk, &self.path)
+    }
+
+    /// Returns the logs that were created since the last checkpoint, with the ids of their topics.
+    pub fn new_logs(&self) -> io::Result<HashSet<(Uuid, String)>> {
+        let bytes = files::read_if_there(&self.disk, &self.path.join(NEW_LOGS))?.unwrap_or_default();
+        let parse = |line: &str| line.split_once(' ').and_then(|(id, log)| Some((id.parse().ok()?, log.to_owned())));
+        Ok(String::from_utf8_lossy(&bytes).lines().filter_map(parse).collect())
+    }
+
+    /// Notes that these logs, each with the id of its topic, were created durably.
+    pub fn note_new_logs<'n>(&self, logs: impl Iterator<Item = (Uuid, &'n str)>) -> io::Result<()> {
+        let lines: String = logs.map(|(id, log)| format!("{id} {log}\n")).collect();
+        if lines.is_empty() {
+            return Ok(());
+        }
+        let mut appends = lock(&self.new_log_appends);
+        *appends += 1;
+        let file = self.disk.open(&self.path.join(NEW_LOGS), OpenMode::Create);
+        self.watch(file.and_then(|file| file.write_all_at(lines.as_bytes(), file.len()?)))
+    }
+
+    /// Calls `store`, which writes the checkpoints, and then forgets the new logs that these name.
+    pub(super) fn replacing_new_logs(&self, store: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+        let before = *lock(&self.new_log_appends);
+        store()?;
+        let mut appends = lock(&self.new_log_appends);
+        // A log that was created meanwhile may be missing from the checkpoints.
+        if before > 0 && before == *appends {
+            *appends = 0;
+            match self.disk.remove_file(&self.path.join(NEW_LOGS)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                removed => self.watch(removed)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives the lost log `name` an empty segment at `end`, durably. [`crate::Log::create`] then makes a log of it that
+    /// begins there. No crash in between lets the log begin at 0.
+    pub fn continue_log_at(&self, name: &str, end: Offset) -> io::Result<()> {
+        self.check().map_err(io::Error::other)?;
+        let log = self.path.join(name);
+        self.watch(self.disk.create_dir_all(&log))?;
+        self.watch(self.disk.open(&files::path(&log, end, files::LOG), OpenMode::CreateNew))?;
+        self.watch_sync(self.disk.sync_dir(&log).and_then(|()| self.disk.sync_dir(&self.path)))
+    }
+}

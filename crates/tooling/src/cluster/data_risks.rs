@@ -1,0 +1,77 @@
+//! The findings about data that only a node itself knows: its clock is wrong, or its partitions have lost records.
+
+use std::time::Duration;
+
+use client::{BrokerId, NodeStatus, RecordLoss, RecordLossKind};
+
+use super::finding::Finding;
+use super::finding::FindingSubject::Node;
+use crate::formatting::{duration, plural};
+
+/// The largest number of losses of one kind on one node that get a finding each.
+const LISTED_MAX: usize = 10;
+
+/// Returns the findings in the status of a node.
+pub fn findings(status: &NodeStatus) -> Vec<Finding> {
+    let mut losses: Vec<&RecordLoss> = status.losses.iter().collect();
+    losses.sort_by_key(|loss| loss.kind);
+    let of_kind = |same: &[&RecordLoss]| {
+        let mut found: Vec<_> = same.iter().take(LISTED_MAX).map(|loss| of_loss(status.node, loss)).collect();
+        if let Some(last) = found.last_mut().filter(|_| same.len() > LISTED_MAX) {
+            let more = plural((same.len() - LISTED_MAX) as u64, "further partition");
+            last.remedy += &format!(". The same holds for {more}, which the log of the node names");
+        }
+        found
+    };
+    of_clock(status).into_iter().chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
+}
+
+fn of_clock(status: &NodeStatus) -> Option<Finding> {
+    const EFFECT: &str = "so nothing expires on that node by its age";
+    // Rounded to minutes, so that the text stays the same while the nodes compare their clocks again and again.
+    let length = |ms: i64| duration(Duration::from_secs(ms.unsigned_abs().saturating_add(30_000) / 60_000 * 60));
+    let id = status.node;
+    let (text, remedy) = match (status.clock_jump_ms, status.clock_ahead_ms) {
+        (0, 0) => return None,
+        (0, ahead) => {
+            let (by, direction) = (length(ahead), if ahead > 0 { "ahead of" } else { "behind" });
+            let text = format!("the clock of node {id} is {by} {direction} those of the other nodes, {EFFECT}");
+            (text, "correct the clock that is wrong")
+        }
+        (jump, _) => {
+            let (by, direction) = (length(jump), if jump > 0 { "ahead" } else { "back" });
+            let text = format!("the clock of node {id} has jumped {by} {direction}, {EFFECT}");
+            (text, "correct the clock if it is wrong; the node believes it after an hour, unless other nodes disagree")
+        }
+    };
+    Some(Finding::warning(Node(id), text, remedy))
+}
+
+fn of_loss(id: BrokerId, loss: &RecordLoss) -> Finding {
+    let RecordLoss { partition, end, note_path, .. } = loss;
+    match loss.kind {
+        RecordLossKind::Missing => Finding::outage(
+            Node(id),
+            format!("{partition} waits, because node {id} has lost the log of its only replica"),
+            format!(
+                "stop the node and put the directory back, or go on at offset {end} without the records with `ottla \
+                 cluster elect --topic {}`; new records may then get offsets that consumers have passed",
+                partition.topic
+            ),
+        ),
+        RecordLossKind::Truncated => Finding::warning(
+            Node(id),
+            format!("the leader of {partition} lacks records below offset {end} that may have been acknowledged"),
+            format!(
+                "node {id} has them in {}; read them with `ottla log dump`, produce again what is missing, and remove \
+                 that directory",
+                note_path.rsplit_once('/').map_or("", |(dir, _)| dir)
+            ),
+        ),
+        _ => Finding::warning(
+            Node(id),
+            format!("{partition} has lost its records below offset {end}, because its log was missing on node {id}"),
+            format!("get them from a backup if they are needed, and remove the file {note_path} on that node"),
+        ),
+    }
+}
