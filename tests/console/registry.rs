@@ -5,6 +5,7 @@ mod api;
 mod clients;
 mod commands;
 mod failover;
+mod lost_topic;
 mod relay;
 mod takeover;
 

@@ -143,7 +143,7 @@ fn each_action_and_its_command_take_a_hostile_subject() {
     by_command(&site, "delete-schema", json!({"subject": HOSTILE, "permanent": true}));
     assert!(names(&http.json("/schemas?deleted=true")).is_empty());
 
-    site.ottla(&["topic", "delete", "_schemas", "--yes"], b"");
+    site.ottla(&["topic", "delete", "_schemas", "--lose-schemas"], b"");
     let page = http.get("/ui/schemas").text;
     assert!(page.contains("ottla topic undelete") && !page.contains("No schemas yet"), "{page}");
 }

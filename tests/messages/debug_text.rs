@@ -53,7 +53,9 @@ const OUR_FIELDS: [&str; 17] = [
 
 /// More fields that only `wire` has, each after the beginning of the names of its messages, because other messages have
 /// fields of the same name.
-const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 9] = [
+const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 11] = [
+    ("AllocateProducerIdsRequest", ", schema_id: -1"),
+    ("AllocateProducerIdsResponse", ", previous_schema_id: -1"),
     ("ApiVersionsRequest", ", cluster_id: None, node_id: -1"),
     ("DeleteGroupsResponse", ", error_message: None"),
     ("DescribeShareGroupOffsetsResponse", ", lag: -1"),

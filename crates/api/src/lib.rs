@@ -16,6 +16,7 @@ pub mod log_levels;
 pub mod login;
 pub mod node;
 pub mod refused_request;
+pub mod schema_ids;
 pub mod table;
 pub mod thread_pools;
 pub mod topic_creation;

@@ -80,7 +80,7 @@ impl Node {
     }
 
     /// Returns whether `name` is the topic of the schema registry, and a deleted topic of that name can be undeleted.
-    /// A new topic would give the ids of the deleted one again.
+    /// A new topic would lack the schemas of the deleted one.
     pub fn is_kept_registry_topic(&self, name: &str) -> bool {
         let registry = &self.config.registry;
         let is_it = |kept: &Arc<KeptTopicRecord>| *kept.name == *name && !kept.is_expired(self.clock.expiry_ms());
@@ -111,6 +111,9 @@ pub trait SchemaRegistry: Send + Sync {
         request: &SchemaRegistryRequest<'_>,
         authorization: ClientAuthorization,
     ) -> RegistryReply;
+
+    /// Stores the highest schema id that this node knows of in the cluster metadata, if that is possible now.
+    fn reserve_known_ids<'r>(&'r self, node: &'r Node) -> Pin<Box<dyn Future<Output = ()> + Send + 'r>>;
 
     /// Returns the figures for the metrics; `None` unless this node leads the registry's topic and has read it.
     fn figures(&self) -> Option<RegistryFigures>;

@@ -186,6 +186,7 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     node.security.authentication.warn(node.partitions.published.load().image());
     tell_of_metadata(&node);
     history_sampler::start(&node);
+    api::schema_ids::begin_backfill(&node, images.clone());
     observed.serve(serving(&node, &server, &protected));
     Ok(RunningNode {
         server,

@@ -18,6 +18,7 @@ mod offset_lookup;
 mod quorum;
 mod quotas;
 mod reassignments;
+mod registry_topic;
 mod replica_sizes_and_lag;
 mod scram_users;
 mod topic_configs;
@@ -44,7 +45,7 @@ pub use clients::{
 pub use clients::{RefusedAttempt, RefusedAttempts, RefusedStep};
 pub use configs::{Config, ConfigOrigin, ConfigResource};
 pub use delete_records::DeleteBefore;
-pub use deleted_topics::DeletedTopic;
+pub use deleted_topics::{DeletedTopic, KeptReplicas};
 pub use features::Features;
 pub use fork_and_undelete::{CopiedPartition, CopiedTopic, TopicCopy};
 pub use groups::{

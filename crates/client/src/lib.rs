@@ -83,7 +83,7 @@ pub use admin::{
     ConnectionFailure, ConnectionRates, ConnectionTotals, GroupLoad, NodeCoverage, TopicLoad, TopicRates, TopicUse,
     UnknownClients,
 };
-pub use admin::{CopiedPartition, CopiedTopic, DeletedTopic, TopicCopy};
+pub use admin::{CopiedPartition, CopiedTopic, DeletedTopic, KeptReplicas, TopicCopy};
 pub use admin::{HistoryStep, Latencies, NodeHistory};
 pub use admin::{RefusedAttempt, RefusedAttempts, RefusedStep};
 pub use client::{Client, ClientError};

@@ -3,4 +3,5 @@
 pub mod confirmation;
 pub mod file;
 pub mod key_value;
+pub mod schema_loss;
 pub mod signals;

@@ -222,8 +222,13 @@ impl GroupCoordinators {
                 }
                 if has_kept_changed {
                     // `run` sets the timer of the shard, but refuses a shard whose log takes no records at the moment.
-                    shard.if_active(Shard::kept_topics_changed);
-                    let _ = shard.run(Uuid::ZERO, |_, _| ());
+                    shard.if_active(|state| {
+                        state.kept_topics_changed();
+                        state.check_undeleted_share_topics(next.image());
+                    });
+                    // A discarded topic that stays in the record of a share group has no effect.
+                    let unkept = if shard.check_writable().is_ok() { &changes.no_longer_kept[..] } else { &[] };
+                    let _ = shard.run(Uuid::ZERO, |state, step| state.share_topics_deleted(step, unkept));
                 }
             });
         }
@@ -279,6 +284,8 @@ fn on_timer(shard: &Arc<HostedShard>) {
 #[derive(Default)]
 struct TopicChanges {
     deleted: Vec<DeletedTopic>,
+    /// The deleted topics that were undeleted or discarded.
+    no_longer_kept: Vec<DeletedTopic>,
     /// The names of topics that are new, deleted, or have a different number of partitions.
     names: BTreeSet<Arc<str>>,
 }
@@ -291,6 +298,8 @@ impl TopicChanges {
             changes.deleted.push((Arc::clone(&topic.name), topic.id));
             changes.names.insert(Arc::clone(&topic.name));
         }
+        let no_longer_kept = before.deleted_topics().missing_from(next.deleted_topics());
+        changes.no_longer_kept.extend(no_longer_kept.map(|kept| (Arc::clone(&kept.name), kept.topic_id)));
         for topic in next.topics().iter() {
             let same = before.topic_by_id(topic.id);
             let is_same = |old: &Arc<metadata::Topic>| Arc::ptr_eq(old, topic) || old.partitions == topic.partitions;

@@ -75,6 +75,11 @@ impl TransactionCoordinators {
         self.shards.partition_of(transactional_id)
     }
 
+    /// Returns the shard of a partition of `__transaction_state`, if this node leads it.
+    pub fn shard(&self, partition: PartitionIndex) -> Option<Arc<TransactionShard>> {
+        self.shards.shard(partition)
+    }
+
     /// Returns all shards of this node.
     pub fn shards(&self) -> Vec<Arc<TransactionShard>> {
         self.shards.all()

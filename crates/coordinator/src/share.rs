@@ -8,6 +8,8 @@
 //!
 //! - `initialization`: the first state of new partitions. The heartbeat that joins waits for it.
 //! - `offsets`: an operator's changes and deletions of states.
+//!
+//! `undelete` and `undeleted_topics` keep the progress in deleted topics.
 
 mod assignor;
 mod describe;
@@ -19,12 +21,12 @@ mod subscribed_topics;
 mod target_assignment;
 #[cfg(test)]
 mod tests;
+mod undelete;
+mod undeleted_topics;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-
-use record::TopicId;
 
 use crate::group_history::MemberDepartureReason;
 use crate::groups::share_group::ShareGroup;
@@ -70,6 +72,7 @@ impl Shard {
             // Topics may have changed while the group had no coordinator.
             self.timers.set(GroupTimer::Share(ShareTimer::Topics(id)), Duration::ZERO);
         }
+        self.check_undeleted_share_topics(step.image);
     }
 
     pub(crate) fn share_timer_expired(&mut self, step: &mut CoordinatorStep<'_>, timer: ShareTimer) {
@@ -84,16 +87,6 @@ impl Shard {
                 context.add_new_partitions(&BTreeSet::new());
                 context.update_epoch(None);
             }
-        }
-    }
-
-    /// Removes deleted topics from all share groups. The share coordinator deletes their states by itself.
-    pub(crate) fn share_topics_deleted(&mut self, step: &mut CoordinatorStep<'_>, topics: &[(Arc<str>, TopicId)]) {
-        let deleted: BTreeSet<TopicId> = topics.iter().map(|(_, id)| *id).collect();
-        for id in self.share_group_ids(|group| group.topics.keys().any(|topic| deleted.contains(topic))) {
-            let Ok(mut context) = self.share_context(step, &id) else { continue };
-            context.change_topics(|topics| topics.retain(|topic, _| !deleted.contains(topic)));
-            context.update_epoch(None);
         }
     }
 

@@ -11,6 +11,7 @@ mod add_partitions;
 mod end_txn;
 mod expiry;
 mod init_producer_id;
+mod kept_markers;
 mod list_transactions;
 mod records;
 mod settings;
@@ -36,7 +37,7 @@ pub use add_partitions::TransactionalProducerIdentity;
 pub use end_txn::DecidedTransaction;
 pub use init_producer_id::ProducerInitRequest;
 pub use list_transactions::{ListedTransaction, TransactionFilter};
-pub use records::{Transaction, TransactionRecord, TransactionState};
+pub use records::{KeptMarker, Transaction, TransactionRecord, TransactionState};
 pub use settings::TransactionSettings;
 
 /// The partitions of a transaction: the partition numbers by topic name.
@@ -64,6 +65,8 @@ pub type TransactionStep<'s> = CoordinatorStep<'s, TransactionRecord, Infallible
 pub struct TransactionalIdStates {
     settings: Arc<TransactionSettings>,
     transactions: BTreeMap<Arc<str>, TransactionalIdEntry>,
+    /// The markers that deleted topics have missed, by the ids of the topic and of the producer.
+    kept_markers: BTreeMap<(TopicId, ProducerId), KeptMarker>,
     timers: Timers<TransactionTimer>,
     clock: JumpLimitedWallClock,
     /// The transactional ids whose transactions were decided since the last call of
@@ -104,12 +107,20 @@ impl TransactionalIdStates {
     /// Writes the state of a transactional id again, without a change. Only the present coordinator can commit that
     /// record.
     pub fn restate(&mut self, step: &mut TransactionStep<'_>, id: &str) {
-        step.write(TransactionRecord { id: id.into(), value: self.get(id).cloned() });
+        step.write(TransactionRecord::State { id: id.into(), value: self.get(id).cloned() });
     }
 
     fn apply_record(&mut self, step: &mut TransactionStep<'_>, record: TransactionRecord) {
         self.replay(&record);
         step.write(record);
+    }
+
+    fn replay_state(&mut self, id: &Arc<str>, transaction: &Transaction) {
+        // The log doesn't have the last epoch, but the end of a transaction shows it, also to the next coordinator.
+        let same = self.transactions.get(id).filter(|known| known.transaction.identity() == transaction.identity());
+        let last_epoch =
+            transaction.ended_epoch().or(same.map(|known| known.last_epoch)).unwrap_or(ProducerEpoch::NONE);
+        self.transactions.insert(Arc::clone(id), TransactionalIdEntry { transaction: transaction.clone(), last_epoch });
     }
 }
 
@@ -123,6 +134,7 @@ impl CoordinatorStateMachine for TransactionalIdStates {
         TransactionalIdStates {
             settings,
             transactions: BTreeMap::new(),
+            kept_markers: BTreeMap::new(),
             timers: Timers::default(),
             clock: JumpLimitedWallClock::default(),
             decided: Vec::new(),
@@ -135,17 +147,12 @@ impl CoordinatorStateMachine for TransactionalIdStates {
     }
 
     fn replay(&mut self, record: &TransactionRecord) {
-        let Some(transaction) = &record.value else {
-            self.transactions.remove(&record.id);
-            return;
-        };
-        // The log doesn't have the last epoch, but the end of a transaction shows it, also to the next coordinator.
-        let same =
-            self.transactions.get(&record.id).filter(|known| known.transaction.identity() == transaction.identity());
-        let last_epoch =
-            transaction.ended_epoch().or(same.map(|known| known.last_epoch)).unwrap_or(ProducerEpoch::NONE);
-        self.transactions
-            .insert(Arc::clone(&record.id), TransactionalIdEntry { transaction: transaction.clone(), last_epoch });
+        match record {
+            TransactionRecord::State { id, value: Some(transaction) } => self.replay_state(id, transaction),
+            TransactionRecord::State { id, value: None } => drop(self.transactions.remove(id)),
+            TransactionRecord::KeptMarker { key, value: Some(marker) } => _ = self.kept_markers.insert(*key, *marker),
+            TransactionRecord::KeptMarker { key, value: None } => _ = self.kept_markers.remove(key),
+        }
     }
 
     /// Nobody writes to `__transaction_state` in a transaction.
@@ -177,7 +184,10 @@ impl CoordinatorStateMachine for TransactionalIdStates {
         while let Some(timer) = self.timers.take_due(step.now.monotonic) {
             match timer {
                 TransactionTimer::Timeout(id) => self.timed_out(step, &id),
-                TransactionTimer::Expiry => self.expire(step),
+                TransactionTimer::Expiry => {
+                    self.remove_unused_markers(step);
+                    self.expire(step);
+                }
             }
         }
     }
@@ -186,7 +196,7 @@ impl CoordinatorStateMachine for TransactionalIdStates {
         self.timers.next_due()
     }
 
-    /// A transaction with partitions of a deleted topic ends without their markers.
+    /// A transaction with partitions of a deleted topic ends without their markers, which `kept_markers` stores.
     fn topics_deleted(&mut self, _step: &mut TransactionStep<'_>, _topics: &[(Arc<str>, TopicId)]) {}
 }
 

@@ -54,7 +54,7 @@ use std::sync::Arc;
 use access::Acl;
 use record::TopicId;
 
-use self::cluster::{brokers, controllers, features, log_dirs, producer_ids};
+use self::cluster::{brokers, controllers, features, log_dirs, producer_ids, schema_ids};
 use self::leadership::{alter_partitions, elections, suspected_brokers, unclean_recovery};
 use self::security::{acls, delegation_tokens, quotas, scram};
 use self::topics::{
@@ -104,6 +104,8 @@ pub enum MetadataOp {
     AlterClientQuotas(AlterClientQuotas),
     /// Allocates the next block of producer ids to a broker, which gives them to idempotent producers.
     AllocateProducerIds(AllocateProducerIds),
+    /// Reserves the schema ids up to this one, so that the schema registry never gives them to other schemas.
+    ReserveSchemaIds(i32),
     /// Registers a broker that has started. The broker is fenced at first.
     RegisterBroker(RegisterBroker),
     /// Registers a controller that has started.
@@ -168,6 +170,8 @@ pub enum Reply {
     AlterClientQuotas(Vec<Result<(), Refusal>>),
     /// The block of producer ids that the broker may give to producers.
     AllocateProducerIds(ProducerIdBlock),
+    /// The highest schema id that was reserved before the request.
+    ReserveSchemaIds(i32),
     /// The epoch of the registration, which all further requests of the broker must contain.
     RegisterBroker(BrokerEpoch),
     /// Confirms that the controller is registered.
@@ -227,6 +231,7 @@ pub fn decide(
         }
         MetadataOp::AlterClientQuotas(i) => Ok(quotas::decide(image, i)?.map(Reply::AlterClientQuotas)),
         MetadataOp::AllocateProducerIds(i) => Ok(producer_ids::decide(image, i)?.map(Reply::AllocateProducerIds)),
+        MetadataOp::ReserveSchemaIds(i) => Ok(schema_ids::reserve(image, *i).map(Reply::ReserveSchemaIds)),
         MetadataOp::RegisterBroker(i) => Ok(brokers::register(image, defaults, i)?.map(Reply::RegisterBroker)),
         MetadataOp::RegisterController(i) => Ok(controllers::register(image, i).map(|()| Reply::RegisterController)),
         MetadataOp::UnregisterController(i) => Ok(controllers::unregister(image, i)?.map(Reply::UnregisterController)),

@@ -49,6 +49,7 @@ pub struct Image {
     client_metrics: Arc<ConfigsByResourceName>,
     groups: Arc<ConfigsByResourceName>,
     next_producer_id: ProducerId,
+    highest_schema_id: i32,
     features: Arc<BTreeMap<Arc<str>, i16>>,
     scram: Arc<ScramUsers>,
     acls: Arc<Acls>,
@@ -87,6 +88,7 @@ impl Image {
             client_metrics: Arc::default(),
             groups: Arc::default(),
             next_producer_id: ProducerId(0),
+            highest_schema_id: 0,
             features: Arc::default(),
             scram: Arc::default(),
             acls: Arc::default(),
@@ -193,6 +195,16 @@ impl Image {
         &self.deleted_topics
     }
 
+    /// Returns the topic that an undelete has created from the deleted topic `source`. Searches all topics.
+    pub fn undeleted_topic(&self, source: TopicId) -> Option<&Arc<Topic>> {
+        self.topics.iter().find(|topic| topic.undeleted_from() == Some(source))
+    }
+
+    /// Returns whether the deleted topic `id` is kept for an undelete, or was undeleted.
+    pub fn is_kept_or_undeleted(&self, id: TopicId) -> bool {
+        self.deleted_topics.by_id(id).is_some() || self.undeleted_topic(id).is_some()
+    }
+
     /// Returns all topics of the cluster, which can be looked up by name and id.
     pub fn topics(&self) -> &Topics {
         &self.topics
@@ -231,6 +243,11 @@ impl Image {
     /// Returns the first producer id that is not yet allocated to any broker.
     pub fn next_producer_id(&self) -> ProducerId {
         self.next_producer_id
+    }
+
+    /// Returns the highest id that the schema registry has given to a schema, in any of its topics; 0 at first.
+    pub fn highest_schema_id(&self) -> i32 {
+        self.highest_schema_id
     }
 
     /// Returns the level of a feature, such as `transaction.version`; 0 if it was never set.
@@ -319,6 +336,7 @@ impl Image {
             Record::ClearElr(r) => Arc::make_mut(&mut self.topics).named_mut(&r.topic_name)?.clear_elr(),
             Record::Config(r) => self.set_config(r)?,
             Record::ProducerIds(r) => self.next_producer_id = r.next_producer_id,
+            Record::HighestSchemaId(r) => self.highest_schema_id = self.highest_schema_id.max(r.schema_id),
             Record::FeatureLevel(r) => self.set_feature(r),
             Record::UserScramCredential(_) | Record::RemoveUserScramCredential(_) => {
                 Arc::make_mut(&mut self.scram).apply(record);

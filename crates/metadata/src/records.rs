@@ -27,8 +27,8 @@ pub use broker::{
     UnfenceBrokerRecord, UnregisterBrokerRecord,
 };
 pub use cluster::{
-    AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, FeatureLevelRecord, NoOpRecord,
-    ProducerIdsRecord, ZkMigrationStateRecord,
+    AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, FeatureLevelRecord, HighestSchemaIdRecord,
+    NoOpRecord, ProducerIdsRecord, ZkMigrationStateRecord,
 };
 pub use config::{ConfigRecord, ConfigResource};
 pub use control::{
@@ -224,6 +224,8 @@ records! {
         20001 => DiscardKeptTopic(DiscardKeptTopicRecord);
         /// Sets the origin of a topic that an undelete or a fork has created.
         20002 => TopicOrigin(TopicOriginRecord);
+        /// Raises the highest id that a schema has had.
+        20003 => HighestSchemaId(HighestSchemaIdRecord);
     }
     control {
         /// Begins a leadership of the metadata log.

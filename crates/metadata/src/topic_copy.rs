@@ -34,6 +34,8 @@ pub struct CopySource {
     pub name: Arc<str>,
     /// `true` if the topic is deleted.
     pub is_deleted: bool,
+    /// `true` if the topic is deleted, and the progress of its share groups is kept.
+    pub keeps_share_groups: bool,
     /// The configs that the copy gets from the topic, by key.
     pub configs: BTreeMap<Arc<str>, Arc<str>>,
     /// The partitions of the topic, sorted by partition number.
@@ -56,11 +58,12 @@ impl CopySource {
         let partition = |partition: &Partition| {
             let KeptPartition { replicas, in_sync, eligible, leader, leader_epoch } = KeptPartition::of(partition);
             let asked = partition.leader.into_iter().collect();
-            SourcePartition { replicas, in_sync, eligible, asked, leader, leader_epoch }
+            SourcePartition { replicas, missing_replicas: 0, in_sync, eligible, asked, leader, leader_epoch }
         };
         CopySource {
             name: Arc::clone(&topic.name),
             is_deleted: false,
+            keeps_share_groups: false,
             configs: topic.configs.iter().map(|(key, value)| (Arc::clone(key), Arc::clone(value))).collect(),
             partitions: topic.partitions.iter().map(partition).collect(),
         }
@@ -70,6 +73,7 @@ impl CopySource {
         let registered = |ids: &[BrokerId]| ids.iter().copied().filter(|id| image.broker(*id).is_some()).collect();
         let partition = |partition: &KeptPartition| SourcePartition {
             replicas: registered(&partition.replicas),
+            missing_replicas: partition.replicas.iter().filter(|id| image.broker(**id).is_none()).count(),
             in_sync: registered(&partition.in_sync),
             eligible: registered(&partition.eligible),
             asked: registered(&partition.in_sync),
@@ -79,6 +83,7 @@ impl CopySource {
         CopySource {
             name: Arc::clone(&kept.name),
             is_deleted: true,
+            keeps_share_groups: kept.keeps_share_groups,
             configs: kept.configs.iter().map(|config| (Arc::clone(&config.name), Arc::clone(&config.value))).collect(),
             partitions: kept.partitions.iter().map(partition).collect(),
         }
@@ -109,6 +114,8 @@ impl KeptPartition {
 pub struct SourcePartition {
     /// The ids of the brokers that get a replica of the copy, the preferred leader first.
     pub replicas: Vec<BrokerId>,
+    /// The number of replicas that the partition had beyond `replicas`, on brokers that have left the cluster.
+    pub missing_replicas: usize,
     /// The ids of the brokers whose replica has every committed record. Only these replicas may be in the first ISR of
     /// the copy; the others join it as followers.
     pub in_sync: Vec<BrokerId>,

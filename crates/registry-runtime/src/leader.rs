@@ -4,7 +4,7 @@
 //! writing before it asks for `state`. So a replay never queues for `state` behind a long decision, and lookups, which
 //! take only `state`, never wait for one.
 
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use host::Clock;
 use partitions::error_codes::append_failure;
 use partitions::partition::{AckCondition, LeadershipTenure, Partition, PartitionAppendError, ReadUpperBound};
 use record::{BatchBuilder, Compression, Offset, Timestamp};
-use registry::{RequestKind, Response};
+use registry::{NewId, RequestKind, Response};
 use storage::AppendError;
 use tokio::sync::{Mutex as AsyncMutex, RwLock};
 use tokio::time::timeout;
@@ -49,6 +49,10 @@ pub struct Leader {
     /// The end of the batch that the change with the turn has appended at `applied_end`. No client knows of the batch
     /// yet, so other requests need not wait until it is applied.
     own_end: AtomicI64,
+    /// A copy of the highest id in `state`, which needs no lock.
+    highest_id: AtomicI32,
+    /// The latest id that this tenure has reserved. No other leader gives it, so it stays free if its change fails.
+    reserved_id: AtomicI32,
     has_damage: AtomicBool,
     is_dismissed: AtomicBool,
     figures: Mutex<Option<RegistryFigures>>,
@@ -86,6 +90,8 @@ impl Leader {
             state: RwLock::default(),
             applied_end: AtomicI64::new(NO_OFFSET),
             own_end: AtomicI64::new(NO_OFFSET),
+            highest_id: AtomicI32::new(0),
+            reserved_id: AtomicI32::new(0),
             has_damage: AtomicBool::new(false),
             is_dismissed: AtomicBool::new(false),
             figures: Mutex::default(),
@@ -118,6 +124,11 @@ impl Leader {
     /// Returns whether a part of the log could not be read.
     pub fn has_damage(&self) -> bool {
         self.has_damage.load(Ordering::Relaxed)
+    }
+
+    /// Returns the highest id in the records that the state has seen; 0 before the first replay.
+    pub fn highest_id(&self) -> i32 {
+        self.highest_id.load(Ordering::Relaxed)
     }
 
     /// Returns the figures for the metrics; `None` before the first replay has ended.
@@ -163,11 +174,17 @@ impl Leader {
     }
 
     /// Stores the change of the verdict `first`, and returns its response once the records are committed and
-    /// applied. Decides anew if the log has grown since `first`.
+    /// applied. Decides anew if the log has grown since `first`. `reserve` stores a new id outside of the topic, and
+    /// returns the highest one that was stored there before.
     ///
     /// # Errors
     /// The change was not stored in time. The code says whether it may still take effect.
-    pub async fn store(self: &Arc<Self>, client: &Arc<ClientRequest>, first: Verdict) -> Result<Stored, KafkaError> {
+    pub async fn store(
+        self: &Arc<Self>,
+        client: &Arc<ClientRequest>,
+        first: Verdict,
+        reserve: impl AsyncFn(i32) -> Result<i32, KafkaError>,
+    ) -> Result<Stored, KafkaError> {
         let turn = timeout(WAIT_MAX, self.turn.lock()).await;
         let _turn = turn.map_err(|_| unavailable("earlier changes of the schemas take too long"))?;
         let mut earlier = Some(first);
@@ -183,6 +200,9 @@ impl Leader {
             if verdict.records.is_empty() {
                 return Ok(Stored::Nothing(verdict));
             }
+            if !self.claim_id(verdict.new_id, &reserve).await? {
+                continue;
+            }
             client.report_demands(&verdict);
             let (leader, author) = (Arc::clone(self), Arc::clone(client));
             let appended = self.threads.log.run(move || leader.append(&author, verdict)).await;
@@ -193,6 +213,30 @@ impl Leader {
             }
         }
         Err(unavailable("another producer keeps writing to the topic that stores the schemas"))
+    }
+
+    /// Reserves a new id before any record names it. Returns `false` if a schema has had the id whose records the topic
+    /// lacks. The state then skips all such ids.
+    async fn claim_id(
+        &self,
+        new_id: Option<NewId>,
+        reserve: &impl AsyncFn(i32) -> Result<i32, KafkaError>,
+    ) -> Result<bool, KafkaError> {
+        match new_id {
+            Some(NewId::Next(id)) if id != self.reserved_id.load(Ordering::Relaxed) => {
+                let previous = reserve(id).await?;
+                if previous >= id {
+                    tracing::info!(up_to = previous, "the schema registry skips ids that its topic has no record of");
+                    let _gate = self.gate.write().await;
+                    self.state.write().await.registry.skip_ids(previous);
+                    return Ok(false);
+                }
+                self.reserved_id.store(id, Ordering::Relaxed);
+            }
+            Some(NewId::Imported(id)) => _ = reserve(id).await?,
+            Some(NewId::Next(_)) | None => {}
+        }
+        Ok(true)
     }
 
     /// Returns whether the state has all records below `committed` that a client may have heard of.
@@ -248,11 +292,12 @@ impl Leader {
 
     fn replay(&self) {
         let mut state = self.state.blocking_write();
-        state.read_up_to(&self.partition, self.partition.high_watermark(), &|| self.is_current());
+        state.read_up_to(self.partition.reader(), self.partition.high_watermark(), &|| self.is_current());
         let counts = state.registry.counts();
         let (subjects, versions, is_incomplete) = (counts.subjects, counts.versions, state.flaw().is_some());
         let figures = RegistryFigures { subjects, versions, is_incomplete };
         *self.figures.lock().unwrap_or_else(PoisonError::into_inner) = Some(figures);
+        self.highest_id.store(state.registry.highest_id(), Ordering::Relaxed);
         self.has_damage.store(state.has_damage(), Ordering::Relaxed);
         if self.applied_end.swap(state.end.0, Ordering::AcqRel) == NO_OFFSET && self.is_current() {
             tracing::info!(subjects, versions, "this broker serves the schema registry");

@@ -7,14 +7,17 @@
 //! - `tenures` keeps a `leader`, the state with its locks, while this node leads. `replay` builds the state.
 //! - `verdict` asks the registry for a decision, with the rights of the client.
 //! - `other_registry` finds out whether another registry writes to the topic.
+//! - `reserved_ids` stores the highest id in the cluster metadata.
 //!
 //! No id is given twice, because the state changes only by committed records, and a batch is appended only at the
-//! offset up to which its decision has seen the log.
+//! offset up to which its decision has seen the log. The controller reserves each new id first, so that holds also
+//! after the topic has lost its records.
 
 mod errors;
 mod leader;
 mod other_registry;
 mod replay;
+mod reserved_ids;
 mod runtime;
 mod slow_path;
 mod tenures;

@@ -6,12 +6,11 @@
 use std::collections::{BTreeMap, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use partitions::partition::Partition;
 use record::{
     Batch, BatchError, DecompressionLimits, Offset, ProducerId, RecordError, TransactionMarker, TransactionResult,
 };
 use registry::Registry;
-use storage::{LogPosition, ReadError, ReadOptions};
+use storage::{LogPosition, LogReader, ReadError, ReadOptions};
 
 /// The number of bytes to read at once. A larger batch is read whole.
 const READ_BYTES: u32 = 1 << 20;
@@ -59,12 +58,12 @@ enum ReplayError {
 }
 
 impl ReplayedLog {
-    /// Applies the records of `partition` from [`ReplayedLog::end`] up to `upper`. Ends early when `is_wanted` returns
+    /// Applies the records of `log` from [`ReplayedLog::end`] up to `upper`. Ends early when `is_wanted` returns
     /// `false`. Blocks.
-    pub fn read_up_to(&mut self, partition: &Partition, upper: LogPosition, is_wanted: &dyn Fn() -> bool) {
+    pub fn read_up_to(&mut self, log: &LogReader, upper: LogPosition, is_wanted: &dyn Fn() -> bool) {
         let (mut failures, mut failed_at) = (0, None);
         while self.end < upper.offset && is_wanted() {
-            let Err(error) = self.read_some(partition, upper) else { continue };
+            let Err(error) = self.read_some(log, upper) else { continue };
             failures += 1;
             // A file may be missing once because a compaction has just replaced its segment.
             let is_of_file = matches!(error, ReplayError::Read(_) | ReplayError::Io(_));
@@ -72,7 +71,7 @@ impl ReplayedLog {
                 continue;
             }
             if self.damage.is_none() {
-                let (log, offset) = (partition.reader().log_name(), self.end.0);
+                let (log, offset) = (log.log_name(), self.end.0);
                 tracing::error!(log, offset, %error, "the schema registry can't read its topic, and is read-only");
                 self.damage = Some(self.end);
             }
@@ -109,10 +108,10 @@ impl ReplayedLog {
     }
 
     /// Applies the batches of one read, and moves [`ReplayedLog::end`] past each batch that was valid.
-    fn read_some(&mut self, partition: &Partition, upper: LogPosition) -> Result<(), ReplayError> {
-        self.end = self.end.max(partition.log_start_offset());
+    fn read_some(&mut self, log: &LogReader, upper: LogPosition) -> Result<(), ReplayError> {
+        self.end = self.end.max(log.log_start_offset());
         let options = ReadOptions { max_bytes: READ_BYTES, ..ReadOptions::up_to(upper) };
-        let Some(slice) = partition.reader().read(self.end, options)? else {
+        let Some(slice) = log.read(self.end, options)? else {
             // Compaction has removed all records that were left.
             self.end = self.end.max(upper.offset);
             return Ok(());

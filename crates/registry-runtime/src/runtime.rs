@@ -1,5 +1,6 @@
 //! [`RegistryRuntime`]: takes the requests of the API SchemaRegistry, and serves lookups on the event loop.
 
+use std::pin::Pin;
 use std::sync::Arc;
 
 use api::node::{Node, RegistryFigures, RegistryReply, SchemaRegistry};
@@ -10,6 +11,7 @@ use wire::messages::schema_registry::SchemaRegistryRequest;
 use wire::{ErrorCode, KafkaError};
 
 use crate::errors::without_panic;
+use crate::reserved_ids::IdBackfill;
 use crate::slow_path::{SlowRequest, vouch};
 use crate::tenures::Tenures;
 use crate::verdict::ClientRequest;
@@ -19,16 +21,22 @@ const WAITING_BYTES_MIN: usize = 16 << 10;
 /// The size of all requests that wait, in bytes.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 
-/// The schema registry of a node. It has neither state nor threads until a request needs them.
+/// The schema registry of a node. It has neither state nor threads until a request needs them, or the
+/// node leads the registry's topic.
 pub struct RegistryRuntime {
     tenures: Arc<Tenures>,
+    backfill: IdBackfill,
     /// The budget of the requests that wait, in bytes.
     room: Arc<Semaphore>,
 }
 
 impl Default for RegistryRuntime {
     fn default() -> RegistryRuntime {
-        RegistryRuntime { tenures: Arc::default(), room: Arc::new(Semaphore::new(WAITING_BYTES_MAX)) }
+        RegistryRuntime {
+            tenures: Arc::default(),
+            backfill: IdBackfill::default(),
+            room: Arc::new(Semaphore::new(WAITING_BYTES_MAX)),
+        }
     }
 }
 
@@ -40,6 +48,10 @@ impl SchemaRegistry for RegistryRuntime {
         authorization: ClientAuthorization,
     ) -> RegistryReply {
         self.begin(node, request, authorization).unwrap_or_else(|error| RegistryReply::Now(Err(error)))
+    }
+
+    fn reserve_known_ids<'r>(&'r self, node: &'r Node) -> Pin<Box<dyn Future<Output = ()> + Send + 'r>> {
+        Box::pin(self.backfill.run(node, &self.tenures))
     }
 
     fn figures(&self) -> Option<RegistryFigures> {

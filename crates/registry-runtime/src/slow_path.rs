@@ -13,6 +13,7 @@ use crate::errors::{not_leader, stopping, store_failure, unavailable};
 use crate::leader::{Leader, Stored};
 use crate::other_registry::{self, OtherWriter};
 use crate::replay::ReplayedLog;
+use crate::reserved_ids;
 use crate::tenures::Tenures;
 use crate::verdict::{ClientRequest, Verdict};
 
@@ -94,13 +95,13 @@ impl SlowRequest {
         }
         Ok(Some(format!(
             "the topic `{name}` with its schemas was deleted; {first_step}get it back with `ottla topic undelete \
-             {name}`; if the brokers no longer have its log, restore a backup, or begin again at id 1 after `ottla \
-             topic discard {name}`"
+             {name}`; if the brokers no longer have its log, restore a backup, or begin without schemas after `ottla \
+             topic discard {name} --lose-schemas`"
         )))
     }
 
     async fn store(&self, leader: &Arc<Leader>, verdict: Verdict) -> Result<Response, KafkaError> {
-        match leader.store(&self.client, verdict).await? {
+        match leader.store(&self.client, verdict, async |id| reserved_ids::reserve(&self.node, id).await).await? {
             Stored::Final(response) => Ok(response),
             Stored::Nothing(verdict) => self.conclude(Some(leader), verdict).await,
         }

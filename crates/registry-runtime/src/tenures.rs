@@ -17,7 +17,7 @@ const TICK: Duration = Duration::from_secs(1);
 /// The number of ticks after which a state with damage is read again, because a repair may have brought records back.
 const DAMAGED_TICKS_MAX: u32 = 60;
 
-/// The registry's state and threads on one node. Both are missing until a request needs them.
+/// The registry's state and threads on one node. Both are missing until they are needed.
 #[derive(Default)]
 pub struct Tenures {
     /// The threads, which all tenures share.

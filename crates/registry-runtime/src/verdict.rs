@@ -4,7 +4,7 @@ use std::cell::RefCell;
 
 use access::Operation;
 use record::Offset;
-use registry::{Context, Decision, Record, Request, Resource, Response, Rights};
+use registry::{Context, Decision, NewId, Record, Request, Resource, Response, Rights};
 use security::audit::AuditedChange;
 use security::authorization::ClientAuthorization;
 
@@ -34,6 +34,8 @@ pub struct Verdict {
     pub response: Response,
     /// The records of the change; empty if the request changes nothing.
     pub records: Vec<Record>,
+    /// The id that `records` give to a schema which had none.
+    pub new_id: Option<NewId>,
     /// The offset up to which the decision has seen the log.
     pub based_on: Offset,
     /// `true` if the response says that a subject, a version or an id doesn't exist. Clients take that as final.
@@ -59,8 +61,7 @@ impl ClientRequest {
             assert!(decision.records.is_empty() || context.read_only_because.is_none(), "a read-only registry refuses");
             decision
         });
-        let Decision { records, mut response } =
-            decided.unwrap_or_else(|response| Decision { records: Vec::new(), response });
+        let Decision { records, mut response, new_id } = decided.unwrap_or_else(Decision::from);
         let operation = self.request.describe().0;
         // Most subjects have no settings of their own, and the global ones then apply.
         let is_of_setting = matches!(operation, DESCRIBE_CONFIG | DESCRIBE_MODE);
@@ -72,7 +73,7 @@ impl ClientRequest {
             response = cannot_tell(flaw);
         }
         let (denies_existence, demands) = (denies_existence && flaw.is_none(), rights.demands.into_inner());
-        Verdict { response, records, based_on: log.end, denies_existence, demands }
+        Verdict { response, records, new_id, based_on: log.end, denies_existence, demands }
     }
 
     /// Decides on the request while the schemas are in a deleted topic. `reason` says so to the client. Only refusals

@@ -17,7 +17,7 @@ mod settings;
 use schema::Format;
 
 use self::call::Call;
-pub use self::call::{Context, Decision};
+pub use self::call::{Context, Decision, NewId};
 use crate::json::quote;
 use crate::records::KeyType;
 use crate::request::{Request, Route, Verb};

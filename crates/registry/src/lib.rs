@@ -42,7 +42,7 @@ mod state;
 #[cfg(test)]
 mod tests;
 
-pub use handlers::{Context, Decision};
+pub use handlers::{Context, Decision, NewId};
 pub use limits::{BATCH_BYTES_MAX, BODY_BYTES_MAX, RESPONSE_BYTES_MAX};
 pub use records::{Record, UnreadableRecord};
 pub use registry::Registry;

@@ -39,6 +39,16 @@ impl Registry {
         decision
     }
 
+    /// Returns the highest id that a schema has had; 0 at first.
+    pub fn highest_id(&self) -> i32 {
+        self.state.subjects.highest_id()
+    }
+
+    /// Keeps the ids up to `id` from being given to new schemas, because records that are lost have named them.
+    pub fn skip_ids(&mut self, id: i32) {
+        self.state.subjects.reserve_id(DEFAULT_CONTEXT, id);
+    }
+
     /// Returns the number of subjects and versions.
     pub fn counts(&self) -> Counts {
         self.state.subjects.counts()

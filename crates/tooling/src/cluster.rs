@@ -9,6 +9,7 @@ pub mod disks;
 pub mod drain;
 pub mod feature_levels;
 pub mod finding;
+pub mod kept_logs;
 pub mod move_progress;
 pub mod node_statuses;
 pub mod node_summary;

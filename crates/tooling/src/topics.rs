@@ -3,4 +3,5 @@
 pub mod configs;
 pub mod copy;
 pub mod deletion;
+pub mod registry_topic;
 pub mod replication;

@@ -32,13 +32,13 @@ fn assert_fails(response: &Response, code: i64, reason: &str) {
 }
 
 /// Writes keys with their values to the topic, in compressed batches. The value `null` is a tombstone.
-fn produce(site: &Site, records: &[(&str, &str)]) {
+pub fn produce(site: &Site, records: &[(&str, &str)]) {
     let lines: String = records.iter().map(|(key, value)| format!("{key}|{value}\n")).collect();
     let options = ["--key-separator", "|", "--null-marker", "null", "--compression", "zstd"];
     site.ottla(&[&["produce", TOPIC], &options[..]].concat(), lines.as_bytes());
 }
 
-fn restart(site: &mut Site, while_down: impl FnOnce(&Site)) {
+pub fn restart(site: &mut Site, while_down: impl FnOnce(&Site)) {
     assert!(site.nodes[0].stop().success());
     while_down(site);
     site.nodes[0].start_again_there();
@@ -128,7 +128,7 @@ fn the_topic_of_another_registry_is_followed_and_then_taken_over() {
     produce(&site, &[(key, "null")]);
     assert_eq!(http.get("/schemas/ids/52").status, 404);
 
-    site.ottla(&["topic", "alter", TOPIC, "--set", "cleanup.policy=compact,delete"], b"");
+    site.ottla(&["topic", "alter", TOPIC, "--set", "cleanup.policy=compact,delete", "--lose-schemas"], b"");
     assert_fails(&try_register(&http, "next", "float"), 42205, "cleanup.policy");
 }
 
@@ -205,11 +205,11 @@ fn a_new_topic_gives_no_id_until_the_deleted_one_is_discarded() {
     let site = Site::single();
     let http = site.http();
     assert_eq!(register(&http, "a", "AVRO", "\"int\""), 1);
-    site.ottla(&["topic", "delete", TOPIC, "--yes"], b"");
+    site.ottla(&["topic", "delete", TOPIC, "--lose-schemas"], b"");
     Connection::open(&site.nodes[0]).create_topic_with(TOPIC, 1, &[("cleanup.policy", "compact")]);
     assert_schemas_are_missed(&http);
-    site.ottla(&["topic", "discard", TOPIC, "--yes"], b"");
-    assert_eq!(register(&http, "b", "AVRO", "\"long\""), 1);
+    site.ottla(&["topic", "discard", TOPIC, "--lose-schemas"], b"");
+    assert_eq!(register(&http, "b", "AVRO", "\"long\""), 2);
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn the_ids_return_with_an_undelete_and_with_a_restore() {
     let (site, files) = (Site::single(), tempfile::tempdir().unwrap());
     let (http, backup) = (site.http(), files.path().join("backup").display().to_string());
     assert_eq!(register(&http, "a", "AVRO", "\"int\""), 1);
-    site.ottla(&["topic", "delete", TOPIC, "--yes"], b"");
+    site.ottla(&["topic", "delete", TOPIC, "--lose-schemas"], b"");
     let mut connection = Connection::open(&site.nodes[0]);
     let named = MetadataRequestTopic::default().with_name(Some(topic_name(TOPIC)));
     connection.call(9, &MetadataRequest::default().with_topics(Some(vec![named])).with_allow_auto_topic_creation(true));
@@ -227,7 +227,7 @@ fn the_ids_return_with_an_undelete_and_with_a_restore() {
     assert_eq!(register(&http, "b", "AVRO", "\"long\""), 2);
 
     site.ottla(&["backup", &backup], b"");
-    site.ottla(&["topic", "delete", TOPIC, "--now", "--yes"], b"");
+    site.ottla(&["topic", "delete", TOPIC, "--now", "--lose-schemas"], b"");
     site.ottla(&["restore", &backup, "--topic", TOPIC, "--yes"], b"");
     assert_eq!(http.get("/subjects").ok(), json!(["a", "b"]));
     assert_eq!(register(&http, "c", "AVRO", "\"float\""), 3);

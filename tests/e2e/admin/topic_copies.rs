@@ -3,7 +3,10 @@
 mod cluster;
 mod crashes;
 mod fork;
+mod queues;
 mod refusals;
+mod removed_nodes;
+mod transactions;
 mod undelete;
 
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! Tests of the share-partition leader: ShareFetch and ShareAcknowledge (KIP-932). Crate `share` tests the rules for
 //! single records; these tests cover what needs a log, a share coordinator, a clock or several connections.
 
-mod worker;
+pub mod worker;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};

@@ -11,10 +11,12 @@ use uuid::Uuid;
 
 use crate::batch::{self, Identity, Record};
 use crate::calls::topic_name;
+use crate::cli::ottla;
 use crate::groups::member::text;
 use crate::harness::{Broker, unique};
 use crate::raw::{Connection, error_name};
 use crate::replication::Nodes;
+use crate::tools::output_of;
 
 const STATE_TOPIC: &str = "__share_group_state";
 const ONE_SHARD: [&str; 2] = ["--set", "share.coordinator.state.topic.num.partitions=1"];
@@ -163,7 +165,7 @@ fn the_coordinator_merges_ranges_and_refuses_what_kafka_refuses() {
 }
 
 #[test]
-fn pruning_keeps_idle_share_partitions_and_drops_those_of_deleted_topics() {
+fn pruning_keeps_idle_share_partitions_and_drops_those_of_discarded_topics() {
     let mut broker = Broker::own(&[ONE_SHARD, QUICK_PRUNING].concat());
     let to = &mut Connection::open(&broker);
     let [idle, busy, _] = ["idle", "busy", "deleted"].map(|topic| {
@@ -175,6 +177,7 @@ fn pruning_keeps_idle_share_partitions_and_drops_those_of_deleted_topics() {
     });
     let deletion = DeleteTopicsRequest::default().with_topic_names(vec![topic_name("deleted")]).with_timeout_ms(30_000);
     checked(to.call(5, &deletion).responses[0].error_code).unwrap();
+    output_of(&mut ottla(&broker, &["topic", "discard", "deleted"]), b"");
     (5..50).for_each(|start| busy.write(to, (1, 0), start, &[]).unwrap());
     testkit::wait_until("the log has two snapshots and nothing else", || {
         let start = to.earliest_offset(STATE_TOPIC, 0).unwrap();

@@ -47,9 +47,9 @@ structs! {
         majority_clock_ms = broker_heartbeat::NO_TIME
     }
 
-    allocate_producer_ids::AllocateProducerIdsRequest { broker_id, broker_epoch }
+    allocate_producer_ids::AllocateProducerIdsRequest { broker_id, broker_epoch; schema_id = -1 }
     allocate_producer_ids::AllocateProducerIdsResponse {
-        throttle_time_ms, error_code, producer_id_start, producer_id_len,
+        throttle_time_ms, error_code, producer_id_start, producer_id_len; previous_schema_id = -1
     }
 
     controller_registration::ControllerRegistrationRequest<'static> {
@@ -94,17 +94,18 @@ structs! {
     copy_topic::CopyTopicRequest<'static> { source_id, is_undelete, name, until_timestamp, configs, validate_only }
     copy_topic::CopyConfig<'static> { name, value }
     copy_topic::CopyTopicResponse<'static> {
-        throttle_time_ms, error_code, error_message, topic_id, is_being_restored, partitions,
+        throttle_time_ms, error_code, error_message, topic_id, is_being_restored, partitions, restores_share_groups,
     }
     copy_topic::CopiedPartition<'static> {
-        log_start_offset, log_end_offset, bytes, is_past_retention, aborted_transactions, replicas,
+        log_start_offset, log_end_offset, bytes, is_past_retention, aborted_transactions, replicas, missing_replicas,
     }
     discard_deleted_topic::DiscardDeletedTopicRequest { topic_id }
     discard_deleted_topic::DiscardDeletedTopicResponse<'static> { throttle_time_ms, error_code, error_message }
-    list_deleted_topics::ListDeletedTopicsRequest<'static> { name, logs_of_topics }
+    list_deleted_topics::ListDeletedTopicsRequest<'static> { name, logs_of_topics, replicas_of_broker }
     list_deleted_topics::ListDeletedTopicsResponse<'static> { throttle_time_ms, error_code, error_message, topics }
     list_deleted_topics::ListedDeletedTopic<'static> {
         name, topic_id, partitions, deleted_timestamp, expiry_timestamp, kept_partitions, missing_partitions,
+        replicas_on_broker, only_replicas_on_broker,
     }
     stage_replicas::StageReplicasRequest<'static> { step, source_id, is_undelete, target_id, timestamp, partitions }
     stage_replicas::PartitionCut<'static> {
@@ -188,7 +189,7 @@ structs! {
     impersonate::ImpersonateResponse<'static> { throttle_time_ms, error_code, error_message }
     schema_registry::SchemaRegistryRequest<'static> { method, target, body }
     schema_registry::SchemaRegistryResponse<'static> {
-        throttle_time_ms, error_code, error_message, leader_host, leader_port, status, body,
+        throttle_time_ms, error_code, error_message, leader_host, leader_port, status, body, topic,
     }
     describe_history::DescribeHistoryRequest<'static> { include_node, groups }
     describe_history::DescribeHistoryResponse<'static> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use net::outgoing::ResponseFrame;
-use record::{PartitionIndex, Timestamp, TopicId};
+use record::{BrokerId, PartitionIndex, Timestamp, TopicId};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use wire::messages::delete_topics::{
@@ -35,6 +35,18 @@ pub struct DeletedTopic {
     pub deleted: Timestamp,
     /// The time from which the topic is no longer kept. A broker whose disk gets short removes its logs earlier.
     pub expires: Timestamp,
+}
+
+/// The replicas that a deleted topic had on one broker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct KeptReplicas {
+    /// The deleted topic.
+    pub topic: DeletedTopic,
+    /// The number of partitions that had a replica on the broker; `None` if a node is too old to tell.
+    pub replicas: Option<u32>,
+    /// The number of partitions that can't be undeleted without the broker, because no other one was in sync.
+    pub only_replicas: u32,
 }
 
 impl Admin {
@@ -89,8 +101,22 @@ impl Admin {
     /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster is too old for an undelete, unless
     /// topics from before that node registered are still kept.
     pub async fn list_deleted_topics(&self, name: Option<&str>) -> Result<Vec<DeletedTopic>, RequestError> {
+        let listed = self.list_deleted(ListDeletedTopicsRequest { name, ..Default::default() }).await?;
+        Ok(listed.into_iter().map(|kept| kept.topic).collect())
+    }
+
+    /// Returns the deleted topics that can be undeleted and had replicas on `broker`, in the order of
+    /// [`Admin::list_deleted_topics`]. The broker may be down.
+    ///
+    /// # Errors
+    /// Those of [`Admin::list_deleted_topics`].
+    pub async fn list_kept_replicas(&self, broker: BrokerId) -> Result<Vec<KeptReplicas>, RequestError> {
+        let request = ListDeletedTopicsRequest { name: None, replicas_of_broker: broker.0, ..Default::default() };
+        Ok(self.list_deleted(request).await?.into_iter().filter(|kept| kept.replicas != Some(0)).collect())
+    }
+
+    async fn list_deleted(&self, request: ListDeletedTopicsRequest<'_>) -> Result<Vec<KeptReplicas>, RequestError> {
         let subject = || "deleted topics".to_owned();
-        let request = ListDeletedTopicsRequest { name, ..Default::default() };
         let mut frame = self.call_own(&request, Duration::ZERO).await;
         // A broker that stops closes connections too, and the caller must not conclude that nothing is kept.
         if matches!(frame, Err(CallError::Closed { .. })) {
@@ -109,15 +135,19 @@ impl Admin {
         };
         let response = frame.read::<ListDeletedTopicsResponse<'_>>()?;
         Refusal::check_with(response.error_code, response.error_message, subject)?;
-        let listed = |topic: ListedDeletedTopic<'_>| DeletedTopic {
-            name: topic.name.to_owned(),
-            id: topic.topic_id,
-            partitions: u32::try_from(topic.partitions).unwrap_or(0),
-            deleted: Timestamp(topic.deleted_timestamp),
-            expires: Timestamp(topic.expiry_timestamp),
+        let listed = |topic: ListedDeletedTopic<'_>| KeptReplicas {
+            topic: DeletedTopic {
+                name: topic.name.to_owned(),
+                id: topic.topic_id,
+                partitions: u32::try_from(topic.partitions).unwrap_or(0),
+                deleted: Timestamp(topic.deleted_timestamp),
+                expires: Timestamp(topic.expiry_timestamp),
+            },
+            replicas: u32::try_from(topic.replicas_on_broker).ok(),
+            only_replicas: u32::try_from(topic.only_replicas_on_broker).unwrap_or(0),
         };
         let mut topics: Vec<_> = response.topics.iter().map(listed).collect();
-        topics.sort_by(|a, b| (&a.name, Reverse(a.deleted)).cmp(&(&b.name, Reverse(b.deleted))));
+        topics.sort_by_cached_key(|kept| (kept.topic.name.clone(), Reverse(kept.topic.deleted)));
         Ok(topics)
     }
 
@@ -153,7 +183,8 @@ impl Admin {
     /// Returns the response in which the broker at `address` reports its logs of the deleted topics `ids`; `None` after
     /// a failure. Repeats the request until the broker knows of all these deletions, so the caller sets a time limit.
     async fn report_of_logs(&self, address: &Address, ids: &BTreeSet<TopicId>) -> Option<ResponseFrame> {
-        let request = ListDeletedTopicsRequest { name: None, logs_of_topics: ids.iter().copied().collect() };
+        let logs_of_topics = ids.iter().copied().collect();
+        let request = ListDeletedTopicsRequest { name: None, logs_of_topics, ..Default::default() };
         let connection = self.client.open_connection(address).await.ok()?;
         loop {
             let frame = connection.call_unlisted(&request).await.ok()?;

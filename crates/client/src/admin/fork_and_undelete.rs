@@ -45,6 +45,9 @@ pub struct CopiedTopic {
     pub is_being_restored: bool,
     /// The partitions of the new topic, sorted by number.
     pub partitions: Vec<CopiedPartition>,
+    /// `true` if share groups go on where they were in the deleted topic. A fork has no progress of groups, and neither
+    /// has a topic that a release before 0.17 has deleted.
+    pub restores_share_groups: bool,
 }
 
 /// A partition of a [`CopiedTopic`].
@@ -65,11 +68,15 @@ pub struct CopiedPartition {
     pub aborted_transactions: u32,
     /// The brokers that have a replica of the partition.
     pub replicas: Vec<BrokerId>,
+    /// The number of replicas that the partition had on brokers that have left the cluster, and that no other running
+    /// broker can take.
+    pub missing_replicas: u32,
 }
 
 impl Admin {
-    /// Brings a deleted topic back with its records, its configs and the committed offsets of its groups. The topic
-    /// gets a new id. Waits until its partitions have leaders, at most for the request timeout.
+    /// Brings a deleted topic back with its records, its configs and the progress of its groups. The topic gets a new
+    /// id. Transactions in it that are still undecided are aborted. Waits until its partitions have leaders, at most
+    /// for the request timeout.
     ///
     /// # Errors
     /// The broker refused, with REPLICA_NOT_AVAILABLE if a partition is incomplete. If the broker did not respond, or
@@ -135,10 +142,12 @@ impl Admin {
             is_past_retention: partition.is_past_retention,
             aborted_transactions: u32::try_from(partition.aborted_transactions).unwrap_or(0),
             replicas: partition.replicas.iter().map(BrokerId).collect(),
+            missing_replicas: u32::try_from(partition.missing_replicas).unwrap_or(0),
         };
         let partitions = (0..).zip(response.partitions.iter()).map(partition).collect();
         let id = Some(response.topic_id).filter(|id| *id != TopicId::ZERO);
-        Ok(CopiedTopic { id, is_being_restored: response.is_being_restored, partitions })
+        let CopyTopicResponse { is_being_restored, restores_share_groups, .. } = response;
+        Ok(CopiedTopic { id, is_being_restored, partitions, restores_share_groups })
     }
 
     /// Waits until the leaders serve the new topic. The topic exists in any case, so a failure is no error.

@@ -76,7 +76,7 @@ impl Peers {
     /// # Errors
     /// The controller's error code, or NOT_CONTROLLER if no active controller could be reached in time.
     pub async fn allocate_producer_ids(&self, broker: BrokerId, broker_epoch: i64) -> Result<Range<i64>, ErrorCode> {
-        let request = AllocateProducerIdsRequest { broker_id: broker.0, broker_epoch };
+        let request = AllocateProducerIdsRequest { broker_id: broker.0, broker_epoch, ..Default::default() };
         let deadline = Instant::now() + self.0.client_timeout;
         loop {
             if let Some(response) = self.call_one(&self.running().forwarding, &request, deadline).await

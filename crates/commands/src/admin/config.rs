@@ -9,6 +9,7 @@ use tooling::config_keys::{ConfigKeyError, check_keys, check_unset};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::key_value::SettingParser;
+use crate::input::schema_loss::SchemaLossArgs;
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
@@ -86,6 +87,8 @@ pub struct ConfigAlterArgs {
     /// Remove the value of a config, so that its default holds
     #[arg(short, long, value_name = "KEY")]
     unset: Vec<String>,
+    #[command(flatten)]
+    schemas: SchemaLossArgs,
 }
 
 impl ConfigResourceArgs {
@@ -181,6 +184,9 @@ async fn alter(args: ConfigAlterArgs, admin: &Admin, output: OutputFormat) -> Re
     check_unset(&resource, &args.unset, admin).await?;
     let set = args.set.into_iter().map(|(key, value)| (key, Some(value)));
     let changes: Vec<_> = set.chain(args.unset.into_iter().map(|key| (key, None))).collect();
+    if let ConfigResource::Topic(topic) = &resource {
+        args.schemas.check_changes(&changes, topic, admin).await?;
+    }
     admin.alter_configs(&resource, &changes).await?;
     let (kind, name) = kind(&resource);
     Ok(output.line(&format!("altered {resource}"), &json!({kind: name, "altered": altered(changes)}))?)

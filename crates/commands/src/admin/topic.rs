@@ -14,10 +14,12 @@ use client::{Admin, CreatedTopic, ErrorCode, NewTopic, Topic};
 use serde_json::{Value, json};
 use tooling::formatting::plural;
 use tooling::key_value::key_value;
+use tooling::topics::registry_topic::SchemaLoss;
 use tooling::topics::replication::replication_factor;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
+use crate::input::schema_loss::SchemaLossArgs;
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
@@ -69,6 +71,8 @@ pub struct TopicCreateArgs {
     /// Succeed if the topic already exists, even with other settings
     #[arg(long)]
     if_not_exists: bool,
+    #[command(flatten)]
+    schemas: SchemaLossArgs,
 }
 
 /// List all topics
@@ -106,6 +110,15 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
 }
 
 async fn create(args: TopicCreateArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let is_skipped = async || {
+        let described = admin.describe_topics(&[&args.name]).await.unwrap_or_default();
+        args.if_not_exists && described.iter().any(|(_, topic)| topic.is_ok())
+    };
+    if let Err(refusal) = args.schemas.check(SchemaLoss::of_new_topic(&args.config), &[&args.name], admin).await
+        && !is_skipped().await
+    {
+        return Err(refusal);
+    }
     let topic = NewTopic {
         name: args.name.clone(),
         partitions: args.partitions,

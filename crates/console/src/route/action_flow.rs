@@ -134,6 +134,8 @@ impl ActionRoute {
         hidden.extend(state.preview.is_some().then(|| (PREVIEWED, call.values().fingerprint(self.params))));
         // An empty fixed field is a value, so an absent one has no field.
         let shown = self.params.iter().filter(|param| !is_fixed(param) || call.text(param).is_some());
+        let refused = state.problem.as_ref().and_then(|problem| problem.parameter);
+        let shown = shown.filter(|param| !param.is_on_demand || call.flag(param) || refused == Some(param.name));
         let with_value = |url: Url, param: &Param| url.with_some(param.name, call.text(param));
         let form = ActionForm {
             title: self.title,

@@ -17,6 +17,8 @@ pub struct Param {
     pub default: Option<&'static str>,
     /// The placeholder of the empty field.
     pub example: Option<&'static str>,
+    /// `true` if a form has the field only with a value, or after a refusal that names the parameter.
+    pub is_on_demand: bool,
 }
 
 /// The kind of values that a parameter takes.
@@ -45,7 +47,7 @@ pub enum ParamKind {
 impl Param {
     /// Declares an optional parameter without a default.
     pub const fn new(name: &'static str, label: &'static str, kind: ParamKind, help: &'static str) -> Param {
-        Param { name, label, help, kind, is_required: false, default: None, example: None }
+        Param { name, label, help, kind, is_required: false, default: None, example: None, is_on_demand: false }
     }
 
     /// Refuses requests without a value of the parameter.
@@ -56,6 +58,11 @@ impl Param {
     /// Sets the value of a request that gives none.
     pub const fn default(self, value: &'static str) -> Param {
         Param { default: Some(value), ..self }
+    }
+
+    /// Leaves the field out of a form until a refusal names the parameter.
+    pub const fn on_demand(self) -> Param {
+        Param { is_on_demand: true, ..self }
     }
 
     /// Sets the placeholder of the empty field.

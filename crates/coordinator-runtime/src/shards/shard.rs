@@ -293,6 +293,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         let point = self.partition.end_transaction(end, now).map_err(|error| end_transaction_failure(&error))?;
         active.shard.replay_end(end.producer_id, end.marker.result);
         inner.appended(point);
+        self.update_timer(&mut inner);
         Ok(point)
     }
 

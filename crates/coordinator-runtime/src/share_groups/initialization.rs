@@ -7,14 +7,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use coordinator::share::{InitializationResult, ShareHeartbeatResponse, ShareHeartbeatResult, StartOffsetLookup};
+use coordinator::share::{
+    Initialization, InitializationResult, ShareHeartbeatResponse, ShareHeartbeatResult, StartOffsetLookup,
+};
 use record::{PartitionIndex, Uuid};
 use tokio::time::{sleep, timeout};
 use wire::{ErrorCode, KafkaError};
 
 use super::ShareGroupOperations;
 use super::group_work::GroupWork;
-use super::share_states::{InitializeCalls, PATIENCE};
+use super::share_states::{InitializeCalls, PATIENCE, key_of};
 use crate::groups::OFFSETS_TOPIC;
 use crate::groups::initialization_queue::InitializingGroups;
 use crate::shards::HostedShard;
@@ -143,21 +145,36 @@ impl ShareGroupOperations {
         let mut calls = InitializeCalls::begin(&self.states, &work.group, &initialization);
         let finish = |result: &InitializationResult| {
             shard.check_writable()?;
-            shard.run(Uuid::ZERO, |state, step| state.finish_share_initialization(step, &work.group, result)).map(drop)
+            shard.run(Uuid::ZERO, |state, step| state.finish_share_initialization(step, &work.group, result))
         };
         if error.is_some() {
             finish(&InitializationResult { error, ..InitializationResult::default() })?;
         }
         while let Some(result) = calls.next().await {
-            finish(&result)?;
+            let finished = finish(&result)?;
             error = error.or(result.error);
             work.progressed.notify_waiters();
+            if !initialization.sources.is_empty() {
+                // Committed first: the next coordinator would take the old states over again.
+                finished.committed().await?;
+                self.delete_sources(&work.group, &initialization, &result);
+            }
         }
         match error {
             Some(error) => Err(error),
             // The group's `share.auto.offset.reset` may have changed during the try.
             None if self.lookups(&shard, &work.group).is_some() => Err(ErrorCode::OFFSET_NOT_AVAILABLE),
             None => Ok(()),
+        }
+    }
+
+    /// Begins to delete the states of deleted topics that the partitions in `result` have taken over. A state that
+    /// stays after a failure is never read.
+    fn delete_sources(&self, group: &Arc<str>, initialization: &Initialization, result: &InitializationResult) {
+        for ((topic, index), source) in &initialization.sources {
+            if result.initialized.get(topic).is_some_and(|initialized| initialized.contains(index)) {
+                drop(self.states.delete(&key_of(group, (*source, *index))));
+            }
         }
     }
 

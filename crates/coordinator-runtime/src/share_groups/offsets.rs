@@ -119,7 +119,11 @@ impl ShareGroupOperations {
         }
         let mut results: DeletedTopics = partitions.keys().map(|topic| (*topic, Ok(()))).collect();
         for (topic, call) in calls {
-            if let Err(error) = call.await {
+            // A deleted topic has no states once it is discarded.
+            let is_deleted = || self.groups.context().published.load().image().topic_by_id(topic).is_none();
+            if let Err(error) = call.await
+                && !(error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION && is_deleted())
+            {
                 results.insert(topic, Err(error));
             }
         }

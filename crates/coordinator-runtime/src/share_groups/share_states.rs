@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::share::{Initialization, InitializationResult};
-use coordinator::share_state::SharePartitionKey;
-use record::{PartitionIndex, TopicId};
+use coordinator::share_state::{SharePartitionKey, StateBatch, StateUpdate, StoredState};
+use record::{LeaderEpoch, PartitionIndex, TopicId};
 use tokio::time::{Instant, timeout_at};
 use wire::{ErrorCode, KafkaError};
 
@@ -34,7 +34,11 @@ impl InitializeCalls {
     pub fn begin(client: &ShareStateClient, group: &Arc<str>, initialization: &Initialization) -> InitializeCalls {
         let calls = initialization.starts.iter().map(|(partition, start)| {
             let key = key_of(group, *partition);
-            let call: Call = Box::pin(client.initialize(&key, initialization.state_epoch, *start));
+            let (state_epoch, source) = (initialization.state_epoch, initialization.sources.get(partition));
+            let call: Call = match source {
+                Some(source) => Box::pin(take_over(client, *source, key.clone(), state_epoch)),
+                None => Box::pin(client.initialize(&key, state_epoch, *start)),
+            };
             (key, call)
         });
         InitializeCalls { client: client.clone(), unanswered: calls.collect(), errors: PartitionErrors::new() }
@@ -62,6 +66,40 @@ impl InitializeCalls {
             }
         }
         Some(result)
+    }
+}
+
+/// Begins to give the share partition `key` the state that its group has in the deleted topic `source`. No member gets
+/// the partition before the result, so a failure between the steps does no harm.
+fn take_over(
+    client: &ShareStateClient,
+    source: TopicId,
+    key: SharePartitionKey,
+    state_epoch: i32,
+) -> impl Future<Output = Result<(), KafkaError>> + Send + use<> {
+    let read = client.read(&SharePartitionKey { topic: source, ..key.clone() }, LeaderEpoch::NONE);
+    let client = client.clone();
+    async move {
+        let StoredState { start, batches, log_epoch, .. } = match read.await {
+            Ok(state) => state,
+            Err(error) if matches!(error.code, ErrorCode::INVALID_REQUEST | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {
+                tracing::warn!(
+                    share_partition = %key,
+                    "an earlier release has removed the progress of a share group in a topic that is undeleted now; \
+                     the group begins by its share.auto.offset.reset"
+                );
+                return client.initialize(&key, state_epoch, None).await;
+            }
+            Err(error) => return Err(error),
+        };
+        client.initialize(&key, state_epoch, start).await?;
+        if start.is_none() {
+            return Ok(());
+        }
+        // The leader epochs go on in an undeleted topic, so `log_epoch` still shows records that the log has lost.
+        let (leader_epoch, delivery_complete_count) = (LeaderEpoch::NONE, StateBatch::finished_count(&batches));
+        let update = StateUpdate { state_epoch, leader_epoch, start, delivery_complete_count, batches, log_epoch };
+        client.write(&key, update).await
     }
 }
 

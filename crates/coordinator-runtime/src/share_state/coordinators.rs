@@ -46,8 +46,8 @@ impl ShareCoordinators {
         self.shards.shard(partition).is_some()
     }
 
-    /// Adapts the shards to a new view of the cluster: opens and unloads them, and removes the state of deleted topics.
-    /// The thread `hosting` calls it after it has published `next` in place of `before`.
+    /// Adapts the shards to a new view of the cluster: opens and unloads them, and removes the state of deleted topics
+    /// that are not kept. The thread `hosting` calls it after it has published `next` in place of `before`.
     pub fn published(&self, before: &View, next: &View) {
         self.shards.host(next.topic(SHARE_STATE_TOPIC));
         let shards = self.shards.all();
@@ -56,7 +56,9 @@ impl ShareCoordinators {
         }
         // Only a topic that this node has seen and that is gone now counts as deleted.
         let gone = before.image().topics().iter().filter(|topic| next.image().topic_by_id(topic.id).is_none());
-        let deleted: Vec<DeletedTopic> = gone.map(|topic| (Arc::clone(&topic.name), topic.id)).collect();
+        let mut deleted: Vec<DeletedTopic> = gone.map(|topic| (Arc::clone(&topic.name), topic.id)).collect();
+        let no_longer_kept = before.image().deleted_topics().missing_from(next.image().deleted_topics());
+        deleted.extend(no_longer_kept.map(|kept| (Arc::clone(&kept.name), kept.topic_id)));
         if !deleted.is_empty() {
             shards.iter().for_each(|shard| shard.contain_panic(|shard| shard.topics_deleted(&deleted)));
         }

@@ -109,7 +109,7 @@ impl TransactionCompletion {
         let (mut here, mut elsewhere) = (Vec::new(), BTreeMap::<BrokerId, TransactionPartitions>::new());
         for (topic, index) in each(partitions) {
             let Some(found) = view.image().topic(topic).and_then(|found| found.partition(PartitionIndex(index))) else {
-                // The topic is deleted.
+                // The topic is deleted. The shard stores the marker for an undelete.
                 done.entry(Arc::clone(topic)).or_default().insert(index);
                 continue;
             };

@@ -44,7 +44,10 @@ struct DecidedTransactionNotifier(Arc<TxnCompletionQueue>);
 
 impl ShardObserver<TransactionalIdStates> for DecidedTransactionNotifier {
     fn appended(&self, partition: PartitionIndex, records: &[TransactionRecord]) {
-        let is_ending = |record: &TransactionRecord| record.value.as_ref().is_some_and(|value| value.state.is_ending());
+        let is_ending = |record: &TransactionRecord| match record {
+            TransactionRecord::State { value, .. } => value.as_ref().is_some_and(|value| value.state.is_ending()),
+            TransactionRecord::KeptMarker { .. } => false,
+        };
         if records.iter().any(is_ending) {
             self.0.add(partition);
         }

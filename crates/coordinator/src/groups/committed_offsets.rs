@@ -1,6 +1,6 @@
 //! The committed offsets of all groups of a shard in memory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -98,6 +98,8 @@ pub(crate) struct DeletedTopics {
     pub(crate) resume_from: Option<Arc<str>>,
     /// The deleted topics whose offsets the next scan removes.
     pub(crate) next: Vec<(Arc<str>, TopicId)>,
+    /// The kept topics in which open transactions have offsets. The end of a transaction scans them again.
+    pub(crate) in_transactions: BTreeSet<(Arc<str>, TopicId)>,
 }
 
 impl CommittedOffsets {
@@ -115,6 +117,11 @@ impl CommittedOffsets {
 }
 
 impl DeletedTopics {
+    /// Returns whether an open transaction has offsets in the deleted topic `id`.
+    pub(crate) fn awaits_transaction(&self, id: TopicId) -> bool {
+        self.in_transactions.iter().any(|(_, awaited)| *awaited == id)
+    }
+
     /// Returns the ids of the topics of the current scan and of the next one.
     pub(crate) fn ids(&self) -> impl Iterator<Item = TopicId> {
         self.current.values().flatten().copied().chain(self.next.iter().map(|(_, id)| *id))
@@ -133,9 +140,9 @@ impl DeletedTopics {
         let from = (from.as_deref().map_or(Bound::Unbounded, Bound::Included), Bound::Unbounded);
         for (group, offsets) in groups.range::<str, _>(from) {
             let mut add = |topic: &Arc<str>, ids: &[TopicId], partitions: &BTreeMap<i32, OffsetCommit>| {
-                // The tombstone would also remove what a transaction holds for a newer topic with the same name.
+                // The tombstone would also remove what a transaction holds for a kept topic, or for a newer one.
                 let is_gone = |(partition, commit): &(&i32, &OffsetCommit)| {
-                    is_of(commit, ids) && pending.of(group, topic, **partition).all(|held| is_of(held, ids))
+                    is_of(commit, ids) && !pending.has(group, topic, **partition)
                 };
                 let of_topic = partitions.iter().filter(is_gone).take(room - gone.len());
                 gone.extend(of_topic.map(|(partition, _)| (Arc::clone(group), Arc::clone(topic), *partition)));

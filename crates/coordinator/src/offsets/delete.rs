@@ -133,7 +133,13 @@ impl Shard {
         if let Some(topic_id) = stored.filter(|id| *id != TopicId::ZERO).or_else(latest) {
             self.keep_offset(step, fates, topic_id, offset);
         }
-        self.delete_offset(step, group, topic, *partition);
+        // An undelete must bring an offset back that a transaction commits after the deletion, with its records.
+        let pending = self.offsets.pending.of(group, topic, *partition).map(|commit| commit.topic_id);
+        let awaited: Vec<_> = pending.filter(|id| fates.needs_offsets(*id)).map(|id| (Arc::clone(topic), id)).collect();
+        if awaited.is_empty() {
+            self.delete_offset(step, group, topic, *partition);
+        }
+        self.offsets.deleted.in_transactions.extend(awaited);
     }
 
     pub(super) fn delete_offset(

@@ -1,6 +1,7 @@
 //! Commits offsets as a part of a transaction, for TxnOffsetCommit requests (KIP-98, KIP-447).
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use metadata::Image;
 use record::{ProducerEpoch, ProducerId, TopicId, TransactionResult};
@@ -13,6 +14,7 @@ use wire::messages::txn_offset_commit::{
 use super::commit::OffsetCommitContext;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::pending_transactional_offsets::CommittedOffset;
+use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
 use crate::transactions::ProducerIdentity;
 use crate::{CoordinatorStep, Record, Shard};
@@ -99,6 +101,11 @@ impl Shard {
         for CommittedOffset { group, topic, partition, commit } in self.offsets.pending.end(producer, result) {
             self.offsets.put(&group, &topic, partition, &commit);
             self.keep_group(&group);
+        }
+        let deleted = &mut self.offsets.deleted;
+        if !deleted.in_transactions.is_empty() {
+            deleted.next.extend(std::mem::take(&mut deleted.in_transactions));
+            self.timers.set(GroupTimer::DeletedTopics, Duration::ZERO);
         }
     }
 }

@@ -52,20 +52,15 @@ impl<'i> DeletedTopicFates<'i> {
         if self.image.topic_by_id(id).is_some() {
             return DeletedTopicFate::KeptUntil(i64::MAX);
         }
-        let by_source = |topic: &'i Arc<Topic>| Some((undeleted_from(topic)?, &**topic));
+        let by_source = |topic: &'i Arc<Topic>| Some((topic.undeleted_from()?, &**topic));
         let undeleted = self.undeleted.get_or_init(|| self.image.topics().iter().filter_map(by_source).collect());
         undeleted.get(&id).map_or(DeletedTopicFate::Gone, |topic| DeletedTopicFate::Undeleted(topic))
     }
 
     /// Returns whether the topic with this id is deleted, and is kept or undeleted.
-    fn needs_offsets(&self, id: TopicId) -> bool {
+    pub(super) fn needs_offsets(&self, id: TopicId) -> bool {
         self.image.topic_by_id(id).is_none() && !matches!(self.of(id), DeletedTopicFate::Gone)
     }
-}
-
-/// Returns the id of the deleted topic from which an undelete has created `topic`.
-fn undeleted_from(topic: &Topic) -> Option<TopicId> {
-    topic.origin.as_ref().filter(|origin| origin.is_undelete).map(|origin| origin.source_id)
 }
 
 impl Shard {
@@ -83,6 +78,10 @@ impl Shard {
         let mut missed = BTreeSet::new();
         for (name, partitions) in self.offsets.groups.values().flatten() {
             let ids = partitions.values().map(|commit| commit.topic_id);
+            missed.extend(ids.filter(|id| is_missed(*id)).map(|id| (Arc::clone(name), id)));
+        }
+        for (group, name, partition) in self.offsets.pending.partitions() {
+            let ids = self.offsets.pending.of(group, name, partition).map(|commit| commit.topic_id);
             missed.extend(ids.filter(|id| is_missed(*id)).map(|id| (Arc::clone(name), id)));
         }
         if !missed.is_empty() {
@@ -123,6 +122,8 @@ impl Shard {
                     wait_ms = wait_ms.min(until.saturating_sub(now_ms));
                     continue;
                 }
+                // The end of the transaction decides which offset comes back, and sets the timer.
+                DeletedTopicFate::Undeleted(_) if self.offsets.deleted.awaits_transaction(topic_id) => continue,
                 DeletedTopicFate::Undeleted(topic) => Some(topic),
                 DeletedTopicFate::KeptUntil(_) | DeletedTopicFate::Gone => None,
             };
@@ -193,6 +194,6 @@ impl Shard {
             return sources.any(|id| matches!(fates.of(id), DeletedTopicFate::Undeleted(_)) && is_due(id));
         };
         let topics = partitions.chunk_by(|a, b| a.0 == b.0).filter_map(|same| image.topic(same[0].0));
-        topics.filter_map(|topic| undeleted_from(topic)).any(is_due)
+        topics.filter_map(|topic| topic.undeleted_from()).any(is_due)
     }
 }

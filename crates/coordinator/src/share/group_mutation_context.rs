@@ -5,6 +5,7 @@ use std::sync::Arc;
 use metadata::Image;
 use wire::{ErrorCode, KafkaError};
 
+use super::undeleted_topics::follow_undeletes;
 use crate::group_history::{GroupEvent, GroupHistories};
 use crate::groups::group_configs::GroupConfigs;
 use crate::groups::share_group::ShareGroup;
@@ -101,7 +102,10 @@ impl ShareGroupContext<'_, '_> {
     /// Runs `change` on a copy of the group's topics, and writes the copy if it differs.
     pub(super) fn change_topics(&mut self, change: impl FnOnce(&mut ShareTopics)) {
         let mut topics = self.group.topics.clone();
+        // Before, so that `change` knows of an undelete, and afterwards, because `change` may complete one.
+        follow_undeletes(&mut topics, self.step.image, self.step.now.wall);
         change(&mut topics);
+        follow_undeletes(&mut topics, self.step.image, self.step.now.wall);
         if topics != self.group.topics {
             self.apply(ShareGroupPart::StatePartitionMetadata(Some(topics)));
         }

@@ -5,7 +5,10 @@
 //!
 //! - at the end of the partitions that existed when it first subscribed to their topic, as it was at that time,
 //! - and at the beginning of all partitions that appear later.
+//!
+//! A partition of an undeleted topic takes over the state that the group had in the deleted topic.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,6 +43,8 @@ pub struct Initialization {
     pub state_epoch: i32,
     /// The partitions with their start offsets.
     pub starts: StartOffsets,
+    /// The partitions among `starts` that take over their state in a deleted topic, each with the id of that topic.
+    pub sources: BTreeMap<(TopicId, i32), TopicId>,
 }
 
 /// The result of one try to initialize partitions of a share group.
@@ -67,10 +72,11 @@ impl ShareGroup {
     /// Returns the start offset of an initializing partition; `None` if its leader must be asked first.
     fn start_of(&self, image: &Image, partition: (TopicId, i32), first: FirstSubscription) -> Option<Option<Offset>> {
         let reset = GroupConfigs::of(image, &self.id).text("share.auto.offset.reset");
-        if reset.is_some_and(|reset| !reset.eq_ignore_ascii_case("latest")) {
+        let takes_over = self.source_of(image, partition).is_some();
+        if takes_over || reset.is_some_and(|reset| !reset.eq_ignore_ascii_case("latest")) {
             Some(None)
         } else if partition.1 >= first.partition_count {
-            Some(Some(Offset(0)))
+            Some(Some(self.first_new_offset(image, partition)))
         } else {
             self.volatile.found.get(&partition).copied()
         }
@@ -112,7 +118,8 @@ impl Shard {
         if starts.is_empty() {
             return Initialization::default();
         }
-        Initialization { state_epoch: context.next_state_epoch(0), starts }
+        let sources = starts.keys().filter_map(|one| Some((*one, group.source_of(image, *one)?))).collect();
+        Initialization { state_epoch: context.next_state_epoch(0), starts, sources }
     }
 
     /// Assigns the partitions that the share coordinator has initialized.

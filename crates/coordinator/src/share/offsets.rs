@@ -65,7 +65,7 @@ impl Shard {
                 }
             }
         });
-        Ok(Initialization { state_epoch, starts })
+        Ok(Initialization { state_epoch, starts, ..Initialization::default() })
     }
 
     /// Stores the result of the work that [`Shard::begin_share_offsets_change`] returned.
@@ -95,8 +95,12 @@ impl Shard {
         let (image, mut partitions) = (step.image, Partitions::new());
         self.empty_share_context(step, group)?.change_topics(|topics| {
             for (id, known) in topics.iter_mut().filter(|(id, _)| wanted.is_none_or(|wanted| wanted.contains(id))) {
-                // The share coordinator deletes the states of a deleted topic by itself.
-                let Some(topic) = image.topic_by_id(*id) else { continue };
+                let Some(topic) = image.topic_by_id(*id) else {
+                    // The states of a deleted topic may be kept for an undelete.
+                    partitions.insert(*id, known.initialized.clone());
+                    *known = ShareTopic { name: Arc::clone(&known.name), is_deleting: true, ..ShareTopic::default() };
+                    continue;
+                };
                 // All partitions, because the record doesn't tell which ones an earlier deletion has left.
                 partitions.insert(*id, topic.partitions().map(|(index, _)| index.0).collect());
                 *known = ShareTopic { name: Arc::clone(&topic.name), is_deleting: true, ..ShareTopic::default() };

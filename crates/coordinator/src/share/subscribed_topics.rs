@@ -47,6 +47,10 @@ impl ShareGroupContext<'_, '_> {
     /// has the names that no member subscribed to before this step.
     pub(super) fn add_new_partitions(&mut self, first_subscribed: &BTreeSet<Arc<str>>) {
         let (image, now) = (self.step.image, self.step.now);
+        // First, or an undeleted topic would count as a new one.
+        if self.group.topics.keys().any(|id| image.topic_by_id(*id).is_none()) {
+            self.change_topics(|_| ());
+        }
         let subscribed = self.group.subscribers.keys().filter_map(|name| image.topic(name));
         let changed: Vec<&Arc<Topic>> = subscribed.filter(|topic| !self.group.has_all_partitions(topic)).collect();
         if changed.is_empty() {

@@ -10,7 +10,7 @@ use std::collections::HashSet;
 
 use metadata::Image;
 use metadata::records::{ConfigRecord, ConfigResource, PartitionRecord, RemoveTopicRecord, TopicRecord};
-use record::{Offset, PartitionIndex, Timestamp, Uuid};
+use record::{Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 use wire::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use wire::{ErrorCode, KafkaError};
 

@@ -56,6 +56,14 @@ impl StateBatch {
         })
     }
 
+    /// Returns the number of offsets in `batches` that a share group never gets again.
+    pub fn finished_count(batches: &[StateBatch]) -> i32 {
+        let is_finished =
+            |batch: &&StateBatch| matches!(batch.state, DeliveryState::Acknowledged | DeliveryState::Archived);
+        let count: i64 = batches.iter().filter(is_finished).map(|batch| batch.last - batch.first + 1).sum();
+        i32::try_from(count).unwrap_or(i32::MAX)
+    }
+
     /// Returns the range in the form that it has in messages and records.
     pub fn encode(&self) -> EncodedBatch {
         EncodedBatch {

@@ -1,6 +1,6 @@
 //! The share partitions in one partition of `__share_group_state`, and the checks of operations on them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -100,7 +100,10 @@ impl ShareStates {
     ) -> Result<StoredState, KafkaError> {
         let state = self.partitions.get_mut(key).ok_or_else(|| uninitialized("Read"))?;
         state.check_leader_epoch(leader_epoch)?;
-        check_exists(step.image, key)?;
+        // A group coordinator, which has no leader epoch, reads the state of a deleted topic after an undelete.
+        if leader_epoch != LeaderEpoch::NONE {
+            check_exists(step.image, key)?;
+        }
         if let Some(fencing) = state.fencing(leader_epoch) {
             write_change(step, &self.settings, key, state, fencing);
         }
@@ -173,11 +176,13 @@ impl CoordinatorStateMachine for ShareStates {
         None
     }
 
+    /// Keeps the states of topics that are kept or undeleted. The caller names a kept topic again when it is discarded.
     fn topics_deleted(&mut self, step: &mut ShareStateStep<'_>, topics: &[(Arc<str>, TopicId)]) {
-        let mut deleted: Vec<TopicId> = topics.iter().map(|(_, id)| *id).collect();
-        deleted.sort_unstable();
+        let with_state: BTreeSet<TopicId> = self.partitions.keys().map(|key| key.topic).collect();
+        let ids = topics.iter().map(|(_, id)| *id).filter(|id| with_state.contains(id));
+        let deleted: BTreeSet<TopicId> = ids.filter(|id| !step.image.is_kept_or_undeleted(*id)).collect();
         self.partitions.retain(|key, _| {
-            let is_deleted = deleted.binary_search(&key.topic).is_ok();
+            let is_deleted = deleted.contains(&key.topic);
             if is_deleted {
                 step.write(ShareStateRecord::Snapshot(key.clone(), None));
             }

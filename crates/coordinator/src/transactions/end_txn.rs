@@ -132,8 +132,10 @@ impl TransactionalIdStates {
                 }
             }
         }
-        if transaction.partitions.is_empty() {
-            let decided = transaction.clone();
+        let decided = transaction.partitions.is_empty().then(|| transaction.clone());
+        // Before the end, after which no coordinator knows the partitions of the transaction.
+        partitions.keys().for_each(|topic| self.keep_marker(step, ending, topic));
+        if let Some(decided) = decided {
             self.complete(step, &ending.transactional_id, decided);
         }
     }
@@ -152,7 +154,7 @@ impl TransactionalIdStates {
 
 impl TransactionState {
     /// Returns the result of a transaction in this state, which is decided.
-    fn result(self) -> TransactionResult {
+    pub(super) fn result(self) -> TransactionResult {
         match self {
             TransactionState::PrepareCommit | TransactionState::CompleteCommit => TransactionResult::Commit,
             _ => TransactionResult::Abort,

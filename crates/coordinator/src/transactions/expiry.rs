@@ -41,7 +41,7 @@ impl TransactionalIdStates {
         }
         self.expiry_from = last.filter(|_| looked_at == LOOKED_AT_MAX).cloned();
         for id in expired {
-            self.apply_record(step, TransactionRecord { id, value: None });
+            self.apply_record(step, TransactionRecord::State { id, value: None });
         }
         let pause = if self.expiry_from.is_some() { STEP_INTERVAL } else { self.settings.expiry_check };
         self.timers.set(TransactionTimer::Expiry, step.now.monotonic + pause);

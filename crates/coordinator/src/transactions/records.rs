@@ -1,22 +1,42 @@
-//! The records of `__transaction_state` in Kafka's format. There is one for each transactional id; the newest one
-//! counts.
+//! The records of `__transaction_state`. Each transactional id has one in Kafka's format; the newest one counts. Ottla
+//! adds a type for the results of transactions in deleted topics, which Kafka and earlier releases skip.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use record::{ProducerEpoch, ProducerId};
+use record::{ProducerEpoch, ProducerId, TopicId, TransactionResult, Uuid};
 use wire::{Array, Message, Reader, Writer};
 
 use super::TransactionPartitions;
+use crate::records::key_and_value::EncodedOffsetsRecordValue;
 use crate::records::{DecodeError, EncodedRecord, StoredRecord};
 
 /// A record of `__transaction_state`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TransactionRecord {
-    /// The transactional id.
-    pub id: Arc<str>,
-    /// The state of the transactional id; `None` removes it.
-    pub value: Option<Transaction>,
+pub enum TransactionRecord {
+    /// The state of a transactional id.
+    State {
+        /// The transactional id.
+        id: Arc<str>,
+        /// The state of the transactional id; `None` removes it.
+        value: Option<Transaction>,
+    },
+    /// The marker that the kept logs of a deleted topic have missed.
+    KeptMarker {
+        /// The id that the topic had, and the id of the producer.
+        key: (TopicId, ProducerId),
+        /// The marker; `None` removes it.
+        value: Option<KeptMarker>,
+    },
+}
+
+/// The marker of the first transaction that a producer has ended in a topic after the topic's deletion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeptMarker {
+    /// The epoch of the marker: that of the transaction's records, or the next one (KIP-890).
+    pub epoch: ProducerEpoch,
+    /// The result of the transaction.
+    pub result: TransactionResult,
 }
 
 /// The state of a transactional id, with its latest transaction.
@@ -121,26 +141,63 @@ struct TxnLogTopicSchema<'a> {
     partitions: Array<'a, i32>,
 }
 
-/// The type of all records of the topic, with which their keys begin.
+#[derive(Clone, Debug, PartialEq, Message)]
+struct KeptMarkerKeySchema {
+    topic_id: Uuid,
+    producer_id: i64,
+}
+
+#[derive(Clone, Debug, PartialEq, Message)]
+struct KeptMarkerValueSchema {
+    producer_epoch: i16,
+    is_committed: bool,
+}
+
+/// The type of the records of transactional ids, with which their keys begin.
 const KIND: i16 = 0;
+/// The type of the records of kept markers.
+const KEPT_MARKER: i16 = 20000;
 const VERSION: i16 = 1;
 /// The version of transactions in which each has an epoch of its own.
 const OWN_EPOCHS: i16 = 2;
 
 impl StoredRecord for TransactionRecord {
     fn encode(&self) -> EncodedRecord {
-        let key = bytes(KIND, &TxnLogKeySchema { id: &self.id }, false);
-        EncodedRecord { key, value: self.value.as_ref().map(|value| bytes(VERSION, &value.layout(), true)) }
+        match self {
+            TransactionRecord::State { id, value } => EncodedRecord {
+                key: bytes(KIND, &TxnLogKeySchema { id }, false),
+                value: value.as_ref().map(|value| bytes(VERSION, &value.layout(), true)),
+            },
+            TransactionRecord::KeptMarker { key: (topic_id, producer), value } => {
+                let key = KeptMarkerKeySchema { topic_id: *topic_id, producer_id: producer.0 };
+                let layout = value.map(|KeptMarker { epoch, result }| KeptMarkerValueSchema {
+                    producer_epoch: epoch.0,
+                    is_committed: result == TransactionResult::Commit,
+                });
+                EncodedRecord { key: bytes(KEPT_MARKER, &key, false), value: layout.map(|one| bytes(0, &one, true)) }
+            }
+        }
     }
 
     fn decode(key: &[u8], value: Option<&[u8]>) -> Result<Option<TransactionRecord>, DecodeError> {
         let mut key = Reader::new(key);
         let kind: i16 = key.field("kind", 0).map_err(DecodeError::Key)?;
-        if kind != KIND {
-            return Ok(None);
+        match kind {
+            KIND => {
+                let id = TxnLogKeySchema::decode(&mut key, 0).map_err(DecodeError::Key)?.id.into();
+                Ok(Some(TransactionRecord::State { id, value: value.map(Transaction::decode).transpose()? }))
+            }
+            KEPT_MARKER => {
+                let key = KeptMarkerKeySchema::decode(&mut key, 0).map_err(DecodeError::Key)?;
+                let marker = |layout: KeptMarkerValueSchema| KeptMarker {
+                    epoch: ProducerEpoch(layout.producer_epoch),
+                    result: if layout.is_committed { TransactionResult::Commit } else { TransactionResult::Abort },
+                };
+                let value = EncodedOffsetsRecordValue { kind, bytes: value }.read(0, 0, marker)?;
+                Ok(Some(TransactionRecord::KeptMarker { key: (key.topic_id, ProducerId(key.producer_id)), value }))
+            }
+            _ => Ok(None),
         }
-        let id = TxnLogKeySchema::decode(&mut key, 0).map_err(DecodeError::Key)?.id.into();
-        Ok(Some(TransactionRecord { id, value: value.map(Transaction::decode).transpose()? }))
     }
 }
 

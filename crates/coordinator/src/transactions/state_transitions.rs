@@ -61,7 +61,7 @@ impl TransactionalIdStates {
     /// Writes the new state of a transactional id.
     pub(super) fn write(&mut self, step: &mut TransactionStep<'_>, id: &Arc<str>, transaction: Transaction) {
         let transaction = Transaction { updated_at: step.now.wall.0, ..transaction };
-        self.apply_record(step, TransactionRecord { id: Arc::clone(id), value: Some(transaction) });
+        self.apply_record(step, TransactionRecord::State { id: Arc::clone(id), value: Some(transaction) });
     }
 
     /// Gives a transactional id another producer id, if an abort has used up the epochs of the present one. A timer has

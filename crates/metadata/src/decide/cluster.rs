@@ -5,3 +5,4 @@ pub(super) mod controllers;
 pub(super) mod features;
 pub(super) mod log_dirs;
 pub(super) mod producer_ids;
+pub(super) mod schema_ids;

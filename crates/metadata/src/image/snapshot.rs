@@ -8,8 +8,8 @@ use super::{Configs, Image, Partition, Topic};
 use crate::Record;
 use crate::features::METADATA_VERSION;
 use crate::records::{
-    ConfigRecord, ConfigResource, FeatureLevelRecord, PartitionRecord, ProducerIdsRecord, TopicRecord,
-    ZkMigrationStateRecord,
+    ConfigRecord, ConfigResource, FeatureLevelRecord, HighestSchemaIdRecord, PartitionRecord, ProducerIdsRecord,
+    TopicRecord, ZkMigrationStateRecord,
 };
 
 impl Image {
@@ -45,6 +45,9 @@ impl Image {
         if self.next_producer_id.0 != 0 {
             let next_producer_id = self.next_producer_id;
             records.push(ProducerIdsRecord { broker_id: BrokerId::NONE, broker_epoch: -1, next_producer_id }.into());
+        }
+        if self.highest_schema_id > 0 {
+            records.push(HighestSchemaIdRecord { schema_id: self.highest_schema_id }.into());
         }
         records.extend(self.scram.records());
         records.extend(self.acls.records());

@@ -120,6 +120,11 @@ pub struct Topic {
 }
 
 impl Topic {
+    /// Returns the id of the deleted topic from which an undelete has created this one; `None` for any other topic.
+    pub fn undeleted_from(&self) -> Option<TopicId> {
+        self.origin.as_ref().filter(|origin| origin.is_undelete).map(|origin| origin.source_id)
+    }
+
     fn new(r: &TopicRecord) -> Topic {
         Topic {
             name: Arc::clone(&r.name),

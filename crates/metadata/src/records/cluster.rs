@@ -64,3 +64,10 @@ pub struct AbortTransactionRecord {
     #[kafka(tag = 0)]
     pub reason: Option<Arc<str>>,
 }
+
+/// The highest id that the schema registry has given to a schema. The id outlasts the registry's topic (ADR 30).
+#[derive(Debug, Clone, PartialEq, Eq, Message)]
+pub struct HighestSchemaIdRecord {
+    /// The id up to which no schema id is free. A lower one than that of an earlier record changes nothing.
+    pub schema_id: i32,
+}

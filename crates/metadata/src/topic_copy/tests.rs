@@ -19,7 +19,7 @@ fn log(last_epoch: i32, end: i64, high_watermark: i64) -> SourceLog {
 fn deleted_partition(eligible: &[i32]) -> SourcePartition {
     let (replicas, in_sync, eligible) = (ids(&[0, 1, 2]), ids(&[0, 1]), ids(eligible));
     let (leader, leader_epoch) = (BrokerId::NONE, LeaderEpoch(4));
-    SourcePartition { replicas, asked: in_sync.clone(), in_sync, eligible, leader, leader_epoch }
+    SourcePartition { replicas, missing_replicas: 0, asked: in_sync.clone(), in_sync, eligible, leader, leader_epoch }
 }
 
 #[test]

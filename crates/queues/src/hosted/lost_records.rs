@@ -4,7 +4,7 @@
 //! are finished would make the group skip the new records. Each write names the partition's leader epoch, so a later
 //! leader finds the lost offsets as a follower does: they lie beyond the end of that epoch in its log.
 
-use coordinator::share_state::{DeliveryState, StateBatch, StateUpdate, StoredState};
+use coordinator::share_state::{StateBatch, StateUpdate, StoredState};
 use record::Offset;
 use wire::{ErrorCode, KafkaError};
 
@@ -29,13 +29,6 @@ impl ReadState {
         self.stored.batches.retain(|batch| batch.first < end);
         self.stored.batches.iter_mut().for_each(|batch| batch.last = batch.last.min(end + -1));
     }
-
-    fn finished_count(&self) -> i32 {
-        let is_finished =
-            |batch: &&StateBatch| matches!(batch.state, DeliveryState::Acknowledged | DeliveryState::Archived);
-        let count: i64 = self.stored.batches.iter().filter(is_finished).map(|batch| batch.last - batch.first + 1).sum();
-        i32::try_from(count).unwrap_or(i32::MAX)
-    }
 }
 
 impl HostedSharePartition {
@@ -57,7 +50,7 @@ impl HostedSharePartition {
         let state_epoch = read.stored.state_epoch;
         self.context.state.initialize(&self.key, state_epoch, Some(read.start)).await?;
         let update = StateUpdate {
-            delivery_complete_count: read.finished_count(),
+            delivery_complete_count: StateBatch::finished_count(&read.stored.batches),
             batches: read.stored.batches.clone(),
             ..self.empty_update(state_epoch, read.start)
         };

@@ -87,9 +87,14 @@ fn has_id(stored: Stored, id: i32) -> bool {
     String::from_utf8(response.body).unwrap().split(['{', ',', '}']).any(|field| field == format!(r#""id":{id}"#))
 }
 
+/// Reserves an id in a cluster that has given none outside of the topic.
+async fn all_free(_id: i32) -> Result<i32, KafkaError> {
+    Ok(0)
+}
+
 async fn register(leader: &Arc<Leader>, primitive: &str) -> Result<Stored, KafkaError> {
     let client = registration(primitive);
-    leader.store(&client, leader.decide(&client, None).await?).await
+    leader.store(&client, leader.decide(&client, None).await?, all_free).await
 }
 
 #[test]
@@ -101,7 +106,7 @@ fn a_change_is_decided_anew_after_a_record_of_another_producer() {
             (leader.decide(&client, None).await.unwrap(), leader.decide(&client, None).await.unwrap());
         fixture.append_foreign(1);
         assert!(matches!(leader.append(&client, first), Ok(Appended::Outdated)));
-        assert!(has_id(leader.store(&client, second).await.unwrap(), 2));
+        assert!(has_id(leader.store(&client, second, all_free).await.unwrap(), 2));
         assert_eq!(fixture.partition.reader().durable_end().offset.0, fixture.log_end(), "without flush.messages");
     });
 }
@@ -125,7 +130,7 @@ fn a_change_waits_for_an_earlier_one_whose_client_has_left() {
         let verdict = leader.decide(&client, None).await.unwrap();
         tokio::select! {
             biased;
-            stored = leader.store(&client, verdict) => assert!(has_id(stored.unwrap(), 2)),
+            stored = leader.store(&client, verdict, all_free) => assert!(has_id(stored.unwrap(), 2)),
             () = fixture.replicate(1) => {}
         }
     });
@@ -169,7 +174,7 @@ fn lookups_go_on_while_a_long_check_holds_back_a_change() {
         let (client, end) = (registration("long"), fixture.log_end());
         let verdict = leader.decide(&client, None).await.unwrap();
         let long_check = (leader.gate.read().await, leader.state.read().await);
-        let mut stored = pin!(leader.store(&client, verdict));
+        let mut stored = pin!(leader.store(&client, verdict, all_free));
         // A replay that waits for the gate lets no further reader in.
         while leader.gate.try_read().is_ok() {
             assert!(timeout(Duration::from_millis(1), &mut stored).await.is_err());

@@ -27,11 +27,22 @@ pub struct Decision {
     pub records: Vec<Record>,
     /// The response, to be sent when the records are committed and applied.
     pub response: Response,
+    /// The id that `records` give to a schema which had none.
+    pub new_id: Option<NewId>,
+}
+
+/// The id of a schema that is new to the registry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NewId {
+    /// The id after the highest one that the registry knows.
+    Next(i32),
+    /// The id that an import has chosen. Another schema may have had it.
+    Imported(i32),
 }
 
 impl From<Response> for Decision {
     fn from(response: Response) -> Decision {
-        Decision { records: Vec::new(), response }
+        Decision { records: Vec::new(), response, new_id: None }
     }
 }
 

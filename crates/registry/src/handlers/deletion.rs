@@ -45,7 +45,7 @@ pub(super) fn delete_subject(call: &Call<'_>) -> Result<Decision, Response> {
         }
     }
     let response = Response::list(&mut versions.iter().map(|entry| entry.version.number.to_string()))?;
-    Ok(Decision { records, response })
+    Ok(Decision { records, response, new_id: None })
 }
 
 pub(super) fn delete_version(call: &Call<'_>, selector: Selector) -> Result<Decision, Response> {
@@ -76,7 +76,7 @@ pub(super) fn delete_version(call: &Call<'_>, selector: Selector) -> Result<Deci
         let key = Key::of_version(subject, number);
         vec![Record::version(&key, entry.id(), entry.content(), &version.other_fields, true)]
     };
-    Ok(Decision { records, response: Response::ok(number.to_string()) })
+    Ok(Decision { records, response: Response::ok(number.to_string()), new_id: None })
 }
 
 /// Checks that the user may delete in the subject now, and returns the version with the highest number.

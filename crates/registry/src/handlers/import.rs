@@ -2,7 +2,7 @@
 
 use access::Operation;
 
-use super::call::{Call, Decision};
+use super::call::{Call, Decision, NewId};
 use super::new_version::{add, existing, free_guid, next_number};
 use super::policy;
 use super::proposal::Proposal;
@@ -45,5 +45,6 @@ pub(super) fn import(call: &Call<'_>, proposal: &Proposal, id: i32) -> Result<De
     }
     // Records name the schema by the GUID from the other registry, which is the digest of the text in its layout.
     let guid = proposal.guid.unwrap_or_else(|| proposal.content.digest());
-    Ok(add(call, number, id, free_guid(call, guid, id, &parsed.content), &parsed.content))
+    let added = add(call, number, id, free_guid(call, guid, id, &parsed.content), &parsed.content);
+    Ok(Decision { new_id: Some(NewId::Imported(id)), ..added })
 }

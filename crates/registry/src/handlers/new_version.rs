@@ -39,7 +39,7 @@ pub(super) fn add(call: &Call<'_>, number: i32, id: i32, guid: Guid, content: &C
         None => Object::default(),
     };
     let record = Record::version(&Key::of_version(call.subject, number), id, content, &other_fields, false);
-    Decision { records: vec![record], response: response(id, number, guid) }
+    Decision { records: vec![record], response: response(id, number, guid), new_id: None }
 }
 
 /// Returns the decision for a schema that the subject has already.

@@ -2,7 +2,7 @@
 
 use access::Operation;
 
-use super::call::{Call, Decision};
+use super::call::{Call, Decision, NewId};
 use super::compatibility::conflicts;
 use super::import::import;
 use super::new_version::{add, existing, free_guid, next_number};
@@ -69,7 +69,8 @@ fn add_version(call: &Call<'_>, config: &Config, proposal: &Proposal, mut new: P
     }
     let id = call.subjects.highest_id().checked_add(1);
     let id = id.ok_or_else(|| Code::NotPermitted.because("The registry has given the highest possible id."))?;
-    Ok(add(call, number, id, free_guid(call, new.content.digest(), id, &new.content), &new.content))
+    let added = add(call, number, id, free_guid(call, new.content.digest(), id, &new.content), &new.content);
+    Ok(Decision { new_id: Some(NewId::Next(id)), ..added })
 }
 
 /// Returns the schema with `content` in any subject of the default context, also a soft-deleted one.

@@ -116,7 +116,8 @@ pub(super) fn delete(call: &Call<'_>, key_type: KeyType) -> Result<Decision, Res
     };
     match own {
         Some(_) => {
-            Ok(Decision { records: call.state.spellings.tombstones(&Key::new(key_type, call.subject)), response })
+            let records = call.state.spellings.tombstones(&Key::new(key_type, call.subject));
+            Ok(Decision { records, response, new_id: None })
         }
         None if call.subject.is_empty() => Ok(response.into()),
         None => Err(subject_not_found(call.subject)),
@@ -136,7 +137,7 @@ fn store(call: &Call<'_>, key_type: KeyType, changes: Setting, response: Respons
         return Ok(response.into());
     }
     let record = Key::new(key_type, call.subject).with_value(Value::Object(new).to_string());
-    Ok(Decision { records: vec![record], response })
+    Ok(Decision { records: vec![record], response, new_id: None })
 }
 
 fn read_body(call: &Call<'_>) -> Result<Setting, Response> {

@@ -138,7 +138,7 @@ impl Subjects {
     }
 
     /// Keeps `id`, and all below it, from being given to a new schema.
-    pub(super) fn reserve_id(&mut self, context: &str, id: i32) {
+    pub(crate) fn reserve_id(&mut self, context: &str, id: i32) {
         let ids = self.ids_mut(context);
         ids.highest = ids.highest.max(id);
     }

@@ -6,6 +6,7 @@ use client::{
 };
 
 use super::balance::hidden_topics;
+use super::kept_logs;
 use super::node_statuses::NodeStatuses;
 use super::placement::{CORDONED, ReplicaPlacer};
 use crate::formatting::plural;
@@ -82,7 +83,10 @@ pub async fn refuse_any(id: BrokerId, obstacles: &[&BalanceObstacle], admin: &Ad
                 placer.remedy(id)
             )
         }
-        Some(obstacle) => format!("{obstacle}: add a node, or make room"),
+        Some(obstacle) => {
+            let kept = kept_logs::room_advice(admin).await.map(|advice| format!("; {advice}"));
+            format!("{obstacle}: add a node, or make room{}", kept.unwrap_or_default())
+        }
         None if obstacles.is_empty() => return Ok(()),
         None => format!(
             "no other replica of {} is in sync: start node {id} again, go on without its records with \

@@ -86,16 +86,34 @@ pub fn restore_warning(name: &str, preview: &CopiedTopic) -> Option<String> {
     preview.is_being_restored.then(|| format!("`{name}` will be an unfinished restore from a backup; {advice}"))
 }
 
-/// Returns a warning about the queues of the undeleted topic `name`; `None` if the cluster has never had a share group.
-pub async fn share_group_warning(admin: &Admin, name: &str) -> Option<String> {
+/// Returns a warning if partitions of the copy `name` have fewer replicas than they had before their deletion.
+pub fn replicas_warning(name: &str, copied: &CopiedTopic) -> Option<String> {
+    let short: Vec<_> = copied.partitions.iter().filter(|partition| partition.missing_replicas > 0).collect();
+    let fewest = short.iter().min_by_key(|partition| partition.replicas.len())?;
+    let before = fewest.replicas.len() as u64 + u64::from(fewest.missing_replicas);
+    Some(format!(
+        "`{name}` comes back with fewer replicas in {} ({} instead of {before}), because nodes have left the cluster \
+         and no other running node can take their place; add a node, and run `ottla topic replicas {before} {name}`",
+        plural(short.len() as u64, "partition"),
+        fewest.replicas.len(),
+    ))
+}
+
+/// Returns a warning if the undeleted topic `name` lacks the progress of its queues; `None` if it has that progress, or
+/// if the cluster has never had a share group.
+pub async fn share_group_warning(admin: &Admin, name: &str, preview: &CopiedTopic) -> Option<String> {
+    if preview.restores_share_groups {
+        return None;
+    }
     // Listing the groups would wait for brokers that hang.
     let is_missing = |refusal: &Refusal| refusal.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
     let described = admin.describe_topics(&["__share_group_state"]).await.unwrap_or_default();
     let has_none = described.iter().any(|(_, topic)| topic.as_ref().is_err_and(is_missing));
     (!has_none).then(|| {
         format!(
-            "share groups begin anew in `{name}`, so by default they skip the records that were waiting; \
-             `ottla group reset` chooses the place before the workers start"
+            "share groups begin anew in `{name}`, because an earlier release has not kept their progress; they skip \
+             the records that were waiting or get finished ones again, unless `ottla group reset` chooses the place \
+             before the workers start"
         )
     })
 }

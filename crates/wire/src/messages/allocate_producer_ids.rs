@@ -1,4 +1,6 @@
 //! AllocateProducerIds: reserves a range of ids that a broker gives to idempotent producers (KIP-730).
+//!
+//! Ottla's brokers also reserve the ids of schemas with it, in tagged fields (ADR 30).
 
 use crate::{ErrorCode, Message};
 
@@ -11,6 +13,10 @@ pub struct AllocateProducerIdsRequest {
     /// The broker epoch of the broker that sends the request.
     #[kafka(default = -1)]
     pub broker_epoch: i64,
+    /// An extension of Ottla: the schema id up to which the controller reserves all ids, instead of producer ids; -1 in
+    /// a request for producer ids. Such a request names no broker, so other controllers refuse it.
+    #[kafka(tag = 20000, default = -1)]
+    pub schema_id: i32,
 }
 
 /// A range of producer ids that only one broker may give to producers.
@@ -26,4 +32,8 @@ pub struct AllocateProducerIdsResponse {
     pub producer_id_start: i64,
     /// The number of producer ids in the range.
     pub producer_id_len: i32,
+    /// An extension of Ottla: the highest schema id that was reserved before the request; -1 if the controller has not
+    /// reserved `schema_id`.
+    #[kafka(tag = 20000, default = -1)]
+    pub previous_schema_id: i32,
 }

@@ -50,6 +50,9 @@ pub struct CopyTopicResponse<'a> {
     pub is_being_restored: bool,
     /// The partitions of the new topic, sorted by partition number; empty after an error.
     pub partitions: Array<'a, CopiedPartition<'a>>,
+    /// `true` if share groups go on in the new topic where they were in the deleted one.
+    #[kafka(tag = 0)]
+    pub restores_share_groups: bool,
 }
 
 /// One partition of the new topic.
@@ -67,4 +70,8 @@ pub struct CopiedPartition<'a> {
     pub aborted_transactions: i32,
     /// The ids of the brokers that have a replica, the preferred leader first.
     pub replicas: Array<'a, i32>,
+    /// The number of replicas that the partition had on brokers that have left the cluster, and that no other broker
+    /// can take.
+    #[kafka(tag = 0)]
+    pub missing_replicas: i32,
 }

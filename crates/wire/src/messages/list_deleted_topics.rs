@@ -14,6 +14,9 @@ pub struct ListDeletedTopicsRequest<'a> {
     /// The ids of the deleted topics whose logs the broker reports; empty for a list without logs. With ids, the broker
     /// ignores `name` and lists those of these topics that its own metadata has, also expired ones.
     pub logs_of_topics: Array<'a, Uuid>,
+    /// The id of the broker whose replicas a list without logs counts; -1 for none.
+    #[kafka(tag = 0, default = -1)]
+    pub replicas_of_broker: i32,
 }
 
 /// The deleted topics that the cluster keeps and the client may describe.
@@ -49,4 +52,10 @@ pub struct ListedDeletedTopic<'a> {
     /// The partitions that were not in sync on this broker, or whose logs are gone or are about to be removed because
     /// the disk is short of room; empty in a list without logs.
     pub missing_partitions: Array<'a, i32>,
+    /// The number of partitions that had a replica on the broker in `replicas_of_broker`; -1 if they were not counted.
+    #[kafka(tag = 0, default = -1)]
+    pub replicas_on_broker: i32,
+    /// The number of partitions whose replica on that broker was in sync, unlike those on all other registered brokers.
+    #[kafka(tag = 1)]
+    pub only_replicas_on_broker: i32,
 }

@@ -15,7 +15,7 @@ use crate::{ErrorCode, Message};
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20023, versions = 0..=0, flexible = 0..)]
 pub struct SchemaRegistryRequest<'a> {
-    /// The HTTP method in capitals, such as `GET`.
+    /// The HTTP method in capitals, such as `GET`. An empty one asks any broker for the name of the registry's topic.
     pub method: &'a str,
     /// The path and the query, percent-encoded, such as `/subjects?deleted=true`.
     pub target: &'a str,
@@ -41,4 +41,7 @@ pub struct SchemaRegistryResponse<'a> {
     pub status: u16,
     /// The body of the HTTP response.
     pub body: &'a [u8],
+    /// The name of the registry's topic if the request has no method; empty otherwise, and from releases before 0.17.
+    #[kafka(tag = 0)]
+    pub topic: &'a str,
 }

@@ -9,7 +9,7 @@ use crate::{Array, ErrorCode, Message};
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20014, versions = 0..=0, flexible = 0..)]
 pub struct StageReplicasRequest<'a> {
-    /// The step: [`SEAL`], [`INSPECT`], [`STAGE`] or [`UNSTAGE`].
+    /// The step: [`SEAL`], [`INSPECT`], [`STAGE`], [`UNSTAGE`], [`FIND_RESULTS`] or [`END_TRANSACTIONS`].
     pub step: i8,
     /// The id of the topic that is copied.
     pub source_id: Uuid,
@@ -19,7 +19,8 @@ pub struct StageReplicasRequest<'a> {
     pub target_id: Uuid,
     /// For [`INSPECT`] the latest timestamp to take, or -1 for all records; for [`STAGE`] the timestamp of markers.
     pub timestamp: i64,
-    /// The partitions of the step. All steps but [`STAGE`] use only the indexes of the partitions.
+    /// The partitions of the step. [`INSPECT`] uses only their indexes, and the steps for transactions only their
+    /// indexes and the transactions of the first partition.
     pub partitions: Array<'a, PartitionCut<'a>>,
 }
 
@@ -31,6 +32,12 @@ pub const STAGE: i8 = 1;
 pub const UNSTAGE: i8 = 2;
 /// The step that rolls the logs of the source, so that a cut at their end needs no copy of a large segment.
 pub const SEAL: i8 = 3;
+/// The step that asks coordinators for the results of the transactions that are open in the logs of a deleted topic.
+/// Its partitions are those of `__transaction_state`, and each result has the transactions that its coordinator knows.
+/// Releases before 0.17 refuse the step with INVALID_REQUEST.
+pub const FIND_RESULTS: i8 = 4;
+/// The step that does the work of [`FIND_RESULTS`], and first aborts those of the transactions that are undecided.
+pub const END_TRANSACTIONS: i8 = 5;
 
 /// The offsets at which the log of one partition is cut.
 #[derive(Clone, Debug, PartialEq, Message)]

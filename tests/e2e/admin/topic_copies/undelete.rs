@@ -31,19 +31,6 @@ fn a_topic_comes_back_with_its_records_configs_and_offsets_after_a_restart() {
 }
 
 #[test]
-fn an_undelete_warns_that_share_groups_begin_anew_if_the_cluster_has_some() {
-    let broker = Broker::own(&[&SMALL[..], &["--set", "share.coordinator.state.topic.num.partitions=1"]].concat());
-    for name in ["deleted", "jobs"] {
-        topic(&broker, &["create", name]);
-    }
-    topic(&broker, &["delete", "deleted"]);
-    let warns = || attempt(&broker, &["undelete", "deleted", "--dry-run"]).1.contains("share groups begin anew");
-    assert!(!warns());
-    output_of(&mut ottla(&broker, &["consume", "jobs", "--queue", "workers"]), b"");
-    assert!(warns());
-}
-
-#[test]
 fn one_of_several_deleted_topics_comes_back_beside_a_new_one_of_its_name() {
     let broker = Broker::own(&SMALL);
     let [first, _] = [("first", 1), ("second", 0)].map(|(value, offset)| {

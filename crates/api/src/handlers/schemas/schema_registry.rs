@@ -14,6 +14,11 @@ use crate::node::{Node, RegistryReply, RegistryResult};
 
 /// Responds with the result of the registry, which also checks the rights of the client.
 pub fn handle(call: &Call<'_>, request: SchemaRegistryRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
+    if request.method.is_empty() {
+        let topic = call.node.config.registry.topic.as_str();
+        call.respond(outbox, &SchemaRegistryResponse { topic, ..Default::default() });
+        return HandlerResult::Done;
+    }
     let (responder, listener) = (call.responder(), call.connection.listener);
     let reply = if call.node.config.registry.is_enabled {
         Arc::clone(&call.node.registry).serve(call.node, &request, call.authorization())

@@ -1,8 +1,10 @@
 //! CopyTopic (key 20012), version 0: undeletes or forks a topic (ADR 27). Only Ottla has this API.
 //!
 //! The broker that is asked leads the copy: it inspects the replicas of the source, has them stage the new logs, and
-//! has the controller commit the topic. Before the commit nothing has changed but the staged logs, which expire.
+//! has the controller commit the topic. Before the commit nothing has changed but the staged logs, which expire,
+//! and the undecided transactions in a deleted source, which are aborted.
 
+mod open_transactions;
 mod replicas;
 
 use std::sync::Arc;
@@ -109,7 +111,10 @@ async fn run(node: &Arc<Node>, copy: &CheckedCopy) -> Result<Vec<ChosenCut>, Kaf
     if !validate_only && !intent.is_undelete {
         brokers.tell_all(source, &ReplicaStep::Seal).await;
     }
-    let cuts = brokers.inspect(source, *until).await?;
+    let mut cuts = brokers.inspect(source, *until).await?;
+    if intent.is_undelete {
+        open_transactions::settle(node, &brokers, &mut cuts, *validate_only).await?;
+    }
     if *validate_only {
         return Ok(cuts);
     }
@@ -144,11 +149,13 @@ fn response(node: &Node, copy: &CheckedCopy, cuts: &[ChosenCut]) -> CopyTopicRes
             is_past_retention: cut.start < cut.end && is_past_retention(&config, log.newest, now_ms),
             aborted_transactions: cut.transactions.iter().filter(|one| !one.is_committed).count() as i32,
             replicas: partition.replicas.iter().map(|broker| broker.0).collect(),
+            missing_replicas: i32::try_from(partition.missing_replicas).unwrap_or(i32::MAX),
         });
     CopyTopicResponse {
         topic_id: if copy.validate_only { Uuid::ZERO } else { copy.intent.id },
         is_being_restored: config.is_being_restored,
         partitions: partitions.collect(),
+        restores_share_groups: copy.source.keeps_share_groups,
         error_message: None,
         ..Default::default()
     }

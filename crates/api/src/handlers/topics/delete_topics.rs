@@ -18,6 +18,7 @@ use wire::{ErrorCode, KafkaError};
 
 use crate::call::{Call, HandlerResult, Responder};
 use crate::node::Node;
+use crate::schema_ids;
 
 /// The first version of DeleteTopics whose clients know the error for a used-up quota (KIP-599).
 const STRICT_FROM: i16 = 5;
@@ -55,6 +56,11 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
 }
 
 async fn delete(node: &Node, topics: &[TopicSelector]) -> Result<Vec<TopicDeletionResult>, ControllerCommandError> {
+    let view = node.partitions.published.load_full();
+    for topic in topics.iter().filter_map(|selector| find(view.image(), selector)) {
+        schema_ids::before_deletion(node, &topic.name).await;
+    }
+    drop(view);
     let delay = node.topic_defaults(node.view().image()).deleted_topic_delay;
     let default_delay_ms = i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
     let is_clock_in_doubt = node.clock.doubt().is_some();

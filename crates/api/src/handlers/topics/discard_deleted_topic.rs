@@ -14,6 +14,7 @@ use wire::{ErrorCode, KafkaError};
 
 use super::kept_topics_forwarding::forward_to_active;
 use crate::call::{Call, HandlerResult, Responder};
+use crate::schema_ids;
 
 /// Responds when the topic can no longer be undeleted. The brokers then remove its logs and its groups' offsets.
 pub fn handle(call: &Call<'_>, request: DiscardDeletedTopicRequest, outbox: &mut Outbox) -> HandlerResult {
@@ -34,6 +35,7 @@ pub fn handle(call: &Call<'_>, request: DiscardDeletedTopicRequest, outbox: &mut
         }
     };
     HandlerResult::later(async move {
+        schema_ids::before_deletion(&node, &name).await;
         let result = match node.cluster.control.ask(MetadataOp::DiscardDeletedTopics(vec![id])).await {
             Ok(_) => {
                 let (topic, principal) = (&*name, client.principal.as_str());

@@ -6,7 +6,8 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use metadata::records::KeptTopicRecord;
+use metadata::Image;
+use metadata::records::{KeptPartition, KeptTopicRecord};
 use metadata::topic_copy::check_support;
 use net::{DeferredResponse, Outbox};
 use partitions::error_codes::refusal_error;
@@ -35,7 +36,11 @@ pub fn handle(call: &Call<'_>, request: ListDeletedTopicsRequest<'_>, outbox: &m
     match support {
         // Topics that were kept before an older node registered are still listed, so that they can be discarded.
         Err(refusal) if topics.is_empty() => refuse(&call.responder(), &refusal_error(&refusal), outbox),
-        _ => respond(&call.responder(), topics.iter().map(|kept| listed(kept)).collect(), outbox),
+        _ => {
+            let (image, broker) = (call.view.image(), BrokerId(request.replicas_of_broker));
+            let topics = topics.iter().map(|kept| listed_with_replicas(kept, image, broker));
+            respond(&call.responder(), topics.collect(), outbox);
+        }
     }
     HandlerResult::Done
 }
@@ -72,6 +77,22 @@ fn listed(kept: &KeptTopicRecord) -> ListedDeletedTopic<'_> {
         deleted_timestamp: kept.deleted_ms,
         expiry_timestamp: kept.expires_ms,
         ..Default::default()
+    }
+}
+
+/// Returns the entry of a deleted topic with the numbers of its replicas on `broker`, unless that is -1.
+fn listed_with_replicas<'k>(kept: &'k KeptTopicRecord, image: &Image, broker: BrokerId) -> ListedDeletedTopic<'k> {
+    if broker == BrokerId::NONE {
+        return listed(kept);
+    }
+    let on_broker = kept.partitions.iter().filter(|partition| partition.replicas.contains(&broker));
+    let is_only =
+        |partition: &&KeptPartition| partition.in_sync.iter().filter(|id| image.broker(**id).is_some()).eq([&broker]);
+    let count = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
+    ListedDeletedTopic {
+        replicas_on_broker: count(on_broker.clone().count()),
+        only_replicas_on_broker: count(on_broker.filter(is_only).count()),
+        ..listed(kept)
     }
 }
 

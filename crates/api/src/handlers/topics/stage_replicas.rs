@@ -1,6 +1,8 @@
 //! StageReplicas (key 20014), version 0: carries out one step of an undelete or a fork on the replicas of this broker
 //! (ADR 27). Only Ottla has this API.
 
+mod transaction_results;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,13 +13,14 @@ use partitions::view::View;
 use record::{LeaderEpoch, Offset, PartitionIndex, ProducerId, Timestamp, TopicId};
 use tokio::time::{Instant, sleep};
 use wire::messages::stage_replicas::{
-    INSPECT, PartitionCut, ReplicaStepResult, SEAL, STAGE, StageReplicasRequest, StageReplicasResponse,
-    TransactionAtCut, UNSTAGE,
+    END_TRANSACTIONS, FIND_RESULTS, INSPECT, PartitionCut, ReplicaStepResult, SEAL, STAGE, StageReplicasRequest,
+    StageReplicasResponse, TransactionAtCut, UNSTAGE,
 };
 use wire::{Array, ErrorCode, KafkaError};
 
 use crate::call::{Call, HandlerResult};
 use crate::node::Node;
+pub use transaction_results::TransactionQuery;
 
 /// The largest number of partitions in one request.
 pub const PARTITIONS_MAX: usize = 256;
@@ -49,6 +52,8 @@ pub enum ReplicaStep {
     Stage(Vec<(PartitionIndex, LogCut)>, Timestamp),
     /// Removes the prepared logs.
     Unstage,
+    /// Returns what these partitions of `__transaction_state` know of transactions in the logs of the deleted source.
+    FindResults(Vec<PartitionIndex>, TransactionQuery),
 }
 
 /// The results of a step, in the order of its partitions.
@@ -60,6 +65,8 @@ pub struct ReplicaStepResults {
     pub inspected: Vec<Result<SourceLog, KafkaError>>,
     /// The results of [`ReplicaStep::Stage`].
     pub staged: Vec<Result<StagedLog, KafkaError>>,
+    /// The results of [`ReplicaStep::FindResults`].
+    pub transactions: Vec<Result<Vec<CutTransaction>, KafkaError>>,
 }
 
 /// Responds when the step is done. Staged logs are durable before the response.
@@ -93,6 +100,10 @@ pub async fn run(node: Arc<Node>, ids: CopyIds, step: ReplicaStep) -> Result<Rep
         }
         sleep(METADATA_POLL).await;
     }
+    if let ReplicaStep::FindResults(shards, query) = &step {
+        let transactions = query.run(&node, ids.source, shards).await;
+        return Ok(ReplicaStepResults { transactions, ..Default::default() });
+    }
     let pool = node.pools.topic_copies.clone();
     pool.run(move || run_blocking(&node, ids, step)).await.map_err(|_| ErrorCode::BROKER_NOT_AVAILABLE)
 }
@@ -116,6 +127,7 @@ fn run_blocking(node: &Node, ids: CopyIds, step: ReplicaStep) -> ReplicaStepResu
         }
         ReplicaStep::Stage(cuts, time) => results.staged = copies.stage(&view, ids.source, ids.target, &cuts, time),
         ReplicaStep::Unstage => copies.unstage(ids.target),
+        ReplicaStep::FindResults(..) => unreachable!("the step needs no disk"),
     }
     results
 }
@@ -131,6 +143,11 @@ impl ReplicaStep {
             INSPECT => ReplicaStep::Inspect(partitions.map(|one| index(&one)).collect(), (time.0 >= 0).then_some(time)),
             STAGE => ReplicaStep::Stage(partitions.map(|one| (index(&one), cut_from_wire(&one))).collect(), time),
             UNSTAGE => ReplicaStep::Unstage,
+            FIND_RESULTS | END_TRANSACTIONS => {
+                let open = cut_from_wire(&request.partitions.iter().next()?).transactions;
+                let query = TransactionQuery { open, aborts_undecided: request.step == END_TRANSACTIONS };
+                ReplicaStep::FindResults(partitions.map(|one| index(&one)).collect(), query)
+            }
             _ => return None,
         })
     }
@@ -145,6 +162,13 @@ impl ReplicaStep {
                 (STAGE, Some(*time), cuts.iter().map(|(index, cut)| cut_to_wire(*index, cut)).collect())
             }
             ReplicaStep::Unstage => (UNSTAGE, None, Array::EMPTY),
+            ReplicaStep::FindResults(shards, TransactionQuery { open, aborts_undecided }) => {
+                let mut partitions: Vec<_> = shards.iter().map(only_index).collect();
+                if let Some(first) = partitions.first_mut() {
+                    first.transactions = open.iter().map(transaction_to_wire).collect();
+                }
+                (if *aborts_undecided { END_TRANSACTIONS } else { FIND_RESULTS }, None, partitions.into())
+            }
         };
         StageReplicasRequest {
             step,
@@ -170,6 +194,9 @@ impl ReplicaStepResults {
         match step {
             ReplicaStep::Inspect(..) => results.inspected = checked.map(|one| Ok(log_from_wire(&one?))).collect(),
             ReplicaStep::Stage(..) => results.staged = checked.map(|one| one.map(staged)).collect(),
+            ReplicaStep::FindResults(..) => {
+                results.transactions = checked.map(|one| Ok(log_from_wire(&one?).transactions)).collect();
+            }
             ReplicaStep::Seal | ReplicaStep::Unstage => {}
         }
         results
@@ -183,7 +210,13 @@ impl ReplicaStepResults {
         };
         let inspected = self.inspected.iter().map(|result| result.as_ref().map_or_else(failure, log_to_wire));
         let staged = self.staged.iter().map(|result| result.as_ref().map_or_else(failure, staged));
-        let partitions = inspected.chain(staged).collect();
+        let known = |known: &Vec<CutTransaction>| ReplicaStepResult {
+            transactions: known.iter().map(transaction_to_wire).collect(),
+            error_message: None,
+            ..Default::default()
+        };
+        let transactions = self.transactions.iter().map(|result| result.as_ref().map_or_else(failure, known));
+        let partitions = inspected.chain(staged).chain(transactions).collect();
         StageReplicasResponse { broker_epoch: self.broker_epoch, partitions, ..Default::default() }
     }
 }

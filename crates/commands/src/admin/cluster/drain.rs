@@ -1,8 +1,11 @@
 //! `ottla cluster drain`: moves all partitions of a node to the others.
 
+use std::io::{self, Write};
+
 use client::{Admin, BrokerId, RegisteredBroker};
 use serde_json::json;
 use tooling::cluster::drain::{self, DrainError};
+use tooling::cluster::kept_logs;
 use tooling::cluster::node_statuses::NodeStatuses;
 use tooling::formatting::plural;
 
@@ -61,6 +64,7 @@ async fn empty(
 ) -> Result<(), CommandError> {
     let id = node.broker.id;
     let plan = drain::plan(id, admin).await?;
+    warn_of_kept_logs(id, admin).await?;
     if args.dry_run {
         return preview(&plan, "nothing was changed", output);
     }
@@ -79,6 +83,13 @@ async fn empty(
     finished.await.map_err(|failure| failure.with_hint(unfinished))?;
     let text = format!("node {id} has no partitions; to remove it, stop it and run `ottla cluster remove {id}`");
     Ok(output.line(&text, &json!({"node": id.0, "moving": 0}))?)
+}
+
+/// Prints the warnings about the logs of deleted topics on the node `id`. Returns whether there are any.
+pub async fn warn_of_kept_logs(id: BrokerId, admin: &Admin) -> io::Result<bool> {
+    let warnings = kept_logs::warnings(id, admin).await;
+    warnings.iter().try_for_each(|warning| writeln!(io::stderr(), "warning: {warning}"))?;
+    Ok(!warnings.is_empty())
 }
 
 impl From<DrainError> for CommandError {

@@ -5,7 +5,9 @@ use serde_json::json;
 use tooling::cluster::node_statuses::NodeStatuses;
 use tooling::formatting::plural;
 
+use super::drain::warn_of_kept_logs;
 use crate::command_error::{CommandError, CommandFailureKind};
+use crate::input::confirmation::confirm;
 use crate::output::OutputFormat;
 
 /// Remove a node that was stopped for good and has no partitions
@@ -14,6 +16,9 @@ pub struct RemoveNodeArgs {
     /// Id of the node; `ottla cluster` lists all nodes
     #[arg(value_name = "NODE")]
     node: i32,
+    /// Ask no question if the node keeps logs of deleted topics; there is none either if stdin is not a terminal
+    #[arg(short, long)]
+    yes: bool,
 }
 
 /// Takes the node out of the metadata quorum and out of the list of brokers. Refuses a node that runs or has
@@ -62,6 +67,8 @@ pub async fn run(
             CommandError::failed(format!("node {id} doesn't answer, but its session has not ended")).with_hint(hint)
         );
     }
+    let keeps_logs = warn_of_kept_logs(id, admin).await?;
+    confirm(args.yes || !keeps_logs, &format!("remove node {id} all the same?"), "nothing was removed")?;
     // The vote goes first: if the second step fails, the node is still listed as a broker for another run.
     if let Some(voter) = voter {
         admin.remove_voter(id, voter.directory).await?;

@@ -6,6 +6,7 @@ use tooling::config_keys::check_unset;
 use tooling::key_value::key_value;
 
 use crate::command_error::CommandError;
+use crate::input::schema_loss::SchemaLossArgs;
 use crate::output::OutputFormat;
 
 /// Add partitions to a topic, or change its configs at once; if one change is refused, none is made
@@ -28,6 +29,8 @@ pub struct TopicAlterArgs {
     /// Return a config to its default value
     #[arg(short, long, value_name = "KEY")]
     unset: Vec<String>,
+    #[command(flatten)]
+    schemas: SchemaLossArgs,
 }
 
 /// Adds the partitions and changes the configs of the topic, as the options demand.
@@ -36,6 +39,7 @@ pub async fn run(args: TopicAlterArgs, admin: &Admin, output: OutputFormat) -> R
     let changes: Vec<_> = set.chain(args.unset.iter().map(|key| (key.clone(), None))).collect();
     let resource = ConfigResource::Topic(args.name.clone());
     check_unset(&resource, &args.unset, admin).await?;
+    args.schemas.check_changes(&changes, &args.name, admin).await?;
     if let Some(partitions) = args.partitions {
         // Partitions can't be taken back if the configs are refused.
         if !changes.is_empty() {

@@ -7,9 +7,11 @@ use client::{Admin, DeletedTopic, ErrorCode, Operation, PartitionIndex, Refusal,
 use serde_json::json;
 use tooling::formatting::{plural, time};
 use tooling::topics::deletion::{kept_topics, prospect};
+use tooling::topics::registry_topic::SchemaLoss;
 
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
+use crate::input::schema_loss::SchemaLossArgs;
 use crate::output::{OutputFormat, table};
 
 /// The hint for a missing topic if the broker that was asked can't list deleted topics.
@@ -36,11 +38,14 @@ pub struct TopicDeleteArgs {
     /// Delete without a question; there is none either if stdin is not a terminal
     #[arg(short, long)]
     yes: bool,
+    #[command(flatten)]
+    schemas: SchemaLossArgs,
 }
 
 /// Deletes the topics after a question to the user, and prints for each one whether it can be undeleted.
 pub async fn run(args: &TopicDeleteArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let mut names: Vec<&str> = args.names.iter().map(String::as_str).collect();
+    args.schemas.check(Some(SchemaLoss::Deletion), &names, admin).await?;
     let (mut unauthorized, mut deleted_before) = (Vec::new(), Vec::new());
     // The cluster decides on each topic by itself, but one wrong name must not cost the other topics.
     if names.len() > 1 || args.now {

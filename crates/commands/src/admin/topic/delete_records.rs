@@ -3,9 +3,11 @@
 use client::{Admin, DeleteBefore, PartitionIndex, TopicPartition};
 use serde_json::json;
 use tooling::topics::deletion::parse_before;
+use tooling::topics::registry_topic::SchemaLoss;
 
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
+use crate::input::schema_loss::SchemaLossArgs;
 use crate::output::OutputFormat;
 
 /// Delete the oldest records of a partition permanently
@@ -26,6 +28,8 @@ pub struct DeleteRecordsArgs {
     /// Delete without a question; there is none either if stdin is not a terminal
     #[arg(short, long)]
     yes: bool,
+    #[command(flatten)]
+    schemas: SchemaLossArgs,
 }
 
 /// Deletes the records below the given offset, after a question to the user, and prints the first offset that is left.
@@ -35,6 +39,7 @@ pub async fn run(args: &DeleteRecordsArgs, admin: &Admin, output: OutputFormat) 
         DeleteBefore::Offset(offset) => format!("all records below offset {offset}"),
         DeleteBefore::End => "all records".to_owned(),
     };
+    args.schemas.check(Some(SchemaLoss::DeletedRecords), &[&args.name], admin).await?;
     confirm(args.yes, &format!("delete {which} of {partition}?"), "nothing was deleted")?;
     let start = admin.delete_records(&partition, args.before).await?;
     let result = json!({"name": args.name, "partition": args.partition, "earliest": start.0});

@@ -10,12 +10,15 @@ use tooling::datetime;
 use tooling::formatting::{plural, size, time};
 use tooling::key_value::key_value;
 use tooling::topics::copy::{
-    CopySource, NEEDED_RIGHTS, contents, is_unanswered, restore_warning, retention_warning, share_group_warning,
+    CopySource, NEEDED_RIGHTS, contents, is_unanswered, replicas_warning, restore_warning, retention_warning,
+    share_group_warning,
 };
 use tooling::topics::deletion::{KeptTopicError, find_kept};
+use tooling::topics::registry_topic::SchemaLoss;
 
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::confirmation::confirm;
+use crate::input::schema_loss::SchemaLossArgs;
 use crate::output::{OutputFormat, table};
 
 /// Bring a deleted topic back, with its records, its configs and the offsets of its groups
@@ -70,14 +73,16 @@ struct CopyOptions {
     /// Go on without a question if retention would remove all records; there is none either if stdin is not a terminal
     #[arg(short, long)]
     yes: bool,
+    #[command(flatten)]
+    schemas: SchemaLossArgs,
 }
 
 /// Undeletes the topic, or shows what would come back.
 pub async fn undelete(args: &TopicUndeleteArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let kept = only_kept(admin, &args.name, args.id, "choose one with --id; --dry-run shows its records").await?;
     let name = args.new_name.as_ref().unwrap_or(&args.name);
-    run(&CopySource::Deleted(kept), name, &args.options, admin, output).await?;
-    Ok(warn(share_group_warning(admin, name).await)?)
+    args.options.schemas.check((*name != args.name).then_some(SchemaLoss::Renaming), &[&args.name], admin).await?;
+    run(&CopySource::Deleted(kept), name, &args.options, admin, output).await
 }
 
 /// Forks the topic, or shows what the copy would have.
@@ -121,6 +126,8 @@ async fn run(
     admin: &Admin,
     output: OutputFormat,
 ) -> Result<(), CommandError> {
+    let changes = options.config.iter().map(|(key, value)| (key.as_str(), Some(value.as_str())));
+    options.schemas.check(SchemaLoss::of_changes(changes), &[name], admin).await?;
     let mut copy = TopicCopy::new(name);
     (copy.configs, copy.dry_run) = (options.config.clone(), true);
     let preview = source.copy(admin, &copy).await.map_err(|error| failure(&error, source, &copy))?;
@@ -128,6 +135,9 @@ async fn run(
     let keeps_records = expiry.is_none();
     warn(expiry.map(|warning| format!("{warning}; --config retention.ms=-1 keeps them")))?;
     warn(restore_warning(name, &preview))?;
+    if matches!(source, CopySource::Deleted(_)) {
+        warn(share_group_warning(admin, name, &preview).await)?;
+    }
     if options.dry_run {
         if !output.json {
             output.table(&partitions_table(&preview))?;
@@ -160,6 +170,7 @@ fn failure(error: &RequestError, source: &CopySource, copy: &TopicCopy) -> Comma
 }
 
 fn report(source: &CopySource, name: &str, copied: &CopiedTopic, output: OutputFormat) -> Result<(), CommandError> {
+    warn(replicas_warning(name, copied))?;
     let result = json!({
         "name": name,
         "source": source.name(),
@@ -180,6 +191,7 @@ fn partition_json(partition: &CopiedPartition) -> Value {
         "past_retention": partition.is_past_retention,
         "aborted_transactions": partition.aborted_transactions,
         "replicas": partition.replicas.iter().map(|broker| broker.0).collect::<Vec<_>>(),
+        "missing_replicas": partition.missing_replicas,
     })
 }
 

@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tooling::cluster::drain::{self, DrainError};
+use tooling::cluster::kept_logs;
 use tooling::formatting::plural;
 
 use super::plan::MovePlan;
@@ -61,7 +62,9 @@ impl Action for DrainNode {
     async fn plan(call: &Call) -> Result<DrainNode, Problem> {
         let (broker, admin) = find_node(call).await?;
         let plan = within(CHANGE_DEADLINE, drain::plan(broker.broker.id, &admin)).await?;
-        Ok(DrainNode { node: broker.broker.id.0, plan: MovePlan::of(&plan), broker, admin })
+        let mut plan = MovePlan::of(&plan);
+        plan.warnings.extend(kept_logs::warnings(broker.broker.id, &admin).await.iter().map(|text| sentence(text)));
+        Ok(DrainNode { node: broker.broker.id.0, plan, broker, admin })
     }
 
     fn command(&self, call: &Call) -> Command {

@@ -31,7 +31,7 @@ pub struct MovePlan {
     /// The share of each broker before and after the moves.
     nodes: Vec<MovePlanShare>,
     /// The things that the plan leaves out or can't reach, for people.
-    warnings: Vec<String>,
+    pub warnings: Vec<String>,
     #[serde(skip)]
     summary: String,
 }

@@ -7,6 +7,7 @@ use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
 use wire::messages::restore_batches::UNFINISHED_RESTORE;
 
 use super::create_topics::{ConfigCheck, TakenNames};
+use super::replica_placement::ReplicaPlacer;
 use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::directory_of_new_replica;
 use crate::records::{
@@ -48,8 +49,8 @@ pub struct StagedPartition {
 
 impl CopyTopic {
     /// Checks everything but the partitions, so that a copy is refused before logs are staged. Returns the source with
-    /// the configs of the new topic. `now_ms` is the time, in milliseconds since 1970, at which a deleted source must
-    /// still be kept.
+    /// the configs and the replicas of the new topic. `now_ms` is the time, in milliseconds since 1970, at which a
+    /// deleted source must still be kept.
     ///
     /// # Errors
     /// A node lacks the feature, the source is missing, the source of a fork is being restored from a backup, or the
@@ -70,7 +71,22 @@ impl CopyTopic {
             let configs: BTreeMap<&str, &str> = source.configs.iter().map(|(key, value)| (&**key, &**value)).collect();
             (self.check_configs)(&configs)?;
         }
+        replace_missing_replicas(image, &mut source);
         Ok(source)
+    }
+}
+
+/// Gives other brokers the replicas of brokers that have left the cluster, as far as active ones can take them. The new
+/// replicas begin empty and outside of the ISR.
+fn replace_missing_replicas(image: &Image, source: &mut CopySource) {
+    let mut placer = None;
+    for partition in &mut source.partitions {
+        while partition.missing_replicas > 0
+            && let Some(broker) = placer.get_or_insert_with(|| ReplicaPlacer::new(image)).another(&partition.replicas)
+        {
+            partition.replicas.push(broker);
+            partition.missing_replicas -= 1;
+        }
     }
 }
 

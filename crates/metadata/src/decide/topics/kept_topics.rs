@@ -67,6 +67,7 @@ fn kept_topic(topic: &Topic, keep: KeepDeleted) -> KeptTopicRecord {
         expires_ms: keep.now_ms.saturating_add(own_delay.unwrap_or(keep.default_delay_ms)),
         configs: topic.configs.iter().map(config).collect(),
         partitions: topic.partitions.iter().map(KeptPartition::of).collect(),
+        keeps_share_groups: true,
     }
 }
 

@@ -110,7 +110,8 @@ impl ReplicaBrokers {
         results
     }
 
-    async fn run_one(&self, broker: BrokerId, step: ReplicaStep) -> Result<ReplicaStepResults, KafkaError> {
+    /// Has one broker carry out one step.
+    pub async fn run_one(&self, broker: BrokerId, step: ReplicaStep) -> Result<ReplicaStepResults, KafkaError> {
         if broker == self.node.config.node_id {
             return Ok(stage_replicas::run(Arc::clone(&self.node), self.ids, step).await?);
         }

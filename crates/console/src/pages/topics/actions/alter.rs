@@ -9,7 +9,9 @@ use serde::Serialize;
 use tooling::config_keys::{ConfigKeyError, check_unset};
 use tooling::formatting::{plural, size};
 use tooling::topics::configs::{TopicConfigs, span};
+use tooling::topics::registry_topic::SchemaLoss;
 
+use super::schema_loss::{self, LOSE_SCHEMAS};
 use super::settings_field::{self, Settings, at_field};
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding};
@@ -58,7 +60,7 @@ impl Action for AlterTopic {
     const TITLE: &'static str = "Change settings";
     const SUMMARY: &'static str = "Changes the settings of a topic, while clients go on.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[TOPIC, ID, SET, UNSET];
+    const PARAMS: &'static [Param] = &[TOPIC, ID, SET, UNSET, LOSE_SCHEMAS];
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
         Ok(lookup::prefilled_id(call).await)
@@ -89,7 +91,10 @@ impl Action for AlterTopic {
         };
         let mut changes: Vec<_> = set.into_iter().map(|(key, value)| change(key, Some(value), false)).collect();
         changes.extend(unset.into_iter().map(|key| change(key.clone(), defaults.get(&key).cloned(), true)));
-        let validated = admin.validate_configs(&resource, &requests(&changes)).await;
+        let requested = requests(&changes);
+        let loss = SchemaLoss::of_changes(requested.iter().map(|(key, value)| (key.as_str(), value.as_deref())));
+        schema_loss::check(call, loss, &topic.name).await?;
+        let validated = admin.validate_configs(&resource, &requested).await;
         validated.map_err(|error| at_field(error.into(), &[(ErrorCode::INVALID_CONFIG, SET)]))?;
         let after = changed(&configs, &changes);
         let mut warnings = retention_warnings(&admin, &topic, before, TopicConfigs(&after), call.now()).await;
@@ -102,7 +107,7 @@ impl Action for AlterTopic {
             Some(value) => command.option("--set", format!("{key}={value}")),
             None => command.option("--unset", key),
         };
-        requests(&self.changes).into_iter().fold(call.command(&["topic", "alter"]).arg(&self.topic), add)
+        requests(&self.changes).into_iter().fold(schema_loss::command(call, &["topic", "alter"]).arg(&self.topic), add)
     }
 
     fn preview(&self) -> Markup {

@@ -7,10 +7,12 @@ use serde::Serialize;
 use tooling::datetime;
 use tooling::formatting::{plural, time};
 use tooling::topics::copy::{
-    CopySource, NEEDED_RIGHTS, is_unanswered, restore_warning, retention_warning, share_group_warning,
+    CopySource, NEEDED_RIGHTS, is_unanswered, replicas_warning, restore_warning, retention_warning, share_group_warning,
 };
+use tooling::topics::registry_topic::SchemaLoss;
 
 use super::new_partitions;
+use super::schema_loss::{self, LOSE_SCHEMAS};
 use super::settings_field::{self, Settings, at_field};
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding};
@@ -93,7 +95,7 @@ impl Action for ForkTopic {
     const SUMMARY: &'static str =
         "Makes an independent copy of a topic that shares its files. The copy has no offsets of groups.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[TOPIC, ID, FORK_NAME, UNTIL, SETTINGS];
+    const PARAMS: &'static [Param] = &[TOPIC, ID, FORK_NAME, UNTIL, SETTINGS, LOSE_SCHEMAS];
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
         Ok(lookup::prefilled_id(call).await)
@@ -109,7 +111,7 @@ impl Action for ForkTopic {
 
     fn command(&self, call: &Call) -> Command {
         let TopicCopyPlan { topic, new_name, until_ms, settings, .. } = &self.0;
-        let command = call.command(&["topic", "fork"]).arg(topic).arg(new_name);
+        let command = schema_loss::command(call, &["topic", "fork"]).arg(topic).arg(new_name);
         let command = command.option_some("--until", until_ms.map(|ms| format!("@{ms}")));
         settings_field::with_options(command, "--config", settings)
     }
@@ -129,7 +131,7 @@ impl Action for UndeleteTopic {
     const SUMMARY: &'static str =
         "Brings a deleted topic back, with its records, its settings and the offsets of its groups.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[TOPIC, ID, UNDELETED_NAME, SETTINGS];
+    const PARAMS: &'static [Param] = &[TOPIC, ID, UNDELETED_NAME, SETTINGS, LOSE_SCHEMAS];
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
         Ok(lookup::prefilled_deleted_id(call).await)
@@ -139,14 +141,13 @@ impl Action for UndeleteTopic {
         let kept = lookup::deleted_topic(call).await?;
         let name = Some(lookup::name(call, &UNDELETED_NAME)?).filter(|name| !name.is_empty());
         let (id, name) = (kept.id.to_string(), name.unwrap_or(call.required(&TOPIC)));
-        let mut plan = TopicCopyPlan::of(call, CopySource::Deleted(kept), id, name).await?;
-        plan.warnings.extend(share_group_warning(&call.admin(), name).await.as_deref().map(TopicFinding::warning));
-        Ok(UndeleteTopic(plan))
+        schema_loss::check(call, (name != kept.name).then_some(SchemaLoss::Renaming), &kept.name).await?;
+        TopicCopyPlan::of(call, CopySource::Deleted(kept), id, name).await.map(UndeleteTopic)
     }
 
     fn command(&self, call: &Call) -> Command {
         let TopicCopyPlan { topic, id, new_name, settings, .. } = &self.0;
-        let command = call.command(&["topic", "undelete"]).arg(topic);
+        let command = schema_loss::command(call, &["topic", "undelete"]).arg(topic);
         let command = if new_name == topic { command } else { command.arg(new_name) };
         settings_field::with_options(command.option("--id", id), "--config", settings)
     }
@@ -164,12 +165,18 @@ impl TopicCopyPlan {
     /// Lets the brokers inspect the logs of `source`, which has the id `id`, for a copy with the name `new_name`.
     async fn of(call: &Call, source: CopySource, id: String, new_name: &str) -> Result<TopicCopyPlan, Problem> {
         let (admin, settings) = (call.admin(), settings_field::parse(call, &SETTINGS)?);
+        let changes = settings.iter().map(|(key, value)| (key.as_str(), Some(value.as_str())));
+        schema_loss::check(call, SchemaLoss::of_changes(changes), new_name).await?;
         let request = request(new_name, &settings, true);
         let preview = source.copy(&admin, &request).await.map_err(|error| failure(&error, &source, &request))?;
         let expiry = retention_warning(&preview).map(|warning| {
             TopicFinding::new(Tone::Bad, &warning).advice("The setting retention.ms=-1 keeps the records.")
         });
-        let others = [restore_warning(new_name, &preview), source.compaction_warning(&admin).await];
+        let of_source = match source {
+            CopySource::Deleted(_) => share_group_warning(&admin, new_name, &preview).await,
+            CopySource::Existing { .. } => source.compaction_warning(&admin).await,
+        };
+        let others = [restore_warning(new_name, &preview), replicas_warning(new_name, &preview), of_source];
         let mut warnings: Vec<_> =
             expiry.into_iter().chain(others.iter().flatten().map(|warning| TopicFinding::warning(warning))).collect();
         let aborting = preview.partitions.iter().filter(|partition| partition.aborted_transactions > 0).count();
@@ -232,7 +239,9 @@ impl TopicCopyPlan {
         let copied =
             self.source.copy(&admin, &request).await.map_err(|error| failure(&error, &self.source, &request))?;
         new_partitions::wait_until_served(&admin, &self.new_name, 0).await;
-        Ok(Done { message: sentence(&self.source.report(&self.new_name, &copied)), next: links::topic(&self.new_name) })
+        let said = [Some(self.source.report(&self.new_name, &copied)), replicas_warning(&self.new_name, &copied)];
+        let message = said.iter().flatten().map(|text| sentence(text)).collect::<Vec<_>>().join(" ");
+        Ok(Done { message, next: links::topic(&self.new_name) })
     }
 }
 

@@ -6,8 +6,10 @@ use client::{CreatedTopic, ErrorCode, NewTopic, Outcomes};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
+use tooling::topics::registry_topic::SchemaLoss;
 
 use super::new_partitions;
+use super::schema_loss::{self, LOSE_SCHEMAS};
 use super::settings_field::{self, Settings, at_field};
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding};
@@ -59,7 +61,7 @@ impl Action for CreateTopic {
     const TITLE: &'static str = "Create topic";
     const SUMMARY: &'static str = "Creates an empty topic.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[NAME, PARTITIONS, REPLICAS, SETTINGS];
+    const PARAMS: &'static [Param] = &[NAME, PARTITIONS, REPLICAS, SETTINGS, LOSE_SCHEMAS];
 
     async fn plan(call: &Call) -> Result<CreateTopic, Problem> {
         let (admin, settings) = (call.admin(), settings_field::parse(call, &SETTINGS)?);
@@ -77,6 +79,7 @@ impl Action for CreateTopic {
             }
         }
         let created = only_outcome(admin.validate_topics(slice::from_ref(&request)).await?)?;
+        schema_loss::check(call, SchemaLoss::of_new_topic(&request.configs), &request.name).await?;
         let replication_factor = created.replication_factor.or(request.replication_factor.map(i16::unsigned_abs));
         let min_insync_replicas =
             created.min_insync_replicas.map(|min| min.min(replication_factor.map_or(min, u32::from)));
@@ -93,8 +96,7 @@ impl Action for CreateTopic {
     }
 
     fn command(&self, call: &Call) -> Command {
-        let command = call
-            .command(&["topic", "create"])
+        let command = schema_loss::command(call, &["topic", "create"])
             .arg(&self.topic)
             .option_some("--partitions", self.request.partitions)
             .option_some("--replication-factor", self.request.replication_factor);

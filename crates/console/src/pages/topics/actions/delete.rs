@@ -9,7 +9,9 @@ use serde::Serialize;
 use tooling::formatting::plural;
 use tooling::topics::configs::{TopicConfigs, span};
 use tooling::topics::deletion::{kept_topics, prospect};
+use tooling::topics::registry_topic::SchemaLoss;
 
+use super::schema_loss::{self, LOSE_SCHEMAS};
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding, UnknownFigures};
 use crate::pages::topics::lookup::{self, ID, TOPIC, visible_topic};
@@ -61,7 +63,7 @@ impl Action for DeleteTopic {
     const TITLE: &'static str = "Delete topic";
     const SUMMARY: &'static str = "Deletes a topic with its records, its settings and the offsets of its groups.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[TOPIC, ID, KEEP_NOTHING];
+    const PARAMS: &'static [Param] = &[TOPIC, ID, KEEP_NOTHING, LOSE_SCHEMAS];
     const IS_DESTRUCTIVE: bool = true;
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
@@ -70,6 +72,7 @@ impl Action for DeleteTopic {
 
     async fn plan(call: &Call) -> Result<DeleteTopic, Problem> {
         let (admin, topic) = (call.admin(), lookup::previewed_topic(call).await?);
+        schema_loss::check(call, Some(SchemaLoss::Deletion), &topic.name).await?;
         let (partitions, names, keep_nothing) =
             (partitions_of(&topic), [topic.name.as_str()], call.flag(&KEEP_NOTHING));
         let (replicas, bounds, groups, connections, kept_for, unauthorized) = tokio::join!(
@@ -105,7 +108,7 @@ impl Action for DeleteTopic {
     }
 
     fn command(&self, call: &Call) -> Command {
-        call.command(&["topic", "delete"]).arg(&self.topic).flag("--now", self.keep_nothing)
+        schema_loss::command(call, &["topic", "delete"]).arg(&self.topic).flag("--now", self.keep_nothing)
     }
 
     fn preview(&self) -> Markup {

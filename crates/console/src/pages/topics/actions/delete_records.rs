@@ -7,7 +7,9 @@ use serde::Serialize;
 use tooling::formatting::plural;
 use tooling::topics::configs::TopicConfigs;
 use tooling::topics::deletion::parse_before;
+use tooling::topics::registry_topic::SchemaLoss;
 
+use super::schema_loss::{self, LOSE_SCHEMAS};
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding, UnknownFigures};
 use crate::pages::topics::lookup::{self, ID, TOPIC};
@@ -55,7 +57,7 @@ impl Action for DeleteRecords {
     const TITLE: &'static str = "Delete records";
     const SUMMARY: &'static str = "Deletes the oldest records of a partition for good.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[TOPIC, ID, PARTITION, BEFORE];
+    const PARAMS: &'static [Param] = &[TOPIC, ID, PARTITION, BEFORE, LOSE_SCHEMAS];
     const IS_DESTRUCTIVE: bool = true;
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
@@ -71,6 +73,7 @@ impl Action for DeleteRecords {
         })?;
         let request = parse_before(call.required(&BEFORE).trim())
             .map_err(|error| Problem::invalid(&BEFORE, sentence(&error.to_string())))?;
+        schema_loss::check(call, Some(SchemaLoss::DeletedRecords), &topic.name).await?;
         check_allowed(&admin, &topic).await?;
         let named = [NamedPartition { topic: &topic.name, partition }];
         let (bounds, (groups, unknown_reasons)) =
@@ -109,7 +112,7 @@ impl Action for DeleteRecords {
             DeleteBefore::Offset(offset) => offset.to_string(),
             DeleteBefore::End => "end".to_owned(),
         };
-        let command = call.command(&["topic", "delete-records"]).arg(&self.topic);
+        let command = schema_loss::command(call, &["topic", "delete-records"]).arg(&self.topic);
         command.option("--partition", self.partition).option("--before", before)
     }
 

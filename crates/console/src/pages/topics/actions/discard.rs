@@ -4,7 +4,9 @@ use client::TopicId;
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
+use tooling::topics::registry_topic::SchemaLoss;
 
+use super::schema_loss::{self, LOSE_SCHEMAS};
 use crate::links;
 use crate::pages::topics::lookup::{self, ID, TOPIC};
 use crate::route::{Action, Done, wait_until_visible};
@@ -34,7 +36,7 @@ impl Action for DiscardTopic {
     const SUMMARY: &'static str =
         "Removes the records of a deleted topic for good. A topic that has its name now stays.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[TOPIC, ID];
+    const PARAMS: &'static [Param] = &[TOPIC, ID, LOSE_SCHEMAS];
     const IS_DESTRUCTIVE: bool = true;
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
@@ -43,6 +45,7 @@ impl Action for DiscardTopic {
 
     async fn plan(call: &Call) -> Result<DiscardTopic, Problem> {
         let kept = lookup::deleted_topic(call).await?;
+        schema_loss::check(call, Some(SchemaLoss::Discard), &kept.name).await?;
         Ok(DiscardTopic {
             topic: kept.name,
             id: kept.id.to_string(),
@@ -54,7 +57,7 @@ impl Action for DiscardTopic {
     }
 
     fn command(&self, call: &Call) -> Command {
-        call.command(&["topic", "discard"]).arg(&self.topic).option("--id", &self.id)
+        schema_loss::command(call, &["topic", "discard"]).arg(&self.topic).option("--id", &self.id)
     }
 
     fn preview(&self) -> Markup {

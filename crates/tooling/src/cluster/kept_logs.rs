@@ -1,0 +1,48 @@
+//! Names the deleted topics whose kept logs a drain leaves on a node, or that take the room which a drain needs.
+
+use client::{Admin, BrokerId, DeletedTopic, ErrorCode, KeptReplicas};
+
+use crate::formatting::time;
+
+/// The largest number of topics that a sentence names.
+const NAMED_MAX: usize = 10;
+
+/// Returns the warnings about the deleted topics that lose logs if the node `id` leaves the cluster.
+pub async fn warnings(id: BrokerId, admin: &Admin) -> Vec<String> {
+    let kept = match admin.list_kept_replicas(id).await {
+        Ok(kept) => kept,
+        Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => return Vec::new(),
+        Err(error) => return vec![format!("it is unknown whether node {id} keeps logs of deleted topics: {error}")],
+    };
+    let named =
+        |is_wanted: fn(&KeptReplicas) -> bool| names(kept.iter().filter(|one| is_wanted(one)).map(|one| &one.topic));
+    let only = named(|one| one.only_replicas > 0).map(|names| {
+        format!(
+            "node {id} keeps the only logs of deleted topics, which can't be undeleted once it is removed: {names}; to \
+             save one, run `ottla topic undelete NAME` while the node runs, and drain the node afterwards"
+        )
+    });
+    let shared = named(|one| one.replicas.is_some() && one.only_replicas == 0).map(|names| {
+        format!(
+            "node {id} keeps logs of deleted topics, whose undelete needs the logs of other nodes without it: {names}"
+        )
+    });
+    let unknown = named(|one| one.replicas.is_none()).map(|names| {
+        format!("node {id} may keep the only logs of deleted topics, which an earlier release doesn't tell: {names}")
+    });
+    [only, shared, unknown].into_iter().flatten().collect()
+}
+
+/// Returns the advice to discard deleted topics, for a drain that finds no room; `None` if none is known to be kept.
+pub async fn room_advice(admin: &Admin) -> Option<String> {
+    let names = names(admin.list_deleted_topics(None).await.ok()?.iter())?;
+    Some(format!("the kept logs of deleted topics take room until `ottla topic discard NAME` removes them: {names}"))
+}
+
+/// Lists `topics` with the times until which they are kept; `None` if there are none.
+fn names<'t>(mut topics: impl Iterator<Item = &'t DeletedTopic>) -> Option<String> {
+    let described = |topic: &DeletedTopic| format!("`{}` (kept until {})", topic.name, time(topic.expires));
+    let mut names: Vec<String> = topics.by_ref().take(NAMED_MAX).map(described).collect();
+    names.extend(Some(topics.count()).filter(|more| *more > 0).map(|more| format!("and {more} more")));
+    (!names.is_empty()).then(|| names.join(", "))
+}
