@@ -231,6 +231,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         // notified of.
         let view = self.context.published.load();
         let mut step = CoordinatorStep::new(self.now(), view.image(), fresh_id);
+        step.is_clock_in_doubt = self.context.clock.doubt().is_some();
         let value = work(&mut active.shard, &mut step);
         let commit = self.take_effects(inner, step)?;
         Ok((value, commit))
@@ -382,7 +383,6 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
                     if !deleted.is_empty() {
                         shard.topics_deleted(step, &deleted);
                     }
-                    step.is_clock_in_doubt = self.context.clock.doubt().is_some();
                     shard.tick(step);
                 });
                 // When the log refuses the records, the shard is loaded again, and does this work then.

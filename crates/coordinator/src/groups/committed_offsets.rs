@@ -10,7 +10,7 @@ use super::kept_offsets::KeptOffsets;
 use super::pending_transactional_offsets::PendingTxnOffsets;
 use crate::records::OffsetCommit;
 use crate::runtime::monotonic_timestamps::JumpLimitedWallClock;
-use crate::runtime::operation_input_and_result::Now;
+use crate::runtime::operation_input_and_result::{CoordinatorStep, Now};
 
 /// The committed offsets of one group, by topic name and partition number.
 pub(crate) type GroupOffsets = BTreeMap<Arc<str>, BTreeMap<i32, OffsetCommit>>;
@@ -76,8 +76,8 @@ impl CommittedOffsets {
     }
 
     /// Returns the time by which offsets expire, in milliseconds since 1970.
-    pub(crate) fn expiry_clock(&self, now: Now) -> i64 {
-        self.clock.read(now)
+    pub(crate) fn expiry_clock(&self, step: &CoordinatorStep<'_>) -> i64 {
+        self.clock.read(step)
     }
 }
 

@@ -26,7 +26,7 @@ pub(super) const STEP_INTERVAL: Duration = Duration::from_millis(1);
 impl Shard {
     /// Removes the next part of the expired offsets, and sets the timer for the part after it or for the next scan.
     pub(crate) fn expire_offsets(&mut self, step: &mut CoordinatorStep<'_>) {
-        self.offsets.expiry_from = if step.is_clock_in_doubt { None } else { self.expire_some(step) };
+        self.offsets.expiry_from = self.expire_some(step);
         let pause = match self.offsets.expiry_from {
             Some(_) => STEP_INTERVAL,
             None => self.settings.offsets_retention_check,
@@ -37,7 +37,7 @@ impl Shard {
     /// Removes up to [`DELETED_PER_STEP_MAX`] expired offsets. Returns the group and topic with which the next call
     /// continues; `None` when all groups were scanned.
     fn expire_some(&mut self, step: &mut CoordinatorStep<'_>) -> Option<OffsetExpiryCursor> {
-        let clock = self.offsets.expiry_clock(step.now);
+        let clock = self.offsets.expiry_clock(step);
         let before = step.records().len();
         let mut from = self.offsets.expiry_from.take();
         let mut past: Option<Arc<str>> = None;

@@ -114,7 +114,7 @@ impl Shard {
         if self.timers.due(&GroupTimer::DeletedTopics).is_some() {
             return;
         }
-        let (fates, now_ms) = (DeletedTopicFates::new(step.image), self.offsets.expiry_clock(step.now));
+        let (fates, now_ms) = (DeletedTopicFates::new(step.image), self.offsets.expiry_clock(step));
         let (mut room, mut wait_ms) = (DELETED_PER_STEP_MAX, WAIT_MS_MAX);
         for topic_id in self.offsets.kept.topics().collect::<Vec<_>>() {
             let heir = match fates.of(topic_id) {

@@ -24,7 +24,7 @@ impl TransactionalIdStates {
     /// Removes the next part of the transactional ids that have expired, and sets the timer for the part after it or
     /// for the next search.
     pub(super) fn expire(&mut self, step: &mut TransactionStep<'_>) {
-        let clock = if step.is_clock_in_doubt { i64::MIN } else { self.clock.read(step.now) };
+        let clock = self.clock.read(step);
         let expiration = i64::try_from(self.settings.id_expiration.as_millis()).unwrap_or(i64::MAX);
         let from = self.expiry_from.take();
         let from = from.as_deref().map_or(Bound::Unbounded, Bound::Excluded);

@@ -58,7 +58,7 @@ impl TransactionalIdStates {
 
     /// Stores the marker of `ending` for each kept topic with this name that has none of the producer yet.
     pub(super) fn keep_marker(&mut self, step: &mut TransactionStep<'_>, ending: &DecidedTransaction, name: &Arc<str>) {
-        let (image, now_ms) = (step.image, self.clock.read(step.now));
+        let (image, now_ms) = (step.image, self.clock.read(step));
         let value = Some(KeptMarker { epoch: ending.producer.epoch, result: ending.result });
         for kept in image.deleted_topics().named(name).filter(|kept| !kept.is_expired(now_ms)) {
             let key = (kept.topic_id, ending.producer.id);

@@ -318,7 +318,15 @@ fn deleted(in_sync: &[i32]) -> Image {
     let (replicas, eligible, leader) = (in_sync.clone(), Vec::new(), BrokerId::NONE);
     let partitions = vec![KeptPartition { replicas, in_sync, eligible, leader, leader_epoch: LeaderEpoch(0) }];
     let (name, configs) = ("t".into(), Vec::new());
-    let kept = KeptTopicRecord { topic_id: TOPIC, name, deleted_ms: 0, expires_ms: 1000, configs, partitions };
+    let kept = KeptTopicRecord {
+        topic_id: TOPIC,
+        name,
+        deleted_ms: 0,
+        expires_ms: 1000,
+        configs,
+        partitions,
+        keeps_share_groups: true,
+    };
     Image::restore(Uuid::ZERO, LogEnd::START, &[topic(&[]).swap_remove(0), kept.into()]).unwrap()
 }
 
