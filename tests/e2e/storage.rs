@@ -2,6 +2,7 @@
 
 mod compaction;
 mod delete_records;
+mod deletion_lines;
 mod indexes;
 pub mod kafka_dump_log;
 pub mod kafka_logs;

@@ -6,6 +6,7 @@
 mod api_table;
 mod banned_code;
 mod bug_table;
+mod deletions;
 mod doc_wording;
 mod document_links;
 mod folder_sizes;
@@ -26,6 +27,7 @@ mod workspace;
 pub use api_table::api_table;
 pub use banned_code::banned;
 pub use bug_table::bugs;
+pub use deletions::deletions;
 pub use doc_wording::wording;
 pub use document_links::links;
 pub use folder_sizes::folder_sizes;

@@ -23,6 +23,7 @@ fn the_workspace_keeps_all_rules() {
         ("links and paths in documents exist", xtask::links),
         ("only host and net have unsafe code, each time with its reason", xtask::unsafe_code),
         ("no test is skipped or sleeps, and no library code unwraps", xtask::banned),
+        ("there is one way to delete", xtask::deletions),
         ("an error is no bare String", xtask::string_errors),
         ("every API has a row in the table and a file for its handler", xtask::api_table),
         ("every row of docs/bugs.md names an existing test", xtask::bugs),

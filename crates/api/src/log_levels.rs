@@ -12,13 +12,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 pub const ROOT: &str = "root";
 
 /// The loggers that DescribeConfigs always lists, even if they have no level of their own.
-const LOGGERS: [&str; 14] = [
+const LOGGERS: [&str; 15] = [
     ROOT,
     "ottla",
     "ottla_broker",
     "ottla_broker::control",
     "ottla_broker::tasks",
     "ottla_controller",
+    "ottla_deletion",
     "ottla_host",
     "ottla_metadata",
     "ottla_net",

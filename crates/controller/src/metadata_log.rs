@@ -20,6 +20,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use deletion::{DirKind, Reason, delete_end, delete_file};
 use host::{Disk, FileSlice, OpenMode};
 use metadata::{LogEnd, Voter};
 use record::{Batch, LeaderEpoch, Offset};
@@ -139,7 +140,7 @@ impl MetadataLog {
         drop(retained);
         for path in removed.iter().map(|name| self.dir.join(name)) {
             // The next start finds the file again and removes it with the next checkpoint.
-            if let Err(error) = self.disk.remove_file(&path) {
+            if let Err(error) = delete_file(&self.disk, DirKind::MetadataLog, &path, &Reason::Snapshot) {
                 tracing::warn!(path = %path.display(), %error, "an old file of the metadata log could not be removed");
             }
         }
@@ -168,7 +169,7 @@ impl MetadataLog {
     fn begin_segment(&mut self, base: Offset) -> io::Result<()> {
         let file = self.disk.open(&file_names::segment_path(&self.dir, base), OpenMode::Create)?;
         // A file of this name may be left from before a crash, after the end that the start has accepted.
-        file.set_len(0)?;
+        delete_end(&file, &self.dir, 0, &Reason::Unfinished)?;
         self.has_new_names = true;
         self.lock().segments.push(MetadataLogSegment::empty(base, Arc::new(file)));
         Ok(())

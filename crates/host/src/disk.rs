@@ -143,7 +143,15 @@ impl Disk {
         }
     }
 
-    /// Removes the name of a file. Open handles can still read the file.
+    /// Returns whether `path` itself is a symbolic link. A simulated disk has none.
+    pub fn is_link(&self, path: &Path) -> io::Result<bool> {
+        match &self.0 {
+            DiskBackend::Real => os_filesystem::is_link(path),
+            DiskBackend::Sim(_) => Ok(false),
+        }
+    }
+
+    /// Removes the name of a file. Open handles can still read the file. Only for the crate `deletion`, and for tests.
     pub fn remove_file(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
             DiskBackend::Real => os_filesystem::remove_file(path),
@@ -151,7 +159,15 @@ impl Disk {
         }
     }
 
-    /// Removes a directory with everything in it. A crash may leave any part of it.
+    /// Removes an empty directory. Only for the crate `deletion`, and for tests.
+    pub fn remove_dir(&self, path: &Path) -> io::Result<()> {
+        match &self.0 {
+            DiskBackend::Real => os_filesystem::remove_dir(path),
+            DiskBackend::Sim(disk) => disk.remove_dir(path),
+        }
+    }
+
+    /// Removes a directory with everything in it. A crash may leave any part of it. Only for tests.
     pub fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
             DiskBackend::Real => os_filesystem::remove_dir_all(path),

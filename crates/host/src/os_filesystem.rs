@@ -170,8 +170,16 @@ pub(crate) fn link_count(path: &Path) -> io::Result<u64> {
     Ok(fs::metadata(path)?.nlink())
 }
 
+pub(crate) fn is_link(path: &Path) -> io::Result<bool> {
+    Ok(fs::symlink_metadata(path)?.is_symlink())
+}
+
 pub(crate) fn remove_file(path: &Path) -> io::Result<()> {
     fs::remove_file(path)
+}
+
+pub(crate) fn remove_dir(path: &Path) -> io::Result<()> {
+    fs::remove_dir(path)
 }
 
 pub(crate) fn remove_dir_all(path: &Path) -> io::Result<()> {

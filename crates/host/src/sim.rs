@@ -281,6 +281,18 @@ impl SimDisk {
         }
     }
 
+    pub(crate) fn remove_dir(&self, path: &Path) -> io::Result<()> {
+        let mut state = self.state();
+        state.faults.check(DiskOperationKind::Remove)?;
+        let tree = state.cache.visible();
+        let (inode, place) = (tree.lookup_dir(path)?, tree.locate(path)?);
+        if tree.entries(inode).next().is_some() {
+            return Err(Errno::NOTEMPTY.into());
+        }
+        state.perform(DiskOperation::Change(FilesystemChange::Unlink { place, inode }));
+        Ok(())
+    }
+
     /// Removes a directory with everything in it, one name per operation, the deepest first, as the operating system
     /// does. A fault may stop it at any of them.
     pub(crate) fn remove_dir_all(&self, path: &Path) -> io::Result<()> {

@@ -9,6 +9,7 @@ mod only_replicas;
 mod replica_integrity;
 mod staged_logs;
 mod stray_logs;
+mod unknown_entries;
 
 use std::collections::HashSet;
 use std::io;
@@ -18,6 +19,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use config::{ThrottledRates, TopicConfig, cordoned_log_dirs, effective_settings};
+use deletion::Reason;
 use host::Pool;
 use metadata::topic_copy::check_support;
 use metadata::{Configs, Image, Topic};
@@ -42,6 +44,7 @@ pub use replica_integrity::{PossiblyIncompleteReplicas, ReplicaDataLossTracker, 
 pub use staged_logs::{inherited_end, place_staged_logs};
 pub use stray_logs::KnownTopics;
 use stray_logs::LogMetadataMatch;
+use unknown_entries::{is_unknown_leftover, is_unknown_log};
 
 /// The parts of a node that replicate its partitions.
 pub struct ReplicationContext {
@@ -151,46 +154,62 @@ impl HostedLogs {
         }
         // Before the leftovers are handled, because the older one of two logs becomes a leftover.
         let older = dirs.resolve_duplicates()?;
+        dirs.adopt_moved(&listed, &self.opener.stops);
         // Renaming the older logs has made the list outdated.
         self.listed = if older.is_empty() { listed } else { LogsFoundAtStartup::default() };
         leftovers.extend(older);
         let (removed, strays) = stray_logs::handle_leftovers(&dirs, known, leftovers);
-        self.opener.metrics.stray_logs.store(strays as u64, Ordering::Relaxed);
-        removed.into_iter().for_each(|path| self.trash.add(path, now));
+        self.opener.metrics.stray_logs.fetch_add(strays as u64, Ordering::Relaxed);
+        removed.into_iter().for_each(|(path, reason)| self.trash.add_log(path, reason, now));
         self.place_staged(known.image());
         // The controller refuses a copy with the logs that an earlier process has staged.
         let is_unused = |log: &StagedLog| known.image().topic_by_id(log.topic_id).is_none();
         let unused = dirs.all().iter().flat_map(|dir| dir.take_staged(is_unused));
-        unused.for_each(|log| self.trash.add(log.holder, now));
+        unused.for_each(|log| self.trash.add_log(log.holder, Reason::StagedLogUnused, now));
         self.is_compared = true;
         Ok(())
     }
 
     /// Returns the names of the logs in the log directory `index` that belong to partitions, with their topic ids.
-    /// Renames all other logs, and adds them to `leftovers`, together with the deleted logs, unfinished copies and
-    /// strays that the directory had before. Kept and staged logs are no leftovers.
+    /// Renames this cluster's other logs, and adds them to `leftovers`, together with the deleted logs, unfinished
+    /// copies and strays that the directory had before. Kept and staged logs are no leftovers. Names all other entries.
     fn sort_logs(
         &self,
         index: usize,
         known: &KnownTopics<'_>,
         leftovers: &mut Vec<LeftoverPartitionDir>,
     ) -> std::io::Result<Vec<(String, Uuid)>> {
-        let dir = &self.opener.dirs.all()[index];
+        let (dir, stop) = (&*self.opener.dirs.all()[index], self.opener.stops[index]);
         let contents = dir.contents()?;
+        // A link with the name of a partition is its log.
+        let mut unknown: Vec<String> = contents.unknown.iter().filter(|name| !known.hosts(name)).cloned().collect();
         let (logs, mut deleted) = (&contents.logs, Vec::new());
         let ids = dir.settled_topic_ids(logs, |id| known.contains(id), self.opener.threads);
         let (mut served, mut gone, mut strays) = (Vec::with_capacity(logs.len()), Vec::new(), Vec::new());
         for (name, id) in logs.iter().zip(ids) {
+            // Another program's directory may be closed to this user.
+            let is_closed = id.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
+            if is_closed && !known.hosts(name) {
+                unknown.push(name.clone());
+                continue;
+            }
             let Some(id) = id? else {
                 // The log belongs to the partition of its name. If that is gone, a crash has interrupted the creation
                 // of the log.
-                if !known.hosts(name) && dir.has_no_segment(name)? {
-                    gone.push(name.as_str());
+                match known.hosts(name) {
+                    true => {}
+                    false if dir.is_unfinished_log(name, known.topic_of(name).is_some())? => gone.push(name.as_str()),
+                    false => unknown.push(name.clone()),
                 }
                 continue;
             };
             match known.owner(name, id) {
                 LogMetadataMatch::Partition => served.push((name.clone(), id)),
+                _ if is_unknown_log(dir, known, name, id)? => {
+                    // A crash may have come before the first checkpoint of a log whose topic the metadata has lost.
+                    self.opener.metrics.stray_logs.fetch_add(1, Ordering::Relaxed);
+                    unknown.push(name.clone());
+                }
                 LogMetadataMatch::DeletedTopic => deleted.push((name.as_str(), id)),
                 LogMetadataMatch::OtherBrokers => gone.push(name.as_str()),
                 // Never deleted: the metadata may be older than the log, for example after a restore from a backup.
@@ -206,7 +225,13 @@ impl HostedLogs {
             );
         }
         let kept = KeptTopics::new(known.image(), &self.opener.clock);
-        leftovers.extend(kept.resume((dir, self.opener.stops[index]), &contents, &deleted)?);
+        for leftover in kept.resume((dir, stop), &contents, &deleted)? {
+            match is_unknown_leftover(dir, known, &contents.kept, &leftover)? {
+                true => unknown.push(leftover.name),
+                false => leftovers.push(leftover),
+            }
+        }
+        deletion::report_unknown(dir.path(), &unknown);
         leftovers.extend(dir.set_all_aside(&gone, LeftoverPartitionDirKind::Deleted)?);
         leftovers.extend(dir.set_all_aside(&strays, LeftoverPartitionDirKind::Stray)?);
         Ok(served)
@@ -249,7 +274,7 @@ impl HostedLogs {
         };
         if let Some(path) = set_aside {
             // Delayed, because responses on their way may still read the old files.
-            self.trash.add(path, now + partition.file_delete_delay());
+            self.trash.add_log(path, Reason::LogMoved, now + partition.file_delete_delay());
         }
         match error {
             Some(error) => {
@@ -304,7 +329,8 @@ impl HostedLogs {
     /// Gives the logs that are staged for topics in `image` their names.
     fn place_staged(&self, image: &Image) {
         let left_over = place_staged_logs(&self.opener.dirs, image, self.broker);
-        left_over.into_iter().for_each(|path| self.trash.add(path, self.opener.clock.monotonic()));
+        let now = self.opener.clock.monotonic();
+        left_over.into_iter().for_each(|path| self.trash.add_log(path, Reason::StagedLogUnused, now));
     }
 
     /// Returns whether `hosted` has a replica of exactly those partitions that the metadata of `topic` assigns to this
@@ -647,14 +673,16 @@ impl HostedLogs {
             set_aside.extend(owners.into_iter().zip(dir.delete_logs(logs)));
         }
         for ((topic, partition), set_aside) in set_aside {
+            let is_deleted = image.topic_by_id(topic.id).is_none();
+            let reason = if is_deleted { Reason::TopicDeleted } else { Reason::ReplicaMoved };
             match set_aside {
                 Ok(path) if kept.contains(&path) => {
                     // The trash has these files under the old name of their directory.
                     let expired = partition.dir().retired_files_in(&path).unwrap_or_default();
                     expired.into_iter().for_each(|file| self.trash.add(file, now));
                 }
-                Ok(path) if lists_deleted && image.topic_by_id(topic.id).is_none() => self.trash.add(path, now),
-                Ok(path) => self.trash.add(path, now + partition.file_delete_delay()),
+                Ok(path) if lists_deleted && is_deleted => self.trash.add_log(path, reason, now),
+                Ok(path) => self.trash.add_log(path, reason, now + partition.file_delete_delay()),
                 Err(error) => {
                     let partition = partition.index().0;
                     tracing::error!(
@@ -708,6 +736,7 @@ impl HostedLogs {
             dirs.all().iter().for_each(|dir| dir.set_broker_epoch(own.epoch));
         }
         in_parallel(closing, |one| one.run(threads));
+        deletion::report_sums(self.opener.clock.monotonic());
     }
 }
 

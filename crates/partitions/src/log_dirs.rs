@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use config::cordoned_log_dirs;
 use host::{Clock, absolute};
 use record::{PartitionIndex, Uuid};
-use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
+use storage::{LastShutdown, LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
 pub use lost_logs::LostLogs;
 use preferred_dirs::PreferredLogDirs;
@@ -192,7 +192,7 @@ impl LogDirs {
     /// log recorded the deletion of their topic.
     ///
     /// # Errors
-    /// The log was not found, and a directory could not be searched.
+    /// The log was not found, and a directory could not be searched, or somebody else's directory has its name.
     pub fn find(&self, name: &str, id: Uuid, listed: &LogsFoundAtStartup) -> io::Result<LogLocation> {
         if let Some((index, _)) = self.working().find(|(index, _)| listed.id(*index, name) == Some(id)) {
             return Ok(LogLocation::Found(index));
@@ -201,7 +201,7 @@ impl LogDirs {
         for (index, dir) in self.working() {
             match has_log_of(dir, name, id) {
                 Ok(true) => return Ok(LogLocation::Found(index)),
-                Ok(false) => match dir.has(name) {
+                Ok(false) => match has_log_without_id(dir, name) {
                     Ok(true) => location = LogLocation::FoundWithoutId(index),
                     Ok(false) => {}
                     Err(error) => failed = Some(error),
@@ -273,9 +273,22 @@ impl LogDirs {
         Ok(set_aside)
     }
 
+    /// Gives those of the `listed` logs that were moved by hand the offsets that their old log directories have.
+    /// `stops` has the way in which the last process stopped for each directory. Must run before logs are opened.
+    pub fn adopt_moved(&self, listed: &LogsFoundAtStartup, stops: &[LastShutdown]) {
+        let all: Vec<&LogDir> = self.working().map(|(_, dir)| &**dir).collect();
+        for (index, dir) in self.working().filter(|_| all.len() > 1) {
+            let logs = listed.0[index].iter().map(|(name, _)| name.as_str());
+            if let Err(error) = dir.adopt_moved(stops[index], logs, &all) {
+                tracing::error!(dir = %dir.path().display(), %error,
+                    "the offsets of partitions that were moved by hand cannot be stored; deleted records may be back");
+            }
+        }
+    }
+
     /// Returns whether any working log directory has the log `name`.
     pub fn have(&self, name: &str) -> io::Result<bool> {
-        self.working().try_fold(false, |found, (_, dir)| Ok(found || dir.has(name)?))
+        self.working().try_fold(false, |found, (_, dir)| Ok(found || dir.holds_log(name)?))
     }
 
     /// Returns whether the logs of this node may be older than others of the same names in a log directory that could
@@ -293,7 +306,13 @@ impl LogDirs {
                 logs => logs?,
             };
             for log in logs {
-                if let Some(other) = seen.insert(log.clone(), index) {
+                // A directory that only has the name of a log is no duplicate.
+                if seen.contains_key(&log) && !dir.holds_log(&log)? {
+                    continue;
+                }
+                if let Some(other) = seen.insert(log.clone(), index)
+                    && self.dirs[other].holds_log(&log)?
+                {
                     let (newer, older) = self.newer(&log, other, index)?;
                     // Only a copy is known to have all records of the older log.
                     let kind = match self.dirs[newer].was_copied_here(&log)? {
@@ -382,6 +401,17 @@ fn has_log_of(dir: &LogDir, name: &str, id: Uuid) -> io::Result<bool> {
         }
         None => Ok(false),
     }
+}
+
+/// Returns whether the log directory `dir` has a directory `name` in which a log may be completed.
+fn has_log_without_id(dir: &LogDir, name: &str) -> io::Result<bool> {
+    let has = dir.has(name)?;
+    // With a log in it, the directory would be renamed when the topic is deleted.
+    if has && dir.holds_only_unknown(name)? {
+        let text = format!("{} holds files that no broker has written: move it away", dir.path().join(name).display());
+        return Err(io::Error::new(io::ErrorKind::AlreadyExists, text));
+    }
+    Ok(has)
 }
 
 /// Calls `work` for each item on a thread of its own, so that no disk waits for another. Returns the results in the

@@ -143,7 +143,7 @@ impl TopicCopies {
     fn remove_staged(&self, is_removed: impl Fn(&storage::StagedLog) -> bool) {
         for dir in self.dirs.all() {
             for log in dir.take_staged(&is_removed) {
-                if let Err(error) = dir.disk().remove_dir_all(&log.holder) {
+                if let Err(error) = dir.delete_dir(&log.holder, &deletion::Reason::StagedLogUnused) {
                     tracing::warn!(path = %log.holder.display(), %error,
                         "an unused log of a fork or an undelete could not be removed; the next start tries again");
                 }

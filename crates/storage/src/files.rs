@@ -16,6 +16,7 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use deletion::{DirKind, Reason, delete_file};
 use host::{Disk, File, OpenMode};
 use record::Offset;
 
@@ -118,6 +119,11 @@ pub(crate) fn replace(disk: &Disk, path: &Path, bytes: &[u8], durable: Durable) 
 /// The largest log start offset that is accepted: above it there is no room for the offsets of a segment.
 pub(crate) const START_MAX: Offset = Offset(i64::MAX - (1 << 33));
 
+/// Removes those files at `offset` with one of these `extensions` that exist in `dir`, the directory of a log.
+pub(crate) fn delete(disk: &Disk, dir: &Path, offset: Offset, extensions: &[&str], reason: &Reason) -> io::Result<()> {
+    extensions.iter().try_for_each(|extension| delete_file(disk, DirKind::Log, &path(dir, offset, extension), reason))
+}
+
 /// Returns the content of a file, or `None` if there is no such file.
 pub(crate) fn read_if_there(disk: &Disk, path: &Path) -> io::Result<Option<Vec<u8>>> {
     match disk.read(path) {
@@ -147,12 +153,12 @@ pub(crate) fn for_each_piece(
 }
 
 /// Copies the bytes of `from` at the positions `range` to the file `path`, which gets its name only when it is complete
-/// and durable. Until then its name is `temporary`. The caller syncs the directory.
+/// and durable. Until then its name is `temporary`, in a directory of this `kind`. The caller syncs the directory.
 pub(crate) fn copy_range(
     disk: &Disk,
     from: &File,
     range: &Range<u32>,
-    temporary: &Path,
+    (kind, temporary): (DirKind, &Path),
     path: &Path,
 ) -> io::Result<()> {
     let file = disk.open(temporary, OpenMode::Create)?;
@@ -164,7 +170,7 @@ pub(crate) fn copy_range(
         Ok(())
     });
     // A part of a copy must not keep a disk full.
-    copied.inspect_err(|_| _ = disk.remove_file(temporary))?;
+    copied.inspect_err(|_| _ = delete_file(disk, kind, temporary, &Reason::Unfinished))?;
     // Synced before the rename, so that a file with the final name is always complete.
     file.sync_all()?;
     disk.rename(temporary, path)

@@ -8,10 +8,10 @@
 //! ```
 //!
 //! A [`Log`] appends batches of producers ([`Log::append`]) or those of a leader ([`Log::append_as_follower`]), makes
-//! them durable ([`Log::begin_flush`]), raises the log start offset ([`Log::advance_start`], [`Log::expire_to`]) and
-//! truncates the end ([`Log::truncate_to`]). A [`LogReader`] reads by offset and by timestamp, and computes what has
-//! expired ([`LogReader::retained_from`]). The caller decides when: this crate has no clock and no threads, except that
-//! [`LogDir::open_logs`] opens logs on several threads.
+//! them durable ([`Log::begin_flush`]), and raises the log start offset or truncates the end ([`Log::delete_for`]). A
+//! [`LogReader`] reads by offset and by timestamp, and computes what has expired ([`LogReader::retained_from`]). The
+//! caller decides when: this crate has no clock and no threads, except that [`LogDir::open_logs`] opens logs on several
+//! threads.
 //!
 //! | module | holds |
 //! |---|---|
@@ -84,7 +84,7 @@ pub use files::open_files::ReadMode;
 pub use log::bulk_operations::{LogLoadProgress, NewLog};
 pub use log::{
     AppendAsFollowerError, AppendError, AppendOutcome, AppendOutcomes, CloseError, EndTransactionError, EpochReader,
-    Flush, Log, SegmentsBeforeRecopy,
+    Flush, Log, LogDeletion, SegmentsBeforeRecopy,
 };
 pub use log_dir::{
     FlushEveryMessageTopics, KeptLog, KeptTopic, LastDirUse, LastShutdown, LeftoverPartitionDir,

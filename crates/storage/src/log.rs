@@ -2,7 +2,7 @@
 //!
 //! [`Log`] is the only writer of a log. `writer` has its state, and each other file adds one operation: appends of a
 //! leader and of a follower, flushes, raising the log start offset, truncation, opening and closing. `bulk_operations`
-//! does that for many logs with few syncs.
+//! does that for many logs with few syncs. Other crates delete records only through `record_deletion`.
 //!
 //! A follower keeps the records that it removes: in `quarantine` if they may have been committed, and as
 //! `set_aside_segments` until it has copied the log again. `snapshot_schedule` decides on producer snapshots between
@@ -19,6 +19,7 @@ mod flush_tracking;
 mod keep;
 mod open;
 mod quarantine;
+mod record_deletion;
 mod set_aside_segments;
 mod snapshot_schedule;
 mod start_offset;
@@ -30,6 +31,7 @@ pub use append::{AppendError, AppendOutcome, AppendOutcomes};
 pub use append_as_follower::AppendAsFollowerError;
 pub use epoch_reader::EpochReader;
 pub use flush::{CloseError, Flush};
+pub use record_deletion::LogDeletion;
 pub use set_aside_segments::SegmentsBeforeRecopy;
 pub use transactions::EndTransactionError;
 pub use writer::Log;

@@ -6,7 +6,8 @@
 //!   a slow one.
 //! - Losses: `missing_logs` tells a lost log from one that was never created, and `loss_notes` remembers lost records
 //!   for the operator. `clock_note` keeps a restart from hiding a jump of the clock.
-//! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log.
+//! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log. `moved_by_hand` finds the
+//!   offsets of a log that somebody has moved here.
 //! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of
 //!   two logs, and `old_message_format` finds logs that only Kafka reads. `kept_logs` keeps the logs of deleted topics
 //!   for an undelete; `kept_topic_file` describes them on disk, and `kept_topic_table` in memory. `staged_logs` are
@@ -24,13 +25,14 @@ mod leftover_names;
 mod loss_notes;
 mod missing_logs;
 pub(crate) mod move_marker;
+mod moved_by_hand;
 mod offset_checkpoints;
 mod old_message_format;
 mod replica_durability;
 mod staged_logs;
 mod stalls;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
@@ -102,6 +104,8 @@ pub struct LogDir {
     losses: Mutex<BTreeSet<LossNote>>,
     /// The number of times that logs were added to the list of new logs since a checkpoint has replaced it.
     new_log_appends: Mutex<u64>,
+    /// The list of new logs as this process has first read it.
+    earlier_new_logs: OnceLock<HashSet<(Uuid, String)>>,
     stalls: StallDetector,
     /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
     closed: ClosedLogSummaries,
@@ -143,6 +147,7 @@ impl LogDir {
             staged: Mutex::default(),
             losses: Mutex::default(),
             new_log_appends: Mutex::default(),
+            earlier_new_logs: OnceLock::new(),
             stalls: StallDetector::new(u64::MAX),
             closed: ClosedLogSummaries::default(),
             closing: Mutex::default(),
@@ -402,7 +407,7 @@ impl LogDir {
     }
 
     /// Returns whether the logs in the directory are those of another program, as long as not all of them were opened.
-    pub(crate) fn has_foreign_logs(&self) -> bool {
+    pub fn has_foreign_logs(&self) -> bool {
         self.is_foreign.load(Ordering::Acquire) && !self.is_trusted()
     }
 

@@ -15,6 +15,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use deletion::{DirKind, Reason, delete_file};
 use host::{File, OpenMode};
 use record::{Offset, Uuid};
 
@@ -60,7 +61,7 @@ pub struct LogDirMoveResult {
     /// The reason why the log is still in the old directory; `None` if it was moved.
     pub error: Option<io::Error>,
     /// The directory that is no longer used: that of the old log, or that of the copy if the move failed. The caller
-    /// removes it with [`host::Disk::remove_dir_all`].
+    /// removes it with [`LogDir::delete_dir`].
     pub set_aside: Option<PathBuf>,
 }
 
@@ -77,7 +78,7 @@ impl FutureLog {
         from.forget_move(name)?;
         let path = to.future_path(name, from.topic_id(name)?.unwrap_or_default());
         if to.disk().exists(&path)? {
-            to.disk().remove_dir_all(&path)?;
+            to.delete_dir(&path, &Reason::LogMoved)?;
         }
         to.watch(to.disk().create_dir_all(&path))?;
         let (copied, sealed, beside) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
@@ -172,10 +173,7 @@ impl FutureLog {
 
     /// Removes the copy of a log that shall stay where it is. If that fails, the next start tries again.
     pub fn abandon(self) {
-        let removed = self.to.disk().remove_dir_all(&self.path);
-        if let Err(error) =
-            removed.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
-        {
+        if let Err(error) = self.to.delete_dir(&self.path, &Reason::LogMoved) {
             tracing::warn!(path = %self.path.display(), %error,
                 "the unused copy of a log could not be removed; the next start tries again");
         }
@@ -254,7 +252,7 @@ impl FutureLog {
             return Ok(());
         }
         for path in self.to.watch(retire(self.to.disk(), &self.path, RetiredSegmentRange::Below(first)))? {
-            self.to.watch(self.to.disk().remove_file(&path))?;
+            self.to.watch(delete_file(self.to.disk(), DirKind::Log, &path, &Reason::Retired))?;
         }
         self.copied.retain(|base, _| *base >= first);
         self.sealed.retain(|base| *base >= first);
@@ -324,9 +322,9 @@ impl LogDir {
     }
 }
 
-/// Returns whether a file of this name in a log's directory is copied as a whole. That is true for all files except
-/// those of batches, unfinished and deleted ones, and the mark of a move.
+/// Returns whether a file of this name in a log's directory is copied as a whole. That is true for all files of a
+/// log except those of batches, unfinished and deleted ones, and the mark of a move. Unknown files stay where they are.
 fn is_beside(name: &str) -> bool {
     let passing = [files::DELETED, ".tmp", ".swap", ".cleaned", ".log", MOVED];
-    !passing.iter().any(|end| name.ends_with(end))
+    DirKind::Log.has_file(name) && !passing.iter().any(|end| name.ends_with(end))
 }

@@ -110,6 +110,7 @@ fn try_open(
     syncs: RecoverySyncMode,
 ) -> Result<RecoveredLog, OpenError> {
     let path = dir.path().join(name);
+    let stop = if dir.came_after(stop, name)? { LastShutdown::Unknown } else { stop };
     let start = dir.log_start_offset(name)?;
     // Kafka's checkpoint has no checksum, so the offset may be garbage.
     let start = if start <= START_MAX { start } else { Offset(0) };
@@ -201,6 +202,7 @@ impl RecoveryContext<'_> {
 
     fn open(self, stop: LastShutdown, recovery_point: Offset) -> io::Result<RecoveredLog> {
         let mut listing = LogFileListing::read(self)?;
+        deletion::report_unknown(self.path, &listing.unknown);
         // First, because a finished compaction replaces segments that the other steps would read.
         if unfinished_files::settle(self, &listing)? {
             listing = LogFileListing::read(self)?;

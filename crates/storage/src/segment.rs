@@ -23,6 +23,7 @@ mod unwritten_entries;
 use std::io;
 use std::sync::{Arc, OnceLock};
 
+use deletion::{Reason, delete_end};
 use host::File;
 use record::{Offset, Timestamp};
 
@@ -110,9 +111,7 @@ impl Segment {
         // An append that was undone, or a crash, may have left files of this name.
         segment.unshare()?;
         let log = segment.log.create()?;
-        if !log.is_empty()? {
-            log.set_len(0)?;
-        }
+        delete_end(&log, files.dir(), 0, &Reason::Unfinished)?;
         segment.offset_index.clear()?;
         segment.time_index.clear()?;
         segment.transactions.clear()?;

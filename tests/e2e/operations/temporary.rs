@@ -119,6 +119,17 @@ fn the_next_cluster_removes_what_a_killed_one_has_left() {
 }
 
 #[test]
+fn a_file_that_no_node_has_written_outlives_the_cluster() {
+    let place = Workplace::with_seed(SEED);
+    let mut cluster = Started::new(&mut place.ottla("serve --temporary --seed seed.json"));
+    let data = Path::new(json_lines(cluster.1.as_bytes())[0]["data"].as_str().unwrap()).join("nodes/1");
+    fs::write(data.join("orders-2/notes.tmp"), "mine").unwrap();
+    assert_eq!(cluster.exit_code_after(Signal::TERM), Some(0));
+    let names = |dir: &Path| fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name()).collect::<Vec<_>>();
+    assert_eq!([names(&data), names(&data.join("orders-2"))], [["orders-2"], ["notes.tmp"]]);
+}
+
+#[test]
 fn a_start_that_is_refused_or_fails_leaves_nothing() {
     let place = Workplace::with_seed("{\"topic\":\"a\"}\n{\"topic\":\"not/a/name\"}");
     let occupant = Broker::own(&[]);

@@ -112,4 +112,6 @@ fn deleted_records_stay_deleted_under_the_next_leader() {
     connection.await_leader(&topic, 0);
     assert_eq!(connection.earliest_offset(&topic, 0), Ok(60));
     assert_eq!(nodes.ottla(&["consume", &topic], "").lines().next(), Some("60"));
+    let line = format!(r#"from=0 before=60 reason="the leader, broker {old}, has deleted them""#);
+    assert!(nodes.node(new).stderr().contains(&line), "{}", nodes.node(new).stderr());
 }

@@ -2,9 +2,11 @@
 //! them, and stops using a cordoned one.
 
 mod faults;
+mod moved_by_hand;
 mod moves;
 mod rejected;
 mod strays;
+mod unknown_files;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -58,6 +60,13 @@ fn identity(dir: &Path) -> BTreeMap<String, String> {
     let text = fs::read_to_string(dir.join("meta.properties")).unwrap();
     let pair = |line: &str| line.split_once('=').map(|(key, value)| (key.to_owned(), value.to_owned()));
     text.lines().filter_map(pair).collect()
+}
+
+/// Returns the request that creates `topic` with one partition.
+fn creation(topic: &str) -> CreateTopicsRequest {
+    let topic =
+        CreatableTopic::default().with_name(topic_name(topic)).with_num_partitions(1).with_replication_factor(1);
+    CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(30_000)
 }
 
 /// Creates a topic of four partitions with one record in each, and returns its name.
@@ -307,12 +316,7 @@ fn a_cordoned_directory_gets_no_new_partitions() {
     }
     let mut connection = Connection::open(&broker);
     assert_eq!(cordon(&mut connection, "*"), "None");
-    let creatable = CreatableTopic::default()
-        .with_name(topic_name(&unique("nowhere")))
-        .with_num_partitions(1)
-        .with_replication_factor(1);
-    let request = CreateTopicsRequest::default().with_topics(vec![creatable]).with_timeout_ms(30_000);
-    let response = connection.call(7, &request);
+    let response = connection.call(7, &creation(&unique("nowhere")));
     assert_eq!(error_name(response.topics[0].error_code), "InvalidReplicationFactor");
     assert_eq!(cordon(&mut connection, ""), "None");
     connection.create_topic(&unique("somewhere"), 1);

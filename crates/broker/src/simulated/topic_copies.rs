@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use deletion::Reason;
 use host::Clock;
 use metadata::Image;
 use partitions::hosting::{KeptTopics, place_staged_logs};
@@ -41,7 +42,7 @@ impl SimulatedTopicCopies {
         let unused = others.into_iter().filter(|other| other.kind == LeftoverPartitionDirKind::Deleted);
         let unstaged = dir.take_staged(|log| image.topic_by_id(log.topic_id).is_none());
         let paths = unused.map(|other| dir.path().join(other.name)).chain(unstaged.into_iter().map(|log| log.holder));
-        paths.into_iter().try_for_each(|path| dir.disk().remove_dir_all(&path))
+        paths.into_iter().try_for_each(|path| dir.delete_dir(&path, &Reason::TopicDeleted))
     }
 
     /// Gives the staged logs of the topics in `image` their names, and removes the kept logs that `image` doesn't list.
@@ -50,7 +51,7 @@ impl SimulatedTopicCopies {
         dir.keep_only(|id| kept.contains(id));
         let mut unused = dir.give_up_kept(Timestamp(self.clock.now_ms()))?;
         unused.extend(place_staged_logs(&self.dirs, image, self.broker));
-        unused.iter().try_for_each(|path| dir.disk().remove_dir_all(path))
+        unused.iter().try_for_each(|path| dir.delete_dir(path, &Reason::TopicDeleted))
     }
 
     /// Deletes `log` of the topic `id`, and keeps it if `image` lists the topic.
@@ -60,7 +61,7 @@ impl SimulatedTopicCopies {
         let described = kept.contains(id).then(|| (id, log.describe_to_keep(id, Offset(0))));
         let paths = kept.keep(self.dir(), described.into_iter().collect());
         let path = log.mark_deleted()?;
-        if paths.contains(&path) { Ok(()) } else { self.dir().disk().remove_dir_all(&path) }
+        if paths.contains(&path) { Ok(()) } else { self.dir().delete_dir(&path, &Reason::TopicDeleted) }
     }
 
     fn dir(&self) -> &LogDir {

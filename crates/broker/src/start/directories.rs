@@ -98,7 +98,16 @@ impl DataDirectories {
 
     fn refuse_foreign(&mut self, disk: &Disk) -> Result<(), StartError> {
         let metadata_dir = self.dirs[self.metadata].path.clone();
-        let has_metadata = meta_properties::refuse_foreign(disk, &metadata_dir)?;
+        let has_metadata = meta_properties::refuse_foreign(disk, &metadata_dir).map_err(|error| {
+            // A new directory with partitions that were moved by hand may have become the first one in `log.dirs`.
+            let has_it = |dir: &&Path| disk.exists(&dir.join(meta_properties::METADATA)).unwrap_or(false);
+            match (error, self.log_dirs().into_iter().find(has_it)) {
+                (DataDirIdentityError::Foreign { .. }, Some(dir)) => {
+                    DataDirIdentityError::OtherMetadata { dir: dir.to_path_buf(), metadata_dir: metadata_dir.clone() }
+                }
+                (error, _) => error,
+            }
+        })?;
         let metadata = self.metadata;
         for index in self.usable().into_iter().filter(|index| *index != metadata) {
             let path = &self.dirs[index].path;

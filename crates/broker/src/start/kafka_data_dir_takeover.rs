@@ -13,6 +13,7 @@ use cluster::features;
 use cluster::membership::fatal_error::ClusterError;
 use config::{Config, ProcessRoles};
 use controller::{METADATA_LOG_DIR, MetadataLogReader};
+use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
 use metadata::{Image, LogEnd};
 use observer::{ControllerAddress, MetadataReplayError, replay};
@@ -197,12 +198,8 @@ pub fn continue_quorum(
         "continuing the metadata log of Apache Kafka's controllers"
     );
     // Before the quorum exists: a start that finds both takes the quorum for outdated.
-    match disk.remove_file(&vote) {
-        Err(source) if source.kind() != io::ErrorKind::NotFound => {
-            return Err(KafkaReplacementError::Io { path: vote, source });
-        }
-        _ => {}
-    }
+    delete_file(disk, DirKind::MetadataLog, &vote, &Reason::Outdated)
+        .map_err(|source| KafkaReplacementError::Io { path: vote, source })?;
     Ok(Quorum::continue_log(&disk.private(), &dir.join(meta_properties::METADATA), options, directory, (image, epoch))?)
 }
 

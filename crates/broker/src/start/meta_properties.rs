@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 use config::read_properties;
 use controller::METADATA_LOG_DIR;
-use host::Disk;
+use host::{DirEntry, Disk};
 use record::{BrokerId, Uuid};
 
 use super::bootstrap_decision::StoredClusterMembership;
@@ -174,6 +174,10 @@ pub fn refuse_foreign_beside(
     if has(METADATA) {
         return Err(DataDirIdentityError::OtherMetadata { dir, metadata_dir });
     }
+    // Apache Kafka uses no directory without this file, so partitions in a new one were moved there by hand.
+    if has_metadata && !has(FILE) && !has("__cluster_metadata-0") && !has_kafkas_checkpoints(disk, &dir, &entries) {
+        return Ok(());
+    }
     if has("__cluster_metadata-0") || !has(FILE) {
         return refuse_kafkas(disk, &dir, |name| name == "__cluster_metadata-0");
     }
@@ -185,6 +189,14 @@ pub fn refuse_foreign_beside(
         true => Ok(()),
         false => refuse_kafkas(disk, &dir, |name| name == FILE),
     }
+}
+
+/// Returns whether `dir`, which has these `entries`, is a log directory of Apache Kafka that has lost its
+/// `meta.properties`: it has checkpoints, and a partition that Ottla has not created.
+fn has_kafkas_checkpoints(disk: &Disk, dir: &Path, entries: &[DirEntry]) -> bool {
+    let has = |entry: &DirEntry, file| disk.exists(&dir.join(&entry.name).join(file)).unwrap_or(false);
+    entries.iter().any(|entry| entry.name.ends_with("-offset-checkpoint"))
+        && entries.iter().any(|entry| has(entry, "partition.metadata") && !has(entry, "partition.metadata.copy"))
 }
 
 /// Returns whether the data directories belong to a node of Ottla, and no broker of Apache Kafka has used one of
@@ -203,9 +215,12 @@ pub fn is_ours(disk: &Disk, metadata_dir: &Path, log_dirs: &[&Path]) -> Result<b
 fn refuse_kafkas(disk: &Disk, dir: &Path, is_kafkas: impl Fn(&str) -> bool) -> Result<(), DataDirIdentityError> {
     for entry in &disk.read_dir(dir).map_err(|source| io_error(dir, source))? {
         let partition = Path::new(&entry.name).join("partition.metadata");
-        let has_partition =
-            || Ok(entry.is_dir && disk.exists(&dir.join(partition)).map_err(|source| io_error(dir, source))?);
-        if is_kafkas(&entry.name) || has_partition()? {
+        let has_partition = || match disk.exists(&dir.join(partition)) {
+            // Another program's directory may be closed to this user.
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(false),
+            exists => exists.map_err(|source| io_error(dir, source)),
+        };
+        if is_kafkas(&entry.name) || entry.is_dir && has_partition()? {
             let (dir, found, of_cluster) = (dir.to_path_buf(), entry.name.clone(), cluster_of(disk, dir));
             return Err(DataDirIdentityError::Foreign { dir, found, of_cluster });
         }

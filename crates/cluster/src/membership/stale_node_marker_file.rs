@@ -7,6 +7,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
 use net::outgoing::Address;
 use record::Uuid;
@@ -39,5 +40,5 @@ pub fn read(disk: &Disk, dir: &Path, member: Uuid) -> io::Result<Option<Vec<Addr
 
 /// Removes the file, if it exists.
 pub fn remove(disk: &Disk, dir: &Path) -> io::Result<()> {
-    if disk.exists(&path(dir))? { disk.remove_file(&path(dir)) } else { Ok(()) }
+    delete_file(disk, DirKind::Data, &path(dir), &Reason::Outdated)
 }

@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
 
 use crate::command_error::{CommandError, CommandFailureKind};
@@ -89,7 +90,8 @@ impl ProfileStore {
     /// Removes the file of the profile `name`.
     pub fn remove(&self, name: &str) -> Result<(), CommandError> {
         let path = self.path(name)?;
-        self.disk.remove_file(&path).map_err(|error| cannot("remove", &path, error))
+        delete_file(&self.disk, DirKind::Profiles, &path, &Reason::ProfileRemoved)
+            .map_err(|error| cannot("remove", &path, error))
     }
 }
 

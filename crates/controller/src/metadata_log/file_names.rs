@@ -28,10 +28,13 @@ pub(super) fn checkpoint_path(dir: &Path, end: LogEnd) -> PathBuf {
 }
 
 pub(super) fn parse_segment(name: &str) -> Option<Offset> {
-    name.strip_suffix(SEGMENT)?.parse().ok().map(Offset)
+    let base = name.strip_suffix(SEGMENT)?.parse().ok().map(Offset);
+    // A file such as `2025.log` is somebody else's.
+    base.filter(|base| segment_name(*base) == name)
 }
 
 pub(super) fn parse_checkpoint(name: &str) -> Option<LogEnd> {
     let (offset, epoch) = name.strip_suffix(CHECKPOINT)?.split_once('-')?;
-    Some(LogEnd { offset: Offset(offset.parse().ok()?), epoch: LeaderEpoch(epoch.parse().ok()?) })
+    let end = LogEnd { offset: Offset(offset.parse().ok()?), epoch: LeaderEpoch(epoch.parse().ok()?) };
+    (checkpoint_name(end) == name).then_some(end)
 }

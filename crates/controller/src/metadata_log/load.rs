@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use deletion::DirKind;
 use host::{Disk, OpenMode};
 use record::{Batch, Offset, batches};
 
@@ -13,7 +14,9 @@ use super::segments::{CheckpointFile, MetadataLogSegment, RetainedSegments, vote
 /// Reads the newest checkpoint and all segments that follow each other up to the end of the log. Cuts off a damaged
 /// end, and ignores a damaged checkpoint.
 pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<RetainedSegments> {
-    let names: Vec<String> = disk.read_dir(dir)?.into_iter().map(|entry| entry.name).collect();
+    let names = disk.read_dir(dir)?.into_iter().map(|entry| entry.name);
+    let (names, unknown): (Vec<String>, Vec<String>) = names.partition(|name| DirKind::MetadataLog.has_file(name));
+    deletion::report_unknown(dir, &unknown);
     let mut retained = RetainedSegments::default();
     let mut bases: Vec<Offset> = names.iter().filter_map(|name| parse_segment(name)).collect();
     bases.sort_unstable();

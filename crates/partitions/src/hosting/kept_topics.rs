@@ -7,6 +7,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use deletion::{DirKind, Reason, delete_file};
 use host::Clock;
 use metadata::Image;
 use metadata::records::KeptTopicRecord;
@@ -74,7 +75,9 @@ impl<'i> KeptTopics<'i> {
         let renamed = dir.set_all_aside(&names, LeftoverPartitionDirKind::Deleted)?;
         for path in &kept {
             // A start removes these files from all logs.
-            dir.retired_files_in(path)?.iter().try_for_each(|file| dir.disk().remove_file(file))?;
+            for file in dir.retired_files_in(path)? {
+                delete_file(dir.disk(), DirKind::Log, &file, &Reason::Retired)?;
+            }
         }
         let mut others = Vec::new();
         for leftover in contents.leftovers.iter().cloned().chain(renamed) {

@@ -1,6 +1,5 @@
 //! Opens and creates the logs of many partitions at once, in all log directories at the same time.
 
-use std::collections::HashSet;
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,7 +10,7 @@ use metrics::Metrics;
 use record::Uuid;
 use storage::{LastShutdown, Log, LogConfig, LogLoadProgress, NewLog, OpenError};
 
-use super::only_replicas::{MissingLogSearch, OnlyReplica, OnlyReplicaPlan, OpenOnlyReplica, note_open};
+use super::only_replicas::{MissingLogSearch, OnlyReplica, OnlyReplicaPlan, end_wait};
 use crate::log_dirs::{LogDirs, LogLocation, LogsFoundAtStartup, in_parallel};
 
 /// A log that a partition needs, to be opened or created.
@@ -103,7 +102,6 @@ impl LogOpener {
         let only_replica = |(at, log): (usize, &LogToOpen)| Some((at, log.topic_id, log.only_replica?));
         let only_replicas: Vec<_> = needed.iter().enumerate().filter_map(only_replica).collect();
         let work = self.assign_dirs(needed, log_counts, listed, &mut results);
-        let created: HashSet<usize> = work.iter().flat_map(|work| &work.new).map(|(at, _)| *at).collect();
         let progress = LogLoadingProgress::new(&self.clock, work.iter().map(|work| work.existing.len()).sum());
         // A directory without work is called too: it then knows that all of its logs are open.
         let (idle, busy): (Vec<_>, Vec<_>) = work
@@ -116,17 +114,12 @@ impl LogOpener {
         for (index, result) in opened.into_iter().flatten() {
             results[index] = Some(result);
         }
-        let results: Vec<_> =
-            results.into_iter().map(|result| result.unwrap_or(Err(LogUnavailableError::Missing))).collect();
-        let open = only_replicas.into_iter().filter_map(|(at, id, replica)| {
-            Some(OpenOnlyReplica {
-                key: (id, replica.index),
-                log: results[at].as_ref().ok()?,
-                is_new: created.contains(&at),
-            })
-        });
-        note_open(&self.dirs, &open.collect::<Vec<_>>());
-        results
+        for (at, topic_id, replica) in only_replicas {
+            if let Some(Ok(log)) = &results[at] {
+                end_wait(&self.dirs, (topic_id, replica.index), log.name());
+            }
+        }
+        results.into_iter().map(|result| result.unwrap_or(Err(LogUnavailableError::Missing))).collect()
     }
 
     /// Assigns each needed log to the log directory that opens or creates it. Stores an error in `results` for each log
@@ -139,7 +132,7 @@ impl LogOpener {
         results: &mut [Option<OpenedLog>],
     ) -> Vec<LogDirOpenPlan> {
         let mut work: Vec<LogDirOpenPlan> = log_counts.iter().map(|_| LogDirOpenPlan::default()).collect();
-        let (mut not_found, search) = (Vec::new(), MissingLogSearch::new(&self.dirs, &self.stops));
+        let (mut not_found, search) = (Vec::new(), MissingLogSearch { dirs: &self.dirs, stops: &self.stops });
         for (index, needed) in needed.into_iter().enumerate() {
             let LogToOpen { name, topic_id, config, is_new, must_exist, only_replica } = needed;
             let plan = self.dirs.find(&name, topic_id, listed).and_then(|location| match only_replica {
@@ -209,7 +202,12 @@ impl LogOpener {
         };
         let opened = dir.open_logs(&existing, stop, self.threads, &progress);
         let (new_indexes, new): (Vec<usize>, Vec<_>) = work.new.into_iter().unzip();
+        let topic_ids: Vec<Uuid> = new.iter().map(|log| log.topic_id).collect();
         let created = dir.create_logs(new, self.threads);
+        let names = topic_ids.into_iter().zip(&created).filter_map(|(id, log)| Some((id, log.as_ref().ok()?.name())));
+        if let Err(error) = dir.note_new_logs(names) {
+            tracing::warn!(dir = %dir.path().display(), %error, "the creation of logs could not be noted");
+        }
         let verify = |(index, (name, config)): (usize, (String, Arc<LogConfig>))| {
             (index, Log::open(dir, &name, config, LastShutdown::Unknown))
         };

@@ -7,14 +7,11 @@
 //! | stopped cleanly, so the end of the log is known | goes on at that end, with a note for the operator |
 //! | crashed, or all disks are new | waits until the log is back, or until an operator accepts the loss |
 
-use std::cell::OnceCell;
-use std::collections::HashSet;
 use std::io;
-use std::sync::Arc;
 
 use metadata::reserved_directory_ids;
 use record::{Offset, PartitionIndex, TopicId, Uuid};
-use storage::{LastShutdown, Log, LossKind, LossNote};
+use storage::{LastShutdown, LossKind, LossNote};
 
 use crate::log_dirs::{LogDirs, LogLocation};
 
@@ -38,12 +35,12 @@ pub enum OnlyReplicaPlan {
     Wait,
 }
 
-/// The search for traces of missing logs in the log directories, during one opening of many logs.
+/// The search for traces of missing logs in the log directories.
 pub struct MissingLogSearch<'d> {
-    dirs: &'d LogDirs,
-    stops: &'d [LastShutdown],
-    /// The logs that each directory has got since its last checkpoint. Read on first use.
-    new_logs: Vec<OnceCell<HashSet<(Uuid, String)>>>,
+    /// The log directories of the node.
+    pub dirs: &'d LogDirs,
+    /// The way in which the last process left each of them.
+    pub stops: &'d [LastShutdown],
 }
 
 /// The proof that a log has existed.
@@ -56,12 +53,7 @@ struct LogTrace {
     is_end_certain: bool,
 }
 
-impl<'d> MissingLogSearch<'d> {
-    /// Begins a search in `dirs`. `stops` has the way in which the last process left each of them.
-    pub fn new(dirs: &'d LogDirs, stops: &'d [LastShutdown]) -> MissingLogSearch<'d> {
-        MissingLogSearch { dirs, stops, new_logs: stops.iter().map(|_| OnceCell::new()).collect() }
-    }
-
+impl MissingLogSearch<'_> {
     /// Returns the way to open the log `name` of a replica, for which a search has returned `location`. Gives a lost
     /// log an empty segment if its partition may go on.
     pub fn plan(
@@ -120,12 +112,12 @@ impl<'d> MissingLogSearch<'d> {
             let is_end_certain = self.stops[index] == LastShutdown::Clean;
             match dir.checkpointed_end(name)? {
                 Some(known_end) => traces.push(LogTrace { dir: index, known_end, is_end_certain }),
-                None if self.new_logs(index)?.contains(&(topic_id, name.to_owned())) => {
+                None if dir.was_just_created(name, topic_id)? => {
                     traces.push(LogTrace { dir: index, known_end: Offset(0), is_end_certain: false });
                 }
                 None => {}
             }
-            has_old_dir |= dir.was_used()?;
+            has_old_dir |= dir.has_checkpoints()?;
         }
         // An operator who takes one of several disks out of service has said that its logs are gone.
         let is_gone = |id: Uuid| !has_old_dir && !reserved_directory_ids::is_reserved(id) && !self.dirs.has_id(id);
@@ -134,35 +126,12 @@ impl<'d> MissingLogSearch<'d> {
             (trace, _) => Ok(trace),
         }
     }
-
-    fn new_logs(&self, dir: usize) -> io::Result<&HashSet<(Uuid, String)>> {
-        if let Some(read) = self.new_logs[dir].get() {
-            return Ok(read);
-        }
-        let read = self.dirs.all()[dir].new_logs()?;
-        Ok(self.new_logs[dir].get_or_init(|| read))
-    }
 }
 
-/// An only replica whose log was just opened.
-pub struct OpenOnlyReplica<'l> {
-    /// The id of the topic, and the number of the partition.
-    pub key: (TopicId, PartitionIndex),
-    /// The open log.
-    pub log: &'l Log,
-    /// `true` if the log was created, so that no checkpoint names it yet.
-    pub is_new: bool,
-}
-
-/// Notes that the logs of these `replicas` exist, so that the next start misses them if they are gone.
-pub fn note_open(dirs: &LogDirs, replicas: &[OpenOnlyReplica<'_>]) {
-    for (_, dir) in dirs.working() {
-        let new = replicas.iter().filter(|replica| replica.is_new && Arc::ptr_eq(replica.log.dir(), dir));
-        let noted = dir.note_new_logs(new.map(|replica| (replica.key.0, replica.log.name())));
-        let withdraw = |replica: &OpenOnlyReplica<'_>| dir.withdraw_missing(replica.log.name());
-        if let Err(error) = noted.and_then(|()| replicas.iter().try_for_each(withdraw)) {
-            tracing::warn!(dir = %dir.path().display(), %error, "the existence of logs could not be noted");
-        }
+/// Ends the wait of a partition whose only replica has the open log `name` again.
+pub fn end_wait(dirs: &LogDirs, partition: (TopicId, PartitionIndex), name: &str) {
+    if let Err(error) = dirs.working().try_for_each(|(_, dir)| dir.withdraw_missing(name)) {
+        tracing::warn!(log = name, %error, "the note about a missing log could not be removed");
     }
-    replicas.iter().for_each(|replica| dirs.lost.remove(replica.key));
+    dirs.lost.remove(partition);
 }

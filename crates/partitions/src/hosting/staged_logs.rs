@@ -13,7 +13,10 @@ pub fn place_staged_logs(dirs: &LogDirs, image: &Image, broker: BrokerId) -> Vec
     let mut left_over = Vec::new();
     for (_, dir) in dirs.working() {
         let mut needed = Vec::new();
-        for log in dir.take_staged(|log| image.topic_by_id(log.topic_id).is_some()) {
+        // A log waits as long as somebody else's directory has its name.
+        let is_free = |topic: &Topic, index| !dir.holds_only_unknown(&log_name(&topic.name, index)).unwrap_or(false);
+        for log in dir.take_staged(|log| image.topic_by_id(log.topic_id).is_some_and(|topic| is_free(topic, log.index)))
+        {
             let topic = image.topic_by_id(log.topic_id).expect("only logs with a topic were taken");
             let name = log_name(&topic.name, log.index);
             let is_replica = topic.partition(log.index).is_some_and(|partition| partition.replicas.contains(&broker));

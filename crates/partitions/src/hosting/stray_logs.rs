@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::io;
 use std::path::PathBuf;
 
+use deletion::{Reason, is_log_name};
 use metadata::decide::has_outlived_a_quorum;
 use metadata::{Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
@@ -47,7 +48,7 @@ pub enum LogMetadataMatch {
 /// stray.
 #[derive(Debug, PartialEq, Eq)]
 enum LeftoverLogDirAction {
-    Remove,
+    Remove(Reason),
     /// Rename the directory to this name of a log, because it holds the only log of a partition that exists.
     Restore(String),
     Keep,
@@ -91,14 +92,23 @@ impl KnownTopics<'_> {
         let Some((topic_name, index)) = name.rsplit_once('-') else { return LogMetadataMatch::Unknown };
         match self.image.topic_by_id(topic) {
             Some(known) if *known.name == *topic_name => self.owner_of_partition(known, index),
+            // Under another name, the log is somebody's copy.
+            None if self.image.deleted_topics().by_id(topic).is_some_and(|kept| *kept.name != *topic_name) => {
+                LogMetadataMatch::Unknown
+            }
             None if self.deleted.contains(&topic) => LogMetadataMatch::DeletedTopic,
             _ => LogMetadataMatch::Unknown,
         }
     }
 
+    /// Returns the id of the topic whose logs have names like `name`; `None` if the metadata has no such topic.
+    pub fn topic_of(&self, name: &str) -> Option<Uuid> {
+        Some(self.image.topic(name.rsplit_once('-')?.0)?.id)
+    }
+
     /// Returns whether this node has a replica of the partition whose log is called `name`.
     pub fn hosts(&self, name: &str) -> bool {
-        let Some((topic, index)) = name.rsplit_once('-') else { return false };
+        let Some((topic, index)) = name.rsplit_once('-').filter(|_| is_log_name(name)) else { return false };
         self.image
             .topic(topic)
             .is_some_and(|topic| self.owner_of_partition(topic, index) == LogMetadataMatch::Partition)
@@ -129,19 +139,19 @@ impl KnownTopics<'_> {
 }
 
 /// Restores, removes or keeps the renamed logs in `leftovers`, each with the index of its log directory, and warns
-/// about strays. Returns the paths that the caller must remove, and the number of strays.
+/// about strays. Returns the paths that the caller must remove with their reasons, and the number of strays.
 pub fn handle_leftovers(
     dirs: &LogDirs,
     known: &KnownTopics<'_>,
     mut leftovers: Vec<(usize, LeftoverPartitionDir)>,
-) -> (Vec<PathBuf>, usize) {
+) -> (Vec<(PathBuf, Reason)>, usize) {
     // Complete logs come before unfinished copies, so a partition gets the complete one back.
     leftovers.sort_unstable_by_key(|(_, leftover)| leftover.kind);
     let (mut removed, mut strays) = (Vec::new(), Vec::new());
     for (index, leftover) in leftovers {
         let dir = &dirs.all()[index];
         match handle_one(dirs, dir, known, leftover) {
-            Ok(LeftoverLogDirResult::Remove(path)) => removed.push(path),
+            Ok(LeftoverLogDirResult::Remove(path, reason)) => removed.push((path, reason)),
             Ok(LeftoverLogDirResult::Stray(stray)) => strays.push((index, stray)),
             Ok(LeftoverLogDirResult::Done) => {}
             Err(error) => {
@@ -162,7 +172,7 @@ pub fn handle_leftovers(
 /// The result of handling a renamed log at the start: to be removed, a stray that is kept, or nothing more to do.
 enum LeftoverLogDirResult {
     /// The caller must remove this path from the disk.
-    Remove(PathBuf),
+    Remove(PathBuf, Reason),
     Stray(LeftoverPartitionDir),
     Done,
 }
@@ -174,7 +184,7 @@ fn handle_one(
     leftover: LeftoverPartitionDir,
 ) -> io::Result<LeftoverLogDirResult> {
     match action_for(dirs, dir, known, &leftover)? {
-        LeftoverLogDirAction::Remove => {
+        LeftoverLogDirAction::Remove(reason) => {
             // Renamed first, because the trash removes a directory only if its name ends in -delete.
             let deleted = match leftover.kind {
                 LeftoverPartitionDirKind::Deleted => leftover,
@@ -182,7 +192,7 @@ fn handle_one(
                     dir.change_kind(&leftover, LeftoverPartitionDirKind::Deleted)?
                 }
             };
-            Ok(LeftoverLogDirResult::Remove(dir.path().join(deleted.name)))
+            Ok(LeftoverLogDirResult::Remove(dir.path().join(deleted.name), reason))
         }
         LeftoverLogDirAction::Restore(log) => {
             tracing::warn!(
@@ -210,15 +220,20 @@ fn action_for(
     let (owner, log) = known.owner_of_leftover(leftover, topic);
     let is_stray = leftover.kind == LeftoverPartitionDirKind::Stray;
     Ok(match owner {
-        LogMetadataMatch::DeletedTopic => LeftoverLogDirAction::Remove,
+        LogMetadataMatch::DeletedTopic => LeftoverLogDirAction::Remove(Reason::TopicDeleted),
         // The leftover comes from a move: the old log, or an unfinished copy.
-        LogMetadataMatch::Partition if dirs.have(&log)? && !is_stray => LeftoverLogDirAction::Remove,
+        LogMetadataMatch::Partition if dirs.have(&log)? && !is_stray => LeftoverLogDirAction::Remove(Reason::LogMoved),
         // A restored log could hide a newer one in a directory that is missing or has failed.
-        LogMetadataMatch::Partition if dirs.have(&log)? || dirs.may_hide_logs() => LeftoverLogDirAction::Keep,
+        LogMetadataMatch::Partition if dirs.have(&log)? || dir.has(&log)? || dirs.may_hide_logs() => {
+            LeftoverLogDirAction::Keep
+        }
         LogMetadataMatch::Partition => LeftoverLogDirAction::Restore(log),
-        LogMetadataMatch::OtherBrokers if !is_stray => LeftoverLogDirAction::Remove,
+        LogMetadataMatch::OtherBrokers if !is_stray => LeftoverLogDirAction::Remove(Reason::ReplicaMoved),
         // A name that ends in -delete says that an earlier state of the metadata recorded the deletion.
-        LogMetadataMatch::Unknown if leftover.kind == LeftoverPartitionDirKind::Deleted => LeftoverLogDirAction::Remove,
+        LogMetadataMatch::Unknown if leftover.kind == LeftoverPartitionDirKind::Deleted => {
+            let has_topic = dir.topic_id(&leftover.name)?.is_some();
+            LeftoverLogDirAction::Remove(if has_topic { Reason::TopicDeleted } else { Reason::Unfinished })
+        }
         LogMetadataMatch::OtherBrokers | LogMetadataMatch::Unknown => LeftoverLogDirAction::Keep,
     })
 }

@@ -285,11 +285,12 @@ fn a_start_removes_a_log_whose_creation_was_interrupted_if_its_topic_is_gone() {
     publish(&mut hosting(&sim), &View::default(), cluster(&[(&[1], Some(1), 0)]));
     let mut hosting = hosting(&sim);
     let dir = Arc::clone(&hosting.opener.dirs.all()[0]);
-    for unfinished in ["gone-0", "t-1", "t-2"] {
+    for unfinished in ["gone-0", "t-1", "t-2", "anybodys-0"] {
         dir.disk().create_dir_all(&dir.path().join(unfinished)).unwrap();
     }
+    dir.disk().write_atomic(&dir.path().join("gone-0/partition.metadata.copy"), b"").unwrap();
     compare(&mut hosting, &cluster(&[(&[1], Some(1), 0), (&[1], Some(1), 0), (&[2], Some(2), 0)]));
-    assert_eq!(logs(&hosting), ["t-0", "t-1"]);
+    assert_eq!(logs(&hosting), ["anybodys-0", "t-0", "t-1"]);
     hosting.trash.remove_due(Duration::MAX);
     assert_eq!(dir.contents().unwrap().leftovers, []);
 }

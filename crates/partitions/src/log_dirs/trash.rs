@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use deletion::{DirKind, Reason, delete_dir, delete_file};
 use host::{Disk, Pool};
 
 /// Renamed files and directories of deleted logs, which are removed from the disk when they are due. A clone is another
@@ -17,7 +18,7 @@ pub struct Trash {
     pool: Arc<Pool>,
     /// The paths of deleted files and directories, in the order of the times at which they are to be removed, on the
     /// monotonic clock.
-    waiting: Arc<Mutex<VecDeque<(Duration, PathBuf)>>>,
+    waiting: Arc<Mutex<VecDeque<(Duration, PathBuf, Reason)>>>,
     is_removing: Arc<AtomicBool>,
 }
 
@@ -27,26 +28,31 @@ impl Trash {
         Trash { disk, pool, waiting: Arc::default(), is_removing: Arc::default() }
     }
 
-    /// Adds a file or directory, which is removed from the disk at `due` on the monotonic clock or soon after.
+    /// Adds a file that has left its log, which is removed from the disk at `due` on the monotonic clock or soon after.
     pub fn add(&self, path: PathBuf, due: Duration) {
+        self.add_log(path, Reason::Retired, due);
+    }
+
+    /// Adds the directory of a log that is deleted for `reason`, which is removed at `due` or soon after.
+    pub fn add_log(&self, path: PathBuf, reason: Reason, due: Duration) {
         let mut waiting = self.lock();
         // Topics have few different delays, so the new path nearly always belongs at the end.
-        let index = waiting.partition_point(|(other, _)| *other <= due);
-        waiting.insert(index, (due, path));
+        let index = waiting.partition_point(|(other, ..)| *other <= due);
+        waiting.insert(index, (due, path, reason));
     }
 
     /// Begins to remove the files of deleted logs that are due at `now`, in the background. Uses one thread of the pool
     /// at a time, because other work needs the pool too.
     pub fn remove_due(&self, now: Duration) {
-        let is_due = self.lock().front().is_some_and(|(due, _)| *due <= now);
+        let is_due = self.lock().front().is_some_and(|(due, ..)| *due <= now);
         if !is_due || self.is_removing.swap(true, Ordering::AcqRel) {
             return;
         }
         let trash = self.clone();
         self.pool.run(Box::new(move || {
             // `next` releases the lock, so `add` never waits for the disk.
-            while let Some(path) = trash.next(now) {
-                if let Err(error) = remove(&trash.disk, &path) {
+            while let Some((path, reason)) = trash.next(now) {
+                if let Err(error) = remove(&trash.disk, &path, &reason) {
                     tracing::warn!(
                         path = %path.display(),
                         %error,
@@ -59,23 +65,21 @@ impl Trash {
         }));
     }
 
-    fn next(&self, now: Duration) -> Option<PathBuf> {
+    fn next(&self, now: Duration) -> Option<(PathBuf, Reason)> {
         let mut waiting = self.lock();
-        waiting.pop_front_if(|(due, _)| *due <= now).map(|(_, path)| path)
+        waiting.pop_front_if(|(due, ..)| *due <= now).map(|(_, path, reason)| (path, reason))
     }
 
-    fn lock(&self) -> MutexGuard<'_, VecDeque<(Duration, PathBuf)>> {
+    fn lock(&self) -> MutexGuard<'_, VecDeque<(Duration, PathBuf, Reason)>> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Removes the directory of a deleted log, or one file of a segment. A file that is gone together with its log is no
 /// error.
-fn remove(disk: &Disk, path: &Path) -> io::Result<()> {
-    let is_log = path.to_string_lossy().ends_with("-delete");
-    let removed = if is_log { disk.remove_dir_all(path) } else { disk.remove_file(path) };
-    match removed {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed,
+fn remove(disk: &Disk, path: &Path, reason: &Reason) -> io::Result<()> {
+    match path.file_name().unwrap_or_default().to_string_lossy() {
+        log if log.ends_with("-delete") => delete_dir(disk, DirKind::of_log(&log), path, reason),
+        _ => delete_file(disk, DirKind::Log, path, reason),
     }
 }

@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use config::LogTaskIntervals;
+use deletion::Reason;
 use host::{Clock, ClockDoubt};
 use metrics::{Metrics, ThreadExitFlagGuard};
 use record::Timestamp;
@@ -197,19 +198,20 @@ impl PeriodicTasks {
             );
         }
         for (topic, partition, start) in expired {
-            let removed = partition.advance_start(start, now).map_err(RetentionError::from);
+            let removed = partition.advance_start(start, now, &partition.retention()).map_err(RetentionError::from);
             let Some(removed) = unless_retired(topic, partition, removed) else { continue };
             self.metrics.retention_deleted_files.fetch_add(removed.len() as u64, Ordering::Relaxed);
             // Delayed, because responses on their way may still read the segments.
             let due = self.clock.monotonic().saturating_add(partition.file_delete_delay());
             removed.into_iter().for_each(|path| self.trash.add(path, due));
         }
+        deletion::report_sums(self.clock.monotonic());
     }
 
     /// Begins to remove the kept logs of deleted topics whose time is over or whose room is needed, and the staged logs
     /// whose topics were never created.
     fn give_up_unused_logs(&self, now: Timestamp) {
-        let mut paths = self.dir.give_up_kept(now).unwrap_or_else(|error| {
+        let kept = self.dir.give_up_kept(now).unwrap_or_else(|error| {
             tracing::warn!(%error, "the kept logs of deleted topics could not be checked; the broker tries again");
             Vec::new()
         });
@@ -217,8 +219,9 @@ impl PeriodicTasks {
         let is_unused = |log: &StagedLog| {
             monotonic.saturating_sub(log.since) >= STAGED_LOG_LIFETIME && view.topic_by_id(log.topic_id).is_none()
         };
-        paths.extend(self.dir.take_staged(is_unused).into_iter().map(|log| log.holder));
-        paths.into_iter().for_each(|path| self.trash.add(path, monotonic));
+        kept.into_iter().for_each(|path| self.trash.add_log(path, Reason::TopicDeleted, monotonic));
+        let staged = self.dir.take_staged(is_unused).into_iter();
+        staged.for_each(|log| self.trash.add_log(log.holder, Reason::StagedLogUnused, monotonic));
         self.trash.remove_due(monotonic);
     }
 

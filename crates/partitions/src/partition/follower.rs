@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
+use deletion::Reason;
 use metadata::decide::RefutedElection;
 use net::wake::Wake;
 use record::{BrokerId, LeaderEpoch, Offset, ReplicatedBatchError, ReplicatedBatches, Timestamp};
@@ -201,7 +202,8 @@ impl Partition {
             if !self.cleanup().deletes {
                 self.flush();
             }
-            removed.files.extend(self.advance_start(start, now).map_err(unavailable)?);
+            let leader = self.replication.get().map_or(BrokerId::NONE, |of| of.follower_state().leader);
+            removed.files.extend(self.advance_start(start, now, &Reason::LeaderDeleted(leader)).map_err(unavailable)?);
         }
         Ok(removed)
     }
@@ -259,7 +261,10 @@ impl Partition {
                 OutOfRangeAction::TruncateTo(to) => {
                     truncated_records::truncate(log, copy, to, self.high_watermark().offset)?
                 }
-                OutOfRangeAction::RestartAt(at) => RemovedSegmentFiles::deleted(log.truncate_fully_and_start_at(at)?),
+                OutOfRangeAction::RestartAt(at) => {
+                    let reason = Reason::LeaderDeleted(copy.leader);
+                    RemovedSegmentFiles::deleted(log.delete_for(&reason).truncate_fully_and_start_at(at)?)
+                }
                 OutOfRangeAction::Nothing => RemovedSegmentFiles::default(),
             })
         })
@@ -280,7 +285,7 @@ impl Partition {
                 return Ok(RemovedSegmentFiles::default());
             }
             copy.may_have_previous = true;
-            Ok(RemovedSegmentFiles::deleted(log.truncate_damage()?))
+            Ok(RemovedSegmentFiles::deleted(log.delete_for(&Reason::CopyAgain(copy.leader)).truncate_damage()?))
         });
         match truncated {
             Ok(Truncation { from, to, removed, .. }) => {

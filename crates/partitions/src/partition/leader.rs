@@ -67,6 +67,7 @@ impl Partition {
         let mut copy = replication.follower_state();
         copy.set_in_sync(assignment.isr.contains(&this));
         copy.doubtful_epoch = assignment.doubtful_election().leader_epoch;
+        copy.leader = assignment.leader.unwrap_or(BrokerId::NONE);
         drop(copy);
         if !next.is_here {
             return replication.stop_leading();

@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use deletion::Reason;
 use record::{LeaderEpoch, Offset, Timestamp};
 use storage::{AppendError, LogDir};
 
@@ -29,6 +30,12 @@ impl Partition {
             self.note_start(start)?;
         }
         Ok(start)
+    }
+
+    /// Returns the reason for which records of the partition expire.
+    pub fn retention(&self) -> Reason {
+        let settings = self.settings.load();
+        Reason::Retention { ms: settings.log.retention_ms, bytes: settings.log.retention_bytes }
     }
 
     /// Takes the first step of DeleteRecords: stores `before` as the new log start offset for the next checkpoint.
@@ -56,9 +63,14 @@ impl Partition {
     /// Raises the partition's log start offset to `start`, unless it is higher already. Returns the files that are no
     /// longer needed, which the caller removes. Appends continue in between: the lock is held for a few segments at a
     /// time.
-    pub fn advance_start(&self, start: Offset, now: Timestamp) -> Result<Vec<PathBuf>, PartitionAppendError> {
+    pub fn advance_start(
+        &self,
+        start: Offset,
+        now: Timestamp,
+        reason: &Reason,
+    ) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let before = self.log_start_offset();
-        let removed = self.expire_below(start, now);
+        let removed = self.expire_below(start, now, reason);
         // Also after an error, which may come when the start has risen already.
         if self.log_start_offset() > before {
             // A fetch that waits below the new start must fail with OFFSET_OUT_OF_RANGE.
@@ -67,11 +79,16 @@ impl Partition {
         removed
     }
 
-    fn expire_below(&self, start: Offset, now: Timestamp) -> Result<Vec<PathBuf>, PartitionAppendError> {
+    fn expire_below(
+        &self,
+        start: Offset,
+        now: Timestamp,
+        reason: &Reason,
+    ) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let mut removed = Vec::new();
         loop {
             // The lock is released after a few segments, because their removal syncs and appends wait for it.
-            let some = self.log.with(|log| log.expire_some(start, now, SEGMENTS_AT_A_TIME))??;
+            let some = self.log.with(|log| log.delete_for(reason).expire_some(start, now, SEGMENTS_AT_A_TIME))??;
             if some.is_empty() {
                 return Ok(removed);
             }

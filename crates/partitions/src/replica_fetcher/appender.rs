@@ -107,7 +107,7 @@ impl FollowerAppender {
                 "the leader was elected without committed records; this replica has moved them to quarantine"),
             Some(kept) => tracing::warn!(topic, partition = index, leader, %from, %to, %kept,
                 "the leader lacks records that may have been committed; this replica has moved them to quarantine"),
-            None => tracing::info!(topic, partition = index, leader, %from, %to,
+            None => tracing::debug!(topic, partition = index, leader, %from, %to,
                 "the end of a replica has changed to agree with its leader"),
         }
         self.discard(partition, removed);

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use deletion::{DirKind, Reason, delete_dir};
 use host::Disk;
 use metadata::features::{FOUNDING_FEATURES, founding_records};
 use metadata::records::{KRaftVersionRange, VoterEndpoint};
@@ -131,9 +132,7 @@ impl Quorum {
         unfinished.as_mut_os_string().push(".tmp");
         let io = |source| io_error(dir, source);
         // The rest of an attempt that a crash has interrupted.
-        if disk.exists(&unfinished).map_err(io)? {
-            disk.remove_dir_all(&unfinished).map_err(io)?;
-        }
+        delete_dir(disk, DirKind::Quorum, &unfinished, &Reason::Unfinished).map_err(io)?;
         disk.create_dir_all(&unfinished).map_err(io)?;
         let member = member(options, directory);
         // The first election begins the epoch after this one.

@@ -13,6 +13,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use deletion::Reason;
 use record::Offset;
 
 use super::error::CompactionError;
@@ -88,14 +89,9 @@ fn remove(dir: &LogDir, log: &Path, merged: &[Arc<Segment>]) -> io::Result<()> {
     if merged.is_empty() {
         return Ok(());
     }
-    let beside = [files::SNAPSHOT, files::WINDOWS];
+    let extensions = [&[files::SNAPSHOT, files::WINDOWS][..], &EXTENSIONS].concat();
     for segment in merged {
-        for extension in beside.iter().chain(&EXTENSIONS) {
-            match dir.disk().remove_file(&files::path(log, segment.base_offset, extension)) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                removed => removed?,
-            }
-        }
+        files::delete(dir.disk(), log, segment.base_offset, &extensions, &Reason::Compaction)?;
     }
     // Durable before the `.swap` file loses its suffix. Otherwise a crash could leave two segments with the same
     // offsets.

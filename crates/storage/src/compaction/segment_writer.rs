@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use deletion::{DirKind, Reason, delete_file};
 use host::{File, OpenMode};
 use record::{Batch, BatchHeader, Offset};
 
@@ -208,10 +209,7 @@ pub(crate) fn discard(dir: &LogDir, shared: &SharedLog, first: &Segment) {
 
 fn remove_unfinished(dir: &LogDir, log: &Path, base_offset: Offset) -> io::Result<()> {
     for extension in EXTENSIONS {
-        match dir.disk().remove_file(&cleaned_path(log, base_offset, extension)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            removed => removed?,
-        }
+        delete_file(dir.disk(), DirKind::Log, &cleaned_path(log, base_offset, extension), &Reason::Unfinished)?;
     }
     Ok(())
 }

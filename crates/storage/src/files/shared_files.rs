@@ -7,6 +7,7 @@
 use std::io;
 use std::path::Path;
 
+use deletion::DirKind;
 use host::{Disk, OpenMode};
 
 use crate::files;
@@ -29,7 +30,7 @@ pub(crate) fn unshare(disk: &Disk, path: &Path) -> io::Result<bool> {
     let len = u32::try_from(shared.len()?).map_err(|_| io::ErrorKind::FileTooLarge)?;
     let mut temporary = path.to_owned();
     temporary.as_mut_os_string().push(".tmp");
-    files::copy_range(disk, &shared, &(0..len), &temporary, path)?;
+    files::copy_range(disk, &shared, &(0..len), (DirKind::Log, &temporary), path)?;
     // Before the copy is changed: otherwise a power failure could lose synced changes together with the new name.
     disk.sync_dir(path.parent().ok_or(io::ErrorKind::InvalidInput)?)?;
     Ok(true)

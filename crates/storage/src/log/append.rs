@@ -4,6 +4,7 @@
 use std::io;
 use std::sync::Arc;
 
+use deletion::Reason;
 use record::{Batch, BatchHeader, LeaderEpoch, Offset, ProducedBatch, Timestamp, TransactionMarker};
 use smallvec::SmallVec;
 
@@ -268,7 +269,7 @@ impl Log {
             Err(error) => {
                 for extension in [files::SNAPSHOT, files::WINDOWS, files::OFFSET_INDEX, files::TIME_INDEX, files::LOG] {
                     // If a file can't be removed, the next start finds an empty segment.
-                    let _ = disk.remove_file(&files::path(&path, self.next_offset, extension));
+                    let _ = files::delete(disk, &path, self.next_offset, &[extension], &Reason::Unfinished);
                 }
                 return Err(error);
             }
@@ -297,10 +298,8 @@ impl Log {
         if stored.is_ok()
             && let Some(replaced) = self.last_snapshot.replace(self.next_offset)
         {
-            for extension in [files::SNAPSHOT, files::WINDOWS] {
-                // The files may have gone with their segment.
-                let _ = disk.remove_file(&files::path(&path, replaced, extension));
-            }
+            // A recovery removes the files if this fails.
+            let _ = files::delete(disk, &path, replaced, &[files::SNAPSHOT, files::WINDOWS], &Reason::Outdated);
         }
     }
 

@@ -12,6 +12,7 @@
 
 use std::io::{self, IoSlice};
 
+use deletion::{DirKind, Reason, delete_file};
 use record::{Batch, BatchHeader, LeaderEpoch, Offset, ReplicatedBatches, Timestamp, TransactionMarker};
 
 use super::{AppendError, Log};
@@ -107,7 +108,7 @@ impl Log {
     fn restart_below(&mut self, base_offset: Offset) -> Result<(), AppendError> {
         for retired in self.truncate_fully_and_start_at(base_offset)? {
             // The next start removes the file if this fails.
-            let _ = self.dir.disk().remove_file(&retired);
+            let _ = delete_file(self.dir.disk(), DirKind::Log, &retired, &Reason::Retired);
         }
         Ok(())
     }

@@ -139,7 +139,9 @@ impl LogDir {
     fn are_all(&self, wanted: &[(String, Arc<LogConfig>)]) -> io::Result<bool> {
         let mut names: Vec<&str> = wanted.iter().map(|(name, _)| name.as_str()).collect();
         names.sort_unstable();
-        Ok(self.logs()?.iter().all(|log| names.binary_search(&log.as_str()).is_ok()))
+        let is_missed =
+            |log: &String| names.binary_search(&log.as_str()).is_err() && self.holds_log(log).unwrap_or(true);
+        Ok(!self.logs()?.iter().any(is_missed))
     }
 
     /// Creates logs as [`Log::create`] does, on `threads` threads and with few syncs. Returns the results in the order

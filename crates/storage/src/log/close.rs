@@ -91,7 +91,7 @@ impl Log {
     }
 
     /// Renames the log's directory to that of a deleted log, durably, and returns the new path. Readers can go on
-    /// reading. The caller removes the directory with [`host::Disk::remove_dir_all`]. [`crate::LogDir::delete_logs`]
+    /// reading. The caller removes the directory with [`crate::LogDir::delete_dir`]. [`crate::LogDir::delete_logs`]
     /// deletes many logs with few syncs.
     pub fn mark_deleted(self) -> io::Result<PathBuf> {
         let mut deleted = Arc::clone(&self.dir).delete_logs(vec![self]);

@@ -22,7 +22,7 @@ impl Log {
     ///
     /// # Errors
     /// `StorageFull` if there is no room to copy the end of the segment that is cut. The log is unchanged then.
-    pub fn truncate_to_quarantine(&mut self, offset: Offset) -> Result<(PathBuf, Vec<PathBuf>), AppendError> {
+    pub(crate) fn truncate_to_quarantine(&mut self, offset: Offset) -> Result<(PathBuf, Vec<PathBuf>), AppendError> {
         self.dir.check()?;
         let keep = self.refusable(TruncatedBatchesDir::quarantine(self.dir.disk(), &self.path()))?;
         let retired = self.truncate_keeping(offset, Some(&keep))?;

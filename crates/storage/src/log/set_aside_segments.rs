@@ -12,7 +12,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use host::Disk;
+use deletion::{DirKind, Reason, delete_dir, delete_file};
+use host::{DirEntry, Disk};
 use record::{LeaderEpoch, Offset};
 
 use super::{AppendError, Log};
@@ -48,14 +49,18 @@ pub enum SegmentsBeforeRecopy {
 impl Log {
     /// Removes all records and restarts the log at `start`, so that a follower copies them again. The segments stay in
     /// the directory `previous` until [`Log::settle_previous`] finds that done. Returns their other files.
-    pub fn copy_anew(&mut self, start: Offset) -> Result<Vec<PathBuf>, AppendError> {
+    pub(crate) fn copy_anew(&mut self, start: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         self.keeping_previous(start, |log, keep| log.restart_keeping(start, Some(keep)))
     }
 
     /// Returns the directory with the old segments of this log, if it is being copied again.
     pub fn previous_dir(&self) -> Option<PathBuf> {
-        Some(self.path().join(PREVIOUS)).filter(|dir| self.dir.disk().exists(dir).unwrap_or(true))
+        let (disk, dir) = (self.dir.disk(), self.path().join(PREVIOUS));
+        // Unknown files keep the directory in place after the old segments have gone.
+        let is_ours =
+            |entries: Vec<DirEntry>| entries.is_empty() || entries.iter().any(|one| DirKind::SetAside.has(one));
+        (disk.exists(&dir).unwrap_or(true) && disk.read_dir(&dir).map_or(true, is_ours)).then_some(dir)
     }
 
     /// Removes the old segments if the log has their records again, or moves them to `quarantine` if it never will.
@@ -123,7 +128,7 @@ impl Log {
             disk.rename(&dir.join(name), &path)?;
             retired.push(path);
         }
-        disk.remove_dir_all(dir)?;
+        delete_dir(disk, DirKind::SetAside, dir, &Reason::Retired)?;
         Ok(SegmentsBeforeRecopy::Gone(retired))
     }
 
@@ -146,7 +151,7 @@ impl Log {
         for pair in segments.windows(2).take_while(|pair| pair[1].1 <= self.next_offset) {
             // The range shrinks first, so that it never claims records that a crash has removed.
             OffsetRangeBeforeRecopy { from: pair[1].1.max(old.from), ..old }.store(disk, dir)?;
-            disk.remove_file(&dir.join(&pair[0].0))?;
+            delete_file(disk, DirKind::SetAside, &dir.join(&pair[0].0), &Reason::Retired)?;
         }
         Ok(())
     }
@@ -157,7 +162,7 @@ impl Log {
         for (name, first) in segments_in(disk, dir)? {
             keep.take(disk, &dir.join(name), first)?;
         }
-        disk.remove_dir_all(dir)?;
+        delete_dir(disk, DirKind::SetAside, dir, &Reason::Retired)?;
         Ok(keep.dir)
     }
 }
@@ -185,7 +190,7 @@ impl OffsetRangeBeforeRecopy {
 
 /// Returns the names of the files of batches in `dir` with their first offsets, in the order of these.
 fn segments_in(disk: &Disk, dir: &Path) -> io::Result<Vec<(String, Offset)>> {
-    let names = disk.read_dir(dir)?.into_iter().map(|entry| entry.name);
+    let names = disk.read_dir(dir)?.into_iter().filter(|entry| DirKind::SetAside.has(entry)).map(|entry| entry.name);
     let first = |name: &str| name.strip_suffix(".log")?.get(..20)?.parse().ok().map(Offset);
     let mut segments: Vec<_> = names.filter_map(|name| first(&name).map(|first| (name, first))).collect();
     segments.sort_unstable();

@@ -49,7 +49,7 @@ impl Log {
     ///
     /// # Errors
     /// `StorageFull` if there is no room for the checkpoint. The log start offset is then unchanged.
-    pub fn advance_start(&mut self, to: Offset, now: Timestamp) -> Result<Vec<PathBuf>, AppendError> {
+    pub(crate) fn advance_start(&mut self, to: Offset, now: Timestamp) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         let (start, to) = (self.shared.log_start_offset(), to.min(self.next_offset));
         // Retention may already have passed `to` without a checkpoint that says so.
@@ -71,14 +71,14 @@ impl Log {
     /// Raises the log start offset to `to` like [`Log::advance_start`], but not durably. The new offset becomes durable
     /// with the next [`crate::LogDir::write_checkpoints`]. It already is if [`crate::LogDir::raise_log_start_offset`]
     /// noted it before the last such call.
-    pub fn expire_to(&mut self, to: Offset, now: Timestamp) -> Result<Vec<PathBuf>, AppendError> {
+    pub(crate) fn expire_to(&mut self, to: Offset, now: Timestamp) -> Result<Vec<PathBuf>, AppendError> {
         self.expire_some(to, now, usize::MAX)
     }
 
     /// Raises the log start offset like [`Log::expire_to`], but at most `segments_max` segments leave the log. If files
     /// are returned, more segments may be waiting. Renaming takes time, and appends wait for the lock on the log
     /// meanwhile.
-    pub fn expire_some(
+    pub(crate) fn expire_some(
         &mut self,
         to: Offset,
         now: Timestamp,

@@ -5,6 +5,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use deletion::{DirKind, Reason, delete_file};
 use record::Offset;
 
 use super::{AppendError, Log};
@@ -48,7 +49,7 @@ impl Log {
     /// # Errors
     /// `StorageFull` if there was no room to lower the recovery point, or to copy a segment that a fork shares; nothing
     /// was removed then. Any later error fails the log directory.
-    pub fn truncate_to(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
+    pub(crate) fn truncate_to(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.truncate_keeping(offset, None)
     }
 
@@ -83,7 +84,7 @@ impl Log {
     ///
     /// # Errors
     /// Those of [`Log::truncate_to`].
-    pub fn truncate_damage(&mut self) -> Result<Vec<PathBuf>, AppendError> {
+    pub(crate) fn truncate_damage(&mut self) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         let list = self.shared.segments.load_full();
         let damaged = list.all().iter().enumerate().find_map(|(index, of)| Some((index, *of.damage().first()?)));
@@ -162,7 +163,7 @@ impl Log {
 
     /// Removes all records of the log and restarts it at `offset`, durably. `offset` may be below the log start offset
     /// or above the log end offset. Producers and leader epochs are forgotten. An error fails the log directory.
-    pub fn truncate_fully_and_start_at(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
+    pub(crate) fn truncate_fully_and_start_at(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.restart_keeping(offset, None)
     }
 
@@ -179,10 +180,8 @@ impl Log {
 
     /// Removes the list of a segment's damage. Otherwise the next start would look for it in the batches that come now.
     fn forget_damage(&self, segment: Offset) -> io::Result<()> {
-        match self.dir.disk().remove_file(&files::path(&self.path(), segment, files::DAMAGE)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => removed.and_then(|()| self.dir.disk().sync_dir(&self.path())),
-        }
+        files::delete(self.dir.disk(), &self.path(), segment, &[files::DAMAGE], &Reason::Outdated)?;
+        self.dir.disk().sync_dir(&self.path())
     }
 
     /// Undoes an append that failed with `error`, and returns `error`. If the cause was a lack of room or descriptors,
@@ -192,10 +191,9 @@ impl Log {
             return self.dir.watch_sync(Err(error));
         }
         // The removed batches were never published or acknowledged, so it does no harm if a crash brings them back.
-        let undone = self
-            .locate(end)
-            .and_then(|cut| self.cut(cut, None))
-            .and_then(|retired| retired.iter().try_for_each(|path| self.dir.disk().remove_file(path)));
+        let undone = self.locate(end).and_then(|cut| self.cut(cut, None)).and_then(|retired| {
+            retired.iter().try_for_each(|path| delete_file(self.dir.disk(), DirKind::Log, path, &Reason::Unfinished))
+        });
         if let Err(halfway) = undone {
             // The state in memory no longer matches the files.
             self.dir.fail(&halfway);
@@ -312,7 +310,7 @@ impl Log {
         let (disk, path) = (self.dir.disk(), self.path());
         for extension in [files::SNAPSHOT, files::WINDOWS] {
             for offset in files::offsets(disk, &path, extension)?.into_iter().filter(|offset| *offset > end) {
-                disk.remove_file(&files::path(&path, offset, extension))?;
+                files::delete(disk, &path, offset, &[extension], &Reason::Outdated)?;
             }
         }
         Ok(())

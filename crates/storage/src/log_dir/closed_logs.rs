@@ -16,6 +16,7 @@ use std::io;
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
 use record::{LeaderEpoch, Offset, Timestamp, Uuid};
 
@@ -72,7 +73,7 @@ impl ClosedLogSummaries {
         let path = dir.join(CLOSED_LOGS);
         let Some(bytes) = files::read_if_there(disk, &path)? else { return Ok(()) };
         // The descriptions are wrong as soon as a log changes, so no later start may find them.
-        disk.remove_file(&path)?;
+        delete_file(disk, DirKind::Data, &path, &Reason::Outdated)?;
         *self.lock() = crate::files::checkpoint::without_checksum(&bytes).and_then(decode).unwrap_or_default();
         Ok(())
     }

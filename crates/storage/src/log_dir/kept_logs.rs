@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard};
 
+use deletion::{DirKind, Reason, delete_file};
 use record::{PartitionIndex, Timestamp, Uuid};
 
 use super::kept_topic_file::{self, KeptLog, KeptTopic};
@@ -122,10 +123,10 @@ impl LogDir {
     }
 
     /// Stops keeping the topics that have expired at `now`, and the oldest topics while the disk is short of room.
-    /// Returns the directories of their logs, which the caller removes with [`host::Disk::remove_dir_all`].
+    /// Returns the directories of their logs, which the caller removes with [`LogDir::delete_dir`].
     pub fn give_up_kept(&self, now: Timestamp) -> io::Result<Vec<PathBuf>> {
         let mut state = lock(&self.kept.state);
-        state.given_up.retain(|path| self.disk.exists(path).unwrap_or(false));
+        state.given_up.retain(|log| self.next_file_in(log).is_some());
         if state.topics.is_empty() || self.failed() {
             return Ok(Vec::new());
         }
@@ -143,7 +144,7 @@ impl LogDir {
     pub fn kept_partitions(&self, topics: &[Uuid]) -> io::Result<Vec<(Uuid, PartitionIndex)>> {
         let state = lock(&self.kept.state);
         // The room that earlier removals free is known only when they are done.
-        let is_removing = state.given_up.iter().any(|path| self.disk.exists(path).unwrap_or(false));
+        let is_removing = state.given_up.iter().any(|log| self.next_file_in(log).is_some());
         let shortage = if is_removing { 0 } else { self.room.shortage(&self.disk, &self.path)? };
         let leaving: HashSet<Uuid> = state.oldest(shortage).into_iter().collect();
         let staying: Vec<_> = topics.iter().filter(|id| state.is_wanted(**id) && !leaving.contains(*id)).collect();
@@ -168,14 +169,21 @@ impl LogDir {
         };
         drop(state);
         // One file at a time, because an append waits. Another thread may be removing the same files.
-        let file = self.disk.read_dir(&log).ok().and_then(|entries| entries.into_iter().find(|entry| !entry.is_dir));
-        let is_gone = |error: io::Error| error.kind() == io::ErrorKind::NotFound;
-        if !file.is_some_and(|file| self.disk.remove_file(&log.join(file.name)).map_or_else(is_gone, |()| true)) {
+        let delete = |file: PathBuf| delete_file(&self.disk, DirKind::Log, &file, &Reason::TopicDeleted).is_ok();
+        if !self.next_file_in(&log).is_some_and(delete) {
             // After an error the next start tries again.
-            let _ = self.disk.remove_dir_all(&log);
+            let _ = self.delete_dir(&log, &Reason::TopicDeleted);
             lock(&self.kept.state).given_up.retain(|path| *path != log);
         }
         true
+    }
+
+    /// Returns a file that the removal of the kept log at `log` has yet to take. Unknown files and links stay for ever.
+    fn next_file_in(&self, log: &Path) -> Option<PathBuf> {
+        let is_plain = |path: &Path| self.disk.is_link(path).is_ok_and(|is_link| !is_link);
+        let entries = self.disk.read_dir(log).ok().filter(|_| is_plain(log))?;
+        let files = entries.iter().filter(|entry| !entry.is_dir && DirKind::Log.has(entry));
+        files.map(|file| log.join(&file.name)).find(|file| is_plain(file))
     }
 
     fn give_up(&self, state: &mut KeptLogsState, topics: &[Uuid], reason: GiveUpReason) -> io::Result<Vec<PathBuf>> {
@@ -194,10 +202,8 @@ impl LogDir {
     /// Removes the files that describe the kept `topics`, durably.
     fn remove_topic_files(&self, topics: &[Uuid]) -> io::Result<()> {
         for id in topics {
-            match self.disk.remove_file(&kept_topic_file::path(&self.path, *id)) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                removed => self.watch(removed)?,
-            }
+            let file = kept_topic_file::path(&self.path, *id);
+            self.watch(delete_file(&self.disk, DirKind::Data, &file, &Reason::Outdated))?;
         }
         if topics.is_empty() { Ok(()) } else { self.watch_sync(self.disk.sync_dir(&self.path)) }
     }

@@ -21,6 +21,7 @@
 use std::io;
 use std::path::Path;
 
+use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
 
 use crate::files;
@@ -132,7 +133,7 @@ pub(super) fn begin(disk: &Disk, dir: &Path, last: LastDirUse) -> io::Result<boo
     let is_trusted = is_trusted.or_else(|_| forget(disk, dir).map(|()| false))?;
     // The session file comes first. Without the mark, its `stopped` would mean that Kafka has run since.
     if last.stop == LastShutdown::Clean {
-        disk.remove_file(&dir.join(CLEAN_SHUTDOWN))?;
+        delete_file(disk, DirKind::Data, &dir.join(CLEAN_SHUTDOWN), &Reason::Outdated)?;
     }
     // Before any log changes. Otherwise a power failure could bring the mark back, and the next start would verify
     // nothing.
@@ -154,10 +155,7 @@ pub(super) fn trust(disk: &Disk, dir: &Path) -> io::Result<()> {
 /// Removes the session file, because another program wrote here or writes were lost. If the removal isn't durable, a
 /// start after a power failure takes this for an ordinary power failure.
 pub(super) fn forget(disk: &Disk, dir: &Path) -> io::Result<()> {
-    match disk.remove_file(&dir.join(SESSION)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed,
-    }
+    delete_file(disk, DirKind::Data, &dir.join(SESSION), &Reason::Outdated)
 }
 
 /// Writes the mark that every log was closed, by a broker with this epoch. Then tells the next start that an Ottla

@@ -9,14 +9,19 @@
 //! The names are Kafka's.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use deletion::{DirKind, Reason, delete_dir, delete_file};
+use host::DirEntry;
 use record::Uuid;
 
 use super::LogDir;
 use super::kept_topic_file;
 use super::leftover_names::{self, LeftoverPartitionDirKind};
 use crate::files;
+
+/// The directory that a new filesystem has.
+const LOST_AND_FOUND: &str = "lost+found";
 
 /// A directory in a log directory that is no log any more, or not yet: a deleted log, a stray, or an unfinished copy.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,6 +42,8 @@ pub struct LogDirContents {
     pub leftovers: Vec<LeftoverPartitionDir>,
     /// The ids of the deleted topics whose logs are kept. Their directories are among `leftovers`.
     pub kept: Vec<Uuid>,
+    /// The entries whose names no broker gives to a file or a directory there.
+    pub unknown: Vec<String>,
 }
 
 impl LeftoverPartitionDir {
@@ -58,7 +65,9 @@ impl LogDir {
     pub fn contents(&self) -> io::Result<LogDirContents> {
         let mut contents = LogDirContents::default();
         for entry in self.disk.read_dir(&self.path)? {
-            if !entry.is_dir {
+            if !DirKind::Data.has(&entry) {
+                contents.unknown.extend(Some(entry.name).filter(|name| name != LOST_AND_FOUND));
+            } else if !entry.is_dir {
                 contents.kept.extend(kept_topic_file::topic_of(&entry.name));
             } else if leftover_names::is_log(&entry.name) {
                 contents.logs.push(entry.name);
@@ -75,10 +84,41 @@ impl LogDir {
         Ok(self.contents()?.logs)
     }
 
-    /// Returns whether the log `name` has no segment and so never had records. A crash has interrupted its creation.
-    pub fn has_no_segment(&self, name: &str) -> io::Result<bool> {
-        let files = self.disk.read_dir(&self.path.join(name))?;
-        Ok(!files.iter().any(|file| file.name.ends_with(".log")))
+    /// Returns whether the directory `name` exists and has any file of a log. Its name alone proves nothing.
+    pub fn holds_log(&self, name: &str) -> io::Result<bool> {
+        let kind = DirKind::of_log(name);
+        Ok(self.entries_of(name)?.iter().any(|entry| kind.has(entry) && (!entry.is_dir || kind == DirKind::Staged)))
+    }
+
+    /// Returns whether the directory `name` has entries, and no file of a log among them: it is somebody else's.
+    pub fn holds_only_unknown(&self, name: &str) -> io::Result<bool> {
+        Ok(!self.entries_of(name)?.is_empty() && !self.holds_log(name)?)
+    }
+
+    /// Returns whether the directory `name` holds just what a crash leaves of the creation of a log: files for its
+    /// topic id, and no segment. An empty directory may be anybody's, so it counts only if `may_be_empty`.
+    pub fn is_unfinished_log(&self, name: &str, may_be_empty: bool) -> io::Result<bool> {
+        let entries = self.disk.read_dir(&self.path.join(name))?;
+        if entries.is_empty() {
+            return Ok(may_be_empty);
+        }
+        let has_no_records = |entry: &DirEntry| !entry.is_dir && !entry.name.contains(".log");
+        Ok(entries.iter().all(|entry| DirKind::Log.has(entry) && has_no_records(entry))
+            && entries.iter().any(|entry| entry.name.starts_with(files::PARTITION_METADATA)))
+    }
+
+    /// Returns the entries of the directory `name`; none if it is missing.
+    pub(super) fn entries_of(&self, name: &str) -> io::Result<Vec<DirEntry>> {
+        match self.disk.read_dir(&self.path.join(name)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            entries => Ok(entries?.into_iter().filter(|entry| entry.name != LOST_AND_FOUND).collect()),
+        }
+    }
+
+    /// Removes the directory `path` of a deleted log, an unfinished copy or a staged log with [`delete_dir`].
+    pub fn delete_dir(&self, path: &Path, reason: &Reason) -> io::Result<()> {
+        let kind = DirKind::of_log(&path.file_name().unwrap_or_default().to_string_lossy());
+        delete_dir(&self.disk, kind, path, reason)
     }
 
     /// Returns the names of all logs in the log directory, and fails the directory after an I/O error. For callers that
@@ -87,7 +127,7 @@ impl LogDir {
         self.watch_sync(self.logs())
     }
 
-    /// Returns the paths of deleted logs that still exist. The caller removes them with [`host::Disk::remove_dir_all`].
+    /// Returns the paths of deleted logs that still exist. The caller removes them with [`LogDir::delete_dir`].
     pub fn deleted_logs(&self) -> io::Result<Vec<PathBuf>> {
         let leftovers = self.contents()?.leftovers.into_iter();
         let deleted = leftovers.filter(|leftover| leftover.kind == LeftoverPartitionDirKind::Deleted);
@@ -164,10 +204,7 @@ impl LogDir {
         let log = self.path.join(name);
         self.watch(self.disk.rename(&self.path.join(&leftover.name), &log))?;
         for file in [files::PARTITION_METADATA, files::PARTITION_METADATA_COPY] {
-            match self.disk.remove_file(&log.join(file)) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                removed => self.watch(removed)?,
-            }
+            self.watch(delete_file(&self.disk, DirKind::Log, &log.join(file), &Reason::Outdated))?;
         }
         self.watch_sync(self.disk.sync_dir(&log))?;
         self.watch_sync(self.disk.sync_dir(&self.path))

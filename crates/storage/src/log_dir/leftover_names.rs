@@ -57,7 +57,7 @@ pub(super) fn id_in(name: &str) -> Option<Uuid> {
 /// Returns whether a directory of this name is that of a log, `<topic>-<partition>`. The metadata log is named like
 /// one, but belongs to the controller.
 pub(super) fn is_log(name: &str) -> bool {
-    name != METADATA_LOG && name.rsplit_once('-').is_some_and(|(_, index)| index.parse::<u32>().is_ok())
+    name != METADATA_LOG && deletion::is_log_name(name)
 }
 
 /// The name of the directory that holds the readable metadata log. It is that of Apache Kafka.

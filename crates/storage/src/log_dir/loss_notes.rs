@@ -5,6 +5,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use deletion::{DirKind, Reason, delete_file};
 use host::{Disk, OpenMode};
 use record::Offset;
 
@@ -104,7 +105,7 @@ impl LogDir {
             let note = LossNote { log: name.to_owned(), kind: LossKind::Missing, end };
             let path = self.loss_note_path(&note);
             if self.disk.exists(&path)? {
-                self.disk.remove_file(&path)?;
+                delete_file(&self.disk, DirKind::SetAside, &path, &Reason::Outdated)?;
                 self.disk.sync_dir(&self.path.join(QUARANTINE).join(name))?;
             }
             lock(&self.losses).remove(&note);

@@ -7,6 +7,7 @@
 use std::collections::HashSet;
 use std::io;
 
+use deletion::{DirKind, Reason, delete_file};
 use host::OpenMode;
 use record::{Offset, Uuid};
 
@@ -22,7 +23,7 @@ impl LogDir {
         if self.closed.topic_id(&self.disk, &self.path, name).is_some() {
             return Ok(true);
         }
-        Ok(self.has(name)? && !self.has_no_segment(name)?)
+        Ok(self.entries_of(name)?.iter().any(|entry| entry.name.ends_with(".log")))
     }
 
     /// Returns the highest offset that the checkpoints have for the log `name`; `None` if they don't know the log.
@@ -35,13 +36,16 @@ impl LogDir {
         Ok(end.filter(|end| *end <= files::START_MAX))
     }
 
-    /// Returns whether the directory has had logs before this process.
-    pub fn was_used(&self) -> io::Result<bool> {
-        self.recovery_points.was_found(&self.disk, &self.path)
+    /// Returns whether the last process has created the log `name` of the topic `id` after its last checkpoint.
+    pub fn was_just_created(&self, name: &str, id: Uuid) -> io::Result<bool> {
+        let logs = match self.earlier_new_logs.get() {
+            Some(logs) => logs,
+            None => self.read_new_logs().map(|read| self.earlier_new_logs.get_or_init(|| read))?,
+        };
+        Ok(logs.contains(&(id, name.to_owned())))
     }
 
-    /// Returns the logs that were created since the last checkpoint, with the ids of their topics.
-    pub fn new_logs(&self) -> io::Result<HashSet<(Uuid, String)>> {
+    fn read_new_logs(&self) -> io::Result<HashSet<(Uuid, String)>> {
         let bytes = files::read_if_there(&self.disk, &self.path.join(NEW_LOGS))?.unwrap_or_default();
         let parse = |line: &str| line.split_once(' ').and_then(|(id, log)| Some((id.parse().ok()?, log.to_owned())));
         Ok(String::from_utf8_lossy(&bytes).lines().filter_map(parse).collect())
@@ -67,10 +71,7 @@ impl LogDir {
         // A log that was created meanwhile may be missing from the checkpoints.
         if before > 0 && before == *appends {
             *appends = 0;
-            match self.disk.remove_file(&self.path.join(NEW_LOGS)) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                removed => self.watch(removed)?,
-            }
+            self.watch(delete_file(&self.disk, DirKind::Data, &self.path.join(NEW_LOGS), &Reason::Outdated))?;
         }
         Ok(())
     }

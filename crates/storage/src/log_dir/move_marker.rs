@@ -11,6 +11,7 @@ use std::io;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
+use deletion::{DirKind, Reason, delete_file};
 use host::{Disk, OpenMode};
 
 use super::LogDir;
@@ -79,6 +80,6 @@ impl LogDir {
 }
 
 fn remove_and_sync(disk: &Disk, log: &Path) -> io::Result<()> {
-    disk.remove_file(&log.join(MOVED))?;
+    delete_file(disk, DirKind::Log, &log.join(MOVED), &Reason::Outdated)?;
     disk.sync_dir(log)
 }

@@ -12,6 +12,7 @@ use std::io;
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
 use record::Offset;
 
@@ -53,10 +54,7 @@ impl OffsetCheckpointFile {
     /// Removes the second checkpoint file, if there is one, before anybody reads it.
     pub(super) fn remove_copy(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
         let Some(copy) = self.copy_name else { return Ok(()) };
-        match disk.remove_file(&dir.join(copy)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => removed,
-        }
+        delete_file(disk, DirKind::Data, &dir.join(copy), &Reason::Outdated)
     }
 
     pub(super) fn find(&self, disk: &Disk, dir: &Path, log: &str) -> io::Result<Option<Offset>> {

@@ -36,7 +36,7 @@ pub struct StagedLog {
     pub index: PartitionIndex,
     /// The time on the monotonic clock at which the log was staged, or was found by a startup.
     pub since: Duration,
-    /// The directory that holds the log. The caller removes it with [`host::Disk::remove_dir_all`] when the log is
+    /// The directory that holds the log. The caller removes it with [`LogDir::delete_dir`] when the log is
     /// no longer needed or has been renamed.
     pub holder: PathBuf,
     pub(crate) start: Offset,

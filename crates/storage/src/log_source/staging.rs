@@ -119,7 +119,9 @@ impl LogSource {
         let holder = log.holder.clone();
         let staging = LogStaging { source: self, log, cut, copies: Vec::new(), unsynced: Vec::new() };
         // If the removal fails too, the next start tries again.
-        staging.run(&markers, content).inspect_err(|_| _ = self.dir.disk().remove_dir_all(&holder))?;
+        staging
+            .run(&markers, content)
+            .inspect_err(|_| _ = self.dir.delete_dir(&holder, &deletion::Reason::Unfinished))?;
         Ok(content)
     }
 }

@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use deletion::{DirKind, Reason, delete_file};
 use host::{Disk, File};
 use record::Offset;
 
@@ -50,6 +51,11 @@ impl<'a> RecoveryContext<'a> {
 
     pub(super) fn segment(self, base_offset: Offset) -> io::Result<Segment> {
         Segment::open(self.files, base_offset)
+    }
+
+    /// Removes the file `name` of the log.
+    pub(super) fn delete(self, name: &str, reason: &Reason) -> io::Result<()> {
+        delete_file(self.disk(), DirKind::Log, &self.path.join(name), reason)
     }
 
     pub(super) fn sync_data(self, file: &File) -> io::Result<()> {

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use deletion::DirKind;
 use record::Offset;
 
 use super::context::RecoveryContext;
@@ -24,13 +25,17 @@ pub(super) struct LogFileListing {
     pub(super) compacted_below: Offset,
     /// The names of files that an interrupted operation left in the log's directory.
     pub(super) unfinished: Vec<String>,
+    /// The names of entries that no broker writes into the directory of a log.
+    pub(super) unknown: Vec<String>,
 }
 
 impl LogFileListing {
     pub(super) fn read(opening: RecoveryContext<'_>) -> io::Result<LogFileListing> {
         let mut listing = LogFileListing::default();
         for entry in opening.disk().read_dir(opening.path)? {
-            if !entry.is_dir {
+            if !DirKind::Log.has(&entry) {
+                listing.unknown.push(entry.name);
+            } else if !entry.is_dir {
                 listing.add(entry.name);
             }
         }
@@ -57,32 +62,12 @@ impl LogFileListing {
             }
         }
         self.has_gaps |= name == files::OFFSET_GAPS;
-        if is_unfinished(&name) {
+        if [".tmp", ".cleaned", ".swap", files::DELETED].iter().any(|end| name.ends_with(end)) {
             self.unfinished.push(name);
         }
     }
 
     pub(super) fn has_damage_file(&self, base_offset: Offset) -> bool {
         self.damage.binary_search(&base_offset).is_ok()
-    }
-}
-
-/// Returns whether the file `name` is one that Ottla or Apache Kafka had not finished or not yet removed.
-fn is_unfinished(name: &str) -> bool {
-    let Some((stem, end)) = name.rsplit_once('.') else { return false };
-    let is_numbered = stem.len() > 20 && stem.bytes().take(20).all(|byte| byte.is_ascii_digit());
-    match end {
-        "deleted" | "cleaned" | "swap" => is_numbered,
-        "tmp" => {
-            let others = [
-                files::EPOCHS,
-                files::APPEND_TIMES,
-                files::OFFSET_GAPS,
-                files::PARTITION_METADATA,
-                files::PARTITION_METADATA_COPY,
-            ];
-            is_numbered || others.contains(&stem)
-        }
-        _ => false,
     }
 }

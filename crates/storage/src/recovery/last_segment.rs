@@ -2,6 +2,7 @@
 
 use std::io;
 
+use deletion::{Reason, delete_end};
 use record::Offset;
 
 use super::context::RecoveryContext;
@@ -59,7 +60,7 @@ pub(super) fn verify(
         tracing::warn!(log = %opening.path.display(), segment = base_offset.0, bytes = torn_bytes,
             "a crash interrupted the last write to the log; its bytes were removed");
         opening.dir.note_cut(opening.path);
-        log.set_len(u64::from(size))?;
+        delete_end(&log, opening.path, u64::from(size), &Reason::Unfinished)?;
     }
     // Also without a change: the last process may have left the batches in the page cache only.
     opening.sync_data(&log)?;
@@ -90,12 +91,8 @@ pub(super) fn drop_empty<'l>(
         }
         tracing::warn!(log = %opening.path.display(), segment = last.0,
             "an empty segment behind a segment without its end was removed");
-        for extension in [files::OFFSET_INDEX, files::TIME_INDEX, files::LOG] {
-            match opening.disk().remove_file(&files::path(opening.path, *last, extension)) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                removed => removed?,
-            }
-        }
+        let extensions = [files::OFFSET_INDEX, files::TIME_INDEX, files::LOG];
+        files::delete(opening.disk(), opening.path, *last, &extensions, &Reason::Unfinished)?;
         // Durable before the earlier segment takes batches, whose offsets could pass the name of the removed one.
         opening.disk().sync_dir(opening.path)?;
         logs = &logs[..logs.len() - 1];

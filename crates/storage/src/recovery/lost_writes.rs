@@ -26,6 +26,7 @@
 use std::io;
 use std::ops::{Range, RangeInclusive};
 
+use deletion::{Reason, delete_end};
 use host::File;
 use record::{BatchHeader, HEADER_LEN, Offset};
 
@@ -100,7 +101,7 @@ pub(super) fn cut(opening: RecoveryContext<'_>, gap: &LostWriteGap) -> io::Resul
         segments += 1;
     }
     // Last, because this removes the evidence of the gap. Later segments would then look like those behind a legal one.
-    log.set_len(u64::from(gap.position))?;
+    delete_end(&log, opening.path, u64::from(gap.position), &Reason::Unfinished)?;
     log.sync_data()?;
     tracing::warn!(log = %opening.path.display(), segment = gap.segment.0, position = gap.position, segments, bytes,
         "a power failure took a write and left later ones, none of which is known to be synced; the log now ends \

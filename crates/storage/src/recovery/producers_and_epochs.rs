@@ -5,6 +5,7 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
+use deletion::Reason;
 use record::Offset;
 
 use super::context::RecoveryContext;
@@ -263,7 +264,7 @@ fn remove_unused_snapshots(
         for offset in offsets {
             let is_at_segment = segments.binary_search_by_key(offset, |segment| segment.base_offset).is_ok();
             if *offset > next_offset || !(is_at_segment || Some(offset) == newest) {
-                opening.disk().remove_file(&files::path(opening.path, *offset, extension))?;
+                files::delete(opening.disk(), opening.path, *offset, &[extension], &Reason::Outdated)?;
             }
         }
     }

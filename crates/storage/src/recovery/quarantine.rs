@@ -12,6 +12,7 @@ use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 
+use deletion::{DirKind, Reason, delete_file};
 use host::File;
 use record::Offset;
 
@@ -34,18 +35,14 @@ pub(super) fn copy(opening: RecoveryContext<'_>, log: &File, segment: Offset, ra
 /// longer get. Removes the other files of the segment first, because they can be rebuilt. Returns the size of the file
 /// of batches; an empty one is removed.
 pub(super) fn take(opening: RecoveryContext<'_>, segment: Offset) -> io::Result<u64> {
-    for extension in [files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_NOTE, files::TXN_INDEX, files::DAMAGE] {
-        match opening.disk().remove_file(&files::path(opening.path, segment, extension)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            removed => removed?,
-        }
-    }
+    let beside = [files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_NOTE, files::TXN_INDEX, files::DAMAGE];
+    files::delete(opening.disk(), opening.path, segment, &beside, &Reason::Outdated)?;
     // The removals are durable before the file of batches goes, so that no other file of the segment is ever alone.
     opening.disk().sync_dir(opening.path)?;
     let log = files::path(opening.path, segment, files::LOG);
     let bytes = opening.disk().metadata_len(&log)?;
     if bytes == 0 {
-        opening.disk().remove_file(&log)?;
+        delete_file(opening.disk(), DirKind::Log, &log, &Reason::Unfinished)?;
     } else {
         let keep = TruncatedBatchesDir::quarantine(opening.disk(), opening.path)?;
         opening.disk().rename(&log, &keep.free_name(opening.disk(), segment)?)?;

@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use deletion::{DirKind, Reason, delete_file};
 use record::Offset;
 
 use super::context::{RecoveryContext, RecoverySyncMode};
@@ -31,10 +32,7 @@ pub(crate) fn set_aside(dir: &LogDir, segment: &Segment, kept: &Path) -> io::Res
     disk.rename(&path(files::LOG), kept)?;
     // The new name is durable before the caller syncs the old directory, so the file always has a name.
     disk.sync_dir(kept.parent().expect("the path is one in a directory"))?;
-    match disk.remove_file(&path(files::DAMAGE)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed,
-    }
+    delete_file(disk, DirKind::Log, &path(files::DAMAGE), &Reason::Outdated)
 }
 
 /// Returns the log of `segment`, which is open already, in the form that the functions of recovery take.

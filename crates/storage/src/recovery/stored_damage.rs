@@ -11,6 +11,8 @@
 
 use std::io;
 
+use deletion::{DirKind, Reason, delete_file};
+
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::quarantine;
@@ -55,7 +57,7 @@ pub(super) fn remember(
     let path = files::path(opening.path, segment.base_offset, files::DAMAGE);
     if found.is_empty() {
         return match listing.has_damage_file(segment.base_offset) {
-            true => opening.disk().remove_file(&path),
+            true => delete_file(opening.disk(), DirKind::Log, &path, &Reason::Outdated),
             false => Ok(()),
         };
     }

@@ -14,6 +14,7 @@
 
 use std::io;
 
+use deletion::Reason;
 use host::OpenMode;
 use record::Offset;
 
@@ -43,11 +44,12 @@ pub(super) fn settle(opening: RecoveryContext<'_>, listing: &LogFileListing) -> 
     // Without its batches, an index belongs to a replacement that had not begun.
     let has_batches = |name: &&String| of_kind(".log.swap").any(|log| number(log) == number(name));
     for name in of_kind(".swap").filter(|name| !has_batches(name)) {
-        opening.disk().remove_file(&opening.path.join(name))?;
+        opening.delete(name, &Reason::Unfinished)?;
     }
-    for end in [".tmp", ".cleaned", ".deleted"] {
+    for (end, reason) in [(".tmp", Reason::Unfinished), (".cleaned", Reason::Unfinished), (".deleted", Reason::Retired)]
+    {
         for name in of_kind(end).filter(|_| end != ".deleted" || !keep_deleted) {
-            opening.disk().remove_file(&opening.path.join(name))?;
+            opening.delete(name, &reason)?;
         }
     }
     Ok(!listing.unfinished.is_empty())
@@ -74,12 +76,8 @@ fn complete(
     opening.dir.watch_sync(opening.disk().sync_dir(opening.path))?;
     let replaced = |offset: &&Offset| **offset > base_offset && **offset < extent.next_offset;
     for offset in listing.logs.iter().filter(replaced) {
-        for extension in [files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_NOTE, files::TXN_INDEX, files::LOG] {
-            match opening.disk().remove_file(&files::path(opening.path, *offset, extension)) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                removed => removed?,
-            }
-        }
+        let extensions = [files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_NOTE, files::TXN_INDEX, files::LOG];
+        files::delete(opening.disk(), opening.path, *offset, &extensions, &Reason::Compaction)?;
     }
     // The replaced segments are gone durably before the file loses its suffix, or two segments would overlap.
     opening.dir.watch_sync(opening.disk().sync_dir(opening.path))?;
@@ -100,7 +98,7 @@ fn siblings(listing: &LogFileListing, base_offset: Offset) -> impl Iterator<Item
 }
 
 fn remove_siblings(opening: RecoveryContext<'_>, listing: &LogFileListing, base_offset: Offset) -> io::Result<()> {
-    siblings(listing, base_offset).try_for_each(|name| opening.disk().remove_file(&opening.path.join(name)))
+    siblings(listing, base_offset).try_for_each(|name| opening.delete(name, &Reason::Unfinished))
 }
 
 fn number(name: &str) -> Option<Offset> {

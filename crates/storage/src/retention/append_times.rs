@@ -21,6 +21,7 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 
+use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
 use record::{Offset, Timestamp};
 
@@ -62,10 +63,7 @@ impl AppendTimes {
 
     /// Removes the file `append-times` in `dir`, the directory of a log, if it exists.
     pub(crate) fn remove(disk: &Disk, dir: &Path) -> io::Result<()> {
-        match disk.remove_file(&dir.join(files::APPEND_TIMES)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => removed,
-        }
+        delete_file(disk, DirKind::Log, &dir.join(files::APPEND_TIMES), &Reason::Outdated)
     }
 
     /// Corrects the file `append-times` in `dir`, the directory of a log, when the log is truncated to `end`. New

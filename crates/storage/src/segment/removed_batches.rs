@@ -12,6 +12,7 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use deletion::DirKind;
 use host::{Disk, File, OpenMode};
 use record::{Offset, crc32c};
 
@@ -106,7 +107,7 @@ impl TruncatedBatchesDir {
     /// Writes the bytes of `log` at the positions `range` to the file `path`, which gets its name only when it is
     /// complete.
     fn write(&self, disk: &Disk, log: &File, range: &Range<u32>, path: &Path) -> io::Result<()> {
-        files::copy_range(disk, log, range, &self.dir.join("copy.tmp"), path)?;
+        files::copy_range(disk, log, range, (DirKind::SetAside, &self.dir.join("copy.tmp")), path)?;
         disk.sync_dir(&self.dir)
     }
 }

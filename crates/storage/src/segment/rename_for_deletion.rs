@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use deletion::DirKind;
 use host::Disk;
 use record::Offset;
 
@@ -75,7 +76,7 @@ pub(crate) fn retire_keeping(
 /// that failed halfway for example.
 pub(crate) fn retired_before(disk: &Disk, dir: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = disk.read_dir(dir)?.into_iter();
-    let renamed = entries.filter(|entry| !entry.is_dir && entry.name.ends_with(files::DELETED));
+    let renamed = entries.filter(|entry| DirKind::Log.has(entry) && entry.name.ends_with(files::DELETED));
     Ok(renamed.map(|entry| dir.join(entry.name)).collect())
 }
 

@@ -16,6 +16,7 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use deletion::{DirKind, Reason, delete_file};
 use host::File;
 use record::{Offset, ProducerId, crc32c};
 
@@ -292,7 +293,7 @@ impl TransactionIndex {
             // No note is better than a wrong one.
             Err(error) if is_storage_full(&error) => {
                 self.noted.store(0, Ordering::Relaxed);
-                disk.remove_file(&path).or_else(|error| if is_loss(&error) { Ok(()) } else { Err(error) })
+                delete_file(disk, DirKind::Log, &path, &Reason::Outdated)
             }
             written => {
                 self.noted.store(entries, Ordering::Relaxed);

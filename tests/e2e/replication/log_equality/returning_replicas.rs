@@ -55,6 +55,7 @@ fn records_that_a_new_leader_lacks_are_moved_to_quarantine() {
     let node = nodes.node(old);
     assert_eq!(log_bytes(&node.data_dir().join(format!("quarantine/{topic}-0"))), before[common..]);
     assert!(node.stderr().contains("this replica has moved them to quarantine"));
+    assert!(node.stderr().contains(&format!(r#"from=1 before=2 reason="the leader, broker {new}, lacks them""#)));
     assert_eq!(metric(node, "ottla_follower_quarantines_total"), "1");
     let (code, said) = ended(node, &["cluster", "--check"]);
     assert!(code == Some(1) && said.contains(&format!("of topic `{topic}` lacks records")), "{said}");

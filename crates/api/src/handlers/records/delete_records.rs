@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use access::{Operation, Resource};
 use config::topic::CleanupPolicy;
+use deletion::Reason;
 use net::wake::Wake;
 use net::{DeferredResponse, Outbox};
 use partitions::error_codes::{append_failure, delete_records_failure};
@@ -46,8 +47,13 @@ pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut 
     let (node, responder, pool) = (Arc::clone(call.node), call.responder(), call.node.pools.blocking_work.clone());
     let deadline = Instant::now() + Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let deleting = Arc::clone(&node);
+    let reason = Reason::DeleteRecords {
+        principal: call.connection.principal.borrow().as_str().to_owned(),
+        client_id: call.client_id.to_owned(),
+        host: call.connection.host.trim_start_matches('/').to_owned(),
+    };
     let work = move || {
-        delete(&mut topics, &deleting);
+        delete(&mut topics, &deleting, &reason);
         topics
     };
     HandlerResult::Later(Box::pin(async move {
@@ -73,7 +79,7 @@ fn unique(topic: &DeleteRecordsTopic<'_>) -> Vec<DeleteRecordsPartition> {
 
 /// Deletes records in three steps: stores the new log start offsets, writes one checkpoint file for each log directory,
 /// and applies the offsets. After the checkpoint no crash brings the records back.
-fn delete(topics: &mut [TopicRecordsDeletion], node: &Node) {
+fn delete(topics: &mut [TopicRecordsDeletion], node: &Node, reason: &Reason) {
     let mut deletions: Vec<&mut PartitionRecordsDeletion> =
         topics.iter_mut().flat_map(|topic| &mut topic.partitions).collect();
     deletions.iter_mut().for_each(|deletion| deletion.note());
@@ -90,7 +96,7 @@ fn delete(topics: &mut [TopicRecordsDeletion], node: &Node) {
             noted.for_each(|deletion| deletion.result = Err(ErrorCode::KAFKA_STORAGE_ERROR));
         }
     }
-    deletions.iter_mut().for_each(|deletion| deletion.apply(node));
+    deletions.iter_mut().for_each(|deletion| deletion.apply(node, reason));
 }
 
 struct TopicRecordsDeletion {
@@ -142,9 +148,9 @@ impl PartitionRecordsDeletion {
 
     /// Moves the partition's log start offset, so that clients no longer see the deleted records. Files without later
     /// records are removed after `file.delete.delay.ms`.
-    fn apply(&mut self, node: &Node) {
+    fn apply(&mut self, node: &Node, reason: &Reason) {
         let (Some(partition), Ok(before)) = (&self.partition, self.result) else { return };
-        self.result = match partition.advance_start(before, Timestamp(node.clock.now_ms())) {
+        self.result = match partition.advance_start(before, Timestamp(node.clock.now_ms()), reason) {
             Ok(files) => {
                 let due = node.clock.monotonic().saturating_add(partition.file_delete_delay());
                 files.into_iter().for_each(|file| node.partitions.trash.add(file, due));

@@ -10,6 +10,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use deletion::{DirKind, Reason, delete_dir};
 use host::{DirLock, Disk, Rng};
 use rustix::fs::{Mode, mkdir};
 
@@ -46,13 +47,13 @@ impl TemporaryDir {
         self.path.join(NODES).join(id.to_string())
     }
 
-    /// Removes the directory. If that fails or is interrupted, [`remove_abandoned`] removes the rest of the data later.
+    /// Removes the directory, except for files that no node has written. If that fails or is interrupted,
+    /// [`remove_abandoned`] removes the rest of the data later.
     pub fn remove(self) -> io::Result<()> {
-        let disk = Disk::real();
-        match disk.remove_dir_all(&self.path.join(NODES)).and_then(|()| disk.remove_dir_all(&self.path)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => removed,
-        }
+        let (disk, nodes, reason) = (Disk::real(), self.path.join(NODES), Reason::TemporaryClusterEnded);
+        delete_dir(&disk, DirKind::TemporaryNodes, &nodes, &reason)?;
+        // Unknown files keep their directories in place, and were named already.
+        if disk.exists(&nodes)? { Ok(()) } else { delete_dir(&disk, DirKind::TemporaryCluster, &self.path, &reason) }
     }
 }
 

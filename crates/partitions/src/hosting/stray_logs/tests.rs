@@ -88,7 +88,7 @@ fn a_stray_is_kept_until_its_topic_exists_again_or_was_deleted() {
     assert_eq!(dirs.all()[1].topic_id("orders-0").unwrap(), None, "without a topic id, the whole log is verified");
     let (removed, strays) = handle_leftovers(&dirs, &known(&nothing, [ORDERS]), vec![stray()]);
     assert_eq!((removed.len(), strays), (1, 0));
-    assert!(removed[0].to_string_lossy().ends_with("-delete"));
+    assert!(removed[0].0.to_string_lossy().ends_with("-delete") && removed[0].1 == Reason::TopicDeleted);
 }
 
 #[test]

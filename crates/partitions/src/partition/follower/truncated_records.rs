@@ -11,6 +11,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use deletion::Reason;
 use record::planted::{self, Bug};
 use record::{LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 use replica::{InitialReplicaCopy, has_gap};
@@ -47,6 +48,7 @@ pub fn truncate(
     // The high watermark alone may be too low: after a crash it comes from an old checkpoint.
     let committed = high_watermark.max(copy.may_be_committed).max(noted).min(end);
     let was_compacted = start < end && log.dir().compacted_to(log.name())?.is_some_and(|compacted| compacted > to);
+    let reason = Reason::LeaderLacks(copy.leader);
     // Records that may have been acknowledged are never deleted: this replica may have their last copy.
     let mut removed = if (to.max(start) < committed || was_compacted) && !planted::is(Bug::NothingIsQuarantined) {
         let first = to.max(start);
@@ -54,14 +56,14 @@ pub fn truncate(
         let refutes = first < committed && log.epoch_at(first) < copy.doubtful_epoch;
         let (dir, files) = if refutes || first < high_watermark.min(end) {
             let note = LossNote { log: log.name().to_owned(), kind: LossKind::Truncated, end };
-            Arc::clone(log.dir()).note_loss(note, || log.truncate_to_quarantine(to))?
+            Arc::clone(log.dir()).note_loss(note, || log.delete_for(&reason).truncate_to_quarantine(to))?
         } else {
-            log.truncate_to_quarantine(to)?
+            log.delete_for(&reason).truncate_to_quarantine(to)?
         };
         copy.refuted_epoch = refutes.then_some(copy.doubtful_epoch).or(copy.refuted_epoch);
         RemovedSegmentFiles { files, quarantined: Some(dir), is_copied_anew: false }
     } else {
-        RemovedSegmentFiles::deleted(log.truncate_to(to)?)
+        RemovedSegmentFiles::deleted(log.delete_for(&reason).truncate_to(to)?)
     };
     let end = reader.end().offset;
     (copy.may_be_committed, copy.is_noted) = (copy.may_be_committed.min(end), false);
@@ -104,10 +106,10 @@ pub fn may_miss_deletions(
 pub fn copy_anew(log: &mut Log, copy: &mut FollowerState, start: Offset) -> Result<RemovedSegmentFiles, AppendError> {
     // Set first, because a failure may leave old segments behind.
     copy.may_have_previous = true;
-    let files = log.copy_anew(start)?;
+    let files = log.delete_for(&Reason::CopyAgain(copy.leader)).copy_anew(start)?;
     // The replica lacks committed records, whatever its cluster metadata says so far.
-    let FollowerState { doubtful_epoch, refuted_epoch, .. } = *copy;
-    *copy = FollowerState { doubtful_epoch, refuted_epoch, ..FollowerState::new(Offset(0)) };
+    let FollowerState { leader, doubtful_epoch, refuted_epoch, .. } = *copy;
+    *copy = FollowerState { leader, doubtful_epoch, refuted_epoch, ..FollowerState::new(Offset(0)) };
     Ok(RemovedSegmentFiles { files, quarantined: None, is_copied_anew: true })
 }
 

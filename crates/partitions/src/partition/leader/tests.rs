@@ -187,7 +187,7 @@ fn a_follower_never_shows_more_than_its_own_log() {
         high_watermark(&partition)
     };
     assert_eq!([0, 2, 1, 10].map(after), [0, 2, 2, 3]);
-    partition.log.with(|log| log.truncate_to(Offset(1))).unwrap().unwrap();
+    partition.log.with(|log| log.delete_for(&deletion::Reason::Unfinished).truncate_to(Offset(1))).unwrap().unwrap();
     assert_eq!(after(0), 1);
 }
 
@@ -243,7 +243,7 @@ fn records_are_deleted_when_all_living_followers_have_deleted_them() {
     let low = |is_alive: &dyn Fn(BrokerId) -> bool| partition.low_watermark(is_alive).0;
     assert_eq!(low(&|_| true), -1, "no follower has fetched yet");
     all_fetched(&partition, 1, 1);
-    partition.advance_start(Offset(1), NOW).unwrap();
+    partition.advance_start(Offset(1), NOW, &partition.retention()).unwrap();
     assert_eq!(low(&|_| true), 0);
     fetched(&partition, 2, 1, 1).unwrap();
     assert_eq!((low(&|_| true), low(&|id| id == BrokerId(2))), (0, 1));

@@ -1,6 +1,6 @@
 //! Keeps what a follower must remember between two responses of its leader.
 
-use record::{LeaderEpoch, Offset};
+use record::{BrokerId, LeaderEpoch, Offset};
 use replica::InitialReplicaCopy;
 
 /// The state of a replica beside its log. It changes only while the log is locked.
@@ -18,6 +18,8 @@ pub struct FollowerState {
     pub is_in_sync: bool,
     /// `false` once the log is known to have no old segments that wait for a new copy.
     pub may_have_previous: bool,
+    /// The broker that leads the partition, for which this replica deletes records; -1 without one.
+    pub leader: BrokerId,
     /// The leader epoch that began with the partition's latest doubtful election; [`LeaderEpoch::NONE`] without one.
     pub doubtful_epoch: LeaderEpoch,
     /// The leader epoch of a doubtful election whose leader has lacked records of this replica.
@@ -33,6 +35,7 @@ impl FollowerState {
             fresh: None,
             is_in_sync: false,
             may_have_previous: true,
+            leader: BrokerId::NONE,
             doubtful_epoch: LeaderEpoch::NONE,
             refuted_epoch: None,
         }

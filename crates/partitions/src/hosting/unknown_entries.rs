@@ -1,0 +1,41 @@
+//! Decides which directories in a log directory only look like logs of this cluster. A start leaves them as they are.
+
+use std::io;
+
+use record::Uuid;
+use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
+
+use super::stray_logs::{KnownTopics, LogMetadataMatch};
+
+/// Returns whether the log `name` of the topic `id` is one that somebody has put into `dir`: a log of another cluster,
+/// or a copy under another name.
+pub fn is_unknown_log(dir: &LogDir, known: &KnownTopics<'_>, name: &str, id: Uuid) -> io::Result<bool> {
+    match known.owner(name, id) {
+        LogMetadataMatch::Partition | LogMetadataMatch::OtherBrokers => Ok(false),
+        // The name of a deleted topic is known only while the topic is kept.
+        LogMetadataMatch::DeletedTopic if known.image().deleted_topics().by_id(id).is_some() => Ok(false),
+        LogMetadataMatch::DeletedTopic => Ok(!dir.has_used(name)? && !dir.was_just_created(name, id)?),
+        // A log that a broker has used here is this cluster's, whatever the metadata has lost.
+        LogMetadataMatch::Unknown => Ok(known.topic_of(name) != Some(id) && !dir.has_used(name)?),
+    }
+}
+
+/// Returns whether the directory `leftover` in `dir` holds no log, or a log whose topic this cluster doesn't know.
+/// `kept` are the deleted topics that `dir` has kept.
+pub fn is_unknown_leftover(
+    dir: &LogDir,
+    known: &KnownTopics<'_>,
+    kept: &[Uuid],
+    leftover: &LeftoverPartitionDir,
+) -> io::Result<bool> {
+    let may_be_foreign = match leftover.kind {
+        LeftoverPartitionDirKind::Stray => false,
+        // Apache Kafka leaves the logs of topics whose deletion its metadata log no longer has.
+        LeftoverPartitionDirKind::Deleted => !dir.has_foreign_logs(),
+        LeftoverPartitionDirKind::Future => true,
+    };
+    match dir.topic_id(&leftover.name)? {
+        Some(id) => Ok(may_be_foreign && !known.contains(id) && !kept.contains(&id)),
+        None => dir.holds_only_unknown(&leftover.name),
+    }
+}
