@@ -212,6 +212,18 @@ groups:
             Producers wait for this disk. Look for other programs that use it, move partitions, set quotas, or use a
             faster disk. With ottla.slow.disk.ms=0 this alert always fires, so remove it then.
 
+      - alert: OttlaBackupOld
+        expr: min by (job) (ottla_backup_age_seconds) > 26 * 3600
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The last complete backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old.
+          description: >-
+            Check that `ottla backup` still runs. `ottla backup list DIR` says what its runs lack. If the cluster needs
+            no more backups, run `ottla config alter --group ottla-backup --unset ottla.last.complete.backup.ms`.
+
   - name: ottla-process
     rules:
       - alert: OttlaFileDescriptorsLow

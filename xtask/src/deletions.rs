@@ -6,7 +6,7 @@ use crate::tokens::{is_mark, is_word, line, windows};
 use crate::{SourceFile, Violation, Workspace};
 
 /// The code that may call all of [`CALLS`].
-const EXEMPT: [&str; 3] = ["crates/host/", "crates/deletion/", "crates/backup/src/directory.rs"];
+const EXEMPT: [&str; 2] = ["crates/host/", "crates/deletion/"];
 
 /// The functions that remove or cut a file, or that store a log start offset.
 const CALLS: [&str; 11] = [

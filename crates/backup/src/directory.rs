@@ -1,20 +1,21 @@
-//! The files of a backup: `manifest.json`, and `topics/TOPIC_ID/PARTITION-OFFSET-RUN.batches`.
+//! The files of a backup: `manifest.json`, `topics/TOPIC_ID/PARTITION-OFFSET-RUN.batches`, and `runs/RUN.json`.
 
-use std::collections::HashSet;
+mod names;
+mod removal;
+
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use host::{DirLock, Disk, OpenMode};
-use record::{PartitionIndex, TopicId};
+use record::{BatchHeader, HEADER_LEN, PartitionIndex, TopicId};
 
 use crate::error::BackupError;
 use crate::manifest::{DataFile, Manifest, TopicCopy};
+use names::{HARMLESS, MANIFEST, RUNS, TOPICS};
+use removal::Entries;
 
-const MANIFEST: &str = "manifest.json";
-const TOPICS: &str = "topics";
-const EXTENSION: &str = ".batches";
-/// The names of the entries that a directory may contain and still count as empty.
-const HARMLESS: [&str; 3] = [".lock", "manifest.json.tmp", "lost+found"];
+/// The unit in bytes in which common filesystems give space to files.
+const BLOCK_BYTES: u64 = 4096;
 /// The largest size of a manifest in bytes, which is enough for several million data files.
 const MANIFEST_BYTES_MAX: u64 = 1 << 30;
 
@@ -32,11 +33,15 @@ pub struct BackupDir {
 /// # Errors
 /// The directory has no backup, or the manifest is damaged or can't be read.
 pub fn read_manifest(disk: &Disk, path: &Path) -> Result<Manifest, BackupError> {
-    let file = path.join(MANIFEST);
-    match disk.metadata_len(&file) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Err(BackupError::NoBackup(path.to_owned())),
-        Ok(len) if len > MANIFEST_BYTES_MAX => Err(BackupError::damaged(&file, "it is too large")),
-        _ => Manifest::decode(&disk.read(&file).map_err(BackupError::at(&file))?, &file),
+    read_manifest_file(disk, &path.join(MANIFEST))?.ok_or_else(|| BackupError::NoBackup(path.to_owned()))
+}
+
+/// Returns the manifest in `file`; `None` if the file is missing.
+fn read_manifest_file(disk: &Disk, file: &Path) -> Result<Option<Manifest>, BackupError> {
+    match disk.metadata_len(file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Ok(len) if len > MANIFEST_BYTES_MAX => Err(BackupError::damaged(file, "it is too large")),
+        _ => Manifest::decode(&disk.read(file).map_err(BackupError::at(file))?, file).map(Some),
     }
 }
 
@@ -92,18 +97,63 @@ impl BackupDir {
         file: &DataFile,
         bytes: &[u8],
     ) -> Result<(), BackupError> {
-        let path = self.file_path(topic, partition, file);
+        self.write_new(&self.file_path(topic, partition, file), bytes)
+    }
+
+    /// Stores the state of the run that made `manifest`, durably. The file counts once a manifest lists that run.
+    pub fn write_run(&self, manifest: &Manifest) -> Result<(), BackupError> {
+        let mut state = Manifest { earlier_runs: Vec::new(), ..manifest.clone() };
+        state.topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(|partition| partition.files.clear());
+        self.write_new(&self.run_path(manifest.run), &state.encode())?;
+        let dirs = [self.path.join(RUNS), self.path.clone()];
+        dirs.iter().try_for_each(|dir| self.disk.sync_dir(dir).map_err(BackupError::at(dir)))
+    }
+
+    fn write_new(&self, path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
         let write = || {
-            self.disk.create_dir_all(&self.topic_dir(topic))?;
+            self.disk.create_dir_all(&parent_of(path))?;
             // The present run may have written the name already, before it began to copy the partition anew.
-            if self.disk.exists(&path)? {
-                self.disk.remove_file(&path)?;
+            if self.disk.exists(path)? {
+                removal::remove_file(&self.disk, path)?;
             }
-            let opened = self.disk.open(&path, OpenMode::CreatePrivate)?;
+            let opened = self.disk.open(path, OpenMode::CreatePrivate)?;
             opened.write_all_at(bytes, 0)?;
             opened.sync_data()
         };
-        write().map_err(BackupError::at(&path))
+        write().map_err(BackupError::at(path))
+    }
+
+    /// Returns the manifest of the earlier run with the number `run`, which lists no data files.
+    pub fn read_run(&self, run: u32) -> Result<Manifest, BackupError> {
+        let path = self.run_path(run);
+        match read_manifest_file(&self.disk, &path)? {
+            Some(state) if state.run == run => Ok(state),
+            Some(_) => Err(BackupError::damaged(&path, "it is of another run")),
+            None => Err(BackupError::damaged(&path, "it is missing")),
+        }
+    }
+
+    /// Returns the size in bytes of the file of the earlier run with the number `run`; 0 if the file is missing.
+    pub fn run_bytes(&self, run: u32) -> u64 {
+        self.disk.metadata_len(&self.run_path(run)).unwrap_or(0)
+    }
+
+    /// Returns the headers of the batches in a data file, and reads each only when it is needed. Checks no checksum,
+    /// and ends early at an error, so the result is only good for estimates.
+    pub fn headers(
+        &self,
+        topic: TopicId,
+        partition: PartitionIndex,
+        file: &DataFile,
+    ) -> impl Iterator<Item = BatchHeader> + use<> {
+        let (opened, mut position) = (self.disk.open(&self.file_path(topic, partition, file), OpenMode::Read).ok(), 0);
+        std::iter::from_fn(move || {
+            let mut bytes = [0; HEADER_LEN];
+            opened.as_ref()?.read_exact_at(&mut bytes, position).ok()?;
+            let header = Some(BatchHeader::decode(&bytes)).filter(|header| header.batch_length > 0)?;
+            position += header.total_len() as u64;
+            Some(header)
+        })
     }
 
     /// Returns the content of a data file. Fails if the content doesn't match `file`, its description in the manifest.
@@ -138,7 +188,7 @@ impl BackupDir {
         }
     }
 
-    /// Makes `manifest` the content of the backup, durably, and then removes the data files that it doesn't name.
+    /// Makes `manifest` the content of the backup, durably, and then removes the files that it doesn't name.
     pub fn commit(&self, manifest: &Manifest) -> Result<(), BackupError> {
         let has_new_files = |topic: &&TopicCopy| topic.files().any(|(_, file)| file.run == manifest.run);
         let mut changed: Vec<_> =
@@ -162,47 +212,60 @@ impl BackupDir {
         self.disk.write_private(&path, &bytes).map_err(BackupError::at(&path))
     }
 
-    /// Removes the data files that `manifest` doesn't name, and no other files. `manifest` must be the stored manifest.
-    pub fn remove_unused_files(&self, manifest: &Manifest) -> Result<(), BackupError> {
-        let of_topics = manifest.topics.iter().flat_map(|topic| topic.files().map(|file| (topic.id, file)));
-        let used: HashSet<PathBuf> = of_topics.map(|(id, (index, file))| self.file_path(id, index, file)).collect();
-        let remove = || {
-            // If a process died before its manifest was durable, a power failure could bring back an older manifest.
-            self.disk.sync_dir(&self.path)?;
-            if !self.subdirectories(&self.path)?.iter().any(|name| name == TOPICS) {
-                return Ok(());
+    /// Commits `pruned`, which differs from the stored manifest only in that it names fewer files. If the disk has no
+    /// room for a second manifest, removes the files first. After a crash, the stored manifest then names missing
+    /// files until the same files are pruned again.
+    pub fn commit_pruned(&self, pruned: &Manifest) -> Result<(), BackupError> {
+        let is_full = |error: &io::Error| matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded);
+        match self.write_manifest(pruned) {
+            Err(BackupError::Io { source, .. }) if is_full(&source) && self.makes_room(pruned)? => {
+                self.remove_unused_files(pruned)?;
+                // Some filesystems give the space of removed files back only with the next commit of their journal.
+                self.disk.sync_dir(&self.path).map_err(BackupError::at(&self.path))?;
+                self.write_manifest(pruned)
             }
-            let names = self.subdirectories(&self.path.join(TOPICS))?;
-            let mut ids = names.iter().filter_map(|name| name.parse::<TopicId>().ok());
-            ids.try_for_each(|id| self.remove_unused_in(&self.topic_dir(id), &used))
-        };
-        remove().map_err(BackupError::at(&self.path))
+            written => written.and_then(|()| self.remove_unused_files(pruned)),
+        }
     }
 
-    /// Returns the names of the directories in `path`, without links, which could lead out of the backup.
-    fn subdirectories(&self, path: &Path) -> io::Result<Vec<String>> {
-        Ok(self.disk.read_dir(path)?.into_iter().filter(|entry| entry.is_dir).map(|entry| entry.name).collect())
-    }
-
-    fn remove_unused_in(&self, dir: &Path, used: &HashSet<PathBuf>) -> io::Result<()> {
-        let mut is_empty = true;
-        for entry in self.disk.read_dir(dir)? {
-            let path = dir.join(&entry.name);
-            if !entry.is_dir && entry.name.ends_with(EXTENSION) && !used.contains(&path) {
-                self.disk.remove_file(&path)?;
-            } else {
-                is_empty = false;
+    /// Returns whether the removal of the files that `manifest` doesn't name frees enough space to store `manifest`.
+    fn makes_room(&self, manifest: &Manifest) -> Result<bool, BackupError> {
+        let mut blocks = 0;
+        for path in self.entries(manifest)?.unused {
+            // A snapshot by `cp -al` keeps the space of a file in use.
+            if self.disk.link_count(&path).map_err(BackupError::at(&path))? == 1 {
+                blocks += self.disk.metadata_len(&path).map_err(BackupError::at(&path))?.div_ceil(BLOCK_BYTES);
             }
         }
-        if is_empty { self.disk.remove_dir_all(dir) } else { Ok(()) }
+        Ok(blocks * BLOCK_BYTES >= manifest.encode().len() as u64)
+    }
+
+    /// Removes the files of the backup that `manifest` doesn't name, and no other files.
+    pub fn remove_unused_files(&self, manifest: &Manifest) -> Result<(), BackupError> {
+        // If a process died before its manifest was durable, a power failure could bring back an older manifest.
+        self.disk.sync_dir(&self.path).map_err(BackupError::at(&self.path))?;
+        self.entries(manifest)?.remove_unused(&self.disk)
+    }
+
+    /// Returns the paths of the files and directories that are not the backup's own.
+    pub fn foreign_files(&self, manifest: &Manifest) -> Result<Vec<PathBuf>, BackupError> {
+        Ok(self.entries(manifest)?.foreign)
+    }
+
+    fn entries(&self, manifest: &Manifest) -> Result<Entries, BackupError> {
+        Entries::list(&self.disk, &self.path, manifest).map_err(BackupError::at(&self.path))
     }
 
     fn topic_dir(&self, topic: TopicId) -> PathBuf {
-        self.path.join(TOPICS).join(topic.to_string())
+        names::topic_dir(&self.path, topic)
     }
 
     fn file_path(&self, topic: TopicId, partition: PartitionIndex, file: &DataFile) -> PathBuf {
-        self.topic_dir(topic).join(format!("{partition}-{:020}-{}{EXTENSION}", file.start.0, file.run))
+        self.topic_dir(topic).join(names::of_data_file(partition, file))
+    }
+
+    fn run_path(&self, run: u32) -> PathBuf {
+        self.path.join(RUNS).join(names::of_run_file(run))
     }
 }
 

@@ -69,12 +69,12 @@ pub enum BackupError {
     /// The topic with this name has no id, because the brokers don't support topic ids (KIP-516).
     #[error("topic `{0}` has no id; a backup needs brokers with topic ids (KIP-516)")]
     NoTopicId(String),
-    /// The partition had no leader at the start of the run.
-    #[error("{0} has no leader")]
-    NoLeader(TopicPartition),
     /// The topics exist in the cluster, and are not unfinished restores of the same copies.
     #[error("the cluster has these topics already: {}", .0.join(", "))]
     TopicsExist(Vec<String>),
+    /// The topic with this name is the unfinished restore of another copy, or of one with other options.
+    #[error("topic `{0}` is an unfinished restore of another copy or with other options, and serves no clients")]
+    OtherRestore(String),
     /// Several copies would be restored to the topic with this name.
     #[error("several copies would be restored to topic `{0}`")]
     SameTarget(String),

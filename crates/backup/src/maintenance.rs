@@ -1,14 +1,14 @@
 //! Work on a backup that needs no cluster: verifying it, and removing what the cluster no longer has.
 
 use std::collections::HashMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use host::Disk;
-use record::{Offset, PartitionIndex, TopicId};
+use record::{Offset, PartitionIndex, Timestamp, TopicId};
 
 use crate::directory::BackupDir;
 use crate::error::BackupError;
-use crate::manifest::{CopyState, DataFile, Manifest};
+use crate::manifest::{CopyState, DataFile, Manifest, TopicCopy};
 use crate::progress::Progress;
 
 /// The result of [`verify`].
@@ -16,7 +16,7 @@ use crate::progress::Progress;
 pub struct Verification {
     /// The manifest, whose checksum is right.
     pub manifest: Manifest,
-    /// The data files that are damaged, missing or unreadable, each with the label of its topic's copy.
+    /// The files that are damaged, missing or unreadable, each with the label of its topic's copy or of its run.
     pub damaged: Vec<(String, BackupError)>,
 }
 
@@ -37,6 +37,9 @@ pub fn verify(disk: &Disk, path: &Path, progress: &Progress) -> Result<Verificat
             progress.advance(file.bytes.into(), file.bytes.into());
         }
     }
+    for earlier in &manifest.earlier_runs {
+        damaged.extend(dir.read_run(earlier.run).err().map(|error| (format!("run {}", earlier.run), error)));
+    }
     Ok(Verification { manifest, damaged })
 }
 
@@ -49,40 +52,77 @@ pub struct Pruning {
     pub losses: Vec<(String, u64)>,
     /// The number of bytes that become free. Copies of one topic may share files.
     pub freed_bytes: u64,
+    /// The number of earlier runs whose offsets, settings, users and ACLs are removed.
+    pub runs: usize,
+    /// The files and directories that are not the backup's own, and stay.
+    pub foreign_files: Vec<PathBuf>,
+}
+
+/// The data that a [`Pruning`] removes.
+#[derive(Clone, Debug)]
+pub enum PruneTarget {
+    /// The files of current topics whose records all lie below the log start offset in the cluster.
+    Expired,
+    /// The copies with these labels.
+    Copies(Vec<String>),
+    /// The offsets, settings, users and ACLs of the earlier runs that began before this time.
+    RunsBefore(Timestamp),
 }
 
 impl Pruning {
-    /// Plans to remove the copies that `labels` name. Without labels, plans to remove the files of current topics whose
-    /// records all lie below the log start offset in the cluster.
+    /// Plans to remove `target` from the backup in `path`.
     ///
     /// # Errors
     /// The backup can't be opened, or lacks one of the copies.
-    pub fn prepare(disk: &Disk, path: &Path, labels: &[String]) -> Result<Pruning, BackupError> {
+    pub fn prepare(disk: &Disk, path: &Path, target: &PruneTarget) -> Result<Pruning, BackupError> {
         let (dir, manifest) = BackupDir::open(disk, path, false)?;
         let (mut pruned, mut losses) = (manifest.clone(), Vec::new());
-        for label in labels {
-            let named = manifest.find(label).ok_or_else(|| BackupError::NotInBackup(label.clone()))?;
-            pruned.topics.retain(|topic| topic != named);
-            losses.push((named.label(), named.bytes()));
-        }
-        for topic in pruned.topics.iter_mut().filter(|topic| labels.is_empty() && topic.state == CopyState::Current) {
-            let before = topic.bytes();
-            for partition in &mut topic.partitions {
-                partition.files = partition.files_from(partition.start).to_vec();
+        match target {
+            PruneTarget::Expired => {
+                let current = pruned.topics.iter_mut().filter(|topic| topic.state == CopyState::Current);
+                losses.extend(current.filter_map(drop_expired_files));
             }
-            losses.extend((topic.bytes() < before).then(|| (topic.label(), before - topic.bytes())));
+            PruneTarget::Copies(labels) => {
+                for label in labels {
+                    let named = manifest.find(label).ok_or_else(|| BackupError::NotInBackup(label.clone()))?;
+                    pruned.topics.retain(|topic| topic != named);
+                    pruned.left_out.extend((named.state == CopyState::Current).then(|| named.name.clone()));
+                    losses.push((named.label(), named.bytes()));
+                }
+            }
+            PruneTarget::RunsBefore(time) => pruned.earlier_runs.retain(|earlier| earlier.time >= *time),
         }
-        let freed_bytes = stored_bytes(&manifest).saturating_sub(stored_bytes(&pruned));
-        Ok(Pruning { dir, pruned, losses, freed_bytes })
+        let runs: Vec<_> = manifest.earlier_runs.iter().filter(|run| !pruned.earlier_runs.contains(run)).collect();
+        let run_bytes: u64 = runs.iter().map(|earlier| dir.run_bytes(earlier.run)).sum();
+        Ok(Pruning {
+            freed_bytes: stored_bytes(&manifest).saturating_sub(stored_bytes(&pruned)) + run_bytes,
+            runs: runs.len(),
+            foreign_files: dir.foreign_files(&manifest)?,
+            dir,
+            pruned,
+            losses,
+        })
     }
 
-    /// Removes the data. After a crash, the backup has either all of the data or none. Blocks.
+    /// Removes the data. After a crash, the backup has either all of the data or none, unless its disk was full: then
+    /// files may be missing until the same data is pruned again. Blocks.
     ///
     /// # Errors
     /// The manifest can't be written, or a file can't be removed.
     pub fn execute(&self) -> Result<(), BackupError> {
-        self.dir.commit(&self.pruned)
+        self.dir.commit_pruned(&self.pruned)
     }
+}
+
+/// Takes the files below the log start offsets out of `topic`. Returns its label and their size, if there are any.
+fn drop_expired_files(topic: &mut TopicCopy) -> Option<(String, u64)> {
+    let before = topic.bytes();
+    for (start, partition) in topic.consistent_starts().into_iter().zip(&mut topic.partitions) {
+        let expired = partition.files.len() - partition.files_from(start).len();
+        let last = partition.files.drain(..expired).next_back();
+        partition.missed_end = last.map_or(partition.missed_end, |file| file.end.max(partition.missed_end));
+    }
+    (topic.bytes() < before).then(|| (topic.label(), before - topic.bytes()))
 }
 
 /// Returns the size of all data files in bytes. A file that several copies share counts once.

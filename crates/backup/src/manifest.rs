@@ -24,6 +24,41 @@ pub struct Manifest {
     pub topics: Vec<TopicCopy>,
     /// The state of the cluster that belongs to no topic.
     pub cluster: ClusterState,
+    /// The time by which the latest run had read everything but the records; `None` for a run of Ottla 0.16 or earlier.
+    pub read_by: Option<Timestamp>,
+    /// The topics that the latest run which tried could not copy, sorted by name.
+    pub failures: Vec<FailedTopic>,
+    /// The names of the cluster's topics that have no copy because the options of the runs left them out.
+    pub left_out: Vec<String>,
+    /// `true` if the user of the latest run may not describe all topics, so that the cluster may have further ones.
+    pub has_limited_rights: bool,
+    /// The name of the schema registry's topic, if the cluster has that topic.
+    pub schema_topic: Option<String>,
+    /// `true` if only open transactions have kept the offsets of the latest run from being consistent. A later run
+    /// that reaches the high watermarks of the latest run makes them so.
+    pub is_cut_pending: bool,
+    /// The earlier runs whose state the backup has, from the oldest to the newest.
+    pub earlier_runs: Vec<EarlierRun>,
+}
+
+/// A topic that a run could not copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FailedTopic {
+    /// The name of the topic.
+    pub name: String,
+    /// The text of the error.
+    pub reason: String,
+}
+
+/// A run before the latest one. A file of its own has its manifest, without the lists of data files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EarlierRun {
+    /// The number of the run.
+    pub run: u32,
+    /// The time at which the run began.
+    pub time: Timestamp,
+    /// The time by which the run had read everything but the records.
+    pub read_by: Timestamp,
 }
 
 /// The copy of one topic, with its configs and the offsets of its groups.
@@ -47,8 +82,25 @@ pub struct TopicCopy {
     pub defaults: BTreeMap<String, String>,
     /// The partitions, in the order of their numbers.
     pub partitions: Vec<PartitionCopy>,
-    /// The offsets of groups in the topic, sorted by group.
+    /// The offsets of groups in the topic. The backup has all records that the groups wrote before these commits.
     pub offsets: Vec<GroupOffset>,
+    /// The age of `offsets` if they are older than the copy, and the latest offsets.
+    pub held: Option<HeldOffsets>,
+    /// `true` if a run has added to the copy while the topic wasn't compacted; `None` if a run before 0.17 may have.
+    pub was_uncompacted: Option<bool>,
+    /// `true` if the copy was replaced only because a compaction had made it obsolete.
+    pub is_superseded: bool,
+}
+
+/// The state of a copy whose groups keep older offsets than those that the run has read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HeldOffsets {
+    /// The start time of the run that read [`TopicCopy::offsets`]; `None` if these are the log start offsets.
+    pub time: Option<Timestamp>,
+    /// The log start offset of each partition that belongs to [`TopicCopy::offsets`].
+    pub starts: Vec<Offset>,
+    /// The offsets that were read last. The backup may lack records that the groups wrote before these commits.
+    pub latest: Vec<GroupOffset>,
 }
 
 /// The relation of a [`TopicCopy`] to the cluster.
@@ -69,6 +121,10 @@ pub struct PartitionCopy {
     pub start: Offset,
     /// The offset up to which the log was read, at most the last stable offset.
     pub end: Offset,
+    /// The high watermark that the run has read. An open transaction keeps `end` below it.
+    pub high_watermark: Offset,
+    /// The offset after the last records that were deleted before their copy, or pruned; 0 if there are none.
+    pub missed_end: Offset,
     /// The last batch that was read, which the next run looks for in the cluster; `None` without batches.
     pub last_batch: Option<LastBatch>,
     /// `true` if a compaction may have removed tombstones before they were read. The next run then copies anew.
@@ -168,6 +224,16 @@ impl Manifest {
         let named = self.topics.iter().filter(|copy| copy.name == label || copy.label() == label);
         named.max_by_key(|copy| (copy.state == CopyState::Current, copy.time))
     }
+
+    /// Returns the copies that the next run continues.
+    pub fn current(&self) -> impl Iterator<Item = &TopicCopy> {
+        self.topics.iter().filter(|copy| copy.state == CopyState::Current)
+    }
+
+    /// Returns the entry for the latest run in the `earlier_runs` of the next one.
+    pub(crate) fn latest_run(&self) -> EarlierRun {
+        EarlierRun { run: self.run, time: self.time, read_by: self.read_by.unwrap_or(self.time) }
+    }
 }
 
 impl TopicCopy {
@@ -179,6 +245,23 @@ impl TopicCopy {
     /// Returns the value that the topic had for `key`, a config for retention or compaction.
     pub fn config(&self, key: &str) -> Option<&str> {
         self.configs.get(key).or_else(|| self.defaults.get(key)).map(String::as_str)
+    }
+
+    /// Returns whether the topic was compacted when the copy was read last.
+    pub fn is_compacted(&self) -> bool {
+        has_policy(self.config("cleanup.policy"), "compact")
+    }
+
+    /// Returns the offsets of groups that were read last, which may be ahead of the records that the groups wrote.
+    pub fn latest_offsets(&self) -> &[GroupOffset] {
+        self.held.as_ref().map_or(&self.offsets, |held| &held.latest)
+    }
+
+    /// Returns the log start offset of each partition that belongs to [`TopicCopy::offsets`].
+    pub(crate) fn consistent_starts(&self) -> Vec<Offset> {
+        let held = |index: usize| self.held.as_ref().and_then(|held| held.starts.get(index).copied());
+        let start = |(index, of): (usize, &PartitionCopy)| held(index).map_or(of.start, |held| held.min(of.start));
+        self.partitions.iter().enumerate().map(start).collect()
     }
 
     /// Returns all data files of the topic, each with the number of its partition.

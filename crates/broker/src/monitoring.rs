@@ -1,5 +1,6 @@
 //! Shows the state of a node to operators: health checks, metrics for Prometheus, and the history of the last hour.
 
+mod backup_metrics;
 mod balancer_metrics;
 pub mod history_sampler;
 pub mod http_endpoints;

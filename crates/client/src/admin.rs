@@ -30,8 +30,8 @@ use wire::messages::create_topics::{
 
 pub use acls::{AccessDecision, AccessQuestion};
 pub use backup::{
-    BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition, ScramCredential,
-    UNFINISHED_RESTORE,
+    BACKUP_GROUP, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition,
+    LAST_COMPLETE_BACKUP, ScramCredential, UNFINISHED_RESTORE,
 };
 pub use balance::{
     BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,

@@ -71,12 +71,12 @@ pub use admin::{
     TransactionDescription, TransactionListing, UnreadRecords,
 };
 pub use admin::{
-    BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,
-    BalancerStatus, DEFAULT_COPY_RATE, MoveReason, NodeShare, PlannedMove, StopBlocker,
+    BACKUP_GROUP, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition,
+    LAST_COMPLETE_BACKUP, ScramCredential, UNFINISHED_RESTORE,
 };
 pub use admin::{
-    BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition, ScramCredential,
-    UNFINISHED_RESTORE,
+    BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,
+    BalancerStatus, DEFAULT_COPY_RATE, MoveReason, NodeShare, PlannedMove, StopBlocker,
 };
 pub use admin::{
     ClientActivity, ClientConnection, ClientFilter, ClientIdentity, ClientLoad, ClientMonitor, ClosedConnection,

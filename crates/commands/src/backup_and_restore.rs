@@ -3,3 +3,4 @@
 pub mod backup_command;
 mod common;
 pub mod restore_command;
+mod warnings;

@@ -30,6 +30,8 @@ pub enum DirKind {
     TemporaryNodes,
     /// The directory with the profiles of the command line.
     Profiles,
+    /// A directory of a backup, with the batches of a topic or the states of earlier runs.
+    Backup,
 }
 
 /// The extensions of a log's files whose names begin with an offset.
@@ -92,6 +94,7 @@ impl DirKind {
             DirKind::Certificates => matches!(name, "ca.pem" | "ca-key.pem" | "node.pem" | "server.pem"),
             DirKind::TemporaryCluster => name == ".lock",
             DirKind::Profiles => name.ends_with(".json"),
+            DirKind::Backup => name.ends_with(".batches") || name.strip_suffix(".json").is_some_and(is_number),
             DirKind::Quarantine | DirKind::TemporaryNodes => false,
         }
     }

@@ -36,6 +36,11 @@ pub fn delete_dir(disk: &Disk, kind: DirKind, path: &Path, reason: &Reason) -> i
     removed.map(drop)
 }
 
+/// Removes the directory `path` if it has no entries.
+pub fn delete_empty_dir(disk: &Disk, path: &Path) -> io::Result<()> {
+    if disk.read_dir(path)?.is_empty() { disk.remove_dir(path) } else { Ok(()) }
+}
+
 /// Cuts `file`, a segment of the log in the directory `path`, to `len` bytes if it is longer.
 pub fn delete_end(file: &File, path: &Path, len: u64, reason: &Reason) -> io::Result<()> {
     let bytes = file.len()?.saturating_sub(len);

@@ -18,7 +18,7 @@ mod reason;
 mod report;
 
 pub use dir_kind::{DirKind, is_log_name};
-pub use files::{delete_dir, delete_end, delete_file};
+pub use files::{delete_dir, delete_empty_dir, delete_end, delete_file};
 pub use reason::Reason;
 pub use report::{Deleted, report, report_sums, report_unknown};
 

@@ -26,6 +26,8 @@ pub enum Reason {
     StagedLogUnused,
     /// The user has asked to remove a profile of the command line.
     ProfileRemoved,
+    /// The manifest of a backup no longer names the file, after a run or a `prune`, or has never named it.
+    BackupOutdated,
     /// The process of a temporary cluster ends, or has ended.
     TemporaryClusterEnded,
 
@@ -67,6 +69,7 @@ impl fmt::Display for Reason {
             Reason::LogMoved => f.write_str("a move between log directories has left this copy unused"),
             Reason::StagedLogUnused => f.write_str("the fork or the undelete doesn't need this copy"),
             Reason::ProfileRemoved => f.write_str("the user has removed the profile"),
+            Reason::BackupOutdated => f.write_str("the backup no longer needs them"),
             Reason::TemporaryClusterEnded => f.write_str("the temporary cluster has ended"),
             Reason::Retention { ms, bytes: ..0 } => write!(f, "retention.ms={ms}"),
             Reason::Retention { ms: ..0, bytes } => write!(f, "retention.bytes={bytes}"),

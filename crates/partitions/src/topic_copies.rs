@@ -39,7 +39,7 @@ impl TopicCopies {
     /// afterwards shares nearly all bytes. A segment that can't be sealed is copied instead.
     pub fn seal(&self, view: &View, source: TopicId) {
         for partition in view.topic_by_id(source).into_iter().flat_map(|topic| topic.open_partitions()) {
-            let _ = partition.seal(Timestamp(self.clock.now_ms()));
+            let _ = partition.seal();
         }
     }
 
@@ -116,7 +116,7 @@ impl TopicCopies {
         let live = view.topic_by_id(source).and_then(|topic| topic.open_partition(target.index));
         // A segment with later records is copied anyway, and so is one that can't be sealed.
         if let Some(partition) = live.filter(|partition| partition.reader().end().offset <= prefix.end) {
-            let _ = partition.seal(Timestamp(self.clock.now_ms()));
+            let _ = partition.seal();
         }
         for _ in 0..ATTEMPTS {
             match self.source(view, source, target.index)?.stage(target, prefix, self.clock.monotonic()) {

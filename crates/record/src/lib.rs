@@ -48,7 +48,7 @@ pub use batch::header::{Attributes, BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC
 pub use batch::malformed_record::MalformedRecord;
 pub use batch::records::{Header, Headers, Record, RecordError, Records, RecordsOutline};
 pub use batch::remove_records::{StoredRecords, emptied};
-pub use batch::restored::{detach_from_cluster, placeholder_batch};
+pub use batch::restored::{detach_from_cluster, placeholder_batch, placeholder_marker};
 pub use batch::transaction_marker::{TransactionMarker, TransactionResult};
 pub use batch::{Batch, BatchError, Batches, batches};
 pub use codec::{CodecError, Compression, CompressionSetting, DecompressionLimits, compress, decompress};

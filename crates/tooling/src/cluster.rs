@@ -18,3 +18,4 @@ pub mod placement;
 pub mod problems;
 pub mod replication_summary;
 pub mod status_poll;
+mod unfinished_restores;

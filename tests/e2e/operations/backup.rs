@@ -1,12 +1,18 @@
 //! Tests of `ottla backup` and `ottla restore`.
 
+mod accidents;
+mod cuts;
+mod directories;
+mod earlier_release;
+mod early_clients;
 mod kills;
 mod later_runs;
 mod refusals;
 mod request_faults;
 
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -60,6 +66,19 @@ impl Backup {
     fn refused_restore(&self, broker: &Broker, options: &[&str]) -> (i32, String) {
         failure(broker, &[&["restore", &self.path], options].concat())
     }
+
+    /// Returns the path of the first data file.
+    fn data_file(&self) -> PathBuf {
+        let mut paths = tree(Path::new(&self.path)).into_keys();
+        Path::new(&self.path).join(paths.find(|path| path.extension().is_some_and(|end| end == "batches")).unwrap())
+    }
+}
+
+/// Returns the state of each copy by its label.
+fn states(backup: &Backup, broker: &Broker) -> Value {
+    let listed = objects(broker, &["backup", "list", &backup.path]);
+    let labels = fields(&listed, "topic", "label").into_iter().map(|label| label.as_str().unwrap().to_owned());
+    labels.zip(fields(&listed, "topic", "state")).collect()
 }
 
 fn objects(broker: &Broker, args: &[&str]) -> Vec<Value> {
@@ -102,11 +121,27 @@ fn write(broker: &Broker, topic: &str, partition: i32, values: &[&str]) {
     connection.produce(topic, partition, batch::encode(Identity::NONE, &records)).unwrap();
 }
 
+/// Appends `value` with the timestamp `time` to partition 0 of `topic`. All such records have the same key.
+fn put(broker: &Broker, topic: &str, time: i64, value: &str) {
+    let record = Record { key: Some("key".into()), ..Record::of(value) };
+    let mut connection = Connection::open(broker);
+    connection.await_leader(topic, 0);
+    connection.produce(topic, 0, batch::at(time, &batch::encode(Identity::NONE, &[record]))).unwrap();
+}
+
+fn now_ms() -> i64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as i64
+}
+
 /// Commits `offset` in partition 0 of `topic` for the group `readers` of a single broker.
 fn commit(broker: &Broker, topic: &str, offset: i64) {
+    commit_as(broker, "readers", topic, offset);
+}
+
+fn commit_as(broker: &Broker, group: &str, topic: &str, offset: i64) {
     let mut connection = Connection::open(broker);
-    crate::groups::find_coordinator(&mut connection, "readers");
-    let request = commit_request("readers", topic, 0, offset);
+    crate::groups::find_coordinator(&mut connection, group);
+    let request = commit_request(group, topic, 0, offset);
     assert_eq!(settled(|| connection.call(8, &request).topics[0].partitions[0].error_code), "None");
 }
 
@@ -144,7 +179,9 @@ fn a_restored_cluster_equals_the_original_for_a_read_committed_consumer_and_its_
     let plan = backup.restore(&target, &["--dry-run"]);
     assert_eq!(fields(&plan, "topic", "configs"), [json!({"max.message.bytes": "2000000", "retention.ms": "-1"})]);
     assert_eq!(Connection::open(&target).topics(), [""; 0]);
-    backup.restore(&target, &[]);
+    // The open transaction sets the groups of a first run back to the log start offsets.
+    assert_warns(&plan, "groups begin at the start of `orders`");
+    backup.restore(&target, &["--latest-offsets"]);
 
     assert_eq!(values(&target, "orders"), ["first", "second", "committed", "before a marker", "packed"]);
     assert_eq!(records(&target, "orders"), records(&source, "orders"));

@@ -32,7 +32,7 @@ pub struct RunContext {
 pub struct PartitionJob {
     pub run: Arc<RunContext>,
     pub partition: IdentifiedPartition,
-    /// The log start offset and the last stable offset at the start of the run.
+    /// The log start offset and the end of the stable records in the cut of the run.
     pub bounds: Range<Offset>,
     /// The copy to continue, with the start time of the run that last read the partition.
     pub earlier: Option<(PartitionCopy, Timestamp)>,
@@ -172,6 +172,7 @@ impl PartitionJob {
         if start > copy.end {
             let partition = self.partition.name.clone();
             copied.warnings.push(CopyWarning::Missed { partition, offsets: copy.end..start });
+            copy.missed_end = start;
         }
         (copy.start, copy.end) = (copy.start.max(start), copy.end.max(start));
     }

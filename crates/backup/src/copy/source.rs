@@ -1,25 +1,23 @@
-//! Reads everything that a run copies except for the records: topics, offsets of groups, and the ends of the logs.
-//!
-//! The offsets of groups are read before the ends. So no group has read a record that the backup lacks, unless it reads
-//! uncommitted ones.
+//! Reads everything that a run copies except for the records: the state of the cluster, the cut, and the configs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
+use std::time::Duration;
 
-use client::{
-    Admin, ConfigOrigin, ConfigResource, ErrorCode, Isolation, OffsetSpec, RequestError, Topic, TopicPartition,
-    UNFINISHED_RESTORE,
-};
-use record::{BrokerId, Offset, TopicId};
+use client::{Admin, ConfigOrigin, ConfigResource, ErrorCode, RequestError, Topic};
+use host::Clock;
+use record::{Offset, Timestamp, TopicId};
 
 use super::cluster_state::read_cluster_state;
-use super::groups::{OFFSETS_TOPIC, read_offsets};
 use super::options::CopyOptions;
 use super::warning::CopyWarning;
+use crate::cut::{Cut, OFFSETS_TOPIC, TopicCut, stable_ends};
 use crate::error::BackupError;
-use crate::manifest::{ClusterState, CopyState, GroupOffset, Manifest};
+use crate::manifest::{ClusterState, GroupOffset, Manifest};
 use crate::part::Part;
 
+/// The longest time for which a run waits for open transactions.
+const TRANSACTION_PATIENCE: Duration = Duration::from_secs(10);
 /// The configs that decide when records are removed. A restore keeps their values where its cluster has other defaults.
 const REMOVAL_CONFIGS: [&str; 5] =
     ["cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"];
@@ -32,8 +30,14 @@ const THROTTLED_REPLICAS: [&str; 2] =
 pub struct Source {
     /// The topics that the run copies.
     pub topics: Vec<SourceTopic>,
-    /// The ids of all topics of the cluster, and of those in the backup that the user may no longer describe.
-    pub topic_ids: BTreeSet<TopicId>,
+    /// The ids and names of the cluster's topics, and of those in the backup that the user may no longer describe.
+    pub listed: BTreeMap<TopicId, String>,
+    /// The high watermarks of the cut, also for the topics in the backup that this run leaves out.
+    pub high_watermarks: HashMap<TopicId, Vec<Offset>>,
+    /// The name of the schema registry's topic, if the cluster has that topic.
+    pub schema_topic: Option<String>,
+    /// The time by which the cut and the configs were read.
+    pub read_by: Timestamp,
     pub cluster: ClusterState,
     pub warnings: Vec<CopyWarning>,
     /// The topics that can't be read, with the reasons.
@@ -47,7 +51,7 @@ pub struct SourceTopic {
     pub replication_factor: i16,
     pub configs: BTreeMap<String, String>,
     pub defaults: BTreeMap<String, String>,
-    /// The log start offset and the last stable offset of each partition.
+    /// The offsets of each partition that the run copies: from the log start offset to the end of the stable records.
     pub bounds: Vec<Range<Offset>>,
     /// The offsets of groups; `None` if the run leaves them out.
     pub offsets: Option<Vec<GroupOffset>>,
@@ -56,45 +60,60 @@ pub struct SourceTopic {
 impl Source {
     /// Reads the state of the cluster. Parts that are left out get their values from `earlier`.
     pub async fn read(admin: &Admin, earlier: &Manifest, options: &CopyOptions) -> Result<Source, BackupError> {
-        let topics = select(admin.list_topics().await?, earlier, options)?;
+        let all = admin.list_topics().await?;
+        check_topics(&all, earlier, options)?;
         let mut source = Source::default();
         source.cluster = read_cluster_state(admin, &earlier.cluster, options, &mut source.warnings).await?;
-        let mut offsets = None;
-        if options.has(Part::Offsets) && !topics.is_empty() {
-            offsets = Some(read_offsets(admin).await.map_err(BackupError::of_part(Part::Offsets))?);
-        }
-        let mut has_waited_for_leader = false;
-        for topic in topics {
-            // With a broker down, each of its topics would otherwise cost a whole request timeout.
-            let offline = topic.partitions.iter().find(|one| has_waited_for_leader && one.leader == BrokerId::NONE);
-            if let Some(offline) = offline {
-                let name = TopicPartition { topic: topic.name.clone(), partition: offline.index };
-                source.failures.push((topic.name, BackupError::NoLeader(name)));
-                continue;
-            }
-            match SourceTopic::read(admin, &topic).await {
-                Ok(None) => source.warnings.push(CopyWarning::Unfinished(topic.name)),
-                Ok(Some(read)) => {
-                    match offsets.as_mut().map(|all| all.remove(&topic.name).unwrap_or(Ok(Vec::new()))).transpose() {
-                        Ok(offsets) => source.topics.push(SourceTopic { offsets, ..read }),
-                        // A new copy without the offset would replace the earlier one, which may have it.
-                        Err(refusal) => {
-                            source.failures.push((topic.name, BackupError::of_part(Part::Offsets)(refusal.into())));
-                        }
-                    }
-                }
-                Err(RequestError::Refused(refusal)) => {
-                    has_waited_for_leader |= refusal.code == ErrorCode::LEADER_NOT_AVAILABLE;
-                    source.failures.push((topic.name, refusal.into()));
-                }
-                Err(error) => return Err(error.into()),
-            }
-        }
+        // The groups of the chosen topics may write to other topics of the backup, so the cut covers those too.
+        let copied: BTreeSet<TopicId> = earlier.current().map(|copy| copy.id).collect();
+        let is_watched = |topic: &Topic| options.has(Part::Topics) && copied.contains(&topic.id);
+        let is_wanted = |topic: &Topic| is_copyable(topic) && (options.has_topic(&topic.name) || is_watched(topic));
+        let cut = Cut::read(admin, is_wanted, options.has(Part::Offsets)).await?;
+        let in_cut = cut.topics.iter().map(|of| of.topic.name.clone());
+        let names: BTreeSet<String> = all.into_iter().map(|topic| topic.name).chain(in_cut).collect();
+        source.add_topics(admin, cut, options).await?;
         // Offsets and configs were requested by name. They are those of another topic if one was created meanwhile.
-        source.topic_ids = admin.list_topics().await?.iter().map(|topic| topic.id).collect();
-        source.topics.retain(|topic| source.topic_ids.contains(&topic.id));
+        let listed = admin.list_topics().await?.into_iter().filter(is_copyable);
+        // A topic that was created after the cut is not missing from it.
+        let listed = listed.filter(|topic| names.contains(&topic.name) || copied.contains(&topic.id));
+        source.listed = listed.map(|topic| (topic.id, topic.name)).collect();
+        source.topics.retain(|topic| source.listed.contains_key(&topic.id));
         source.note_hidden_topics(admin, earlier, options).await?;
         Ok(source)
+    }
+
+    /// Adds the topics in `cut` that the run copies, after a wait for their open transactions.
+    async fn add_topics(&mut self, admin: &Admin, cut: Cut, options: &CopyOptions) -> Result<(), RequestError> {
+        let Cut { topics, failures, unfinished, schema_topic } = cut;
+        self.schema_topic = schema_topic;
+        self.high_watermarks = topics.iter().map(|of| (of.topic.id, of.high_watermarks.clone())).collect();
+        let unfinished = unfinished.into_iter().filter(|name| options.has_topic(name));
+        self.warnings.extend(unfinished.map(CopyWarning::Unfinished));
+        let failures = failures.into_iter().filter(|(name, _)| options.has_topic(name));
+        self.failures.extend(failures.map(|(name, refusal)| (name, refusal.into())));
+        let mut chosen = Vec::new();
+        // Before the wait, so that the configs are as old as the cut.
+        for of in topics.iter().filter(|of| options.has_topic(&of.topic.name)) {
+            match SourceTopic::read(admin, of, options).await {
+                Ok(topic) => chosen.push((of, topic)),
+                Err(BackupError::Request(error)) if !matches!(error, RequestError::Refused(_)) => return Err(error),
+                Err(error) => self.failures.push((of.topic.name.clone(), error)),
+            }
+        }
+        self.read_by = Timestamp(Clock::real().now_ms());
+        let cuts: Vec<&TopicCut> = chosen.iter().map(|(of, _)| *of).collect();
+        let mut ends = stable_ends(admin, &cuts, TRANSACTION_PATIENCE).await?;
+        for (of, mut topic) in chosen {
+            match ends.remove(&topic.id) {
+                Some(Ok(ends)) => {
+                    topic.bounds = of.starts.iter().zip(ends).map(|(start, end)| *start..end.max(*start)).collect();
+                    self.topics.push(topic);
+                }
+                Some(Err(refusal)) => self.failures.push((topic.name, refusal.into())),
+                None => self.failures.push((topic.name.clone(), BackupError::NoTopicId(topic.name))),
+            }
+        }
+        Ok(())
     }
 
     /// Reports the copied topics that the user may no longer describe as failures. The list of all topics lacks them,
@@ -105,8 +124,7 @@ impl Source {
         earlier: &Manifest,
         options: &CopyOptions,
     ) -> Result<(), RequestError> {
-        let current = earlier.topics.iter().filter(|copy| copy.state == CopyState::Current);
-        let unlisted = current.filter(|copy| !self.topic_ids.contains(&copy.id));
+        let unlisted = earlier.current().filter(|copy| !self.listed.contains_key(&copy.id));
         let unlisted: BTreeMap<&str, TopicId> = unlisted.map(|copy| (copy.name.as_str(), copy.id)).collect();
         // Each user who may describe all topics may describe the topic of the offsets, whether it exists or not.
         let names: Vec<&str> = unlisted.keys().copied().chain([OFFSETS_TOPIC]).collect();
@@ -116,7 +134,7 @@ impl Source {
                 (None, _) => {}
                 (Some(_), None) => self.warnings.push(CopyWarning::LimitedRights),
                 (Some(refusal), Some(id)) => {
-                    self.topic_ids.insert(*id);
+                    self.listed.insert(*id, name.clone());
                     self.failures.extend(options.has_topic(&name).then(|| (name, refusal.into())));
                 }
             }
@@ -131,53 +149,47 @@ impl SourceTopic {
         self.configs.get(key).or_else(|| self.defaults.get(key)).map(String::as_str)
     }
 
-    /// Reads the configs of `topic` and the offset ranges of its partitions; `None` if its restore is unfinished.
-    async fn read(admin: &Admin, topic: &Topic) -> Result<Option<SourceTopic>, RequestError> {
-        let (mut configs, mut defaults) = (BTreeMap::new(), BTreeMap::new());
+    /// Reads the configs of the topic of `cut`. The result has no bounds yet.
+    async fn read(admin: &Admin, cut: &TopicCut, options: &CopyOptions) -> Result<SourceTopic, BackupError> {
+        // A new copy without an offset would replace the earlier one, which may have it.
+        let offsets = cut.offsets.clone().map_err(|refusal| BackupError::of_part(Part::Offsets)(refusal.into()))?;
+        let (topic, mut configs, mut defaults) = (&cut.topic, BTreeMap::new(), BTreeMap::new());
         for config in admin.describe_configs(&ConfigResource::Topic(topic.name.clone())).await? {
             let (key, Some(value)) = (config.key, config.value) else { continue };
             match config.origin {
-                _ if key == UNFINISHED_RESTORE => return Ok(None),
                 ConfigOrigin::Topic if !THROTTLED_REPLICAS.contains(&key.as_str()) => configs.insert(key, value),
                 _ if REMOVAL_CONFIGS.contains(&key.as_str()) => defaults.insert(key, value),
                 _ => None,
             };
         }
-        let starts = list_offsets(admin, topic, OffsetSpec::Earliest).await?;
-        let ends = list_offsets(admin, topic, OffsetSpec::Latest).await?;
         // A partition has more replicas while it moves.
         let replicas = topic.partitions.iter().map(|partition| partition.replicas.len()).min();
-        Ok(Some(SourceTopic {
+        Ok(SourceTopic {
             name: topic.name.clone(),
             id: topic.id,
             replication_factor: replicas.and_then(|count| i16::try_from(count).ok()).unwrap_or(1).max(1),
             configs,
             defaults,
-            bounds: starts.into_iter().zip(ends).map(|(start, end)| start..end.max(start)).collect(),
-            offsets: None,
-        }))
+            bounds: Vec::new(),
+            offsets: options.has(Part::Offsets).then_some(offsets),
+        })
     }
 }
 
-/// Returns the topics in `all` that the run copies.
-fn select(mut all: Vec<Topic>, earlier: &Manifest, options: &CopyOptions) -> Result<Vec<Topic>, BackupError> {
-    all.retain(|topic| !topic.is_internal && !topic.partitions.is_empty());
+fn is_copyable(topic: &Topic) -> bool {
+    !topic.is_internal && !topic.partitions.is_empty()
+}
+
+/// Checks that `all` has the topics that `options` name, and that the chosen topics have ids.
+fn check_topics(all: &[Topic], earlier: &Manifest, options: &CopyOptions) -> Result<(), BackupError> {
+    let copyable = || all.iter().filter(|topic| is_copyable(topic));
     // A topic that was deleted after an earlier run must not stop the backups of the others.
-    let is_known = |name: &str| all.iter().any(|topic| topic.name == name) || earlier.find(name).is_some();
+    let is_known = |name: &str| copyable().any(|topic| topic.name == name) || earlier.find(name).is_some();
     if let Some(unknown) = options.topics.iter().find(|name| !is_known(name)) {
         return Err(BackupError::NotInCluster(unknown.clone()));
     }
-    all.retain(|topic| options.has_topic(&topic.name));
-    match all.iter().find(|topic| topic.id == TopicId::ZERO) {
+    match copyable().find(|topic| options.has_topic(&topic.name) && topic.id == TopicId::ZERO) {
         Some(topic) => Err(BackupError::NoTopicId(topic.name.clone())),
-        None => Ok(all),
+        None => Ok(()),
     }
-}
-
-/// Returns one offset of each partition of `topic`, as a `read_committed` consumer sees it.
-async fn list_offsets(admin: &Admin, topic: &Topic, spec: OffsetSpec) -> Result<Vec<Offset>, RequestError> {
-    let names = topic.partitions.iter().map(|one| TopicPartition { topic: topic.name.clone(), partition: one.index });
-    let wanted: Vec<_> = names.map(|name| (name, spec)).collect();
-    let found = admin.list_offsets_as(&wanted, Isolation::ReadCommitted).await?;
-    found.into_iter().map(|(_, found)| Ok(found?.offset.unwrap_or_default())).collect()
 }

@@ -20,6 +20,12 @@ pub enum CopyWarning {
         /// The label of the earlier copy, which has the lost records.
         label: String,
     },
+    /// The topic has become compacted, and the cluster has removed records that the backup has.
+    #[error("the topic of copy `{label}` has become compacted; that copy stays in the backup, and a new one has begun")]
+    Compacted {
+        /// The label of the earlier copy, which has the removed records.
+        label: String,
+    },
     /// The cluster removed records before a run had copied them.
     #[error("{partition}: offsets {} to {} were deleted before they were copied", offsets.start, offsets.end.0 - 1)]
     Missed {
@@ -37,6 +43,15 @@ pub enum CopyWarning {
     /// The user may not describe all topics, so the cluster may have topics and groups that the run has not seen.
     #[error("the backup may lack topics and groups, because its user may not describe all topics")]
     LimitedRights,
+    /// The offsets of groups that the run has read may be ahead of the records in the topics with these names.
+    #[error(
+        "groups keep their last consistent offsets, because the backup lacks records that they may have written to {}",
+        .0.join(", ")
+    )]
+    HeldOffsets(Vec<String>),
+    /// The cluster has not taken the time of this run for its metric.
+    #[error("the metric of the backup's age lacks this run; it needs AlterConfigs on group `ottla-backup`: {0}")]
+    NotReported(RequestError),
     /// The brokers don't support the export of SCRAM credentials.
     #[error("the users are left out: {0}")]
     NoUsers(RequestError),

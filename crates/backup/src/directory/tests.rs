@@ -12,8 +12,13 @@ const PATH: &str = "/backups/daily";
 fn run(dir: &BackupDir, number: u32) {
     let bytes = batches_at(&[0, number.into()]);
     let file = DataFile::describe(number, &bytes).unwrap();
-    let manifest = manifest_with(number, vec![file]);
+    let mut manifest = manifest_with(number, vec![file]);
     dir.write_file(manifest.topics[0].id, PartitionIndex(0), &file, &bytes).unwrap();
+    if number > 1 {
+        let earlier = manifest_with(number - 1, Vec::new());
+        dir.write_run(&earlier).unwrap();
+        manifest.earlier_runs.push(earlier.latest_run());
+    }
     dir.commit(&manifest).unwrap();
 }
 

@@ -51,9 +51,11 @@ fn checksum(backup: &Value) -> u32 {
 
 fn is_consistent(topic: &TopicCopy, run: u32) -> bool {
     let exists = |index: i32| usize::try_from(index).is_ok_and(|index| index < topic.partitions.len());
+    let mut offsets = topic.offsets.iter().chain(topic.latest_offsets());
     topic.replication_factor > 0
         && exists(0)
-        && topic.offsets.iter().all(|of_group| exists(of_group.partition.0) && of_group.offset >= Offset(0))
+        && offsets.all(|of_group| exists(of_group.partition.0) && of_group.offset >= Offset(0))
+        && topic.held.iter().flat_map(|held| &held.starts).all(|start| *start >= Offset(0))
         && topic.partitions.iter().all(|partition| is_in_order(partition, run))
 }
 

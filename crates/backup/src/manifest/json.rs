@@ -10,7 +10,8 @@ use record::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId};
 use serde_json::{Map, Value};
 
 use super::{
-    ClusterState, CopyState, DataFile, GroupOffset, LastBatch, Manifest, PartitionCopy, Quota, Setting, TopicCopy,
+    ClusterState, CopyState, DataFile, EarlierRun, FailedTopic, GroupOffset, HeldOffsets, LastBatch, Manifest,
+    PartitionCopy, Quota, Setting, TopicCopy,
 };
 
 /// The error for a value that is missing or has a wrong type. It holds the names of the fields that lead to the value.
@@ -24,16 +25,23 @@ pub trait Json: Sized {
     fn from_json(json: &Value) -> Result<Self, InvalidField>;
 }
 
-/// Converts structs to objects with the names of their fields.
+/// Converts structs to objects with the names of their fields. The fields after a semicolon are missing in manifests
+/// of earlier versions, and then have their defaults.
 macro_rules! objects {
-    ($($type:ident { $($field:ident),* })*) => {$(
+    ($($type:ident { $($field:ident),* $(; $($added:ident),*)? })*) => {$(
         impl Json for $type {
             fn to_json(&self) -> Value {
-                Value::Object(Map::from_iter([$((stringify!($field).to_owned(), self.$field.to_json())),*]))
+                Value::Object(Map::from_iter([
+                    $((stringify!($field).to_owned(), self.$field.to_json()),)*
+                    $($((stringify!($added).to_owned(), self.$added.to_json()),)*)?
+                ]))
             }
 
             fn from_json(json: &Value) -> Result<$type, InvalidField> {
-                Ok($type { $($field: field(json, stringify!($field))?),* })
+                Ok($type {
+                    $($field: field(json, stringify!($field))?,)*
+                    $($($added: field::<Option<_>>(json, stringify!($added))?.unwrap_or_default(),)*)?
+                })
             }
         }
     )*};
@@ -57,9 +65,18 @@ macro_rules! scalars {
 }
 
 objects! {
-    Manifest { cluster_id, run, time, topics, cluster }
-    TopicCopy { name, id, state, first_run, time, replication_factor, configs, defaults, partitions, offsets }
-    PartitionCopy { start, end, last_batch, may_lack_tombstones, files }
+    Manifest {
+        cluster_id, run, time, topics, cluster;
+        read_by, failures, left_out, has_limited_rights, schema_topic, is_cut_pending, earlier_runs
+    }
+    FailedTopic { name, reason }
+    EarlierRun { run, time, read_by }
+    TopicCopy {
+        name, id, state, first_run, time, replication_factor, configs, defaults, partitions, offsets;
+        held, was_uncompacted, is_superseded
+    }
+    HeldOffsets { time, starts, latest }
+    PartitionCopy { start, end, last_batch, may_lack_tombstones, files; high_watermark, missed_end }
     LastBatch { start, end, leader_epoch, records, crc32c }
     DataFile { run, start, end, bytes, records, max_timestamp, crc32c }
     GroupOffset { group, is_share, partition, offset, metadata }

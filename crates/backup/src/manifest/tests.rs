@@ -35,6 +35,9 @@ pub fn manifest_with(run: u32, files: Vec<DataFile>) -> Manifest {
         defaults: [("cleanup.policy".to_owned(), "delete".to_owned())].into(),
         partitions: vec![PartitionCopy { end, files, ..PartitionCopy::default() }],
         offsets: Vec::new(),
+        held: None,
+        was_uncompacted: Some(true),
+        is_superseded: false,
     };
     Manifest { cluster_id: "cluster".into(), run, time: topic.time, topics: vec![topic], ..Manifest::default() }
 }
@@ -44,7 +47,9 @@ fn full_manifest() -> Manifest {
     let mut manifest = manifest_with(1, files.to_vec());
     let (group, metadata) = ("readers".to_owned(), "\"é\n".to_owned());
     let offset = GroupOffset { group, is_share: false, partition: PartitionIndex(0), offset: Offset(1), metadata };
-    manifest.topics[0].offsets.push(offset);
+    manifest.topics[0].offsets.push(offset.clone());
+    manifest.topics[0].held = Some(HeldOffsets { time: None, starts: vec![Offset(0)], latest: vec![offset] });
+    manifest.failures.push(FailedTopic { name: "audit".into(), reason: "audit-0 has no leader".into() });
     let owner = QuotaOwner { properties: vec![("client-id".into(), None), ("user".into(), Some("alice".into()))] };
     let (salt, stored_key, server_key) = (vec![1; 16], vec![2; 32], vec![3; 32]);
     let user = "alice".to_owned();

@@ -1,13 +1,20 @@
 //! Restores the committed offsets of groups, and the start offsets of share groups.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use client::{Admin, CommittedOffset, GroupListing, RequestError, TopicPartition};
+use client::{Admin, CommittedOffset, ErrorCode, GroupListing, Refusal, RequestError, TopicPartition};
+use record::Offset;
+use tokio::time::{Instant, sleep};
 
 use super::topics::PlannedTopic;
 use crate::error::BackupError;
 use crate::manifest::GroupOffset;
 use crate::part::Part;
+
+/// The longest time in which a coordinator may not know a new topic yet.
+const METADATA_PATIENCE: Duration = Duration::from_secs(30);
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The offsets of groups in the restored topics, by the id of the group and whether it is a share group.
 type OffsetsByGroup<'t> = BTreeMap<(&'t str, bool), Vec<(TopicPartition, &'t GroupOffset)>>;
@@ -18,11 +25,13 @@ pub async fn check(admin: &Admin, topics: &[PlannedTopic]) -> Result<(), BackupE
     if offsets.is_empty() {
         return Ok(());
     }
+    // Consumers that were started since an earlier attempt are waiting for this one.
+    let is_continued = topics.iter().any(|topic| topic.unfinished.is_some());
     let is_in_use = |listed: &GroupListing| {
         let is_share = listed.group_type.eq_ignore_ascii_case("share");
         let has_members = !["Empty", "Dead"].iter().any(|state| listed.state.eq_ignore_ascii_case(state));
         let gets_offsets = |is_share| offsets.contains_key(&(listed.group_id.as_str(), is_share));
-        gets_offsets(!is_share) || has_members && gets_offsets(is_share)
+        gets_offsets(!is_share) || has_members && !is_continued && gets_offsets(is_share)
     };
     match admin.list_groups(&[], &[]).await?.into_iter().find(is_in_use) {
         Some(listed) => Err(BackupError::GroupInUse(listed.group_id)),
@@ -32,26 +41,52 @@ pub async fn check(admin: &Admin, topics: &[PlannedTopic]) -> Result<(), BackupE
 
 /// Stores the offsets of all groups in `topics`. The topics are new, so no offset of the cluster is replaced.
 pub async fn store(admin: &Admin, topics: &[PlannedTopic]) -> Result<(), BackupError> {
+    let deadline = Instant::now() + METADATA_PATIENCE;
     for ((group, is_share), offsets) in by_group(topics) {
-        store_group(admin, group, is_share, offsets).await.map_err(BackupError::of_part(Part::Offsets))?;
+        while let Err(error) = store_group(admin, group, is_share, &offsets).await {
+            match error.code() {
+                Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) if Instant::now() < deadline => sleep(RETRY_PAUSE).await,
+                Some(ErrorCode::NON_EMPTY_GROUP) if has_start_offsets(admin, group, &offsets).await? => break,
+                Some(ErrorCode::NON_EMPTY_GROUP | ErrorCode::UNKNOWN_MEMBER_ID) => {
+                    return Err(BackupError::GroupInUse(group.to_owned()));
+                }
+                _ => return Err(BackupError::of_part(Part::Offsets)(error)),
+            }
+        }
     }
     Ok(())
+}
+
+/// Returns whether an earlier attempt has given the share group `group` a start offset in each of these partitions.
+/// Workers give it none while a topic is unfinished.
+async fn has_start_offsets(
+    admin: &Admin,
+    group: &str,
+    offsets: &[(TopicPartition, &GroupOffset)],
+) -> Result<bool, RequestError> {
+    let present: BTreeMap<_, _> = admin.share_group_offsets(group).await?.into_iter().collect();
+    let has_start = |outcome: &Result<Option<Offset>, Refusal>| match outcome {
+        Ok(start) => start.is_some(),
+        // Only for a partition with a start offset does the coordinator look up the end, which is not available yet.
+        Err(refusal) => refusal.code == ErrorCode::OFFSET_NOT_AVAILABLE,
+    };
+    Ok(offsets.iter().all(|(partition, _)| present.get(partition).is_some_and(has_start)))
 }
 
 async fn store_group(
     admin: &Admin,
     group: &str,
     is_share: bool,
-    offsets: Vec<(TopicPartition, &GroupOffset)>,
+    offsets: &[(TopicPartition, &GroupOffset)],
 ) -> Result<(), RequestError> {
     let outcomes = if is_share {
-        let starts = offsets.into_iter().map(|(partition, stored)| (partition, stored.offset)).collect();
+        let starts = offsets.iter().map(|(partition, stored)| (partition.clone(), stored.offset)).collect();
         admin.alter_share_group_offsets(group, &starts).await?
     } else {
         // Without a leader epoch: the restored records have those of this cluster.
         let committed =
             |stored: &GroupOffset| CommittedOffset { metadata: stored.metadata.clone(), ..stored.offset.into() };
-        let offsets = offsets.into_iter().map(|(partition, stored)| (partition, committed(stored))).collect();
+        let offsets = offsets.iter().map(|(partition, stored)| (partition.clone(), committed(stored))).collect();
         admin.alter_group_offsets(group, &offsets).await?
     };
     Ok(outcomes.into_iter().try_for_each(|(_, outcome)| outcome)?)

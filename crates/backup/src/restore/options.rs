@@ -1,5 +1,7 @@
 //! The choices for a restore.
 
+use record::Timestamp;
+
 use crate::part::Part;
 
 /// The choices for a restore. The default restores everything that the cluster had at the latest run.
@@ -18,6 +20,10 @@ pub struct RestoreOptions {
     pub configs: Vec<(String, Option<String>)>,
     /// `true` to restore also the records below the log start offset that the backup still has.
     pub with_expired: bool,
+    /// The time up to which records are restored, with the offsets, configs and ACLs of the last run before it.
+    pub until: Option<Timestamp>,
+    /// `true` to give groups the offsets that were read last, even if the backup may lack what the groups wrote.
+    pub latest_offsets: bool,
     /// `true` to leave out topics that exist, instead of refusing the restore.
     pub skip_existing: bool,
     /// `true` to replace settings, quotas and credentials that the cluster has with other values.

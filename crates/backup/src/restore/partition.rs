@@ -3,10 +3,10 @@
 //! The log in the cluster is the only record of the progress. Each request names the offset at which the log must end,
 //! so a repeated request appends nothing twice, and records that a leader has lost are sent again.
 
-use std::borrow::Cow;
+use std::ops::Range;
 use std::sync::Arc;
 
-use client::{Admin, BatchTransfer, DeleteBefore, IdentifiedPartition};
+use client::{Admin, BatchTransfer, DeleteBefore, ErrorCode, IdentifiedPartition};
 use record::{Batch, Offset, TopicId};
 use tokio::task::{JoinHandle, spawn_blocking};
 
@@ -70,8 +70,10 @@ impl PartitionRestore {
             let bytes = joined(read.await)?;
             // The next file is read while this one is sent.
             reading = files.next().map(|file| self.begin_read(*file));
-            for (batches, expected) in requests(&bytes, from) {
-                end = transfer.restore(&self.target, end, &self.with_start(end, batches), false).await?;
+            for (batches, expected) in requests(&bytes, from..self.copy.end) {
+                let first = Batch::parse(batches).map_or(expected, |first| first.header().base_offset);
+                end = self.append_start(end, first, transfer).await?;
+                end = transfer.restore(&self.target, end, batches, false).await?;
                 if end != expected {
                     return Ok(Err(end));
                 }
@@ -83,20 +85,40 @@ impl PartitionRestore {
 
     /// Extends the log from `end` to the end of the copy, and makes the leader sync it. Returns the log end offset.
     async fn append_end(&self, end: Offset, transfer: &mut BatchTransfer) -> Result<Offset, BackupError> {
+        let (mut end, last) = (end, self.copy.end + -1);
         // The last offsets may be those of markers or of deleted records. New records must not get them again.
-        let placeholder = (end < self.copy.end).then(|| record::placeholder_batch(self.copy.end + -1));
-        let batches = self.with_start(end, placeholder.as_slice().as_flattened());
-        Ok(transfer.restore(&self.target, end, &batches, true).await?)
+        if end <= last {
+            end = self.append_start(end, last, transfer).await?;
+            end = self.append_placeholder(end, last, transfer).await?;
+        }
+        Ok(transfer.restore(&self.target, end, &[], true).await?)
     }
 
-    /// Returns `batches` for a log that ends at `end`, after a placeholder if the log would otherwise start with a gap.
+    /// Appends a placeholder to a log that ends at `end`, if a batch at `next` would make it start with a gap.
     /// Retention raises the log start offset over such a gap, and a group with an offset in the gap would be reset.
-    fn with_start<'b>(&self, end: Offset, batches: &'b [u8]) -> Cow<'b, [u8]> {
+    async fn append_start(
+        &self,
+        end: Offset,
+        next: Offset,
+        transfer: &mut BatchTransfer,
+    ) -> Result<Offset, BackupError> {
         let start = self.copy.start;
-        if end <= start && Batch::parse(batches).is_ok_and(|first| first.header().base_offset > start) {
-            Cow::Owned([&record::placeholder_batch(start)[..], batches].concat())
-        } else {
-            Cow::Borrowed(batches)
+        if end <= start && start < next { self.append_placeholder(end, start, transfer).await } else { Ok(end) }
+    }
+
+    /// Makes a batch that consumers skip take `offset` in a log that ends at `end`. Returns the log end offset.
+    async fn append_placeholder(
+        &self,
+        end: Offset,
+        offset: Offset,
+        transfer: &mut BatchTransfer,
+    ) -> Result<Offset, BackupError> {
+        match transfer.restore(&self.target, end, &record::placeholder_marker(offset), false).await {
+            // Brokers before 0.17 take no markers.
+            Err(error) if error.code() == Some(ErrorCode::INVALID_RECORD) => {
+                Ok(transfer.restore(&self.target, end, &record::placeholder_batch(offset), false).await?)
+            }
+            appended => Ok(appended?),
         }
     }
 
@@ -116,16 +138,18 @@ impl PartitionRestore {
     }
 }
 
-/// Divides the batches in `bytes` that have offsets from `from` on among requests. Returns each request's batches with
-/// the offset after them.
-fn requests(bytes: &[u8], from: Offset) -> Vec<(&[u8], Offset)> {
+/// Divides the batches in `bytes` that have offsets in `range` among requests. Returns each request's batches with the
+/// offset after them.
+fn requests(bytes: &[u8], range: Range<Offset>) -> Vec<(&[u8], Offset)> {
     let (mut requests, mut start, mut position) = (Vec::new(), 0, 0);
-    for batch in record::batches(bytes).map_while(Result::ok) {
+    let batches = record::batches(bytes).map_while(Result::ok);
+    let mut batches = batches.take_while(|batch| batch.header().base_offset < range.end).peekable();
+    while let Some(batch) = batches.next() {
         position += batch.bytes().len();
         let end = batch.header().next_offset();
-        if end <= from {
+        if end <= range.start {
             start = position;
-        } else if position - start >= REQUEST_BYTES || position == bytes.len() {
+        } else if position - start >= REQUEST_BYTES || batches.peek().is_none() {
             requests.push((&bytes[start..position], end));
             start = position;
         }

@@ -29,11 +29,14 @@ use partitions::partition::Partition;
 use partitions::view::{HostedPartition, HostedTopic, View};
 use security::authentication::SaslListener;
 use security::encryption::EncryptedListener;
-use storage::LogDir;
+use storage::{LogDir, LossKind};
 use wire::ApiKey;
 
 use super::queue_metrics::{self, QueueFigures};
-use super::{balancer_metrics, lag_metrics, quorum_metrics, registry_metrics, replica_metrics, transaction_metrics};
+use super::{
+    backup_metrics, balancer_metrics, lag_metrics, quorum_metrics, registry_metrics, replica_metrics,
+    transaction_metrics,
+};
 
 /// The longest time that one scrape spends on querying the page cache. The query that is running at its end is
 /// completed.
@@ -77,7 +80,7 @@ pub struct MetricsScrapeSources<'s> {
 /// Returns all metrics in the text format of Prometheus.
 pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
     let mut text = PrometheusText::default();
-    node(&mut text, of);
+    node(&mut text, metrics, of);
     of.quorum.iter().for_each(|health| quorum_metrics::write(&mut text, health, of.view.image()));
     balancer_metrics::write(&mut text, of.balancer.as_ref());
     process(&mut text);
@@ -94,14 +97,23 @@ pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
     transaction_metrics::write(&mut text, of.transactions);
     queue_metrics::write(&mut text, of.queues);
     registry_metrics::write(&mut text, of.registry);
+    backup_metrics::write(&mut text, of.view.image(), metrics.clock.now_ms());
     text.finish()
 }
 
-fn node(text: &mut PrometheusText, of: &MetricsScrapeSources<'_>) {
+fn node(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSources<'_>) {
     let version = env!("CARGO_PKG_VERSION");
     text.metric("ottla_build_info", Gauge, "The version of the broker, as a label. The value is always 1.")
         .series(&[("version", &version)], 1);
     text.single("ottla_ready", Gauge, "1 while the broker takes requests, otherwise 0.", u8::from(of.is_ready));
+    let is_wrong = metrics.clock.doubt().is_some_and(|doubt| doubt != host::ClockDoubt::Unconfirmed);
+    let help =
+        "1 while the clock has jumped or differs from the majority's, so that nothing expires on this node by its age.";
+    text.single("ottla_clock_in_doubt", Gauge, help, u8::from(is_wrong));
+    // A partition whose log is still missing counts as offline.
+    let notes = of.dirs.iter().flat_map(|dir| dir.loss_notes()).filter(|note| note.kind != LossKind::Missing);
+    let help = "Number of notes in quarantine/ about records that partitions have lost, which nobody has dealt with.";
+    text.single("ottla_record_losses", Gauge, help, notes.count());
 }
 
 fn process(text: &mut PrometheusText) {

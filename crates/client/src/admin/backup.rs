@@ -13,7 +13,7 @@ use wire::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
 use wire::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
-pub use wire::messages::restore_batches::UNFINISHED_RESTORE;
+pub use wire::messages::restore_batches::{BACKUP_GROUP, LAST_COMPLETE_BACKUP, UNFINISHED_RESTORE};
 use wire::messages::restore_batches::{RestoreBatchesRequest, RestoreBatchesResponse};
 use wire::{ErrorCode, Message, Request};
 

@@ -3,15 +3,23 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use backup::{CopyOptions, CopyReport, Manifest, Part, Progress, Pruning, TopicCopy};
+use backup::{BackupError, CopyOptions, CopyReport, Lack, Manifest, Part, Progress, PruneTarget, Pruning, TopicCopy};
+use client::Admin;
 use host::Disk;
+use record::Timestamp;
 use serde_json::{Value, json};
 use tooling::formatting::{count, plural, size, time};
 
-use super::common::{part_parser, warn, with_progress_bar};
+use super::common::{parse_time, part_parser, warn, with_progress_bar};
+use super::warnings::{self, age, warn_of_foreign_files};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::output::{OutputFormat, table};
+
+/// The words that name no new backup when they are misspelled.
+const COMMAND_WORDS: [&str; 5] = ["list", "verify", "prune", "help", "restore"];
+/// The Jaro similarity from which a word counts as a misspelling.
+const SIMILARITY_MIN: f64 = 0.75;
 
 /// Copy topics, group offsets, settings, quotas, users and ACLs into a directory; a later run adds what is new
 #[derive(Debug, clap::Args)]
@@ -69,13 +77,17 @@ Example:
 Examples:
   ottla backup prune /backups/kafka                            shows what would be removed
   ottla backup prune /backups/kafka --execute
-  ottla backup prune /backups/kafka --topic orders@3 --execute")]
+  ottla backup prune /backups/kafka --topic orders@3 --execute
+  ottla backup prune /backups/kafka --runs-before 2026-11-01 --execute")]
     Prune {
         /// Directory of the backup
         dir: PathBuf,
         /// Remove this copy instead, as NAME or NAME@RUN from `ottla backup list`; may be repeated
         #[arg(short, long, value_name = "COPY")]
         topic: Vec<String>,
+        /// Remove the offsets, users and ACLs of the runs before this time instead, which `restore --until` needs
+        #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "topic")]
+        runs_before: Option<Timestamp>,
         /// Remove the data; without it, nothing is changed
         #[arg(long)]
         execute: bool,
@@ -90,10 +102,41 @@ pub async fn run(args: BackupArgs, connect: &ConnectionArgs, output: OutputForma
         (Some(command), None) if topics.is_empty() && without.is_empty() && !anew => match command {
             BackupCommand::List { dir } => list(&backup::read_manifest(&Disk::real(), &dir)?, output),
             BackupCommand::Verify { dir } => verify(dir, output).await,
-            BackupCommand::Prune { dir, topic, execute } => prune(&dir, &topic, execute, output),
+            BackupCommand::Prune { dir, topic, runs_before, execute } => {
+                let of_records = if topic.is_empty() { PruneTarget::Expired } else { PruneTarget::Copies(topic) };
+                prune(&dir, &runs_before.map_or(of_records, PruneTarget::RunsBefore), execute, output)
+            }
         },
         _ => Err(CommandError::usage("the directory and the options of a subcommand follow its name")),
     }
+}
+
+/// Refuses a missing directory whose name looks like a misspelled subcommand.
+fn check_spelling(dir: &Path, disk: &Disk) -> Result<(), CommandError> {
+    let word = dir.to_string_lossy();
+    let is_close = |command: &&str| strsim::jaro(&word.to_lowercase(), command) >= SIMILARITY_MIN;
+    match COMMAND_WORDS.into_iter().find(is_close) {
+        Some(command) if !word.contains('/') && !disk.exists(dir)? => Err(CommandError::usage(format!(
+            "`{word}` is neither a subcommand nor a directory; did you mean `{command}`? `ottla backup ./{word}` \
+             begins a new backup"
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Says that the run begins a new backup, if it does. The directory may be the mount point of a disk that is missing.
+async fn announce_first_run(dir: &Path, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let manifest = backup::read_manifest(&Disk::real(), dir);
+    if !matches!(manifest, Err(BackupError::NoBackup(_)) | Ok(Manifest { run: 0, .. })) {
+        return Ok(());
+    }
+    let text = format!("first run: {} has no backup yet, so this run begins a new one", dir.display());
+    output.line(&text, &json!({"type": "first_run", "text": text}))?;
+    if let Some(then) = backup::last_complete_backup(admin).await {
+        let (then, dir) = (time(then), dir.display());
+        warn(&format!("the cluster has a backup as of {then} already; is the disk of {dir} mounted?"), output)?;
+    }
+    Ok(())
 }
 
 async fn copy(
@@ -102,9 +145,13 @@ async fn copy(
     connect: &ConnectionArgs,
     output: OutputFormat,
 ) -> Result<(), CommandError> {
-    let (admin, disk, progress) = (connect.client().await?.admin(), Disk::real(), Progress::default());
+    let (disk, progress) = (Disk::real(), Progress::default());
+    check_spelling(dir, &disk)?;
+    let admin = connect.client().await?.admin();
+    announce_first_run(dir, &admin, output).await?;
     let copied = backup::copy(&admin, &disk, dir, options, &progress);
-    let CopyReport { manifest, topics, warnings, failures } = with_progress_bar(copied, &progress, output).await?;
+    let CopyReport { manifest, topics, warnings, failures, foreign_files, .. } =
+        with_progress_bar(copied, &progress, output).await?;
     for topic in topics.iter().filter(|topic| output.json || topic.records > 0 || topic.is_copied_anew) {
         let backup::CopiedTopic { name, records, bytes, is_copied_anew } = topic;
         let how = if *is_copied_anew { ", copied anew" } else { "" };
@@ -112,6 +159,11 @@ async fn copy(
         output.line(&format!("{name}: {}, {}{how}", plural(*records, "record"), size(*bytes)), &fields)?;
     }
     warnings.iter().try_for_each(|warning| warn(&warning.to_string(), output))?;
+    warn_of_foreign_files(&foreign_files, output)?;
+    // The operator has chosen what is left out, and the run's own warnings and errors name the rest.
+    let mut lacks = manifest.lacks();
+    lacks.retain(|(_, lack)| !matches!(lack, Lack::LeftOut | Lack::Failed(_) | Lack::Hidden));
+    warnings::of_lacks(&lacks).iter().try_for_each(|warning| warn(warning, output))?;
     let added: u64 = topics.iter().map(|topic| topic.bytes).sum();
     let mut fields = summary_fields(&manifest);
     fields["added_bytes"] = added.into();
@@ -122,31 +174,48 @@ async fn copy(
 }
 
 fn list(manifest: &Manifest, output: OutputFormat) -> Result<(), CommandError> {
-    let mut rows = table(&["COPY", "STATE", "AS OF", "PARTITIONS", "RECORDS", "SIZE", "GROUPS"], &[3, 4, 5, 6]);
+    if output.json {
+        manifest.topics.iter().try_for_each(|copy| output.line("", &copy_fields(manifest, copy)))?;
+    }
+    print_ages_and_lacks(manifest, output)?;
+    let Manifest { cluster_id, run, .. } = manifest;
+    let text = format!("cluster {cluster_id}, run {run} at {}: {}", time(manifest.time), summary(manifest));
+    let mut fields = summary_fields(manifest);
+    fields["earlier_runs"] = manifest.earlier_runs.iter().map(|of| json!({"run": of.run, "time": of.time.0})).collect();
+    if let Some(oldest) = manifest.earlier_runs.first().filter(|_| !output.json) {
+        let runs = plural(manifest.earlier_runs.len() as u64, "earlier run");
+        output.line(&format!("{runs} since {}, for `ottla restore --until`", time(oldest.time)), &Value::Null)?;
+    }
+    Ok(output.line(&text, &fields)?)
+}
+
+/// Prints the table of the copies for people, and a warning for everything that the backup lacks.
+fn print_ages_and_lacks(manifest: &Manifest, output: OutputFormat) -> Result<(), CommandError> {
+    let head = ["COPY", "STATE", "AS OF", "PARTITIONS", "RECORDS", "SIZE", "GROUPS", "AGE"];
+    let mut rows = table(&head, &[3, 4, 5, 6, 7]);
     for copy in &manifest.topics {
-        let groups: BTreeSet<&str> = copy.offsets.iter().map(|of_group| of_group.group.as_str()).collect();
-        if output.json {
-            output.line("", &copy_fields(copy, &groups))?;
-        }
-        let (partitions, groups) = (copy.partitions.len().to_string(), groups.len().to_string());
-        let (state, records) = (copy.state.name().to_owned(), count(copy.records()));
-        rows.add_row([copy.label(), state, time(copy.time), partitions, records, size(copy.bytes()), groups]);
+        let (partitions, groups) = (copy.partitions.len().to_string(), groups(copy).len().to_string());
+        let (state, records, bytes) = (copy.state.name().to_owned(), count(copy.records()), size(copy.bytes()));
+        rows.add_row([copy.label(), state, time(copy.time), partitions, records, bytes, groups, age(copy.time)]);
     }
     if !output.json && !manifest.topics.is_empty() {
         output.table(&rows)?;
     }
-    let Manifest { cluster_id, run, .. } = manifest;
-    let text = format!("cluster {cluster_id}, run {run} at {}: {}", time(manifest.time), summary(manifest));
-    Ok(output.line(&text, &summary_fields(manifest))?)
+    Ok(warnings::of_lacks(&manifest.lacks()).iter().try_for_each(|warning| warn(warning, output))?)
 }
 
-fn copy_fields(copy: &TopicCopy, groups: &BTreeSet<&str>) -> Value {
+fn groups(copy: &TopicCopy) -> BTreeSet<&str> {
+    copy.offsets.iter().map(|of_group| of_group.group.as_str()).collect()
+}
+
+fn copy_fields(manifest: &Manifest, copy: &TopicCopy) -> Value {
+    let lacks: Vec<&str> = manifest.lacks_of(copy).iter().map(Lack::name).collect();
     let partitions =
         copy.partitions.iter().map(|partition| json!({"start": partition.start.0, "end": partition.end.0}));
     json!({
         "type": "topic", "name": copy.name, "label": copy.label(), "id": copy.id.to_string(),
         "state": copy.state.name(), "time": copy.time.0, "records": copy.records(), "bytes": copy.bytes(),
-        "partitions": partitions.collect::<Vec<_>>(), "configs": copy.configs, "groups": groups,
+        "partitions": partitions.collect::<Vec<_>>(), "configs": copy.configs, "groups": groups(copy), "lacks": lacks,
     })
 }
 
@@ -155,6 +224,8 @@ async fn verify(dir: PathBuf, output: OutputFormat) -> Result<(), CommandError> 
     let shared = progress.clone();
     let verifying = tokio::task::spawn_blocking(move || backup::verify(&Disk::real(), &dir, &shared));
     let verification = with_progress_bar(verifying, &progress, output).await.map_err(CommandError::failed)??;
+    let manifest = &verification.manifest;
+    print_ages_and_lacks(manifest, output)?;
     for (label, error) in &verification.damaged {
         let fields = json!({"type": "damage", "label": label, "text": error.to_string()});
         output.line(&format!("{label}: {error}"), &fields)?;
@@ -164,16 +235,22 @@ async fn verify(dir: PathBuf, output: OutputFormat) -> Result<(), CommandError> 
         let files = plural(verification.damaged.len() as u64, "damaged file");
         return Err(CommandError::failed(format!("the backup has {files}")).with_hint(Some(hint)));
     }
-    let manifest = &verification.manifest;
-    Ok(output.line(&format!("the backup is intact: {}", summary(manifest)), &summary_fields(manifest))?)
+    let is_complete = manifest.lacks().is_empty();
+    let verdict = if is_complete { "the backup is intact" } else { "no file is damaged, but the backup is incomplete" };
+    Ok(output.line(&format!("{verdict}: {}", summary(manifest)), &summary_fields(manifest))?)
 }
 
-fn prune(dir: &Path, labels: &[String], execute: bool, output: OutputFormat) -> Result<(), CommandError> {
-    let pruning = Pruning::prepare(&Disk::real(), dir, labels)?;
+fn prune(dir: &Path, target: &PruneTarget, execute: bool, output: OutputFormat) -> Result<(), CommandError> {
+    let pruning = Pruning::prepare(&Disk::real(), dir, target)?;
     if execute {
         pruning.execute()?;
     }
-    let what = if labels.is_empty() { "expired records" } else { "the whole copy" };
+    warn_of_foreign_files(&pruning.foreign_files, output)?;
+    if let PruneTarget::RunsBefore(_) = target {
+        let text = format!("the offsets, settings, users and ACLs of {}", plural(pruning.runs as u64, "earlier run"));
+        output.line(&text, &json!({"type": "runs", "runs": pruning.runs}))?;
+    }
+    let what = if matches!(target, PruneTarget::Expired) { "expired records" } else { "the whole copy" };
     for (label, bytes) in &pruning.losses {
         output.line(
             &format!("{label}: {what}, {}", size(*bytes)),
@@ -194,6 +271,7 @@ fn summary_fields(manifest: &Manifest) -> Value {
     let bytes: u64 = manifest.topics.iter().map(TopicCopy::bytes).sum();
     let Manifest { cluster_id, run, time, .. } = manifest;
     let mut fields = json!({"type": "summary", "cluster_id": cluster_id, "run": run, "time": time.0, "bytes": bytes});
+    fields["complete"] = (*run > 0 && manifest.lacks().is_empty()).into();
     for (_, part, number) in counts(manifest) {
         fields[part.name()] = number.into();
     }

@@ -7,8 +7,11 @@ use std::time::Duration;
 use backup::{BackupError, Part, Progress};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
+use record::Timestamp;
 use serde_json::json;
 use tokio::time::{Instant, interval_at};
+use tooling::datetime;
+use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::output::OutputFormat;
@@ -23,6 +26,11 @@ const STEPS: u64 = 1_000;
 pub fn part_parser() -> impl TypedValueParser<Value = Part> {
     let named = |name: String| Part::ALL.into_iter().find(|part| part.name() == name);
     PossibleValuesParser::new(Part::ALL.map(Part::name)).map(move |name| named(name).expect("clap checked the name"))
+}
+
+/// Parses the value of an option that is a time.
+pub fn parse_time(text: &str) -> Result<Timestamp, InvalidInput> {
+    datetime::parse(text).map(Timestamp)
 }
 
 /// Runs `work`, and meanwhile shows `progress` on stderr if that is a terminal.
@@ -59,6 +67,10 @@ impl From<BackupError> for CommandError {
             BackupError::TopicsExist(_) => (
                 CommandFailureKind::Existence,
                 Some("--skip-existing leaves them out, and --topic NAME --to OTHER restores one under another name"),
+            ),
+            BackupError::OtherRestore(_) => (
+                CommandFailureKind::Existence,
+                Some("run the command that began that restore again, or delete the topic with `ottla topic delete`"),
             ),
             BackupError::NotInCluster(_) => {
                 (CommandFailureKind::Existence, Some("`ottla topic list` lists the topics"))

@@ -4,13 +4,17 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 
-use backup::{ItemAction, Part, PlannedItem, PlannedTopic, Progress, Restore, RestoreOptions, RestorePlan};
+use backup::{
+    ItemAction, Lack, Part, PlannedItem, PlannedTopic, Progress, Restore, RestoreOptions, RestorePlan, RestoreRisk,
+};
 use client::UNFINISHED_RESTORE;
 use host::Disk;
+use record::Timestamp;
 use serde_json::json;
 use tooling::formatting::{count, plural, size, time};
 
-use super::common::{part_parser, warn, with_progress_bar};
+use super::common::{parse_time, part_parser, warn, with_progress_bar};
+use super::warnings::{self, age};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
@@ -25,6 +29,7 @@ Examples:
   ottla restore /backups/kafka
   ottla restore /backups/kafka --topic orders --to orders-old  one topic, beside the present one
   ottla restore /backups/kafka --config retention.ms=-1        an old backup, whose records would expire
+  ottla restore /backups/kafka --until 2026-11-21T14:02:00Z    the cluster as it was before an accident
 
 Topics that exist are refused before anything changes. The topics serve no clients until all are whole. After an
 interruption, the same command continues.")]
@@ -52,6 +57,12 @@ pub struct RestoreArgs {
     /// Also restore records that the cluster had deleted since they were copied
     #[arg(long)]
     with_expired: bool,
+    /// Restore records up to this time, with the offsets, configs, users and ACLs of the last run before it
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    until: Option<Timestamp>,
+    /// Give groups the offsets that were read last, even if the backup lacks records that the groups have written
+    #[arg(long)]
+    latest_offsets: bool,
     /// Leave out topics that exist, instead of refusing
     #[arg(long)]
     skip_existing: bool,
@@ -76,6 +87,8 @@ impl RestoreArgs {
             replication_factor: self.replication_factor,
             configs: self.unset.iter().map(|key| (key.clone(), None)).chain(set).collect(),
             with_expired: self.with_expired,
+            until: self.until,
+            latest_offsets: self.latest_offsets,
             skip_existing: self.skip_existing,
             overwrite: self.overwrite,
         }
@@ -89,11 +102,24 @@ pub async fn run(args: RestoreArgs, connect: &ConnectionArgs, output: OutputForm
     let plan = restore.plan();
     print_topics(&plan.topics, output)?;
     print_items(&plan.items, output)?;
-    warnings(plan).iter().try_for_each(|warning| warn(warning, output))?;
-    let bytes: u64 = plan.topics.iter().map(|topic| topic.copy.bytes()).sum();
-    let what = format!("{}, {}, as of {}", plural(plan.topics.len() as u64, "topic"), size(bytes), time(plan.time));
+    if let Some(rewind) = plan.rewind.as_ref().filter(|rewind| rewind.is_run_before) {
+        let (run, at) = (rewind.state.run, rewind.state.time);
+        let text = format!("offsets, configs, users and ACLs are those of run {run} at {}", time(at));
+        output.line(&text, &json!({"type": "run", "run": run, "time": at.0}))?;
+    }
+    let warnings = warnings::of_plan(plan);
+    warnings.iter().try_for_each(|warning| warn(warning, output))?;
+    let (bytes, (oldest, newest)) = (plan.topics.iter().map(|topic| topic.bytes).sum::<u64>(), times(plan));
+    let mut what = format!("{}, {}, as of {}", plural(plan.topics.len() as u64, "topic"), size(bytes), time(oldest));
+    if oldest < newest {
+        what += &format!(" to {}", time(newest));
+    }
+    if !warnings.is_empty() {
+        what += &format!(", with {}", plural(warnings.len() as u64, "warning"));
+    }
     let fields = json!({
-        "type": "summary", "topics": plan.topics.len(), "bytes": bytes, "time": plan.time.0, "executed": !args.dry_run,
+        "type": "summary", "topics": plan.topics.len(), "bytes": bytes, "time": newest.0, "oldest_time": oldest.0,
+        "executed": !args.dry_run,
     });
     if args.dry_run {
         return Ok(output.line(&format!("nothing was changed; the restore would bring {what}"), &fields)?);
@@ -107,18 +133,31 @@ pub async fn run(args: RestoreArgs, connect: &ConnectionArgs, output: OutputForm
     Ok(output.line(&format!("restored {what}"), &fields)?)
 }
 
+/// Returns the times of the oldest and the newest restored copy; without topics, the time of the run.
+fn times(plan: &RestorePlan) -> (Timestamp, Timestamp) {
+    let times = || plan.topics.iter().map(|topic| topic.copy.time);
+    (times().min().unwrap_or(plan.time), times().max().unwrap_or(plan.time))
+}
+
 fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()> {
-    let mut rows = table(&["TOPIC", "COPY", "PARTITIONS", "REPLICAS", "RECORDS", "SIZE", "GROUPS"], &[2, 3, 4, 5, 6]);
-    for PlannedTopic { copy, target, unfinished, expiring_bytes } in topics {
+    let head = ["TOPIC", "COPY", "PARTITIONS", "REPLICAS", "RECORDS", "SIZE", "GROUPS", "AS OF", "AGE"];
+    let mut rows = table(&head, &[2, 3, 4, 5, 6, 8]);
+    for PlannedTopic { copy, target, unfinished, records, bytes, lacks, risks } in topics {
         let groups: BTreeSet<&str> = copy.offsets.iter().map(|of_group| of_group.group.as_str()).collect();
         let (partitions, replicas) = (copy.partitions.len(), target.replication_factor.unwrap_or(1));
         if output.json {
             let configs = target.configs.iter().filter(|(key, _)| key != UNFINISHED_RESTORE);
             let configs: serde_json::Map<_, _> = configs.map(|(key, value)| (key.clone(), json!(value))).collect();
+            let expiring = risks.iter().map(|risk| match risk {
+                RestoreRisk::TooOld(bytes) | RestoreRisk::TooLarge(bytes) => *bytes,
+                _ => 0,
+            });
+            let (expiring_bytes, lacks) = (expiring.max().unwrap_or(0), Vec::from_iter(lacks.iter().map(Lack::name)));
             let fields = json!({
                 "type": "topic", "name": target.name, "label": copy.label(), "partitions": partitions,
-                "replication_factor": replicas, "records": copy.records(), "bytes": copy.bytes(), "configs": configs,
+                "replication_factor": replicas, "records": records, "bytes": bytes, "configs": configs,
                 "groups": groups, "continued": unfinished.is_some(), "expiring_bytes": expiring_bytes,
+                "time": copy.time.0, "lacks": lacks,
             });
             output.line("", &fields)?;
         }
@@ -129,9 +168,11 @@ fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()>
             label,
             partitions,
             replicas,
-            count(copy.records()),
-            size(copy.bytes()),
+            count(*records),
+            size(*bytes),
             groups,
+            time(copy.time),
+            age(copy.time),
         ]);
     }
     if output.json || topics.is_empty() { Ok(()) } else { output.table(&rows) }
@@ -147,28 +188,4 @@ fn print_items(items: &[PlannedItem], output: OutputFormat) -> io::Result<()> {
         output.line(&text, &json!({"type": "item", "part": part, "item": item, "action": action.name()}))?;
     }
     Ok(())
-}
-
-fn warnings(plan: &RestorePlan) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for PlannedTopic { copy, target, expiring_bytes, .. } in &plan.topics {
-        let (name, way_out) = (&target.name, "--config retention.ms=-1 keeps them");
-        match *expiring_bytes {
-            0 => {}
-            all if all == copy.bytes() => warnings.push(format!("retention will empty `{name}` at once; {way_out}")),
-            some => {
-                warnings.push(format!("`{name}` has {} of records older than its retention; {way_out}", size(some)))
-            }
-        }
-        if let Some(replicas) = target.replication_factor.filter(|replicas| *replicas < copy.replication_factor) {
-            warnings.push(format!("`{name}` gets a replication factor of {replicas}, not {}", copy.replication_factor));
-        }
-        if copy.partitions.iter().any(|partition| partition.may_lack_tombstones) {
-            warnings.push(format!("`{name}` may lack tombstones, so deleted keys may return"));
-        }
-    }
-    warnings.extend(plan.existing.iter().map(|name| format!("`{name}` is left out, because it exists")));
-    let deleted = |label| format!("`{label}` is left out, because it had been deleted; --topic {label} restores it");
-    warnings.extend(plan.deleted.iter().map(deleted));
-    warnings
 }

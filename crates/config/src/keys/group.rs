@@ -217,6 +217,15 @@ pub const KEYS: &[ConfigKey<()>] = &[
         .scope(ConfigUpdateMode::RunTime)
         .obeyed(READ_FROM_METADATA)
         .doc("The longest wait before a record is delivered again. 0: no limit."),
+    long("ottla.last.complete.backup.ms")
+        .at_least(0)
+        .internal()
+        .scope(ConfigUpdateMode::RunTime)
+        .obeyed(READ_FROM_METADATA)
+        .doc(
+            "The time of the last complete backup, in milliseconds since 1970. ottla backup sets it for the group \
+             ottla-backup, and the metric ottla_backup_age_seconds shows its age.",
+        ),
 ];
 
 /// Rejects the name of an internal topic as that of the topic for dead letters.

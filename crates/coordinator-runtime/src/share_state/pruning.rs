@@ -130,7 +130,7 @@ fn delete_below(partition: &Partition, start: Offset, trash: &Trash, clock: &Clo
     if !partition.is_served() {
         return Err(ErrorCode::NOT_COORDINATOR);
     }
-    let files = partition.advance_start(start, Timestamp(clock.now_ms()), &deletion::Reason::Snapshot);
+    let files = partition.advance_start(start, &deletion::Reason::Snapshot);
     let due = clock.monotonic().saturating_add(partition.file_delete_delay());
     files.map_err(|error| append_failure(&error).code)?.into_iter().for_each(|file| trash.add(file, due));
     Ok(())

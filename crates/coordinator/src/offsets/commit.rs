@@ -6,6 +6,7 @@ use metadata::Image;
 use record::TopicId;
 use wire::ErrorCode;
 use wire::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use wire::messages::restore_batches::UNFINISHED_RESTORE;
 
 use crate::groups::classic_group::ClassicGroup;
 use crate::records::OffsetCommit;
@@ -27,6 +28,18 @@ pub(super) fn topic_id_of(image: &Image, topic: &OffsetCommitRequestTopic<'_>) -
     }
 }
 
+/// Returns whether the topic with this name is being restored from a backup.
+pub(super) fn has_unfinished_restore(image: &Image, topic: &str) -> bool {
+    image.topic(topic).is_some_and(|topic| topic.configs.value(UNFINISHED_RESTORE).is_some())
+}
+
+/// Returns whether a client that is no member commits only offsets of topics that are being restored.
+fn is_from_restore(image: &Image, request: &OffsetCommitRequest<'_>) -> bool {
+    request.member_id.is_empty()
+        && request.generation_id_or_member_epoch < 0
+        && request.topics.iter().all(|topic| has_unfinished_restore(image, topic.name))
+}
+
 impl Shard {
     /// Commits the offsets in an OffsetCommit request. Returns one error code for each partition, in the order of the
     /// request. The caller must have removed unknown topics and partitions, and added missing topic names.
@@ -39,6 +52,8 @@ impl Shard {
         let partitions = request.topics.iter().map(|topic| topic.partitions.len()).sum();
         let group = match self.validate_offset_commit(step, version, request) {
             Ok(group) => group,
+            // The members wait for these offsets, so the restore must not wait for the members to leave.
+            Err(ErrorCode::UNKNOWN_MEMBER_ID) if is_from_restore(step.image, request) => request.group_id.into(),
             Err(error) => return vec![error; partitions],
         };
         // Version 5 has removed the retention time from the request (KIP-211).

@@ -7,6 +7,7 @@ use record::TopicId;
 use wire::ErrorCode;
 
 use super::PartitionCommittedOffset;
+use super::commit::has_unfinished_restore;
 use crate::groups::committed_offsets::GroupOffsets;
 use crate::records::OffsetCommit;
 use crate::{CoordinatorStep, Shard};
@@ -18,7 +19,8 @@ impl Shard {
     ///
     /// # Errors
     /// The group does not have the member, or the member is in another epoch. COORDINATOR_LOAD_IN_PROGRESS
-    /// while the offsets of an undeleted topic are restored: without them the consumer would reset its position.
+    /// while the offsets of an undeleted topic are restored, or a topic that is being restored from a backup has none
+    /// yet: without them the consumer would reset its position.
     pub fn offset_fetch(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -37,6 +39,11 @@ impl Shard {
             Some(partitions) => self.fetch_some(step.image, offsets, partitions),
             None => self.fetch_all(step.image, offsets),
         };
+        let is_awaited =
+            |one: &PartitionCommittedOffset| one.offset < 0 && has_unfinished_restore(step.image, &one.topic);
+        if partitions.is_some() && fetched.iter().any(is_awaited) {
+            return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+        }
         // The new owner of a partition would otherwise read records again that an open transaction has processed
         // (KIP-447).
         if require_stable && self.offsets.pending.has_group(group) {

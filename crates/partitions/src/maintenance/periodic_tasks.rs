@@ -198,7 +198,7 @@ impl PeriodicTasks {
             );
         }
         for (topic, partition, start) in expired {
-            let removed = partition.advance_start(start, now, &partition.retention()).map_err(RetentionError::from);
+            let removed = partition.advance_start(start, &partition.retention()).map_err(RetentionError::from);
             let Some(removed) = unless_retired(topic, partition, removed) else { continue };
             self.metrics.retention_deleted_files.fetch_add(removed.len() as u64, Ordering::Relaxed);
             // Delayed, because responses on their way may still read the segments.

@@ -8,8 +8,8 @@ use super::errors::PartitionAppendError;
 
 impl Partition {
     /// Seals the active segment of the log unless it is empty, so that a fork can share it instead of copying it.
-    pub fn seal(&self, now: Timestamp) -> Result<(), PartitionAppendError> {
-        Ok(self.log.with(|log| log.seal(now))??)
+    pub fn seal(&self) -> Result<(), PartitionAppendError> {
+        Ok(self.log.with(|log| log.seal())??)
     }
 
     /// Returns the log as the source of a fork. The fork reads the log without holding its lock.

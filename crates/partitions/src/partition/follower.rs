@@ -203,7 +203,7 @@ impl Partition {
                 self.flush();
             }
             let leader = self.replication.get().map_or(BrokerId::NONE, |of| of.follower_state().leader);
-            removed.files.extend(self.advance_start(start, now, &Reason::LeaderDeleted(leader)).map_err(unavailable)?);
+            removed.files.extend(self.advance_start(start, &Reason::LeaderDeleted(leader)).map_err(unavailable)?);
         }
         Ok(removed)
     }

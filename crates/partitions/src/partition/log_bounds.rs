@@ -63,14 +63,9 @@ impl Partition {
     /// Raises the partition's log start offset to `start`, unless it is higher already. Returns the files that are no
     /// longer needed, which the caller removes. Appends continue in between: the lock is held for a few segments at a
     /// time.
-    pub fn advance_start(
-        &self,
-        start: Offset,
-        now: Timestamp,
-        reason: &Reason,
-    ) -> Result<Vec<PathBuf>, PartitionAppendError> {
+    pub fn advance_start(&self, start: Offset, reason: &Reason) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let before = self.log_start_offset();
-        let removed = self.expire_below(start, now, reason);
+        let removed = self.expire_below(start, reason);
         // Also after an error, which may come when the start has risen already.
         if self.log_start_offset() > before {
             // A fetch that waits below the new start must fail with OFFSET_OUT_OF_RANGE.
@@ -79,16 +74,11 @@ impl Partition {
         removed
     }
 
-    fn expire_below(
-        &self,
-        start: Offset,
-        now: Timestamp,
-        reason: &Reason,
-    ) -> Result<Vec<PathBuf>, PartitionAppendError> {
+    fn expire_below(&self, start: Offset, reason: &Reason) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let mut removed = Vec::new();
         loop {
             // The lock is released after a few segments, because their removal syncs and appends wait for it.
-            let some = self.log.with(|log| log.delete_for(reason).expire_some(start, now, SEGMENTS_AT_A_TIME))??;
+            let some = self.log.with(|log| log.delete_for(reason).expire_some(start, SEGMENTS_AT_A_TIME))??;
             if some.is_empty() {
                 return Ok(removed);
             }

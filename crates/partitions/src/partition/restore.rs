@@ -101,8 +101,9 @@ fn stamp_all(mut bytes: &mut [u8], epoch: LeaderEpoch) -> Result<(), RestoreErro
     while !bytes.is_empty() {
         let header = *Batch::parse(bytes).map_err(|_| RestoreError::Incomplete)?.header();
         let BatchHeader { base_offset, attributes, producer_id, .. } = header;
-        let is_plain = producer_id == ProducerId::NONE && !attributes.is_transactional() && !attributes.is_control();
-        if !is_plain || attributes.compression().is_err() {
+        let is_plain = producer_id == ProducerId::NONE && !attributes.is_transactional();
+        let is_placeholder = || bytes[STAMP_LEN..].starts_with(&record::placeholder_marker(base_offset)[STAMP_LEN..]);
+        if !is_plain || attributes.compression().is_err() || attributes.is_control() && !is_placeholder() {
             return Err(RestoreError::Unfit(base_offset));
         }
         bytes[..STAMP_LEN].copy_from_slice(&record::stamp(&header, base_offset, epoch));

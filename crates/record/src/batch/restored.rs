@@ -1,6 +1,8 @@
 //! Batches for a log that is restored from a backup, in a cluster that doesn't know their producers.
 
+use super::builder::BatchBuilder;
 use super::header::{Attributes, BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD, MAGIC};
+use super::transaction_marker::{TransactionMarker, TransactionResult};
 use crate::codec::Compression;
 use crate::crc::crc32c;
 use crate::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -29,8 +31,21 @@ pub fn detach_from_cluster(batch: &mut [u8]) {
     seal(header, batch);
 }
 
-/// Returns a batch without records that takes the offset `offset`. A log that ends with it has the log end offset
-/// `offset + 1`. Consumers skip such batches, which compaction leaves, too.
+/// Returns a commit marker without a producer that takes the offset `offset`. A log that ends with the marker has the
+/// log end offset `offset + 1`. The marker ends no transaction, and consumers skip it.
+pub fn placeholder_marker(offset: Offset) -> Vec<u8> {
+    let mut builder = BatchBuilder::new(Compression::None);
+    // Not transactional: Kafka's cleaner refuses to rewrite a transactional batch without a producer id. No timestamp:
+    // the marker must not change the time at which the records of its segment expire.
+    TransactionMarker { result: TransactionResult::Commit, coordinator_epoch: 0 }.add_to(&mut builder, Timestamp::NONE);
+    let mut batch = builder.build();
+    let header = BatchHeader::decode(batch.first_chunk().expect("a batch has a header"));
+    seal(BatchHeader { base_offset: offset, ..header }, &mut batch);
+    batch
+}
+
+/// Returns a batch without records that takes the offset `offset`, for brokers before 0.17, which refuse a
+/// [`placeholder_marker`]. kafkajs never gets past such a batch if a fetch returns nothing else.
 pub fn placeholder_batch(offset: Offset) -> [u8; HEADER_LEN] {
     let header = BatchHeader {
         base_offset: offset,
@@ -64,7 +79,6 @@ pub(super) fn seal(mut header: BatchHeader, batch: &mut [u8]) {
 mod tests {
     use super::*;
     use crate::batch::Batch;
-    use crate::batch::builder::BatchBuilder;
 
     #[test]
     fn a_detached_batch_has_its_records_and_no_producer() {
@@ -84,9 +98,12 @@ mod tests {
 
     #[test]
     fn a_placeholder_takes_one_offset() {
-        let bytes = placeholder_batch(Offset(41));
-        let batch = Batch::parse(&bytes).unwrap();
-        assert!(batch.crc_ok());
-        assert_eq!((batch.header().next_offset(), batch.header().record_count), (Offset(42), 0));
+        for (bytes, records) in [(placeholder_batch(Offset(41)).to_vec(), 0), (placeholder_marker(Offset(41)), 1)] {
+            let batch = Batch::parse(&bytes).unwrap();
+            let header = batch.header();
+            assert!(batch.crc_ok() && !header.attributes.is_transactional());
+            assert_eq!((header.next_offset(), header.producer_id), (Offset(42), ProducerId::NONE));
+            assert_eq!((header.record_count, TransactionMarker::read(&batch).is_some()), (records, records == 1));
+        }
     }
 }

@@ -37,6 +37,14 @@ const LIMITS: DecompressionLimits =
 impl TransactionMarker {
     /// Returns the control batch that ends the transaction of the producer `id` in `epoch`.
     pub fn to_batch(self, id: ProducerId, epoch: ProducerEpoch, now: Timestamp) -> Vec<u8> {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.producer(id, epoch, -1).transactional(true);
+        self.add_to(&mut builder, now);
+        builder.build()
+    }
+
+    /// Makes the empty batch in `builder` a control batch with this marker.
+    pub(super) fn add_to(self, builder: &mut BatchBuilder, timestamp: Timestamp) {
         let kind = match self.result {
             TransactionResult::Abort => ABORT,
             TransactionResult::Commit => COMMIT,
@@ -44,10 +52,7 @@ impl TransactionMarker {
         let (mut key, mut value) = ([0; 4], [0; 6]);
         key[2..].copy_from_slice(&kind.to_be_bytes());
         value[2..].copy_from_slice(&self.coordinator_epoch.to_be_bytes());
-        let mut builder = BatchBuilder::new(Compression::None);
-        builder.producer(id, epoch, -1).transactional(true).control(true);
-        builder.append(now, Some(&key), Some(&value), &[]);
-        builder.build()
+        builder.control(true).append(timestamp, Some(&key), Some(&value), &[]);
     }
 
     /// Returns the marker in `batch`. Returns `None` if the batch has data, another control record, or lost its record

@@ -180,7 +180,7 @@ impl Log {
         if self.active.is_full_for(group.len(), batch.header(), base_offset, &self.config, now) {
             // The batches so far belong to the old segment, and the snapshot of the roll covers them.
             self.write(group, now)?;
-            self.roll(now, Durable::No)?;
+            self.roll(Durable::No)?;
         }
         // Before the batch is written: the death of the process must not leave a batch whose epoch is unknown.
         self.assign_epoch(epoch, base_offset)?;
@@ -229,12 +229,12 @@ impl Log {
     ///
     /// # Errors
     /// `StorageFull` if there is no room for a new segment. The log is then unchanged.
-    pub fn seal(&mut self, now: Timestamp) -> Result<(), AppendError> {
+    pub fn seal(&mut self) -> Result<(), AppendError> {
         self.dir.check()?;
         if self.active.is_empty() {
             return Ok(());
         }
-        let rolled = self.dir.take_room(ROLL_BYTES).and_then(|()| self.roll(now, Durable::No));
+        let rolled = self.dir.take_room(ROLL_BYTES).and_then(|()| self.roll(Durable::No));
         self.refusable(rolled)?;
         // A compaction may replace the sealed segment, so the published end must not stay in it.
         self.shared.end.store(self.active.end(self.next_offset));
@@ -250,7 +250,7 @@ impl Log {
     /// next start then ends the log there and removes the segments behind it.
     ///
     /// After an error no file of the new segment is left, or the next start finds an empty segment.
-    pub(super) fn roll(&mut self, _now: Timestamp, durable: Durable) -> io::Result<()> {
+    pub(super) fn roll(&mut self, durable: Durable) -> io::Result<()> {
         // Otherwise a power failure could keep the name of the next segment and take that of this one.
         self.sync_names()?;
         self.active.finish()?;

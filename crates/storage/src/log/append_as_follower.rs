@@ -80,12 +80,12 @@ impl Log {
             let (near, far) = rest.split_at(near_len);
             self.append_near(near, now)?;
             if let Some(next) = headers(far).next() {
-                self.skip_to(next.base_offset, now)?;
+                self.skip_to(next.base_offset)?;
             }
             rest = far;
         }
         if holds_start {
-            self.advance_start(start, now)?;
+            self.advance_start(start)?;
         }
         Ok(())
     }
@@ -140,7 +140,7 @@ impl Log {
                 // The batches so far belong to the old segment, and the snapshot of the roll covers them.
                 batches = self.write_first(batches, len, now)?;
                 len = 0;
-                self.roll(now, Durable::No)?;
+                self.roll(Durable::No)?;
             }
             self.assign_epoch(header.partition_leader_epoch, header.base_offset)?;
             let end = self.active.end(header.base_offset);
@@ -175,21 +175,21 @@ impl Log {
 
     /// Begins a new segment at `offset`, so far above the end of the log that no segment could hold both. Everything
     /// before it is durable then, and so is the recovery point at `offset`. An error leaves the log as it was.
-    fn skip_to(&mut self, offset: Offset, now: Timestamp) -> Result<(), AppendError> {
+    fn skip_to(&mut self, offset: Offset) -> Result<(), AppendError> {
         // The recovery point is about to pass the gap, so everything before the gap must be on disk.
         self.flush()?;
         let end = self.next_offset;
-        if let Err(error) = self.begin_behind_gap(offset, now) {
+        if let Err(error) = self.begin_behind_gap(offset) {
             let undone = self.undo_to(end, error);
             return self.refusable(undone);
         }
         Ok(())
     }
 
-    fn begin_behind_gap(&mut self, offset: Offset, now: Timestamp) -> io::Result<()> {
+    fn begin_behind_gap(&mut self, offset: Offset) -> io::Result<()> {
         self.allow_gaps()?;
         self.next_offset = offset;
-        self.roll(now, Durable::No)?;
+        self.roll(Durable::No)?;
         // The name of the segment must be durable before a recovery point lies in it.
         self.sync_names()?;
         let end = self.active.end(offset);

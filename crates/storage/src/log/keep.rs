@@ -47,7 +47,7 @@ impl Log {
         let config = LogConfig { producer_id_expiration_ms: i64::MAX, ..LogConfig::default() };
         let recovered = recovery::open_aside(dir, &path, &config, kept.start..recovery_point)?;
         let mut log = Log::new(dir, Arc::new(config), recovered);
-        match log.seal(Timestamp(0)) {
+        match log.seal() {
             // Without the file, the next opening only verifies more.
             Ok(()) => _ = disk.open(&path.join(VERIFIED), OpenMode::Create),
             // The segment is then copied instead of shared.

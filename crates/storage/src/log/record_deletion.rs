@@ -33,8 +33,8 @@ impl LogDeletion<'_> {
     /// Raises the log start offset to `to`, but never beyond the log end offset. The new offset becomes durable with
     /// the next [`crate::LogDir::write_checkpoints`]. At most `segments_max` segments leave the log; if files are
     /// returned, more may be waiting.
-    pub fn expire_some(self, to: Offset, now: Timestamp, segments_max: usize) -> Result<Vec<PathBuf>, AppendError> {
-        self.run(|log| log.expire_some(to, now, segments_max))
+    pub fn expire_some(self, to: Offset, segments_max: usize) -> Result<Vec<PathBuf>, AppendError> {
+        self.run(|log| log.expire_some(to, segments_max))
     }
 
     /// Removes all records at and above `offset`, durably. A batch that holds `offset` goes as a whole.

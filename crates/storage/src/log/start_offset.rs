@@ -49,7 +49,7 @@ impl Log {
     ///
     /// # Errors
     /// `StorageFull` if there is no room for the checkpoint. The log start offset is then unchanged.
-    pub(crate) fn advance_start(&mut self, to: Offset, now: Timestamp) -> Result<Vec<PathBuf>, AppendError> {
+    pub(crate) fn advance_start(&mut self, to: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         let (start, to) = (self.shared.log_start_offset(), to.min(self.next_offset));
         // Retention may already have passed `to` without a checkpoint that says so.
@@ -65,25 +65,20 @@ impl Log {
             }
             self.refusable(noted)?;
         }
-        self.expire_to(to, now)
+        self.expire_to(to)
     }
 
     /// Raises the log start offset to `to` like [`Log::advance_start`], but not durably. The new offset becomes durable
     /// with the next [`crate::LogDir::write_checkpoints`]. It already is if [`crate::LogDir::raise_log_start_offset`]
     /// noted it before the last such call.
-    pub(crate) fn expire_to(&mut self, to: Offset, now: Timestamp) -> Result<Vec<PathBuf>, AppendError> {
-        self.expire_some(to, now, usize::MAX)
+    pub(crate) fn expire_to(&mut self, to: Offset) -> Result<Vec<PathBuf>, AppendError> {
+        self.expire_some(to, usize::MAX)
     }
 
     /// Raises the log start offset like [`Log::expire_to`], but at most `segments_max` segments leave the log. If files
     /// are returned, more segments may be waiting. Renaming takes time, and appends wait for the lock on the log
     /// meanwhile.
-    pub(crate) fn expire_some(
-        &mut self,
-        to: Offset,
-        now: Timestamp,
-        segments_max: usize,
-    ) -> Result<Vec<PathBuf>, AppendError> {
+    pub(crate) fn expire_some(&mut self, to: Offset, segments_max: usize) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         let to = to.min(self.next_offset);
         if to > self.shared.log_start_offset() {
@@ -94,15 +89,15 @@ impl Log {
             // DeleteRecords may have noted a higher offset and be about to raise the start.
             self.dir.watch(self.dir.raise_log_start_offset(self.name(), to))?;
         }
-        let retired = self.retire_below_start(now, segments_max);
+        let retired = self.retire_below_start(segments_max);
         self.refusable(retired)
     }
 
-    fn retire_below_start(&mut self, now: Timestamp, segments_max: usize) -> io::Result<Vec<PathBuf>> {
+    fn retire_below_start(&mut self, segments_max: usize) -> io::Result<Vec<PathBuf>> {
         let start = self.shared.log_start_offset();
         // The active segment can't leave, and the name of the next one is all that keeps the log end offset.
         if start == self.next_offset && !self.active.is_empty() {
-            match self.roll(now, Durable::Yes) {
+            match self.roll(Durable::Yes) {
                 // The segment leaves the log once there is room.
                 Err(error) if is_storage_full(&error) && !self.dir.failed() => {}
                 rolled => rolled?,

@@ -73,7 +73,7 @@ fn a_fork_links_whole_segments_and_copies_only_the_one_that_is_cut() {
     {
         let sim = SimDisk::new();
         let mut log = filled(&sim, 12);
-        log.seal(NOW).unwrap();
+        log.seal().unwrap();
         let copy = fork(&log, end);
         assert_eq!(all(&copy), all(&log)[..batches], "up to {end}");
         assert_eq!(link_counts(&sim), links, "up to {end}");
@@ -88,7 +88,7 @@ fn a_log_that_was_compacted_since_it_was_sealed_is_forked_with_its_gaps() {
     for key in ["a", "b", "a", "b", "b"] {
         append(&mut log, &[keyed(Compression::None, &[(key, Some("value"))])]);
     }
-    log.seal(NOW).unwrap();
+    log.seal().unwrap();
     assert_eq!(compact(&mut log, NOW.0), 1);
     let copy = fork(&log, 5);
     assert_eq!(records(&copy.reader()).iter().map(|(offset, ..)| *offset).collect::<Vec<_>>(), [2, 4]);
@@ -234,7 +234,7 @@ fn no_change_of_one_log_reaches_the_other() {
     for ((what, change), changes_fork) in changes.into_iter().flat_map(|change| [(change, false), (change, true)]) {
         let sim = SimDisk::new();
         let mut source = filled(&sim, 12);
-        source.seal(NOW).unwrap();
+        source.seal().unwrap();
         let copy = fork(&source, 24);
         let (changed, other) = if changes_fork { (copy, NAME) } else { (source, FORK) };
         if what == "a lost write" {
@@ -279,7 +279,7 @@ fn a_crash_at_any_operation_leaves_the_whole_fork_or_none() {
     for model in [CrashModel::Posix, CrashModel::Ext4] {
         let sim = SimDisk::with_crash_model(model);
         let mut log = filled(&sim, 12);
-        log.advance_start(Offset(2), NOW).unwrap();
+        log.advance_start(Offset(2)).unwrap();
         let wanted = all(&log)[..10].to_vec();
         sim.forget_history();
         let source = log.source(Offset(24));

@@ -33,7 +33,7 @@ fn open_kept(dir: &Arc<LogDir>, id: Uuid) -> Option<LogSource> {
 fn a_kept_log_is_not_open_survives_a_restart_and_comes_back_without_deleted_records() {
     let sim = SimDisk::new();
     let mut log = filled(&sim, 12);
-    log.advance_start(Offset(4), NOW).unwrap();
+    log.advance_start(Offset(4)).unwrap();
     let (dir, wanted, bytes) = (Arc::clone(log.dir()), read_all(&log.reader()).unwrap(), log.reader().size_bytes());
     keep(log, TOPIC_ID, 0);
     assert_eq!((dir.open_files_count(), dir.kept_bytes()), (0, bytes));
@@ -71,7 +71,7 @@ fn a_kept_log_reports_records_that_it_has_lost() {
 fn a_log_that_is_deleted_during_a_compaction_has_lost_nothing() {
     let mut log = create(&SimDisk::new(), small());
     (0..3).for_each(|_| _ = append(&mut log, &[keyed(Compression::None, &[("key", Some("value"))])]));
-    log.seal(NOW).unwrap();
+    log.seal().unwrap();
     log.flush().unwrap();
     let (dir, logs) = (Arc::clone(log.dir()), vec![log.describe_to_keep(TOPIC_ID, Offset(3)).unwrap()]);
     dir.keep(vec![KeptTopic { id: TOPIC_ID, since: NOW, until: UNTIL, logs }]).unwrap();
@@ -132,7 +132,7 @@ fn kept_logs_go_early_when_the_disk_is_short_or_nobody_wants_them() {
 fn a_crash_at_any_operation_leaves_a_kept_log_whole_or_gone() {
     let sim = SimDisk::new();
     let mut log = filled(&sim, 12);
-    log.advance_start(Offset(4), NOW).unwrap();
+    log.advance_start(Offset(4)).unwrap();
     log.flush().unwrap();
     let (dir, wanted) = (Arc::clone(log.dir()), read_all(&log.reader()).unwrap());
     sim.forget_history();

@@ -29,7 +29,7 @@ fn written(from: &Arc<LogDir>) -> (Log, Vec<ExpectedBatch>) {
     all.extend(batches(0));
     append(&mut log, &all);
     log.flush().unwrap();
-    log.advance_start(Offset(3), NOW).unwrap();
+    log.advance_start(Offset(3)).unwrap();
     (log, expected(&all, 0))
 }
 
@@ -58,7 +58,7 @@ fn a_log_moves_while_it_is_written() {
         let more = batches(round * 10);
         let base = append(&mut log, &more);
         all.extend(expected(&more, base.0));
-        log.expire_to(Offset(3 + 4 * round), NOW).unwrap();
+        log.expire_to(Offset(3 + 4 * round)).unwrap();
         assert!(future.catch_up(&wanted).unwrap() > Some(0));
         assert_eq!(future.end(), log.reader().end().offset);
     }

@@ -24,7 +24,7 @@ fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
             let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
             append(&mut log, &at(&[1; 20]));
             log.flush().unwrap();
-            log.advance_start(Offset(30), NOW).unwrap();
+            log.advance_start(Offset(30)).unwrap();
             sim.inject(DiskFault::next(DiskOperationKind::Open, failure).after(nth));
             if log.mark_deleted().is_err() {
                 assert!(!dir.failed());
@@ -84,7 +84,7 @@ fn records_behind_a_removed_segment_expire_with_it() {
     let second = log.reader().segment_list().all()[1].base_offset;
     assert_eq!(reader.retained_from(&config, Timestamp(5), end, end).unwrap(), Offset(0), "no record is old");
     assert_eq!(reader.retained_from(&config, NOW, end, second + 1).unwrap(), second, "records of unknown age stay");
-    log.expire_to(reader.retained_from(&config, NOW, end, end).unwrap(), NOW).unwrap();
+    log.expire_to(reader.retained_from(&config, NOW, end, end).unwrap()).unwrap();
     assert_eq!((reader.log_start_offset(), files(&sim, ".log").len()), (end, 1));
 }
 
@@ -253,7 +253,7 @@ fn retention_never_lowers_a_noted_log_start_offset() {
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     append(&mut log, &at(&[1; 20]));
     dir.raise_log_start_offset(NAME, Offset(20)).unwrap();
-    log.expire_to(Offset(10), NOW).unwrap();
+    log.expire_to(Offset(10)).unwrap();
     assert_eq!((log.reader().log_start_offset(), dir.log_start_offset(NAME).unwrap()), (Offset(10), Offset(20)));
 }
 

@@ -57,7 +57,7 @@ fn segments_below_the_log_start_offset_leave_the_log() {
     let wanted = expected(&batches, 0);
     let segments = files(&sim, ".log").len();
     for to in 0..40 {
-        let retired = log.advance_start(Offset(to), NOW).unwrap();
+        let retired = log.advance_start(Offset(to)).unwrap();
         assert!(retired.iter().all(|path| path.to_str().unwrap().ends_with(".deleted")));
         serves_exactly(&log, &wanted, to);
         let crashed = sim.power_failure(PowerLossOutcome::None);
@@ -67,11 +67,7 @@ fn segments_below_the_log_start_offset_leave_the_log() {
         );
     }
     assert!(files(&sim, ".log").len() < segments / 2);
-    assert_eq!(
-        log.advance_start(Offset(3), NOW).unwrap(),
-        Vec::<std::path::PathBuf>::new(),
-        "the offset is never lowered"
-    );
+    assert_eq!(log.advance_start(Offset(3)).unwrap(), Vec::<std::path::PathBuf>::new(), "the offset is never lowered");
     serves_exactly(&log, &wanted, 39);
 }
 
@@ -81,7 +77,7 @@ fn deleting_all_records_removes_the_active_segment_and_keeps_the_offsets() {
         let sim = SimDisk::new();
         let mut log = create(&sim, small());
         append(&mut log, &(0..4).map(|index| sequenced(1, 0, 2 * index, 2)).collect::<Vec<_>>());
-        log.advance_start(Offset(i64::MAX), NOW).unwrap();
+        log.advance_start(Offset(i64::MAX)).unwrap();
         assert_eq!(files(&sim, ".log").len(), 1);
         let reader = log.reader();
         assert_eq!((reader.log_start_offset(), reader.end().offset, reader.size_bytes()), (Offset(8), Offset(8), 0));
@@ -91,7 +87,7 @@ fn deleting_all_records_removes_the_active_segment_and_keeps_the_offsets() {
                 .unwrap()
                 .is_none()
         );
-        assert!(log.advance_start(Offset(8), NOW).unwrap().is_empty(), "an empty segment stays");
+        assert!(log.advance_start(Offset(8)).unwrap().is_empty(), "an empty segment stays");
         let crashed = match stop {
             LastShutdown::Clean => {
                 log.close().unwrap();
@@ -115,7 +111,7 @@ fn a_log_start_offset_that_cannot_be_stored_is_not_raised() {
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     append(&mut log, &at(&[1; 20]));
     sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
-    assert!(matches!(log.advance_start(Offset(11), NOW), Err(AppendError::StorageFull)));
+    assert!(matches!(log.advance_start(Offset(11)), Err(AppendError::StorageFull)));
     assert_eq!(log.reader().log_start_offset(), Offset(0));
     dir.write_checkpoints().unwrap();
     assert_eq!(
@@ -124,7 +120,7 @@ fn a_log_start_offset_that_cannot_be_stored_is_not_raised() {
             .log_start_offset(),
         Offset(0)
     );
-    log.advance_start(Offset(11), NOW).unwrap();
+    log.advance_start(Offset(11)).unwrap();
     assert_eq!(log.reader().log_start_offset(), Offset(11));
 }
 
@@ -142,7 +138,7 @@ fn the_first_epoch_begins_at_the_log_start_offset() {
     };
     let (one, three, eight) = (Some((1, 6)), Some((3, 16)), Some((8, 24)));
     assert_eq!(ends(&log), [Some((0, 0)), one, one, three, three, three, three, three, eight, None]);
-    log.advance_start(Offset(8), NOW).unwrap();
+    log.advance_start(Offset(8)).unwrap();
     let below = |epoch| Some((epoch, 8));
     let after = [below(0), below(1), below(2), three, three, three, three, three, eight, None];
     assert_eq!(ends(&log), after);
@@ -179,7 +175,7 @@ fn retention_bytes_removes_whole_segments_only() {
         assert_eq!(bounded, Offset(start.min(bases[1])), "{retention_bytes}");
     }
     assert_eq!(retained(&log, &LogConfig { retention_bytes: -1, retention_ms: -1, ..small() }, i64::MAX), Offset(0));
-    log.expire_to(retained(&log, &LogConfig { retention_bytes: 0, ..small() }, 1), NOW).unwrap();
+    log.expire_to(retained(&log, &LogConfig { retention_bytes: 0, ..small() }, 1)).unwrap();
     assert_eq!((files(&sim, ".log").len(), log.reader().size_bytes()), (1, 0));
 }
 
@@ -205,7 +201,7 @@ fn a_log_whose_records_have_all_expired_becomes_empty_on_disk() {
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &at(&[100, 200]));
     let to = retained(&log, &LogConfig { retention_ms: 50, ..LogConfig::default() }, 300);
-    let retired = log.expire_to(to, Timestamp(300)).unwrap();
+    let retired = log.expire_to(to).unwrap();
     assert!(retired.iter().any(|path| path.ends_with("00000000000000000000.log.deleted")));
     assert_eq!(log.reader().size_bytes(), 0);
     for path in retired {
@@ -234,7 +230,7 @@ proptest! {
             let brute = records.iter().find(|(offset, time)| *offset >= start && time.0 >= now - retention_ms);
             let to = retained(&log, &by_time(retention_ms), now);
             prop_assert_eq!(to, brute.map_or(end, |(offset, _)| *offset));
-            log.expire_to(to, Timestamp(now)).unwrap();
+            log.expire_to(to).unwrap();
             serves_exactly(&log, &expected(&batches, 0), to.0);
         }
     }

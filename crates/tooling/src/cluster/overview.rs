@@ -13,6 +13,7 @@ use super::node_summary::{NodeState, NodeSummary, working};
 use super::problems::{self, IneffectiveSetting};
 use super::replication_summary::ReplicationSummary;
 use super::status_poll::ClusterStatus;
+use super::unfinished_restores;
 
 /// The nodes of a cluster with their partitions and roles, and everything that is wrong with them.
 #[derive(Debug)]
@@ -100,6 +101,7 @@ impl ClusterOverview {
                 problems.extend(survey.answers.statuses().flat_map(data_risks::findings));
                 problems.extend(disks.iter().flat_map(NodeDisks::findings));
                 problems.extend(problems::of_partitions(&nodes, &topics, replication.too_few_in_sync));
+                problems.extend(unfinished_restores::finding(&topics, admin).await?);
                 problems.extend(
                     not_in_force.iter().filter(|setting| setting.is_problem()).map(IneffectiveSetting::finding),
                 );

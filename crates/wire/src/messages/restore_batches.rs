@@ -9,6 +9,13 @@ use crate::{ErrorCode, Message};
 /// While a topic has the config, it takes RestoreBatches and serves no producers or consumers.
 pub const UNFINISHED_RESTORE: &str = "ottla.unfinished.restore";
 
+/// The group whose config [`LAST_COMPLETE_BACKUP`] `ottla backup` sets. The group has no members and no offsets. A
+/// config of a group needs only a right on that group, and one of the brokers would need a right on the cluster.
+pub const BACKUP_GROUP: &str = "ottla-backup";
+
+/// The config of [`BACKUP_GROUP`] with the time of the last complete backup, in milliseconds since 1970.
+pub const LAST_COMPLETE_BACKUP: &str = "ottla.last.complete.backup.ms";
+
 /// A request to append batches to one partition of a topic that has the config [`UNFINISHED_RESTORE`].
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20016, versions = 0..=0, flexible = 0..)]

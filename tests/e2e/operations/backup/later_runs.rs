@@ -5,19 +5,12 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 
-use super::{Backup, assert_warns, broker_with, commit, failure, fields, objects, records, values, write};
+use super::{Backup, assert_warns, broker_with, commit, failure, fields, objects, records, states, values, write};
 use crate::batch::{self, Identity, Record};
 use crate::groups::member::committed;
-use crate::harness::Broker;
 use crate::raw::Connection;
 use crate::replication::Nodes;
 use crate::tools::output_of;
-
-fn states(backup: &Backup, broker: &Broker) -> Value {
-    let listed = objects(broker, &["backup", "list", &backup.path]);
-    let labels = fields(&listed, "topic", "label").into_iter().map(|label| label.as_str().unwrap().to_owned());
-    labels.zip(fields(&listed, "topic", "state")).collect()
-}
 
 #[test]
 fn a_run_fails_while_groups_have_no_coordinator() {

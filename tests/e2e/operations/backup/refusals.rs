@@ -1,20 +1,12 @@
 //! Tests of what a backup or a restore refuses, and that a refusal changes nothing.
 
-use std::path::{Path, PathBuf};
-
 use client::{ErrorCode, IdentifiedPartition, Offset, PartitionIndex, TopicPartition};
 
 use super::{Backup, assert_warns, broker_with, failure, fields, objects, secure_broker, values, write};
 use crate::batch::{self, Identity, Record};
 use crate::client_library::block_on;
 use crate::raw::Connection;
-use crate::storage::kafka_logs::tree;
 use crate::transactions::writer::Writer;
-
-fn data_file(backup: &Backup) -> PathBuf {
-    let mut paths = tree(Path::new(&backup.path)).into_keys();
-    Path::new(&backup.path).join(paths.find(|path| path.extension().is_some_and(|end| end == "batches")).unwrap())
-}
 
 #[test]
 fn a_hidden_topic_is_not_taken_for_deleted_and_the_documented_rights_restore_one() {
@@ -29,6 +21,7 @@ fn a_hidden_topic_is_not_taken_for_deleted_and_the_documented_rights_restore_one
     as_admin("acl add --user alice --do create,write,read,delete,alter-configs --topic copy");
     let only_topics = [&["--without", "settings,quotas,users,acls"], &alice[..]].concat();
     assert_warns(&backup.copy(&broker, &only_topics), "may lack topics");
+    assert_warns(&objects(&broker, &["backup", "verify", &backup.path]), "may lack topics");
 
     backup.copy(&broker, &admin);
     let (code, error) = failure(&broker, &[&["backup", &backup.path], &only_topics[..]].concat());
@@ -59,7 +52,7 @@ fn existing_topics_other_clusters_and_damaged_files_are_refused() {
     assert_eq!(new.topics(), ["orders"]);
 
     // No checksum of Kafka covers the base offset of a batch.
-    let (file, to_copy) = (data_file(&backup), ["--topic", "orders", "--to", "copy", "--config", "retention.ms=-1"]);
+    let (file, to_copy) = (backup.data_file(), ["--topic", "orders", "--to", "copy", "--config", "retention.ms=-1"]);
     let intact = std::fs::read(&file).unwrap();
     std::fs::write(&file, batch::stamped(&intact, 7, 0)).unwrap();
     assert_eq!(failure(&source, &["backup", "verify", &backup.path]).0, 1);
@@ -98,6 +91,7 @@ fn only_a_topic_that_was_created_for_a_restore_takes_batches_at_their_own_offset
     let of_producer = batch::encode(Identity { producer_id: 0, epoch: 0, sequence: 0 }, &[Record::of("x")]);
     let (mut damaged, invalid) = (at(20), Err(Some(ErrorCode::INVALID_RECORD)));
     *damaged.last_mut().unwrap() ^= 1;
+    let control = batch::with_header(&at(20), 21, &[0, 0x20]);
     block_on(async {
         let admin = client::Client::connect(broker.bootstrap()).await.unwrap().admin();
         let (topics, mut transfer) = (admin.list_topics().await.unwrap(), admin.batch_transfer());
@@ -109,6 +103,7 @@ fn only_a_topic_that_was_created_for_a_restore_takes_batches_at_their_own_offset
             ("below the end", "unfinished", 11, at(10), invalid),
             ("descending", "unfinished", 11, [at(21), at(20)].concat(), invalid),
             ("of a producer", "unfinished", 11, batch::stamped(&of_producer, 20, 0), invalid),
+            ("a control batch that is no placeholder", "unfinished", 11, control, invalid),
             ("damaged", "unfinished", 11, damaged, invalid),
             ("incomplete", "unfinished", 11, at(20)[..70].to_vec(), invalid),
             ("too large an offset", "unfinished", 11, at(i64::MAX), invalid),

@@ -2,15 +2,19 @@
 
 use std::process::Command;
 use std::sync::{Arc, Mutex};
+use std::thread;
 
 use client::ErrorCode;
 use serde_json::json;
 
-use super::{Backup, broker_with, commit, failure, fields, objects, write};
+use super::{Backup, assert_warns, broker_with, commit, failure, fields, objects, write};
+use crate::batch::Record;
+use crate::cli::ottla;
 use crate::client_library::proxy::{Fault, Faults, Proxy};
 use crate::harness::{Broker, ottla_binary};
 use crate::raw::Connection;
-use crate::tools::run;
+use crate::tools::{output_of, run};
+use crate::transactions::writer::{Writer, coordinator_of};
 
 const LIST_OFFSETS: i16 = 2;
 const OFFSET_FETCH: i16 = 9;
@@ -35,14 +39,15 @@ fn broker_behind_proxy() -> (Broker, String, Arc<Mutex<Faults>>) {
 }
 
 #[test]
-fn offsets_are_read_first_and_a_topic_keeps_its_copy_if_one_is_unreadable() {
+fn offsets_are_read_before_the_ends_and_a_topic_keeps_its_copy_if_one_is_unreadable() {
     let ((broker, _, faults), backup) = (broker_behind_proxy(), Backup::new());
     commit(&broker, "orders", 0);
     faults.lock().unwrap().seen.clear();
     backup.copy(&broker, &[]);
     let seen = std::mem::take(&mut faults.lock().unwrap().seen);
     let last_of_groups = seen.iter().rposition(|api| [OFFSET_FETCH, DESCRIBE_SHARE_GROUP_OFFSETS].contains(api));
-    let first_of_logs = seen.iter().position(|api| *api == LIST_OFFSETS);
+    let first_of_groups = seen.iter().position(|api| [OFFSET_FETCH, DESCRIBE_SHARE_GROUP_OFFSETS].contains(api));
+    let lookups = |apis: &[i16]| apis.iter().filter(|api| **api == LIST_OFFSETS).count();
 
     ["jobs", "orders"].into_iter().for_each(|topic| write(&broker, topic, 0, &["new"]));
     *faults.lock().unwrap() = Faults::first(u32::MAX, DESCRIBE_SHARE_GROUP_OFFSETS, UNREADABLE_STATE);
@@ -51,7 +56,51 @@ fn offsets_are_read_first_and_a_topic_keeps_its_copy_if_one_is_unreadable() {
     let listed = objects(&broker, &["backup", "list", &backup.path]);
     assert_eq!(fields(&listed, "topic", "groups"), [json!(["workers"]), json!(["readers"])]);
     assert_eq!(fields(&listed, "topic", "records"), [0, 1]);
-    assert!(last_of_groups.unwrap() < first_of_logs.unwrap(), "{seen:?}");
+    // The log start offsets come before the groups; the high watermarks and the last stable offsets follow them.
+    let (before, after) = (&seen[..first_of_groups.unwrap()], &seen[last_of_groups.unwrap()..]);
+    assert_eq!([lookups(before), lookups(after), lookups(&seen)], [1, 2, 3], "{seen:?}");
+}
+
+#[test]
+fn verify_and_restore_name_a_stale_topic_and_a_missing_one() {
+    let ((broker, _, faults), backup) = (broker_behind_proxy(), Backup::new());
+    let fail_for_jobs = || {
+        *faults.lock().unwrap() = Faults::first(u32::MAX, DESCRIBE_SHARE_GROUP_OFFSETS, UNREADABLE_STATE);
+        assert_eq!(failure(&broker, &["backup", &backup.path]).0, 1);
+        *faults.lock().unwrap() = Faults::none();
+    };
+    let target = broker_with(&[]);
+    let assert_all_say = |text: &str| {
+        for command in [&["backup", "list"][..], &["backup", "verify"], &["restore", "--dry-run"]] {
+            assert_warns(&objects(&target, &[command, &[&backup.path]].concat()), text);
+        }
+        let verified = output_of(&mut ottla(&target, &["backup", "verify", &backup.path]), b"");
+        assert!(!String::from_utf8(verified).unwrap().contains("intact"));
+    };
+    fail_for_jobs();
+    assert_all_say("the backup has no copy of `jobs`, which could not be read");
+    backup.copy(&broker, &[]);
+    assert_eq!(fields(&objects(&broker, &["backup", "verify", &backup.path]), "summary", "complete"), [true]);
+    fail_for_jobs();
+    assert_all_say("`jobs` is older than the rest of the backup");
+}
+
+#[test]
+fn a_run_waits_for_a_transaction_that_ends_soon() {
+    let ((broker, _, faults), backup) = (broker_behind_proxy(), Backup::new());
+    coordinator_of(&mut Connection::open(&broker), "writer");
+    let mut writer = Writer::with(Connection::open(&broker), Connection::open(&broker), "writer", 60_000);
+    writer.write("orders", 0, &[Record::of("in a transaction")]);
+    faults.lock().unwrap().seen.clear();
+    let copied = thread::scope(|scope| {
+        let copying = scope.spawn(|| backup.copy(&broker, &[]));
+        let lookups = || faults.lock().unwrap().seen.iter().filter(|api| **api == LIST_OFFSETS).count();
+        assert_eventually!(lookups() > 4, "the run doesn't wait");
+        writer.commit();
+        copying.join().unwrap()
+    });
+    assert_eq!(fields(&copied, "topic", "records"), [0, 1]);
+    assert_eq!(fields(&copied, "summary", "complete"), [true]);
 }
 
 #[test]

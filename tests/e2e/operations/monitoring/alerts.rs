@@ -49,6 +49,7 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
     thread::scope(|scope| {
         scope.spawn(|| {
             consumers_fall_behind(&prometheus, &nodes);
+            backups_stop(&prometheus, &nodes);
             assert_panels_have_data(&prometheus, &nodes);
             addresses[..3].iter().for_each(|address| assert_promtool_accepts(address));
             nodes_fail(&prometheus, &mut nodes);
@@ -77,6 +78,13 @@ fn consumers_fall_behind(prometheus: &Prometheus, nodes: &Nodes) {
         commit(&all_of(nodes), "readers", "jobs", 0);
         nodes.ottla(&["config", "alter", "--group", "workers", "--set", "share.auto.offset.reset=earliest"], "");
         nodes.ottla(&["consume", "jobs", "--queue", "workers", "--max", "1"], "");
+    });
+}
+
+fn backups_stop(prometheus: &Prometheus, nodes: &Nodes) {
+    prometheus.assert_fired_by(CLUSTER, &["OttlaBackupOld"], || {
+        let two_days_ago = format!("ottla.last.complete.backup.ms={}", now_ms() - 48 * HOUR_MS);
+        nodes.ottla(&["config", "alter", "--group", "ottla-backup", "--set", &two_days_ago], "");
     });
 }
 

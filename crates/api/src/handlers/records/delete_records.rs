@@ -150,7 +150,7 @@ impl PartitionRecordsDeletion {
     /// records are removed after `file.delete.delay.ms`.
     fn apply(&mut self, node: &Node, reason: &Reason) {
         let (Some(partition), Ok(before)) = (&self.partition, self.result) else { return };
-        self.result = match partition.advance_start(before, Timestamp(node.clock.now_ms()), reason) {
+        self.result = match partition.advance_start(before, reason) {
             Ok(files) => {
                 let due = node.clock.monotonic().saturating_add(partition.file_delete_delay());
                 files.into_iter().for_each(|file| node.partitions.trash.add(file, due));

@@ -96,10 +96,16 @@ fn ignore_not_member(error: client::GroupError) -> Result<(), client::GroupError
     if matches!(error, client::GroupError::NotOwned { .. }) { Ok(()) } else { Err(error) }
 }
 
-/// Fails if a topic doesn't exist. A group could wait for it, but a user has probably mistyped its name.
+/// Fails if a topic doesn't exist. A group could wait for it, but a user has probably mistyped its name. Also fails if
+/// the restore of a topic is unfinished, for which the member would wait without saying why.
 async fn require_topics(client: &Client, topics: &[&str]) -> Result<(), CommandError> {
-    for (_, topic) in client.admin().describe_topics(topics).await? {
+    let admin = client.admin();
+    for (_, topic) in admin.describe_topics(topics).await? {
         topic?;
+    }
+    if let Some(topic) = admin.unfinished_restores(topics).await.first() {
+        let error = CommandError::failed(format!("`{topic}`: the restore of the topic is unfinished"));
+        return Err(error.with_hint(Some("wait for `ottla restore`, or run it again to continue")));
     }
     Ok(())
 }

@@ -56,7 +56,7 @@ fn a_log_is_compacted_again_at_once_when_the_damaged_segment_is_gone() {
     let reader = log.reader();
     state.set_aside(&damage(7), &reader, SECOND);
     assert!(!state.is_free(&reader, SECOND), "the segment is still there");
-    log.delete_for(&deletion::Reason::Snapshot).expire_some(Offset(1), Timestamp(1), 8).unwrap();
+    log.delete_for(&deletion::Reason::Snapshot).expire_some(Offset(1), 8).unwrap();
     assert!(state.is_free(&reader, SECOND) && !state.is_uncleanable());
     let io = CompactionError::Io(std::io::Error::other("the disk fails"));
     state.set_aside(&io, &reader, SECOND);

@@ -243,7 +243,7 @@ fn records_are_deleted_when_all_living_followers_have_deleted_them() {
     let low = |is_alive: &dyn Fn(BrokerId) -> bool| partition.low_watermark(is_alive).0;
     assert_eq!(low(&|_| true), -1, "no follower has fetched yet");
     all_fetched(&partition, 1, 1);
-    partition.advance_start(Offset(1), NOW, &partition.retention()).unwrap();
+    partition.advance_start(Offset(1), &partition.retention()).unwrap();
     assert_eq!(low(&|_| true), 0);
     fetched(&partition, 2, 1, 1).unwrap();
     assert_eq!((low(&|_| true), low(&|id| id == BrokerId(2))), (0, 1));

@@ -107,7 +107,7 @@ fn clients_learn_of_a_higher_start_although_the_segments_could_not_be_removed() 
     partition.append(&[batch], NOW, &mut storage::AppendOutcomes::new()).unwrap();
     partition.report_next_change(ReadUpperBound::HighWatermark, &changes, 7).unwrap();
     sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoDescriptors).times(u64::MAX));
-    partition.advance_start(Offset(2), NOW, &partition.retention()).unwrap_err();
+    partition.advance_start(Offset(2), &partition.retention()).unwrap_err();
     let mut changed = Vec::new();
     changes.take(|number, _| changed.push(number));
     assert_eq!((partition.log_start_offset(), changed), (Offset(2), vec![7]));

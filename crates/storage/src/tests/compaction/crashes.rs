@@ -112,7 +112,7 @@ impl ScriptRun {
             }
             ScriptStep::Wait(ms) => next.now += ms,
             ScriptStep::Advance(to) => {
-                log.advance_start(Offset(*to), NOW).unwrap();
+                log.advance_start(Offset(*to)).unwrap();
                 next.start = next.start.max(*to.min(&next.end));
                 next.durable_end = next.durable_end.max(next.start);
             }

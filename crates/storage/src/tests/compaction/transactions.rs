@@ -89,7 +89,7 @@ impl TransactionModel {
             }
             Action::Delete(offsets) => {
                 self.start = (self.start + offsets).min(self.next);
-                log.advance_start(Offset(self.start), NOW).unwrap();
+                log.advance_start(Offset(self.start)).unwrap();
                 return;
             }
             Action::DeleteWhileCompacting(offsets) => {
@@ -127,7 +127,7 @@ fn compact_and_delete(log: &mut Log, now: Timestamp, start: Offset) {
     let part = reader.dirty_part(compacted_to, stable, &RULES, now).unwrap();
     let log = Mutex::new(Some(log));
     let pace = |_| {
-        log.lock().unwrap().take().into_iter().for_each(|log| _ = log.advance_start(start, NOW).unwrap());
+        log.lock().unwrap().take().into_iter().for_each(|log| _ = log.advance_start(start).unwrap());
         Ok(())
     };
     if part.dirty_bytes > 0 {

@@ -115,7 +115,7 @@ fn the_reserve_is_not_touched_and_a_refusal_changes_nothing_on_the_disk() {
     assert!(Disk::sim(sim.clone()).available_bytes(dir.path()).unwrap() >= 100_000);
     assert!(dir.is_full() && dir.check_room().unwrap());
     // Deleting records must still work, because it frees space.
-    let retired = log.advance_start(log.reader().end().offset, NOW).unwrap();
+    let retired = log.advance_start(log.reader().end().offset).unwrap();
     for path in retired {
         Disk::sim(sim.clone()).remove_file(&path).unwrap();
     }
@@ -136,12 +136,12 @@ fn fetches_deletes_and_checkpoints_go_on_while_the_disk_is_full() {
     assert!(matches!(try_append(&mut log, &[sequenced(5, 0, 0, 400)]), Err(AppendError::StorageFull)));
     assert_eq!(read_all(&log.reader()).unwrap(), expected(&all, 0));
     log.flush().unwrap();
-    log.advance_start(Offset(20), NOW).unwrap();
+    log.advance_start(Offset(20)).unwrap();
     dir.write_checkpoints().unwrap();
     let reader = log.reader();
     let config = LogConfig { retention_bytes: 0, ..small() };
     log.note_written(NOW, 0).unwrap();
-    log.expire_to(reader.retained_from(&config, NOW, Offset(0), reader.end().offset).unwrap(), NOW).unwrap();
+    log.expire_to(reader.retained_from(&config, NOW, Offset(0), reader.end().offset).unwrap()).unwrap();
     assert_eq!(reader.size_bytes(), 0);
     let deleted = log.mark_deleted().unwrap();
     Disk::sim(sim.clone()).remove_dir_all(&deleted).unwrap();
@@ -153,10 +153,10 @@ fn a_checkpoint_without_room_leaves_the_old_one() {
     let sim = SimDisk::new();
     let (dir, mut log) = reserving(&sim, 0, small());
     append(&mut log, &turns().concat());
-    log.advance_start(Offset(11), NOW).unwrap();
+    log.advance_start(Offset(11)).unwrap();
     let file = PathBuf::from("/data/log-start-offset-checkpoint");
     let before = dir.disk().read(&file).unwrap();
-    log.expire_to(Offset(15), NOW).unwrap();
+    log.expire_to(Offset(15)).unwrap();
     sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     dir.write_checkpoints().unwrap_err();
     assert_eq!(dir.disk().read(&file).unwrap(), before);

@@ -143,8 +143,8 @@ impl ScriptRun {
                 done => drop(done.ok()?),
             },
             ScriptStep::Flush => log.flush().ok()?,
-            ScriptStep::Advance(to) => self.retired.extend(log.advance_start(Offset(*to), NOW).ok()?),
-            ScriptStep::Expire(to) => self.retired.extend(log.expire_to(Offset(*to), NOW).ok()?),
+            ScriptStep::Advance(to) => self.retired.extend(log.advance_start(Offset(*to)).ok()?),
+            ScriptStep::Expire(to) => self.retired.extend(log.expire_to(Offset(*to)).ok()?),
             ScriptStep::Truncate(to) => self.retired.extend(log.truncate_to(Offset(*to)).ok()?),
             ScriptStep::Checkpoint => self.dir.write_checkpoints().ok()?,
             ScriptStep::Sweep => {

@@ -176,7 +176,7 @@ fn the_log_start_offset_may_lie_in_a_gap() {
         let sim = SimDisk::new();
         let mut log = create(&sim, small());
         copy(&mut log, &batches).unwrap();
-        log.expire_to(Offset(start), NOW).unwrap();
+        log.expire_to(Offset(start)).unwrap();
         log.flush().unwrap();
         log.dir().write_checkpoints().unwrap();
         let left: Vec<_> = batches.iter().filter(|batch| batch.next > start).cloned().collect();

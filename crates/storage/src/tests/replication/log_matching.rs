@@ -256,7 +256,7 @@ impl LeaderAndFollower {
             }
             Event::Delete(percent) => {
                 let (start, end) = (self.leader.log.reader().log_start_offset(), self.leader.end());
-                drop(self.leader.log.advance_start(start + (end - start) * percent / 100, NOW).unwrap());
+                drop(self.leader.log.advance_start(start + (end - start) * percent / 100).unwrap());
                 self.has_deleted = true;
             }
         }
@@ -279,7 +279,7 @@ impl LeaderAndFollower {
         if from < start {
             follower.truncate_fully_and_start_at(start).unwrap();
         } else {
-            follower.expire_to(start, NOW).unwrap();
+            follower.expire_to(start).unwrap();
         }
         let (from, upper) = (from.max(start), leader.reader().end());
         let options = ReadOptions { max_bytes, ..ReadOptions::up_to(upper) };

@@ -85,7 +85,7 @@ fn truncating_below_the_start_restarts_the_log() {
         let sim = SimDisk::new();
         let mut log = create(&sim, small());
         append(&mut log, &batches(20));
-        log.advance_start(Offset(40), NOW).unwrap();
+        log.advance_start(Offset(40)).unwrap();
         let retired = log.truncate_to(Offset(4)).unwrap();
         assert!(retired.iter().any(|path| path.to_str().unwrap().ends_with(".log.deleted")));
         assert_eq!((log.reader().log_start_offset(), log.reader().end().offset), (Offset(4), Offset(4)));
@@ -111,7 +111,7 @@ fn offsets_of_deleted_records_are_not_reused_after_a_power_failure() {
     append(&mut log, &batches(2));
     log.flush().unwrap();
     append(&mut log, &batches(2));
-    log.advance_start(Offset(9), NOW).unwrap();
+    log.advance_start(Offset(9)).unwrap();
     let cut = sim.power_failure(PowerLossOutcome::None);
     for _ in 0..2 {
         let reader = open(&cut, small(), LastShutdown::PowerFailure).reader();

@@ -41,7 +41,7 @@ fn check(log: &mut Log, now: Timestamp, set_ahead_ms: i64) -> i64 {
     let reader = log.reader();
     let written_before = log.note_written(now, set_ahead_ms).unwrap();
     let start = reader.retained_from(&config(), now, written_before, reader.end().offset).unwrap();
-    log.expire_to(start, now).unwrap();
+    log.expire_to(start).unwrap();
     reader.log_start_offset().0
 }
 

@@ -146,16 +146,18 @@ fn topic_of_only_group<'r>(topic: OffsetFetchTopicResponse<'r>) -> OffsetFetchRe
 }
 
 /// Returns the topics of one group for the OffsetFetch response. A group with an error has none, except in version 1,
-/// which reports the error for each partition.
+/// which reports the error for each partition, and before version 8 while the offsets are being loaded.
 fn topics<'r>(
     group: &'r OffsetFetchGroup,
     result: &'r Result<CommittedOffsets, ErrorCode>,
     version: i16,
 ) -> Vec<OffsetFetchTopicResponse<'r>> {
+    // aiokafka reads only the errors of partitions, and takes a missing partition for one without a committed offset.
+    let is_repeated = |error: ErrorCode| error == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS && version < MANY_GROUPS_FROM;
     match (result, &group.topics) {
         (Ok(Ok(offsets)), Some(topics)) => requested_topics(topics, offsets),
         (Ok(Ok(offsets)), None) => all_topics(offsets, version),
-        (Ok(Err(error)) | Err(error), Some(topics)) if version < GROUP_ERROR_FROM => {
+        (Ok(Err(error)) | Err(error), Some(topics)) if version < GROUP_ERROR_FROM || is_repeated(*error) => {
             topics.iter().map(|topic| without_offsets(topic, *error)).collect()
         }
         _ => Vec::new(),

@@ -1,0 +1,145 @@
+//! Sets a backup back to a time: the records up to that time, and everything else from the last run before it.
+
+use std::collections::HashSet;
+
+use record::{Offset, PartitionIndex, Timestamp, TopicId};
+
+use crate::cut::decisions::held_offsets;
+use crate::directory::BackupDir;
+use crate::error::BackupError;
+use crate::manifest::{CopyState, Manifest, PartitionCopy, TopicCopy};
+
+/// The run from which a restore up to a time takes the offsets, configs, settings, users and ACLs.
+#[derive(Debug)]
+pub struct Rewind {
+    /// The time up to which records are restored.
+    pub until: Timestamp,
+    /// `false` if the backup has no run before `until`. The state is then that of its oldest run, and groups begin at
+    /// the log start offsets.
+    pub is_run_before: bool,
+    /// The manifest of the run.
+    pub state: Manifest,
+}
+
+/// The records of the restored files that are later than the time of a [`Rewind`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CutOff {
+    pub records: u64,
+    pub bytes: u64,
+}
+
+impl Rewind {
+    /// Reads the state of the last run of `manifest` before `until`.
+    pub(super) fn read(dir: &BackupDir, manifest: &Manifest, until: Timestamp) -> Result<Rewind, BackupError> {
+        let runs = [&manifest.earlier_runs[..], &[manifest.latest_run()]].concat();
+        // A run that was still reading at that time may have seen the accident. Its own start time names a run, too.
+        let before = runs.iter().rfind(|run| run.read_by <= until || run.time == until);
+        let run = before.unwrap_or(&runs[0]).run;
+        let state = if run == manifest.run { manifest.clone() } else { dir.read_run(run)? };
+        Ok(Rewind { until, is_run_before: before.is_some(), state })
+    }
+
+    /// Returns `manifest` with the topics, offsets and configs of the run. [`Rewind::cut`] shortens the records.
+    pub(super) fn apply(&self, manifest: &Manifest) -> Manifest {
+        let mut topics = manifest.topics.clone();
+        let was_deleted: HashSet<TopicId> =
+            self.state.topics.iter().filter(|old| old.state == CopyState::Deleted).map(|old| old.id).collect();
+        for copy in topics.iter_mut().filter(|copy| !was_deleted.contains(&copy.id)) {
+            copy.state = CopyState::Replaced;
+        }
+        let (mut names, mut left_out) = (HashSet::new(), self.state.left_out.clone());
+        for old in self.state.current() {
+            names.insert(old.name.clone());
+            // The copies of a topic are sorted from the oldest to the newest.
+            match topics.iter_mut().find(|copy| copy.id == old.id && copy.first_run >= old.first_run) {
+                Some(copy) => self.set_back(copy, old),
+                None => left_out.push(old.name.clone()),
+            }
+        }
+        for copy in topics.iter_mut().filter(|copy| copy.first_run > self.state.run) {
+            // A topic that the next run found may have been created before the time.
+            if self.is_run_before && copy.first_run == self.state.run + 1 && names.insert(copy.name.clone()) {
+                copy.state = CopyState::Current;
+            }
+        }
+        // These copies have offsets that were read after the time.
+        let is_later = |copy: &TopicCopy| copy.state != CopyState::Current || self.old(copy).is_none();
+        topics.iter_mut().filter(|copy| copy.time > self.until && is_later(copy)).for_each(rewind_groups);
+        left_out.retain(|name| !topics.iter().any(|copy| copy.state == CopyState::Current && copy.name == *name));
+        let (time, schema_topic) = (self.state.time.min(self.until), manifest.schema_topic.clone());
+        Manifest { time, topics, left_out, schema_topic, ..self.state.clone() }
+    }
+
+    /// Gives `copy` the configs, offsets and log start offsets of `old`, its topic's state in the run.
+    fn set_back(&self, copy: &mut TopicCopy, old: &TopicCopy) {
+        let mut partitions = std::mem::take(&mut copy.partitions);
+        partitions.resize(partitions.len().max(old.partitions.len()), PartitionCopy::default());
+        for (index, partition) in partitions.iter_mut().enumerate() {
+            partition.start = old.partitions.get(index).map_or(Offset(0), |old| old.start).min(partition.end);
+        }
+        *copy = TopicCopy { partitions, first_run: copy.first_run, time: copy.time, ..old.clone() };
+        if !self.is_run_before {
+            rewind_groups(copy);
+        }
+    }
+
+    /// Returns the state of the topic of `copy` in the run; `None` if the run didn't know the topic.
+    fn old(&self, copy: &TopicCopy) -> Option<&TopicCopy> {
+        self.state.current().find(|old| old.id == copy.id)
+    }
+
+    /// Returns whether `copy` was begun after the time, so that it lacks what was compacted or lost in between.
+    pub(super) fn is_later_copy(&self, copy: &TopicCopy) -> bool {
+        let is_replaced = self.old(copy).is_some_and(|old| old.first_run < copy.first_run);
+        is_replaced || !self.is_run_before && copy.is_compacted()
+    }
+
+    /// Returns whether the topic of `copy`, which is cut, is known to have existed at the time.
+    pub(super) fn has_existed(&self, copy: &TopicCopy) -> bool {
+        copy.records() > 0 || self.old(copy).is_some()
+    }
+
+    /// Ends each partition of `copy` before its first batch that has a later record and that the run didn't have.
+    pub(super) fn cut(&self, dir: &BackupDir, copy: &mut TopicCopy) -> Result<CutOff, BackupError> {
+        let (old, mut cut_off) = (self.old(copy), CutOff::default());
+        // What the run had copied was there before the time, whatever its timestamps say.
+        let had = old.filter(|old| self.is_run_before && old.first_run == copy.first_run);
+        for (index, partition) in (0..).map(PartitionIndex).zip(&mut copy.partitions) {
+            let floor = had.and_then(|old| old.partitions.get(index.0 as usize)).map_or(Offset(0), |old| old.end);
+            let files = partition.files_from(floor).to_vec();
+            for file in files.iter().filter(|file| file.max_timestamp > self.until) {
+                let bytes = dir.read_file(copy.id, index, file)?;
+                let headers = record::batches(&bytes).map_while(Result::ok).map(|batch| *batch.header());
+                let later = headers.skip_while(|one| one.base_offset < floor || one.max_timestamp <= self.until);
+                let later: Vec<_> = later.collect();
+                let Some(first) = later.first() else { continue };
+                end_at(partition, first.base_offset);
+                if file.start < partition.end {
+                    cut_off.records += later.iter().map(|one| u64::from(one.record_count.unsigned_abs())).sum::<u64>();
+                    cut_off.bytes += later.iter().map(|one| one.total_len() as u64).sum::<u64>();
+                }
+                break;
+            }
+        }
+        // Partitions that were added after the time would send keys elsewhere.
+        let known = old.map_or(copy.partitions.len(), |old| old.partitions.len());
+        while copy.partitions.len() > known && copy.partitions.pop_if(|last| last.files.is_empty()).is_some() {}
+        let count = copy.partitions.len();
+        let offsets = [Some(&mut copy.offsets), copy.held.as_mut().map(|held| &mut held.latest)];
+        offsets.into_iter().flatten().for_each(|all| all.retain(|one| (one.partition.0 as usize) < count));
+        copy.time = copy.time.min(self.until);
+        Ok(cut_off)
+    }
+}
+
+/// Sets all groups of `copy`, whose offsets were read after the time, to the log start offsets.
+fn rewind_groups(copy: &mut TopicCopy) {
+    copy.offsets = held_offsets(copy.latest_offsets(), &[], &copy.consistent_starts());
+    copy.held = None;
+}
+
+fn end_at(partition: &mut PartitionCopy, end: Offset) {
+    partition.files.retain(|file| file.start < end);
+    (partition.start, partition.end, partition.high_watermark) = (partition.start.min(end), end, end);
+    partition.missed_end = partition.missed_end.min(end);
+}
