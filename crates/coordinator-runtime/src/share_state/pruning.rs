@@ -14,7 +14,7 @@ use net::BlockingPool;
 use partitions::error_codes::append_failure;
 use partitions::log_dirs::Trash;
 use partitions::partition::Partition;
-use record::{Offset, PartitionIndex, Timestamp, Uuid};
+use record::{Offset, PartitionIndex, Uuid};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 use wire::ErrorCode;

@@ -131,7 +131,7 @@ impl PeriodicTasks {
                 self.dir.check_loss_notes();
             }
             PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
-            PeriodicTaskKind::Retention => self.apply_retention(now, jumps),
+            PeriodicTaskKind::Retention => self.apply_retention(jumps),
             PeriodicTaskKind::Producers => self.each(|partition| partition.expire_producers(expiry)),
             PeriodicTaskKind::Checkpoints => self.write_checkpoints(),
             PeriodicTaskKind::OpenOffline => {
@@ -173,7 +173,7 @@ impl PeriodicTasks {
 
     /// Removes expired records from all logs of the directory. The new log start offsets are on disk before the first
     /// record disappears, so no crash brings one back.
-    fn apply_retention(&self, now: Timestamp, jumps: &mut ClockJumpDetector) {
+    fn apply_retention(&self, jumps: &mut ClockJumpDetector) {
         if self.dir.failed() {
             return;
         }

@@ -1,6 +1,5 @@
 //! Seals the log of a partition for a fork, and returns it as the source of the fork.
 
-use record::Timestamp;
 use storage::LogSource;
 
 use super::Partition;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use host::OpenMode;
-use record::{Offset, Timestamp, Uuid};
+use record::{Offset, Uuid};
 
 use super::{AppendError, Log};
 use crate::config::LogConfig;

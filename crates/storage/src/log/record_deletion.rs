@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use deletion::{Deleted, Reason};
-use record::{Offset, Timestamp};
+use record::Offset;
 
 use super::{AppendError, Log};
 

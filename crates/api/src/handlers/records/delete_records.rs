@@ -17,7 +17,7 @@ use net::{DeferredResponse, Outbox};
 use partitions::error_codes::{append_failure, delete_records_failure};
 use partitions::internal_topics::is_internal;
 use partitions::partition::{OffsetWaiterId, Partition, Waiters};
-use record::{BrokerId, Offset, PartitionIndex, Timestamp};
+use record::{BrokerId, Offset, PartitionIndex};
 use tokio::time::Instant;
 use wire::ErrorCode;
 use wire::messages::delete_records::{
