@@ -38,7 +38,7 @@ const OUR_FIELDS: [&str; 17] = [
      cordoned_brokers: [], former_brokers: [], offline_replicas: 0, overridden_settings: [], \
      exempts_adding_replicas: false, clock_jump_ms: 0, clock_ahead_ms: 0, losses: [] }",
     ", clock_ms: -9223372036854775808",
-    ", majority_clock_ms: -9223372036854775808",
+    ", majority_clock_ms: -9223372036854775808, later_clock_ms: -9223372036854775808",
     ", ack_when_committed: true",
     ", cordoned_log_dirs: None",
     ", transaction_version: 0",

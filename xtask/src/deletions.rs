@@ -80,7 +80,7 @@ fn file_violations(file: &SourceFile) -> Vec<Violation> {
     windows(&file.tokens, &mut |tokens| calls.extend(call(tokens).filter(|(_, line)| !file.is_test_line(*line))));
     let is_harmless = |name: &str| {
         let count = calls.iter().filter(|(other, _)| *other == name).count();
-        HARMLESS.iter().any(|harmless| *harmless == (path, name, count))
+        HARMLESS.contains(&(path, name, count))
     };
     let violation = |(name, line): &(&str, usize)| {
         let what = format!("`{name}`: use the crate `deletion`, or count a call that deletes no records in `HARMLESS`");

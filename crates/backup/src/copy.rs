@@ -5,6 +5,7 @@
 mod cluster_state;
 mod continuation;
 mod file_writer;
+mod lost_logs;
 mod merge;
 mod offsets;
 mod options;
@@ -69,6 +70,12 @@ pub async fn copy(
         continued.into_iter().try_for_each(|copy| run.dir.check_sizes(copy))?;
         jobs.extend(partition_jobs(&run, topic, continued));
     }
+    if jobs.iter().any(PartitionJob::finds_all_expired) {
+        let lost = lost_logs::read(&run.admin).await?;
+        jobs.iter_mut().for_each(|job| {
+            job.is_log_lost = job.finds_all_expired() && lost.contains(&(job.partition.name.clone(), job.bounds.start))
+        });
+    }
     let mut results = run_all(&run.admin, jobs, PartitionJob::run).await;
     if earlier.run > 0 {
         results = results.and_then(|results| run.dir.write_run(&earlier).map(|()| results));
@@ -99,6 +106,7 @@ fn partition_jobs(run: &Arc<RunContext>, topic: &SourceTopic, earlier: Option<&T
             partition: IdentifiedPartition { name, topic_id: topic.id },
             bounds: bounds.clone(),
             earlier,
+            is_log_lost: false,
             tombstone_retention_ms: now.into_iter().chain(before).min(),
         }
     };

@@ -53,7 +53,13 @@ impl BackupDir {
         if !disk.exists(&path.join(MANIFEST)).map_err(BackupError::at(path))? {
             return Err(BackupError::NoBackup(path.to_owned()));
         }
-        Ok((BackupDir::lock(disk, path, is_read_only)?, read_manifest(disk, path)?))
+        let (dir, mut manifest) = (BackupDir::lock(disk, path, is_read_only)?, read_manifest(disk, path)?);
+        if manifest.read_by.is_none() && manifest.earlier_runs.is_empty() {
+            // A run of Ottla 0.16 drops the list, but leaves the files.
+            let states = (1..manifest.run).filter_map(|run| dir.read_run(run).ok());
+            manifest.earlier_runs = states.map(|state| state.latest_run()).collect();
+        }
+        Ok((dir, manifest))
     }
 
     /// Begins a backup of the cluster `cluster_id` in `path`, which is empty or missing.

@@ -48,6 +48,8 @@ pub fn verify(disk: &Disk, path: &Path, progress: &Progress) -> Result<Verificat
 pub struct Pruning {
     dir: BackupDir,
     pruned: Manifest,
+    /// `true` if `pruned` is the stored manifest.
+    is_unchanged: bool,
     /// The labels of the copies that lose data, each with the number of bytes that it loses.
     pub losses: Vec<(String, u64)>,
     /// The number of bytes that become free. Copies of one topic may share files.
@@ -98,6 +100,7 @@ impl Pruning {
             freed_bytes: stored_bytes(&manifest).saturating_sub(stored_bytes(&pruned)) + run_bytes,
             runs: runs.len(),
             foreign_files: dir.foreign_files(&manifest)?,
+            is_unchanged: pruned == manifest,
             dir,
             pruned,
             losses,
@@ -110,7 +113,12 @@ impl Pruning {
     /// # Errors
     /// The manifest can't be written, or a file can't be removed.
     pub fn execute(&self) -> Result<(), BackupError> {
-        self.dir.commit_pruned(&self.pruned)
+        // A full disk has no room to write the same manifest again.
+        if self.is_unchanged {
+            self.dir.remove_unused_files(&self.pruned)
+        } else {
+            self.dir.commit_pruned(&self.pruned)
+        }
     }
 }
 

@@ -59,6 +59,8 @@ pub struct RestorePlan {
     pub lacks: Vec<(String, Lack)>,
     /// The name of the schema registry's topic, if the backup has it and the cluster will not.
     pub schemas_left_out: Option<String>,
+    /// The name of the schema registry's topic, if it is left out because another cluster's topic has the name.
+    pub schemas_in_the_way: Option<String>,
     /// The names of other topics in the cluster whose restore is unfinished, and stays so.
     pub other_unfinished: Vec<String>,
     /// The settings, quotas, users and ACLs of the backup, each with the effect of the restore.
@@ -98,6 +100,11 @@ impl Restore {
         let time = manifest.time;
         let mut plan = RestorePlan { time, rewind, topics, existing, other_unfinished, ..RestorePlan::default() };
         plan.note_left_out(&manifest, &present, options);
+        if let Some(name) = manifest.schema_topic.as_ref().filter(|name| plan.existing.contains(name)) {
+            // Within one cluster an id has one meaning.
+            let is_other_cluster = admin.describe_cluster().await?.id != manifest.cluster_id;
+            plan.schemas_in_the_way = is_other_cluster.then(|| name.clone());
+        }
         plan.items = cluster_items::plan(admin, manifest.cluster, options).await?;
         Ok(Restore { admin: admin.clone(), dir: Arc::new(dir), plan })
     }

@@ -71,7 +71,7 @@ pub use admin::{
     TransactionDescription, TransactionListing, UnreadRecords,
 };
 pub use admin::{
-    BACKUP_GROUP, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition,
+    BACKUP_GROUP, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, HAS_OFFSETS, IdentifiedPartition,
     LAST_COMPLETE_BACKUP, ScramCredential, UNFINISHED_RESTORE,
 };
 pub use admin::{

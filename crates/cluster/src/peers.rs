@@ -267,8 +267,8 @@ impl Peers {
     }
 
     /// Takes the time in a heartbeat that this node's controller has accepted from `broker`, and checks `clock`, that
-    /// of this node. Returns the time of the cluster's majority, for the response.
-    pub fn compare_clocks(&self, broker: BrokerId, clock_ms: i64, clock: &Clock, image: &Image) -> i64 {
+    /// of this node. Returns the middle times of the nodes, for the response.
+    pub fn compare_clocks(&self, broker: BrokerId, clock_ms: i64, clock: &Clock, image: &Image) -> [i64; 2] {
         self.0.clocks.report((broker, clock_ms), (self.0.node, clock), image)
     }
 

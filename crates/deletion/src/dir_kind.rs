@@ -85,7 +85,10 @@ impl DirKind {
             DirKind::Staged => name == "staged" || DirKind::Log.has_file(name),
             DirKind::SetAside => {
                 matches!(name, "range" | "copy")
-                    || matches!(extension, Some("log" | "" | "truncated" | "missing" | "replaced"))
+                    || matches!(
+                        extension,
+                        Some("log" | "" | "truncated" | "missing" | "replaced" | "accepted" | "outdated")
+                    )
             }
             DirKind::MetadataLog => {
                 name == "quorum-state" || extension == Some("checkpoint") || DirKind::Log.has_file(name)

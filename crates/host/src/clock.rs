@@ -14,7 +14,7 @@ use std::time::Duration;
 use crate::os_filesystem::boot_id;
 use source::TimeSource;
 pub use source::{SimClock, coarse_monotonic_ms};
-pub use trust::{ClockDoubt, ClockNote};
+pub use trust::{ClockDoubt, ClockNote, ClusterTime};
 use trust::{ClockTrust, Reading};
 
 /// The clock of the system or of a simulation. Clones read the same clock.
@@ -96,9 +96,9 @@ impl Clock {
         self.judge(|trust, now| trust.believed(now).wall).map_or_else(|| self.now_ms(), |(believed, _)| believed)
     }
 
-    /// Takes the present time of the cluster's majority; `None` if no other node tells its time.
-    pub fn compare(&self, majority_ms: Option<i64>) {
-        self.judge(|trust, now| trust.compare(majority_ms, now));
+    /// Takes the present time of the cluster; `None` if no other node tells its time.
+    pub fn compare(&self, time: Option<ClusterTime>) {
+        self.judge(|trust, now| trust.compare(time, now));
     }
 
     /// Believes the wall clock without waiting, unless the majority has another time.
@@ -135,7 +135,7 @@ impl Clock {
         let result = work(trust, now);
         let doubt = trust.judge(now);
         let before = std::mem::replace(known, doubt);
-        check.is_behind.store(matches!(doubt, Some(ClockDoubt::Jumped(..0) | ClockDoubt::Differs(..0))), Relaxed);
+        check.is_behind.store(trust.is_behind(now), Relaxed);
         // Before the log line, which may block.
         drop(state);
         if before.as_ref().map(discriminant) != doubt.as_ref().map(discriminant) {

@@ -35,7 +35,7 @@ mod thread_pool;
 mod thread_priority;
 mod yielding;
 
-pub use clock::{Clock, ClockDoubt, ClockNote, SimClock, coarse_monotonic_ms};
+pub use clock::{Clock, ClockDoubt, ClockNote, ClusterTime, SimClock, coarse_monotonic_ms};
 pub use direct_io::DirectFile;
 pub use disk::{DirLock, Disk, File, Filesystem, PageCacheMissCounter};
 pub use file_slice::FileSlice;

@@ -315,7 +315,7 @@ impl Image {
                 Arc::make_mut(&mut self.brokers).remove(&r.broker_id);
             }
             Record::FenceBroker(r) => self.broker_mut(r.id, r.epoch)?.fenced = true,
-            Record::UnfenceBroker(r) => self.broker_mut(r.id, r.epoch)?.fenced = false,
+            Record::UnfenceBroker(r) => self.broker_mut(r.id, r.epoch)?.unfence(),
             Record::BrokerRegistrationChange(r) => self.broker_mut(r.broker_id, r.broker_epoch)?.change(r),
             Record::RegisterController(r) => {
                 Arc::make_mut(&mut self.controllers).insert(r.controller_id, Arc::new(r.clone()));

@@ -108,6 +108,7 @@ fn partition_record(index: i32, text: &str) -> PartitionRecord {
         removing_replicas: list("removing"),
         eligible_leader_replicas: Some(list("elr")),
         last_known_elr: Some(list("last")),
+        ..Default::default()
     }
 }
 

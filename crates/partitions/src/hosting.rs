@@ -134,6 +134,9 @@ impl HostedLogs {
                 tracing::error!(dir = %dir.path().display(), %error, "cannot read the notes about lost records");
             }
         }
+        if known.image().broker(self.broker).is_some_and(|own| own.is_rolled_back) {
+            dirs.lost.set_rolled_back(true);
+        }
         let mut listed = LogsFoundAtStartup(dirs.all().iter().map(|_| Vec::new()).collect());
         let mut leftovers = Vec::new();
         for (index, dir) in dirs.working() {
@@ -323,6 +326,7 @@ impl HostedLogs {
         let listed = std::mem::take(&mut self.listed);
         let opened = self.open_topics(view, lacks, is_new, &listed);
         self.is_started = true;
+        self.opener.dirs.lost.set_rolled_back(false);
         opened
     }
 

@@ -5,6 +5,7 @@
 
 pub mod balance;
 pub mod data_risks;
+mod deleted_schemas;
 pub mod disks;
 pub mod drain;
 pub mod feature_levels;

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use crate::batch::{self, Identity, Record};
 use crate::cluster::ended;
@@ -61,6 +62,23 @@ fn after_a_clean_stop_the_partition_goes_on_at_its_end_and_the_finding_stays_unt
     }
 }
 
+#[test]
+fn the_finding_ends_when_the_directory_is_put_back() {
+    let (mut broker, away) = (filled(), tempfile::tempdir().unwrap());
+    let (dir, away) = (broker.partition_dir("ledger", 0), away.path().join("ledger-0"));
+    let move_dir = |from: &Path, to: &Path| assert!(Command::new("mv").args([from, to]).status().unwrap().success());
+    assert!(broker.stop().success());
+    move_dir(&dir, &away);
+    broker.start_again();
+    assert_finding(&broker, "topic `ledger` has lost its records below offset 3");
+    assert!(broker.stop().success());
+    fs::remove_dir_all(&dir).unwrap();
+    move_dir(&away, &dir);
+    broker.start_again();
+    assert_eq!(Connection::open(&broker).earliest_offset("ledger", 0), Ok(0));
+    assert_eq!(ended(&broker, &["cluster", "--check"]).0, Some(0));
+}
+
 /// The broker dies before its first checkpoint. The clean stop in between must not make the end look certain.
 #[test]
 fn after_a_crash_the_partition_alone_waits_until_an_operator_accepts_the_loss() {
@@ -118,4 +136,26 @@ fn a_node_with_a_new_disk_waits_with_its_only_replicas() {
     let (code, said) = ended(nodes.node(1), &["cluster", "elect", "--yes"]);
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(produce(nodes.node(4), "single"), Ok(0));
+}
+
+/// The snapshot has no trace of the younger topic, and a clean mark that fits its own checkpoints.
+#[test]
+fn a_node_that_is_put_back_to_a_snapshot_reports_its_only_replicas() {
+    let mut nodes = Nodes::start(3);
+    Connection::open(nodes.node(1)).create_topic_on("older", &[1], &[]);
+    let node = nodes.node_mut(1);
+    assert_eq!(produce(node, "older"), Ok(0));
+    assert!(node.stop().success());
+    let (data, snapshot) = (node.data_dir(), node.home().join("snapshot"));
+    assert!(Command::new("cp").arg("-a").args([&data, &snapshot]).status().unwrap().success());
+    node.start_again_there();
+    assert_eventually!(ended(node, &["cluster", "--check"]).0 == Some(0), "an ordinary restart is a finding");
+    Connection::open(node).create_topic_on("younger", &[1], &[]);
+    assert_eq!((produce(node, "older"), produce(node, "younger")), (Ok(1), Ok(0)));
+    assert!(node.stop().success());
+    fs::remove_dir_all(&data).unwrap();
+    fs::rename(&snapshot, &data).unwrap();
+    node.start_again_there();
+    let said = assert_finding(node, "topic `younger` waits");
+    assert!(said.contains("topic `older` may have lost records from offset 1 on"), "{said}");
 }

@@ -44,7 +44,7 @@ structs! {
     }
     broker_heartbeat::BrokerHeartbeatResponse {
         throttle_time_ms, error_code, is_caught_up, is_fenced, should_shut_down;
-        majority_clock_ms = broker_heartbeat::NO_TIME
+        majority_clock_ms = broker_heartbeat::NO_TIME, later_clock_ms = broker_heartbeat::NO_TIME
     }
 
     allocate_producer_ids::AllocateProducerIdsRequest { broker_id, broker_epoch; schema_id = -1 }

@@ -36,6 +36,8 @@ pub struct PartitionJob {
     pub bounds: Range<Offset>,
     /// The copy to continue, with the start time of the run that last read the partition.
     pub earlier: Option<(PartitionCopy, Timestamp)>,
+    /// `true` if the log begins at the start of `bounds` because its broker has lost the older records.
+    pub is_log_lost: bool,
     /// The topic's `delete.retention.ms`; `None` if the topic is not compacted.
     pub tombstone_retention_ms: Option<i64>,
 }
@@ -54,6 +56,11 @@ pub struct CopiedPartition {
 }
 
 impl PartitionJob {
+    /// Returns whether all records of the earlier copy have left the cluster, although the last run has seen some.
+    pub fn finds_all_expired(&self) -> bool {
+        self.earlier.as_ref().is_some_and(|(copy, _)| copy.start < copy.end && copy.end <= self.bounds.start)
+    }
+
     /// Copies the partition. The inner error fails only the topic. The outer error is an I/O error, and ends the run.
     pub async fn run(
         mut self,
@@ -87,7 +94,7 @@ impl PartitionJob {
         earlier: &PartitionCopy,
         transfer: &mut BatchTransfer,
     ) -> Result<Option<Restart>, BackupError> {
-        if self.bounds.end < earlier.end {
+        if self.bounds.end < earlier.end || self.is_log_lost {
             return Ok(Some(Restart::Truncated));
         }
         // Leader epochs don't show everything: a cluster that is put back to a snapshot gives the same ones again.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::{Admin, CommittedOffset, ErrorCode, GroupListing, Refusal, RequestError, TopicPartition};
+use client::{Admin, CommittedOffset, ErrorCode, GroupListing, HAS_OFFSETS, Refusal, RequestError, TopicPartition};
 use record::Offset;
 use tokio::time::{Instant, sleep};
 
@@ -54,7 +54,18 @@ pub async fn store(admin: &Admin, topics: &[PlannedTopic]) -> Result<(), BackupE
             }
         }
     }
-    Ok(())
+    release_consumers(admin, topics).await
+}
+
+/// Tells the coordinators that groups without an offset in `topics` get none.
+async fn release_consumers(admin: &Admin, topics: &[PlannedTopic]) -> Result<(), BackupError> {
+    let values: Vec<String> = topics.iter().map(|topic| format!("{}{HAS_OFFSETS}", topic.restore_id)).collect();
+    let changes = topics.iter().zip(&values).map(|(topic, value)| (topic.target.name.as_str(), Some(value.as_str())));
+    match admin.alter_unfinished_restores(&changes.collect::<Vec<_>>()).await {
+        // Under controllers before 0.17 such groups wait until the restore is finished.
+        Err(error) if error.code() == Some(ErrorCode::INVALID_CONFIG) => Ok(()),
+        altered => Ok(altered?),
+    }
 }
 
 /// Returns whether an earlier attempt has given the share group `group` a start offset in each of these partitions.

@@ -89,7 +89,7 @@ impl PartitionRestore {
         // The last offsets may be those of markers or of deleted records. New records must not get them again.
         if end <= last {
             end = self.append_start(end, last, transfer).await?;
-            end = self.append_placeholder(end, last, transfer).await?;
+            end = self.append_marker(end, last, transfer).await?;
         }
         Ok(transfer.restore(&self.target, end, &[], true).await?)
     }
@@ -103,11 +103,15 @@ impl PartitionRestore {
         transfer: &mut BatchTransfer,
     ) -> Result<Offset, BackupError> {
         let start = self.copy.start;
-        if end <= start && start < next { self.append_placeholder(end, start, transfer).await } else { Ok(end) }
+        if end > start || start >= next {
+            return Ok(end);
+        }
+        // No marker: kafka-go takes those for records, and a compacted topic starts with a gap without having any.
+        Ok(transfer.restore(&self.target, end, &record::placeholder_batch(start), false).await?)
     }
 
-    /// Makes a batch that consumers skip take `offset` in a log that ends at `end`. Returns the log end offset.
-    async fn append_placeholder(
+    /// Makes a marker take `offset` in a log that ends at `end`. Returns the log end offset.
+    async fn append_marker(
         &self,
         end: Offset,
         offset: Offset,

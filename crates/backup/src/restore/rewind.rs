@@ -7,7 +7,7 @@ use record::{Offset, PartitionIndex, Timestamp, TopicId};
 use crate::cut::decisions::held_offsets;
 use crate::directory::BackupDir;
 use crate::error::BackupError;
-use crate::manifest::{CopyState, Manifest, PartitionCopy, TopicCopy};
+use crate::manifest::{CopyState, GroupOffset, Manifest, PartitionCopy, TopicCopy};
 
 /// The run from which a restore up to a time takes the offsets, configs, settings, users and ACLs.
 #[derive(Debug)]
@@ -19,6 +19,8 @@ pub struct Rewind {
     pub is_run_before: bool,
     /// The manifest of the run.
     pub state: Manifest,
+    /// The topics that are compacted in the latest run that has read them.
+    compacted: HashSet<TopicId>,
 }
 
 /// The records of the restored files that are later than the time of a [`Rewind`].
@@ -36,7 +38,8 @@ impl Rewind {
         let before = runs.iter().rfind(|run| run.read_by <= until || run.time == until);
         let run = before.unwrap_or(&runs[0]).run;
         let state = if run == manifest.run { manifest.clone() } else { dir.read_run(run)? };
-        Ok(Rewind { until, is_run_before: before.is_some(), state })
+        let compacted = manifest.topics.iter().filter(|copy| copy.is_compacted()).map(|copy| copy.id).collect();
+        Ok(Rewind { until, is_run_before: before.is_some(), state, compacted })
     }
 
     /// Returns `manifest` with the topics, offsets and configs of the run. [`Rewind::cut`] shortens the records.
@@ -77,7 +80,11 @@ impl Rewind {
         for (index, partition) in partitions.iter_mut().enumerate() {
             partition.start = old.partitions.get(index).map_or(Offset(0), |old| old.start).min(partition.end);
         }
-        *copy = TopicCopy { partitions, first_run: copy.first_run, time: copy.time, ..old.clone() };
+        let later = std::mem::replace(
+            copy,
+            TopicCopy { partitions, first_run: copy.first_run, time: copy.time, ..old.clone() },
+        );
+        add_later_groups(copy, later.latest_offsets());
         if !self.is_run_before {
             rewind_groups(copy);
         }
@@ -92,6 +99,18 @@ impl Rewind {
     pub(super) fn is_later_copy(&self, copy: &TopicCopy) -> bool {
         let is_replaced = self.old(copy).is_some_and(|old| old.first_run < copy.first_run);
         is_replaced || !self.is_run_before && copy.is_compacted()
+    }
+
+    /// Returns whether a compaction may have removed records of `copy`, which is not cut yet, between the run and their
+    /// copy. Records from after the time may have replaced them.
+    pub(super) fn is_compacted_since(&self, copy: &TopicCopy) -> bool {
+        let has_gap = |(index, partition): (usize, &PartitionCopy)| {
+            let floor = self.old(copy).and_then(|old| old.partitions.get(index)).map_or(partition.start, |old| old.end);
+            let files = partition.files_from(floor);
+            let offsets = files.first().map_or(0, |first| partition.end.0.abs_diff(first.start.min(floor).0));
+            files.iter().map(|file| u64::from(file.records)).sum::<u64>() < offsets
+        };
+        copy.time > self.until && self.compacted.contains(&copy.id) && copy.partitions.iter().enumerate().any(has_gap)
     }
 
     /// Returns whether the topic of `copy`, which is cut, is known to have existed at the time.
@@ -129,6 +148,17 @@ impl Rewind {
         offsets.into_iter().flatten().for_each(|all| all.retain(|one| (one.partition.0 as usize) < count));
         copy.time = copy.time.min(self.until);
         Ok(cut_off)
+    }
+}
+
+/// Gives `copy` the log start offsets for those of `later` that it lacks. Such a group may have begun before the time,
+/// and would skip records without an offset.
+fn add_later_groups(copy: &mut TopicCopy, later: &[GroupOffset]) {
+    let starts: Vec<Offset> = copy.partitions.iter().map(|partition| partition.start).collect();
+    let key = |one: &GroupOffset| (one.group.clone(), one.is_share, one.partition);
+    for offsets in [Some(&mut copy.offsets), copy.held.as_mut().map(|held| &mut held.latest)].into_iter().flatten() {
+        let known: HashSet<_> = offsets.iter().map(key).collect();
+        offsets.extend(held_offsets(later, &[], &starts).into_iter().filter(|one| !known.contains(&key(one))));
     }
 }
 

@@ -23,6 +23,10 @@ pub enum RestoreRisk {
     LatestOffsets,
     /// The copy was begun after the time of the restore, and lacks what was compacted or lost in between.
     LaterCopy,
+    /// The topic is compacted, and later records may have replaced some from before the time of the restore.
+    CompactedSince,
+    /// The topic gets no records, although the copy has this number that the cluster had deleted.
+    AllExpired(u64),
     /// The copy is restored in place of the newer one with this label, which has no records.
     InPlaceOfEmpty(String),
 }

@@ -22,6 +22,8 @@ pub struct ChosenCopy {
     /// The value of the config that marks the topic as unfinished. Two restores with the same value append the same
     /// batches at the same offsets, so the later restore can continue the earlier one.
     pub restore_id: String,
+    /// `true` if the restored topic is that of the schema registry.
+    pub has_schemas: bool,
     pub cut_off: CutOff,
     pub lacks: Vec<Lack>,
     /// The risks that don't depend on the cluster.
@@ -46,6 +48,8 @@ pub fn choose(
         // Timestamps don't tell whether a record is older than its schema, and a lost id would get a second meaning.
         let stays_whole = options.topics.is_empty() && manifest.schema_topic.as_ref() == Some(&copy.name);
         if let Some(rewind) = rewind.filter(|_| !stays_whole) {
+            let is_compacted_since = rewind.is_compacted_since(&copy) && !rewind.is_later_copy(&copy);
+            risks.extend(is_compacted_since.then_some(RestoreRisk::CompactedSince));
             cut_off = rewind.cut(dir, &mut copy)?;
             if options.topics.is_empty() && !rewind.has_existed(&copy) {
                 continue;
@@ -57,7 +61,8 @@ pub fn choose(
         let is_outdated = copy.state == CopyState::Replaced && copy.is_compacted();
         risks.extend(is_outdated.then_some(RestoreRisk::ReplacedKeys));
         let lacks = manifest.lacks_of(&copy);
-        chosen.push(ChosenCopy { copy, name, restore_id, cut_off, lacks, risks });
+        let has_schemas = manifest.schema_topic.as_ref() == Some(&name);
+        chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, cut_off, lacks, risks });
     }
     Ok(chosen)
 }
@@ -92,13 +97,14 @@ fn reduce(copy: &mut TopicCopy, options: &RestoreOptions, risks: &mut Vec<Restor
         risks.extend((held.latest != copy.offsets).then_some(RestoreRisk::LatestOffsets));
         copy.offsets = held.latest;
     }
-    let (mut is_held, mut has_expired) = (false, false);
+    let (mut is_held, mut has_expired, stored_records) = (false, false, copy.records());
     for (start, partition) in copy.consistent_starts().into_iter().zip(&mut copy.partitions) {
         let oldest = partition.files.first().filter(|file| options.with_expired && file.start < start);
         (is_held, has_expired) = (is_held || start < partition.start, has_expired || oldest.is_some());
         partition.start = oldest.map_or(start, |file| file.start);
         partition.files = partition.files_from(partition.start).to_vec();
     }
+    risks.extend((stored_records > 0 && copy.records() == 0).then_some(RestoreRisk::AllExpired(stored_records)));
     risks.extend((has_expired && copy.is_compacted()).then_some(RestoreRisk::ExpiredKeys));
     for of_group in &mut copy.offsets {
         // A group outside of the log would be reset by its own rule, which by default skips all records.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use client::{Admin, ConfigResource, NewTopic, Topic, UNFINISHED_RESTORE};
+use client::{Admin, ConfigResource, HAS_OFFSETS, NewTopic, Topic, UNFINISHED_RESTORE};
 use record::{Timestamp, TopicId};
 
 use super::options::RestoreOptions;
@@ -20,6 +20,8 @@ pub struct PlannedTopic {
     pub copy: TopicCopy,
     /// The topic in the cluster.
     pub target: NewTopic,
+    /// The first value of the topic's config `ottla.unfinished.restore`, by which a later attempt knows the topic.
+    pub restore_id: String,
     /// The id of the topic if an earlier attempt has created it.
     pub unfinished: Option<TopicId>,
     /// The number of records that are restored, and of the expired ones in the same files.
@@ -53,8 +55,8 @@ pub async fn plan(
             None => admin.validate_topic(&target).await?,
         };
         if let Some(topic) = unfinished {
-            match configs.get(UNFINISHED_RESTORE) {
-                Some(id) if *id == restore_id && topic.partitions.len() == copy.partitions.len() => {}
+            match configs.get(UNFINISHED_RESTORE).map(|value| value.trim_end_matches(HAS_OFFSETS)) {
+                Some(id) if id == restore_id && topic.partitions.len() == copy.partitions.len() => {}
                 // Left out, the topic would go on refusing its clients.
                 Some(_) => return Err(BackupError::OtherRestore(target.name)),
                 None => {
@@ -70,7 +72,7 @@ pub async fn plan(
         let (records, bytes) =
             (copy.records().saturating_sub(cut_off.records), copy.bytes().saturating_sub(cut_off.bytes));
         let unfinished = unfinished.map(|topic| topic.id);
-        planned.push(PlannedTopic { copy, target, unfinished, records, bytes, lacks, risks });
+        planned.push(PlannedTopic { copy, target, restore_id, unfinished, records, bytes, lacks, risks });
     }
     if existing.is_empty() || options.skip_existing {
         Ok((planned, existing))
@@ -87,7 +89,8 @@ async fn present_configs(admin: &Admin, topic: &Topic) -> Result<BTreeMap<String
 fn new_topic(chosen: &ChosenCopy, options: &RestoreOptions, brokers: i16) -> NewTopic {
     let copy = &chosen.copy;
     let mut configs = copy.configs.clone();
-    for (key, value) in &options.configs {
+    // The options are meant for the topics of applications. Without compaction, retention would delete schemas.
+    for (key, value) in options.configs.iter().filter(|(key, _)| !chosen.has_schemas || key != "cleanup.policy") {
         configs.remove(key);
         configs.extend(value.clone().map(|value| (key.clone(), value)));
     }

@@ -12,6 +12,7 @@ pub fn write(text: &mut PrometheusText, image: &Image, now_ms: i64) {
     text.metric("ottla_backup_age_seconds", Gauge, help);
     let stored = image.group_configs().of(BACKUP_GROUP).and_then(|configs| configs.value(LAST_COMPLETE_BACKUP));
     if let Some(time_ms) = stored.and_then(|value| value.trim().parse::<i64>().ok()) {
-        text.series(&[], now_ms.saturating_sub(time_ms).max(0) / 1000);
+        // A time in the future comes from a wrong clock, and must not pass for a fresh backup.
+        text.series(&[], now_ms.abs_diff(time_ms) / 1000);
     }
 }

@@ -29,7 +29,7 @@ use partitions::partition::Partition;
 use partitions::view::{HostedPartition, HostedTopic, View};
 use security::authentication::SaslListener;
 use security::encryption::EncryptedListener;
-use storage::{LogDir, LossKind};
+use storage::LogDir;
 use wire::ApiKey;
 
 use super::queue_metrics::{self, QueueFigures};
@@ -111,7 +111,7 @@ fn node(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSources<
         "1 while the clock has jumped or differs from the majority's, so that nothing expires on this node by its age.";
     text.single("ottla_clock_in_doubt", Gauge, help, u8::from(is_wrong));
     // A partition whose log is still missing counts as offline.
-    let notes = of.dirs.iter().flat_map(|dir| dir.loss_notes()).filter(|note| note.kind != LossKind::Missing);
+    let notes = of.dirs.iter().flat_map(|dir| dir.loss_notes()).filter(|note| note.kind.awaits_operator());
     let help = "Number of notes in quarantine/ about records that partitions have lost, which nobody has dealt with.";
     text.single("ottla_record_losses", Gauge, help, notes.count());
 }

@@ -13,7 +13,7 @@ use wire::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
 use wire::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
-pub use wire::messages::restore_batches::{BACKUP_GROUP, LAST_COMPLETE_BACKUP, UNFINISHED_RESTORE};
+pub use wire::messages::restore_batches::{BACKUP_GROUP, HAS_OFFSETS, LAST_COMPLETE_BACKUP, UNFINISHED_RESTORE};
 use wire::messages::restore_batches::{RestoreBatchesRequest, RestoreBatchesResponse};
 use wire::{ErrorCode, Message, Request};
 
@@ -29,6 +29,8 @@ use crate::{CallError, CommittedOffset, Outcomes, Refusal, RequestError, TopicPa
 const TOPIC: i8 = 2;
 /// Kafka's number for the operation that removes a config.
 const DELETE: i8 = 1;
+/// Kafka's number for the operation that sets a config.
+const SET: i8 = 0;
 /// The largest number of configs that a controller changes at once.
 const CONFIGS_MAX: usize = 10_000;
 
@@ -97,8 +99,16 @@ impl Admin {
     /// # Errors
     /// The broker refused or did not respond. Without a response the configs may have been removed.
     pub async fn finish_restore(&self, topics: &[&str]) -> Result<(), RequestError> {
+        self.alter_unfinished_restores(&topics.iter().map(|topic| (*topic, None)).collect::<Vec<_>>()).await
+    }
+
+    /// Gives the config [`UNFINISHED_RESTORE`] of each topic a new value, or removes it.
+    ///
+    /// # Errors
+    /// As [`Admin::finish_restore`]. Controllers before 0.17 refuse a new value with INVALID_CONFIG.
+    pub async fn alter_unfinished_restores(&self, topics: &[(&str, Option<&str>)]) -> Result<(), RequestError> {
         for topics in topics.chunks(CONFIGS_MAX) {
-            let resources = topics.iter().copied().map(without_unfinished_restore).collect();
+            let resources = topics.iter().copied().map(with_unfinished_restore).collect();
             let frame =
                 self.client.call_any(&IncrementalAlterConfigsRequest { resources, validate_only: false }).await?;
             for result in frame.read::<IncrementalAlterConfigsResponse<'_>>()?.responses.iter() {
@@ -132,7 +142,8 @@ impl Admin {
     }
 }
 
-fn without_unfinished_restore(topic: &str) -> AlterConfigsResource<'_> {
-    let removal = AlterableConfig { name: UNFINISHED_RESTORE, config_operation: DELETE, value: None };
-    AlterConfigsResource { resource_type: TOPIC, resource_name: topic, configs: vec![removal].into() }
+fn with_unfinished_restore<'a>((topic, value): (&'a str, Option<&'a str>)) -> AlterConfigsResource<'a> {
+    let config_operation = if value.is_some() { SET } else { DELETE };
+    let change = AlterableConfig { name: UNFINISHED_RESTORE, config_operation, value };
+    AlterConfigsResource { resource_type: TOPIC, resource_name: topic, configs: vec![change].into() }
 }

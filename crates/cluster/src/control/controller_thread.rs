@@ -162,6 +162,10 @@ impl ControllerDriver {
     /// Sends the present cluster metadata to the thread `hosting`.
     pub fn send_image(&self, hosting: &MetadataApplierInbox) {
         let quorum = self.controller.quorum();
+        // The logs open only after the node has caught up, so it has noticed the loss by then.
+        if quorum.has_lost_entries() && !self.logs_open.is_open() {
+            self.dirs.lost.set_rolled_back(true);
+        }
         hosting.add(|orders| {
             orders.image = Some(quorum.image());
             if !self.logs_open.is_open() {

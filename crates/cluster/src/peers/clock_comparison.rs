@@ -1,13 +1,13 @@
 //! Finds the time of the cluster's majority, by which each node checks its clock.
 //!
-//! Brokers tell their times in their heartbeats, and the active controller responds with the median. That is the
-//! majority's time if there is a majority. Of two middle times the earlier one counts, because it deletes less.
+//! Brokers tell their times in their heartbeats, and the active controller responds with the two middle times. Both
+//! are the majority's time if there is a majority.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use host::Clock;
+use host::{Clock, ClusterTime};
 use metadata::Image;
 use record::BrokerId;
 use wire::messages::broker_heartbeat::{NO_TIME, TIME_PENDING};
@@ -29,8 +29,13 @@ struct ClockReport {
 
 impl ClockReports {
     /// Takes the time in a heartbeat of `broker`, and checks `clock`, that of the node `own`, against the majority.
-    /// Returns the time of the majority as the response to the heartbeat has it.
-    pub fn report(&self, (broker, clock_ms): (BrokerId, i64), (own, clock): (BrokerId, &Clock), image: &Image) -> i64 {
+    /// Returns the middle times as the response to the heartbeat has them.
+    pub fn report(
+        &self,
+        (broker, clock_ms): (BrokerId, i64),
+        (own, clock): (BrokerId, &Clock),
+        image: &Image,
+    ) -> [i64; 2] {
         let (own_ms, arrived) = (clock.believed_ms(), clock.monotonic());
         let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         reports.retain(|_, report| arrived.saturating_sub(report.arrived) < REPORT_LIFETIME);
@@ -38,61 +43,61 @@ impl ClockReports {
         reports.insert(own, ClockReport { clock_ms: own_ms, arrived });
         // A node that has just started may not have the registration of the broker yet.
         let brokers: Vec<_> = image.brokers().map(|broker| (broker.id, broker.fenced)).collect();
-        let majority_ms = image.broker(broker).map_or(TIME_PENDING, |_| majority(&reports, &brokers, arrived));
+        let times = image.broker(broker).map_or([TIME_PENDING; 2], |_| middle_times(&reports, &brokers, arrived));
         drop(reports);
-        compare(clock, majority_ms);
-        majority_ms
+        compare(clock, times);
+        times
     }
 }
 
-/// Checks `clock` against `majority_ms`, the field of a response to a heartbeat.
-pub fn compare(clock: &Clock, majority_ms: i64) {
-    match majority_ms {
+/// Checks `clock` against the middle times in a response to a heartbeat.
+pub fn compare(clock: &Clock, [earlier_ms, later_ms]: [i64; 2]) {
+    match earlier_ms {
         TIME_PENDING => {}
         NO_TIME => clock.compare(None),
-        time => clock.compare(Some(time)),
+        _ => clock.compare(Some(ClusterTime { earlier_ms, later_ms: later_ms.max(earlier_ms) })),
     }
 }
 
-/// Returns the time that the majority has `now`. `brokers` are the registered ones, each with `true` if it is fenced.
-fn majority(reports: &BTreeMap<BrokerId, ClockReport>, brokers: &[(BrokerId, bool)], now: Duration) -> i64 {
+/// Returns the middle times of the nodes `now`. `brokers` are the registered ones, each with `true` if it is fenced.
+fn middle_times(reports: &BTreeMap<BrokerId, ClockReport>, brokers: &[(BrokerId, bool)], now: Duration) -> [i64; 2] {
     let silent = || brokers.iter().filter(|(id, _)| !reports.contains_key(id));
     // The first reports to a new controller may be those of the wrong clocks.
     if silent().any(|(_, is_fenced)| !is_fenced) || silent().count() >= reports.len() {
-        return TIME_PENDING;
+        return [TIME_PENDING; 2];
     }
     let age_ms = |report: &ClockReport| now.saturating_sub(report.arrived).as_millis() as i64;
     let told = reports.values().filter(|report| report.clock_ms > TIME_PENDING);
     let mut times: Vec<i64> = told.map(|report| report.clock_ms.saturating_add(age_ms(report))).collect();
     times.sort_unstable();
-    if times.len() < 2 { NO_TIME } else { times[(times.len() - 1) / 2] }
+    if times.len() < 2 { [NO_TIME; 2] } else { [times[(times.len() - 1) / 2], times[times.len() / 2]] }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Returns the majority of the brokers 0 and up. Each is `fenced`, `silent`, `old` (it tells no time), or a time.
-    fn of(nodes: &[&str]) -> i64 {
+    /// Returns the middle times of the brokers 0 and up. Each is `fenced`, `silent`, `old` (tells no time), or a time.
+    fn of(nodes: &[&str]) -> [i64; 2] {
         let numbered = || (0..).map(BrokerId).zip(nodes.iter().copied());
         let report = |text: &str| ClockReport { clock_ms: text.parse().unwrap_or(NO_TIME), arrived: Duration::ZERO };
         let heard = numbered().filter(|(_, text)| !matches!(*text, "fenced" | "silent"));
         let brokers: Vec<_> = numbered().map(|(id, text)| (id, text == "fenced")).collect();
-        majority(&heard.map(|(id, text)| (id, report(text))).collect(), &brokers, Duration::from_millis(5))
+        middle_times(&heard.map(|(id, text)| (id, report(text))).collect(), &brokers, Duration::from_millis(5))
     }
 
     #[test]
     fn no_minority_decides_the_time() {
         for (nodes, expected) in [
-            (&["100", "9000", "101"][..], 106),
-            (&["100", "-9000", "101"], 105),
-            (&["9000", "100"], 105),
-            (&["9000", "100", "fenced"], 105),
-            (&["9000", "100", "silent"], TIME_PENDING),
-            (&["9000", "fenced", "fenced"], TIME_PENDING),
-            (&["9000", "fenced"], TIME_PENDING),
-            (&["9000", "old", "old"], NO_TIME),
-            (&["9000"], NO_TIME),
+            (&["100", "9000", "101"][..], [106; 2]),
+            (&["100", "-9000", "101"], [105; 2]),
+            (&["9000", "100"], [105, 9005]),
+            (&["9000", "100", "fenced"], [105, 9005]),
+            (&["9000", "100", "silent"], [TIME_PENDING; 2]),
+            (&["9000", "fenced", "fenced"], [TIME_PENDING; 2]),
+            (&["9000", "fenced"], [TIME_PENDING; 2]),
+            (&["9000", "old", "old"], [NO_TIME; 2]),
+            (&["9000"], [NO_TIME; 2]),
         ] {
             assert_eq!(of(nodes), expected, "{nodes:?}");
         }

@@ -142,7 +142,7 @@ fn times(plan: &RestorePlan) -> (Timestamp, Timestamp) {
 fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()> {
     let head = ["TOPIC", "COPY", "PARTITIONS", "REPLICAS", "RECORDS", "SIZE", "GROUPS", "AS OF", "AGE"];
     let mut rows = table(&head, &[2, 3, 4, 5, 6, 8]);
-    for PlannedTopic { copy, target, unfinished, records, bytes, lacks, risks } in topics {
+    for PlannedTopic { copy, target, unfinished, records, bytes, lacks, risks, .. } in topics {
         let groups: BTreeSet<&str> = copy.offsets.iter().map(|of_group| of_group.group.as_str()).collect();
         let (partitions, replicas) = (copy.partitions.len(), target.replication_factor.unwrap_or(1));
         if output.json {

@@ -91,6 +91,8 @@ pub fn of_plan(plan: &RestorePlan) -> Vec<String> {
     warnings.extend(of_lacks(&plan.lacks));
     let schemas = |name| format!("records may need schemas that this cluster lacks; --topic {name} restores them");
     warnings.extend(plan.schemas_left_out.as_ref().map(schemas));
+    let other_ids = |name| format!("records may be decoded with wrong schemas, because this cluster's `{name}` stays");
+    warnings.extend(plan.schemas_in_the_way.as_ref().map(other_ids));
     warnings.extend(plan.existing.iter().map(|name| format!("`{name}` is left out, because it exists")));
     let deleted = |label| format!("`{label}` is left out, because it had been deleted; --topic {label} restores it");
     warnings.extend(plan.deleted.iter().map(deleted));
@@ -142,6 +144,14 @@ fn of_risk(topic: &PlannedTopic, risk: &RestoreRisk) -> String {
         RestoreRisk::LaterCopy => {
             format!("`{name}` may lack records: copy `{label}` was begun later, after a compaction or a loss")
         }
+        RestoreRisk::CompactedSince => format!(
+            "`{name}` may lack keys from after the last run before the time, because a compaction has removed them \
+             before they were copied; an earlier --until gives the whole state of that run"
+        ),
+        RestoreRisk::AllExpired(records) => format!(
+            "`{name}` gets no records, because the cluster had deleted them; --with-expired brings the copy's {}",
+            plural(*records, "record")
+        ),
         RestoreRisk::InPlaceOfEmpty(empty) => {
             format!("`{name}` comes from copy `{label}`, because the newer one is empty; --topic {empty} restores that")
         }

@@ -29,7 +29,7 @@ pub(super) fn topic_id_of(image: &Image, topic: &OffsetCommitRequestTopic<'_>) -
 }
 
 /// Returns whether the topic with this name is being restored from a backup.
-pub(super) fn has_unfinished_restore(image: &Image, topic: &str) -> bool {
+fn has_unfinished_restore(image: &Image, topic: &str) -> bool {
     image.topic(topic).is_some_and(|topic| topic.configs.value(UNFINISHED_RESTORE).is_some())
 }
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use metadata::Image;
 use record::TopicId;
 use wire::ErrorCode;
+use wire::messages::restore_batches::{HAS_OFFSETS, UNFINISHED_RESTORE};
 
 use super::PartitionCommittedOffset;
-use super::commit::has_unfinished_restore;
 use crate::groups::committed_offsets::GroupOffsets;
 use crate::records::OffsetCommit;
 use crate::{CoordinatorStep, Shard};
@@ -19,8 +19,8 @@ impl Shard {
     ///
     /// # Errors
     /// The group does not have the member, or the member is in another epoch. COORDINATOR_LOAD_IN_PROGRESS
-    /// while the offsets of an undeleted topic are restored, or a topic that is being restored from a backup has none
-    /// yet: without them the consumer would reset its position.
+    /// while the offsets of an undeleted topic are restored, or before a restore from a backup has stored those of a
+    /// topic: without them the consumer would reset its position.
     pub fn offset_fetch(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -39,8 +39,7 @@ impl Shard {
             Some(partitions) => self.fetch_some(step.image, offsets, partitions),
             None => self.fetch_all(step.image, offsets),
         };
-        let is_awaited =
-            |one: &PartitionCommittedOffset| one.offset < 0 && has_unfinished_restore(step.image, &one.topic);
+        let is_awaited = |one: &PartitionCommittedOffset| one.offset < 0 && awaits_offsets(step.image, &one.topic);
         if partitions.is_some() && fetched.iter().any(is_awaited) {
             return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
         }
@@ -107,6 +106,13 @@ impl Shard {
             error: ErrorCode::NONE,
         }
     }
+}
+
+/// Returns whether a restore from a backup may still store offsets of this topic. That ends before the records are
+/// restored, because a consumer that waits for one offset reads none of its other topics either.
+fn awaits_offsets(image: &Image, topic: &str) -> bool {
+    let restore = image.topic(topic).and_then(|topic| topic.configs.value(UNFINISHED_RESTORE));
+    restore.is_some_and(|value| !value.ends_with(HAS_OFFSETS))
 }
 
 /// Returns whether a committed offset belongs to the topic with this id, not to a deleted one with the same name. Also

@@ -29,6 +29,16 @@ pub enum ClockDoubt {
     Differs(i64),
 }
 
+/// The middle times of the nodes of a cluster, in milliseconds since the Unix epoch. They differ only if no majority
+/// agrees. Data then expires by the earlier time and is stamped with the later one, which deletes least.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClusterTime {
+    /// The earlier of the middle times.
+    pub earlier_ms: i64,
+    /// The later of the middle times.
+    pub later_ms: i64,
+}
+
 /// The time that a process believed, which the next process on the same data compares its clock with.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClockNote {
@@ -52,6 +62,8 @@ pub(super) struct ClockTrust {
     jump: Option<Reading>,
     /// The offset of the majority of the cluster; `None` without other nodes that tell their time.
     majority: Option<i64>,
+    /// The later offset if the nodes are split into two halves; otherwise the same as `majority`.
+    later_half: Option<i64>,
     /// The first reading of this process, until something confirms the clock.
     unconfirmed: Option<Reading>,
     /// `true` if the clock claims a stop so long that the clock may just as well be wrong.
@@ -97,6 +109,7 @@ impl ClockTrust {
             believed: now.offset(),
             jump: None,
             majority: None,
+            later_half: None,
             unconfirmed: Some(now),
             follows_long_stop: false,
         }
@@ -110,13 +123,19 @@ impl ClockTrust {
             return None;
         }
         let stop_ms = now.wall.saturating_sub(earlier.wall);
+        if stop_ms < -(TOLERANCE_MS as i64) {
+            // No stop ends before it begins.
+            self.believed = Reading { wall: earlier.wall, ..now }.offset();
+        }
         self.follows_long_stop = stop_ms > STOP_MS_MAX;
         self.follows_long_stop.then_some(stop_ms)
     }
 
-    /// Takes the wall-clock time that the majority of the cluster has `now`; `None` if no other node tells its time.
-    pub(super) fn compare(&mut self, majority_ms: Option<i64>, now: Reading) {
-        self.majority = majority_ms.map(|wall| Reading { wall, ..now }.offset());
+    /// Takes the time that the cluster has `now`; `None` if no other node tells its time.
+    pub(super) fn compare(&mut self, time: Option<ClusterTime>, now: Reading) {
+        let offset = |wall| Reading { wall, ..now }.offset();
+        self.majority = time.map(|time| offset(time.earlier_ms));
+        self.later_half = time.map(|time| offset(time.later_ms));
         if self.majority.is_some() || !self.follows_long_stop {
             self.unconfirmed = None;
         }
@@ -152,7 +171,12 @@ impl ClockTrust {
 
     /// Returns the latest of the times that may be right, in milliseconds since the Unix epoch.
     pub(super) fn latest_ms(&self, now: Reading) -> i64 {
-        now.wall.max(now.since_boot.saturating_add(self.majority.unwrap_or(self.believed)))
+        now.wall.max(now.since_boot.saturating_add(self.later_half.unwrap_or(self.believed)))
+    }
+
+    /// Returns whether the clock may be behind.
+    pub(super) fn is_behind(&self, now: Reading) -> bool {
+        self.latest_ms(now).abs_diff(now.wall) > TOLERANCE_MS
     }
 
     /// Returns whether anything has confirmed the clock since the process started.
@@ -178,7 +202,7 @@ mod tests {
     fn started(wrong: i64, majority: Option<i64>) -> ClockTrust {
         let mut trust = ClockTrust::new(at(0, wrong));
         assert_eq!(trust.judge(at(0, wrong)), Some(Unconfirmed));
-        trust.compare(majority, at(0, wrong));
+        trust.compare(majority.map(|time| ClusterTime { earlier_ms: time, later_ms: time }), at(0, wrong));
         trust
     }
 
@@ -215,6 +239,21 @@ mod tests {
         let mut trust = started(-MONTH, Some(BOOT));
         assert_eq!(trust.judge(at(1, -MONTH)), Some(Differs(-MONTH)));
         assert_eq!(trust.latest_ms(at(1, -MONTH)), at(1, 0).wall);
+    }
+
+    #[test]
+    fn without_a_majority_nothing_looks_older_on_the_node_that_is_behind() {
+        let (mut trust, now) = (started(-MONTH, None), at(0, -MONTH));
+        trust.compare(Some(ClusterTime { earlier_ms: now.wall, later_ms: BOOT }), now);
+        assert_eq!((trust.judge(now), trust.is_behind(now), trust.latest_ms(now)), (None, true, BOOT));
+    }
+
+    #[test]
+    fn a_reboot_hides_no_jump_back() {
+        let (mut trust, now) = (ClockTrust::new(at(0, -MONTH)), at(0, -MONTH));
+        trust.resume(at(0, 0), false, now);
+        trust.compare(None, now);
+        assert_eq!((trust.judge(now), trust.latest_ms(now)), (Some(Jumped(-MONTH)), BOOT));
     }
 
     #[test]

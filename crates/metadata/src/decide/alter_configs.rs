@@ -226,7 +226,7 @@ fn check_unfinished_restore(
     next: &BTreeMap<&str, Option<String>>,
 ) -> Result<(), Refusal> {
     let wanted = next.get(UNFINISHED_RESTORE).and_then(Option::as_deref);
-    if matches!(resource, ConfigResource::Topic(_)) && wanted.is_some() && wanted != current.value(UNFINISHED_RESTORE) {
+    if matches!(resource, ConfigResource::Topic(_)) && wanted.is_some() && current.value(UNFINISHED_RESTORE).is_none() {
         return Err(Refusal::InvalidConfig(format!("{UNFINISHED_RESTORE} can only be set when a topic is created")));
     }
     Ok(())

@@ -30,6 +30,11 @@ pub struct Broker {
     pub log_dirs: Vec<Uuid>,
     /// The ids of the log directories that take no new partitions; `None` until the broker has reported them.
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
+    /// `true` once the broker has been in service in this epoch.
+    pub has_served: bool,
+    /// `true` if the broker's log directories are older than a process that has served, as after a snapshot was
+    /// restored.
+    pub is_rolled_back: bool,
 }
 
 impl Broker {
@@ -83,7 +88,7 @@ impl Broker {
     pub(super) fn change(&mut self, r: &BrokerRegistrationChangeRecord) {
         match r.fenced {
             BrokerRegistrationChangeRecord::FENCE => self.fenced = true,
-            BrokerRegistrationChangeRecord::UNFENCE => self.fenced = false,
+            BrokerRegistrationChangeRecord::UNFENCE => self.unfence(),
             _ => {}
         }
         // Only a new registration ends a controlled shutdown (KIP-841).
@@ -99,6 +104,10 @@ impl Broker {
         }
     }
 
+    pub(super) fn unfence(&mut self) {
+        (self.fenced, self.has_served) = (false, true);
+    }
+
     pub(crate) fn record(&self) -> RegisterBrokerRecord {
         RegisterBrokerRecord {
             broker_id: self.id,
@@ -112,6 +121,8 @@ impl Broker {
             in_controlled_shutdown: self.in_controlled_shutdown,
             log_dirs: self.log_dirs.clone(),
             cordoned_log_dirs: self.cordoned_log_dirs.clone(),
+            was_unfenced: self.fenced && self.has_served,
+            is_rolled_back: self.is_rolled_back,
         }
     }
 }
@@ -129,6 +140,8 @@ impl From<&RegisterBrokerRecord> for Broker {
             rack: r.rack.clone(),
             log_dirs: r.log_dirs.clone(),
             cordoned_log_dirs: r.cordoned_log_dirs.clone(),
+            has_served: !r.fenced || r.was_unfenced,
+            is_rolled_back: r.is_rolled_back,
         }
     }
 }

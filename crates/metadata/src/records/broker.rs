@@ -36,6 +36,12 @@ pub struct RegisterBrokerRecord {
     /// The ids of the log directories that take no new partitions; `None` until the broker has reported them.
     #[kafka(versions = 4.., tag = 1)]
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
+    /// `true` if the broker is fenced, but has been in service in this epoch; an extension of Ottla.
+    #[kafka(tag = 20000)]
+    pub was_unfenced: bool,
+    /// `true` if the broker's log directories are older than a process that has served; an extension of Ottla.
+    #[kafka(tag = 20001)]
+    pub is_rolled_back: bool,
 }
 
 /// One listener of a node, with the address that clients or other nodes connect to.

@@ -260,7 +260,7 @@ fn registration() -> RegisterBrokerRecord {
         fenced: false,
         in_controlled_shutdown: false,
         log_dirs: Vec::new(),
-        cordoned_log_dirs: None,
+        ..Default::default()
     }
 }
 

@@ -31,7 +31,7 @@ fn registered(epoch: i64) -> Image {
         fenced: true,
         in_controlled_shutdown: false,
         log_dirs: Vec::new(),
-        cordoned_log_dirs: None,
+        ..Default::default()
     };
     let image = Image::new(Uuid::ZERO);
     let batch =

@@ -10,7 +10,7 @@ use metrics::Metrics;
 use record::Uuid;
 use storage::{LastShutdown, Log, LogConfig, LogLoadProgress, NewLog, OpenError};
 
-use super::only_replicas::{MissingLogSearch, OnlyReplica, OnlyReplicaPlan, end_wait};
+use super::only_replicas::{MissingLogSearch, OnlyReplica, OnlyReplicaPlan, note_open};
 use crate::log_dirs::{LogDirs, LogLocation, LogsFoundAtStartup, in_parallel};
 
 /// A log that a partition needs, to be opened or created.
@@ -116,7 +116,7 @@ impl LogOpener {
         }
         for (at, topic_id, replica) in only_replicas {
             if let Some(Ok(log)) = &results[at] {
-                end_wait(&self.dirs, (topic_id, replica.index), log.name());
+                note_open(&self.dirs, (topic_id, replica.index), log);
             }
         }
         results.into_iter().map(|result| result.unwrap_or(Err(LogUnavailableError::Missing))).collect()

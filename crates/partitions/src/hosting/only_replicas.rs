@@ -5,13 +5,13 @@
 //! | the last process | the partition |
 //! |---|---|
 //! | stopped cleanly, so the end of the log is known | goes on at that end, with a note for the operator |
-//! | crashed, or all disks are new | waits until the log is back, or until an operator accepts the loss |
+//! | crashed, or the disks are new or older than they were | waits until the log is back, or until an operator accepts the loss |
 
 use std::io;
 
 use metadata::reserved_directory_ids;
 use record::{Offset, PartitionIndex, TopicId, Uuid};
-use storage::{LastShutdown, LossKind, LossNote};
+use storage::{LastShutdown, Log, LossKind, LossNote};
 
 use crate::log_dirs::{LogDirs, LogLocation};
 
@@ -80,9 +80,9 @@ impl MissingLogSearch<'_> {
         let (dir, note) = (&all[index], |kind| LossNote { log: name.to_owned(), kind, end });
         let path = dir.path().join(name);
         if self.dirs.lost.is_accepted(key) {
-            dir.continue_log_at(name, end)?;
+            dir.note_loss(note(LossKind::Accepted), || dir.continue_log_at(name, end))?;
             tracing::warn!(log = name, %end, "an operator has accepted the loss of a log; its partition goes on");
-        } else if !trace.is_end_certain || self.dirs.may_hide_logs() {
+        } else if !trace.is_end_certain || self.dirs.lost.is_rolled_back() || self.dirs.may_hide_logs() {
             if self.dirs.lost.add(key, end) {
                 tracing::error!(log = name, path = %path.display(), known_end = %end,
                     "the log of an only replica is missing, and its end is unknown; the partition is offline until \
@@ -119,19 +119,31 @@ impl MissingLogSearch<'_> {
             }
             has_old_dir |= dir.has_checkpoints()?;
         }
+        let is_older = self.dirs.lost.is_rolled_back();
         // An operator who takes one of several disks out of service has said that its logs are gone.
-        let is_gone = |id: Uuid| !has_old_dir && !reserved_directory_ids::is_reserved(id) && !self.dirs.has_id(id);
+        let is_elsewhere = |id: Uuid| !reserved_directory_ids::is_reserved(id) && !self.dirs.has_id(id);
+        let has_existed = if replica.directory.is_some_and(is_elsewhere) { !has_old_dir } else { is_older };
         match (traces.into_iter().max_by_key(|trace| trace.known_end), self.dirs.working().next()) {
-            (None, Some((first, _))) if replica.directory.is_some_and(is_gone) => uncertain(first, Offset(0)),
+            (None, Some((first, _))) if has_existed => uncertain(first, Offset(0)),
             (trace, _) => Ok(trace),
         }
     }
 }
 
-/// Ends the wait of a partition whose only replica has the open log `name` again.
-pub fn end_wait(dirs: &LogDirs, partition: (TopicId, PartitionIndex), name: &str) {
-    if let Err(error) = dirs.working().try_for_each(|(_, dir)| dir.withdraw_missing(name)) {
-        tracing::warn!(log = name, %error, "the note about a missing log could not be removed");
+/// Ends the wait of a partition whose only replica has the open `log` again. Notes a loss if the log is older than it
+/// was.
+pub fn note_open(dirs: &LogDirs, partition: (TopicId, PartitionIndex), log: &Log) {
+    let (name, end) = (log.name(), log.reader().end().offset);
+    let offsets = log.reader().log_start_offset()..end;
+    let mut noted = dirs.working().try_for_each(|(_, dir)| dir.withdraw_missing(name, offsets.clone()));
+    if dirs.lost.is_rolled_back() {
+        tracing::error!(log = name, %end,
+            "the disk of this node is in an older state than before, so the log of an only replica may lack records");
+        let note = LossNote { log: name.to_owned(), kind: LossKind::RolledBack, end };
+        noted = noted.and(log.dir().note_loss(note, || Ok(())));
+    }
+    if let Err(error) = noted {
+        tracing::warn!(log = name, %error, "a note about lost records could not be changed");
     }
     dirs.lost.remove(partition);
 }

@@ -1,6 +1,7 @@
 //! The partitions that wait for an operator, because the log of their only replica is missing and its end is unknown.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use record::{Offset, PartitionIndex, TopicId};
@@ -9,7 +10,10 @@ type PartitionKey = (TopicId, PartitionIndex);
 
 /// The lost logs of a node. The thread `hosting` finds them, and requests of operators accept their loss.
 #[derive(Debug, Default)]
-pub struct LostLogs(Mutex<BTreeMap<PartitionKey, LostLog>>);
+pub struct LostLogs {
+    waiting: Mutex<BTreeMap<PartitionKey, LostLog>>,
+    is_rolled_back: AtomicBool,
+}
 
 #[derive(Clone, Copy, Debug)]
 struct LostLog {
@@ -29,6 +33,15 @@ impl LostLogs {
         self.lock().get_mut(&partition).into_iter().for_each(|lost| lost.is_accepted = true);
     }
 
+    /// Notes whether the disks of a starting node are known to be in an older state than the cluster has seen.
+    pub fn set_rolled_back(&self, is_rolled_back: bool) {
+        self.is_rolled_back.store(is_rolled_back, Ordering::Release);
+    }
+
+    pub(crate) fn is_rolled_back(&self) -> bool {
+        self.is_rolled_back.load(Ordering::Acquire)
+    }
+
     pub(crate) fn is_accepted(&self, partition: PartitionKey) -> bool {
         self.lock().get(&partition).is_some_and(|lost| lost.is_accepted)
     }
@@ -46,6 +59,6 @@ impl LostLogs {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PartitionKey, LostLog>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -164,6 +164,12 @@ impl Quorum {
         self.applied().removed.ids()
     }
 
+    /// Returns whether this member has noticed that it lacks entries which it had acknowledged, as after its directory
+    /// was restored from a snapshot.
+    pub fn has_lost_entries(&self) -> bool {
+        self.has_lost_entries
+    }
+
     /// Returns whether this member may make decisions for the cluster: it is the leader, and has applied all batches of
     /// earlier leaders to its cluster metadata.
     pub fn is_leader(&self) -> bool {

@@ -44,8 +44,8 @@ pub fn placeholder_marker(offset: Offset) -> Vec<u8> {
     batch
 }
 
-/// Returns a batch without records that takes the offset `offset`, for brokers before 0.17, which refuse a
-/// [`placeholder_marker`]. kafkajs never gets past such a batch if a fetch returns nothing else.
+/// Returns a batch without records that takes the offset `offset`. kafkajs never gets past such a batch if a fetch
+/// returns nothing else, so a [`placeholder_marker`] is better at the end of a log.
 pub fn placeholder_batch(offset: Offset) -> [u8; HEADER_LEN] {
     let header = BatchHeader {
         base_offset: offset,

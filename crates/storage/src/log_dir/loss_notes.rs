@@ -1,8 +1,9 @@
 //! Notes about records that a partition has lost, which stay until an operator has dealt with them.
 //!
-//! A note is an empty file, `quarantine/<log>/<offset>.<kind>`. The records were below that offset.
+//! A note is an empty file, `quarantine/<log>/<offset>.<kind>`.
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use deletion::{DirKind, Reason, delete_file};
@@ -23,6 +24,11 @@ pub enum LossKind {
     Missing,
     /// The log of an only replica was missing, and an empty one has continued at its end.
     Replaced,
+    /// The log of an only replica was missing, and an operator has let an empty one continue. Backups still need to
+    /// know that the records have not expired.
+    Accepted,
+    /// The log of an only replica was put back to an older state. The records were at the note's offset and above.
+    RolledBack,
 }
 
 /// A note about records that a partition has lost.
@@ -37,13 +43,21 @@ pub struct LossNote {
 }
 
 impl LossKind {
-    const ALL: [LossKind; 3] = [LossKind::Truncated, LossKind::Missing, LossKind::Replaced];
+    const ALL: [LossKind; 5] =
+        [LossKind::Truncated, LossKind::Missing, LossKind::Replaced, LossKind::Accepted, LossKind::RolledBack];
+
+    /// Returns whether an operator has to remove a note of this kind.
+    pub fn awaits_operator(self) -> bool {
+        !matches!(self, LossKind::Missing | LossKind::Accepted)
+    }
 
     fn extension(self) -> &'static str {
         match self {
             LossKind::Truncated => "truncated",
             LossKind::Missing => "missing",
             LossKind::Replaced => "replaced",
+            LossKind::Accepted => "accepted",
+            LossKind::RolledBack => "outdated",
         }
     }
 }
@@ -77,7 +91,7 @@ impl LogDir {
 
     /// Forgets the notes that an operator has dealt with. Does no I/O without notes.
     pub fn check_loss_notes(&self) {
-        for note in self.loss_notes() {
+        for note in self.loss_notes().into_iter().filter(|note| note.kind.awaits_operator()) {
             if notes_of(&self.disk, &self.path.join(QUARANTINE), &note.log).is_ok_and(|left| !left.contains(&note)) {
                 lock(&self.losses).remove(&note);
             }
@@ -99,10 +113,18 @@ impl LogDir {
         result
     }
 
-    /// Removes the notes that the log `name` is missing, durably, because the log exists again.
-    pub fn withdraw_missing(&self, name: &str) -> io::Result<()> {
-        while let Some(end) = self.noted_missing(name) {
-            let note = LossNote { log: name.to_owned(), kind: LossKind::Missing, end };
+    /// Removes the notes that the log `name` is or was missing, durably, as far as the log disproves them. It exists,
+    /// and has the records in `offsets`.
+    pub fn withdraw_missing(&self, name: &str, offsets: Range<Offset>) -> io::Result<()> {
+        let is_disproved = |note: &LossNote| match note.kind {
+            LossKind::Missing => true,
+            LossKind::Replaced | LossKind::Accepted => offsets.start < note.end && note.end <= offsets.end,
+            LossKind::Truncated | LossKind::RolledBack => false,
+        };
+        let note = |kind, end| LossNote { log: name.to_owned(), kind, end };
+        let all = note(LossKind::Missing, Offset(0))..=note(LossKind::Accepted, Offset(i64::MAX));
+        let disproved: Vec<LossNote> = lock(&self.losses).range(all).filter(|one| is_disproved(one)).cloned().collect();
+        for note in disproved {
             let path = self.loss_note_path(&note);
             if self.disk.exists(&path)? {
                 delete_file(&self.disk, DirKind::SetAside, &path, &Reason::Outdated)?;

@@ -13,7 +13,8 @@ const LISTED_MAX: usize = 10;
 
 /// Returns the findings in the status of a node.
 pub fn findings(status: &NodeStatus) -> Vec<Finding> {
-    let mut losses: Vec<&RecordLoss> = status.losses.iter().collect();
+    let mut losses: Vec<&RecordLoss> =
+        status.losses.iter().filter(|loss| loss.kind != RecordLossKind::Accepted).collect();
     losses.sort_by_key(|loss| loss.kind);
     let of_kind = |same: &[&RecordLoss]| {
         let mut found: Vec<_> = same.iter().take(LISTED_MAX).map(|loss| of_loss(status.node, loss)).collect();
@@ -64,14 +65,25 @@ fn of_loss(id: BrokerId, loss: &RecordLoss) -> Finding {
             format!("the leader of {partition} lacks records below offset {end} that may have been acknowledged"),
             format!(
                 "node {id} has them in {}; read them with `ottla log dump`, produce again what is missing, and remove \
-                 that directory",
+                 that directory. They may also be records that producers were still sending when the nodes crashed",
                 note_path.rsplit_once('/').map_or("", |(dir, _)| dir)
             ),
+        ),
+        RecordLossKind::RolledBack => Finding::warning(
+            Node(id),
+            format!(
+                "{partition} may have lost records from offset {end} on, because node {id} has an older disk state"
+            ),
+            format!("reset the groups that are beyond that offset, and remove the file {note_path} on that node"),
         ),
         _ => Finding::warning(
             Node(id),
             format!("{partition} has lost its records below offset {end}, because its log was missing on node {id}"),
-            format!("get them from a backup if they are needed, and remove the file {note_path} on that node"),
+            format!(
+                "if they are needed, get them with `ottla restore DIR --topic {} --to NAME --with-expired`; then remove \
+                 the file {note_path} on that node",
+                partition.topic
+            ),
         ),
     }
 }

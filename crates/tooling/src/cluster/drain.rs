@@ -78,9 +78,10 @@ pub async fn refuse_any(id: BrokerId, obstacles: &[&BalanceObstacle], admin: &Ad
             let placer = ReplicaPlacer::load(admin).await?;
             format!(
                 "{topic}-{index} can't keep all its replicas, because only {} can take them: {}, or lower the \
-                 number with `ottla topic replicas`",
+                 number with `ottla topic replicas`{}",
                 plural(placer.brokers_without(id) as u64, "other node"),
-                placer.remedy(id)
+                placer.remedy(id),
+                kept_logs::warnings(id, admin).await.iter().map(|warning| format!("; {warning}")).collect::<String>()
             )
         }
         Some(obstacle) => {

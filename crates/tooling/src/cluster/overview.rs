@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use client::{Address, BrokerId, Partition, RequestError, Topic};
 
-use super::data_risks;
 use super::disks::{self, NodeDisks};
 use super::feature_levels::ClusterFeatures;
 use super::finding::Finding;
@@ -14,6 +13,7 @@ use super::problems::{self, IneffectiveSetting};
 use super::replication_summary::ReplicationSummary;
 use super::status_poll::ClusterStatus;
 use super::unfinished_restores;
+use super::{data_risks, deleted_schemas};
 
 /// The nodes of a cluster with their partitions and roles, and everything that is wrong with them.
 #[derive(Debug)]
@@ -99,6 +99,10 @@ impl ClusterOverview {
             None => {
                 let mut problems = problems::of_nodes(&nodes, controllers.len());
                 problems.extend(survey.answers.statuses().flat_map(data_risks::findings));
+                // Only nodes of Ottla tell a status, and only they know the requests.
+                if status.is_some() {
+                    problems.extend(deleted_schemas::finding(&topics, admin).await);
+                }
                 problems.extend(disks.iter().flat_map(NodeDisks::findings));
                 problems.extend(problems::of_partitions(&nodes, &topics, replication.too_few_in_sync));
                 problems.extend(unfinished_restores::finding(&topics, admin).await?);

@@ -61,7 +61,10 @@ impl CopySource {
             0 => String::new(),
             count => format!("; unfinished transactions are aborted in {}", plural(count as u64, "partition")),
         };
-        format!("{verb} topic `{source}`{renamed} with {}{aborted}", contents(copied))
+        // Nodes before 0.17 keep neither the state of queues nor the outcomes of transactions.
+        let is_unknown = matches!(self, CopySource::Deleted(_)) && !aborted.is_empty() && !copied.restores_share_groups;
+        let doubt = if is_unknown { ", although their producers may have committed them" } else { "" };
+        format!("{verb} topic `{source}`{renamed} with {}{aborted}{doubt}", contents(copied))
     }
 }
 

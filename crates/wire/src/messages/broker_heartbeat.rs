@@ -59,4 +59,8 @@ pub struct BrokerHeartbeatResponse {
     /// [`NO_TIME`] if no other node tells its time, and [`TIME_PENDING`] while too few have done so.
     #[kafka(tag = 20000, default = NO_TIME)]
     pub majority_clock_ms: i64,
+    /// The later time if the nodes are split into two halves; `majority_clock_ms` is then the earlier one. An extension
+    /// of Ottla.
+    #[kafka(tag = 20001, default = NO_TIME)]
+    pub later_clock_ms: i64,
 }

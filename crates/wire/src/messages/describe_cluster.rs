@@ -116,9 +116,9 @@ pub struct StatusLoss<'a> {
     pub topic: &'a str,
     /// The index of the partition in its topic.
     pub partition_index: i32,
-    /// The way in which the records were lost: [`TRUNCATED`], [`MISSING`] or [`REPLACED`].
+    /// The way in which the records were lost, such as [`TRUNCATED`].
     pub kind: i8,
-    /// The offset after the lost records, as far as it is known.
+    /// The offset after the lost records, as far as it is known; before them for [`ROLLED_BACK`].
     pub end_offset: i64,
     /// The path of the node's note about the loss; empty for [`MISSING`].
     pub note_path: &'a str,
@@ -130,6 +130,10 @@ pub const TRUNCATED: i8 = 0;
 pub const MISSING: i8 = 1;
 /// The kind of a loss in which the log of an only replica was missing, and its partition has gone on.
 pub const REPLACED: i8 = 2;
+/// The kind of a loss in which the log of an only replica was missing, and an operator has let its partition go on.
+pub const ACCEPTED: i8 = 3;
+/// The kind of a loss in which the log of an only replica was put back to an older state.
+pub const ROLLED_BACK: i8 = 4;
 
 /// A voter of the metadata quorum.
 #[derive(Clone, Debug, PartialEq, Message)]

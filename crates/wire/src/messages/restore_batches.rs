@@ -8,6 +8,8 @@ use crate::{ErrorCode, Message};
 /// The topic config that marks a topic whose restore is unfinished. A topic can get the config only at its creation.
 /// While a topic has the config, it takes RestoreBatches and serves no producers or consumers.
 pub const UNFINISHED_RESTORE: &str = "ottla.unfinished.restore";
+/// The end of the value of [`UNFINISHED_RESTORE`] once the restore has stored the offsets of all groups.
+pub const HAS_OFFSETS: &str = "+offsets";
 
 /// The group whose config [`LAST_COMPLETE_BACKUP`] `ottla backup` sets. The group has no members and no offsets. A
 /// config of a group needs only a right on that group, and one of the brokers would need a right on the cluster.

@@ -32,6 +32,9 @@ fn drain_and_remove_name_kept_logs_and_an_undelete_replaces_the_replicas() {
     for (name, replicas) in [("one", &[4][..]), ("three", &[1, 2, 4]), ("four", &[1, 2, 3, 4]), ("elsewhere", &[1])] {
         create_and_delete(&nodes, name, replicas);
     }
+    nodes.ottla(&["topic", "create", "everywhere", "--replication-factor", "4"], "");
+    assert!(warnings_of(&nodes, &["drain", "4"]).is_err_and(|said| said.contains("`one`")));
+    topic(nodes.node(1), &["delete", "everywhere", "--now", "--yes"]);
     let drained = warnings_of(&nodes, &["drain", "4"]).unwrap();
     assert!(nodes.node_mut(4).stop().success());
     for said in [drained, testkit::wait_for_ok(|| warnings_of(&nodes, &["remove", "4"]))] {

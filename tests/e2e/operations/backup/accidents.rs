@@ -5,9 +5,11 @@ use std::process::Command;
 use serde_json::json;
 
 use super::{
-    Backup, assert_warns, broker_with, commit, fields, now_ms, objects, put, secure_broker, states, values, write,
+    Backup, assert_warns, broker_with, commit, commit_as, fields, now_ms, objects, put, secure_broker, states, values,
+    write,
 };
 use crate::cli::ottla;
+use crate::cluster::ended;
 use crate::groups::member::committed;
 use crate::harness::{Broker, ottla_binary};
 use crate::raw::Connection;
@@ -72,9 +74,9 @@ fn the_plan_warns_of_rescued_records_that_expire_again_and_a_terminal_asks() {
     assert_eq!(fields(&backup.restore(&broker, &[&rescue[..], &kept].concat()), "topic", "expiring_bytes"), [0]);
 
     let line = format!("{} restore {} {} -b {}", ottla_binary(), backup.path, rescue.join(" "), broker.bootstrap());
-    let ended = run(Command::new("script").args(["--quiet", "--return", "--command", &line, "/dev/null"]), b"n\n");
-    let shown = String::from_utf8_lossy(&ended.stdout);
-    assert!(!ended.status.success() && shown.contains("with 3 warnings? [y/N]"), "{shown}");
+    let asked = run(Command::new("script").args(["--quiet", "--return", "--command", &line, "/dev/null"]), b"n\n");
+    let shown = String::from_utf8_lossy(&asked.stdout);
+    assert!(!asked.status.success() && shown.contains("with 3 warnings? [y/N]"), "{shown}");
     assert_eq!(connection.topics(), ["t"]);
 }
 
@@ -111,6 +113,7 @@ fn until_brings_the_records_up_to_the_time_with_the_topics_configs_and_offsets_o
     write(&source, "orders", 0, &["between the runs"]);
     connection.create_topic("young", 1);
     write(&source, "young", 0, &["in time"]);
+    commit_as(&source, "newcomers", "orders", 2);
     let before_the_accident = moment();
     write(&source, "orders", 0, &["wrong"]);
     commit(&source, "orders", 4);
@@ -130,6 +133,7 @@ fn until_brings_the_records_up_to_the_time_with_the_topics_configs_and_offsets_o
     assert_eq!([values(&target, "dropped"), values(&target, "young")], [["needed"], ["in time"]]);
     let mut restored = Connection::open(&target);
     assert_eq!((committed(&mut restored, "readers", "orders")[0], restored.latest_offset("orders", 0)), (1, Ok(3)));
+    assert_eq!(committed(&mut restored, "newcomers", "orders")[0], 0, "without an offset the group would skip records");
 
     let early = backup.restore(&target, &["--topic", "orders", "--to", "early", "--until", &before_all_runs]);
     assert_warns(&early, "the backup has no run before");
@@ -162,4 +166,57 @@ fn until_brings_back_the_acls_of_the_run_before() {
     backup.copy(&source, &login);
     backup.restore(&target, &[&["--until", &before_the_accident], &login[..]].concat());
     assert_eq!(as_admin(&target, "acl list"), acls);
+}
+
+/// The log goes on at its old end, as if its records had expired.
+#[test]
+fn a_run_keeps_the_copy_of_a_log_that_its_broker_has_lost() {
+    let (mut broker, backup) = (broker_with(&[]), Backup::new());
+    for topic in ["lost", "emptied"] {
+        Connection::open(&broker).create_topic(topic, 1);
+        write(&broker, topic, 0, &["valuable"]);
+    }
+    backup.copy(&broker, &[]);
+    assert_eq!(Connection::open(&broker).delete_records(2, "emptied", 0, 1), Ok(1));
+    assert!(broker.stop().success());
+    std::fs::remove_dir_all(broker.partition_dir("lost", 0)).unwrap();
+    broker.start_again();
+    assert_warns(&backup.copy(&broker, &[]), "the cluster has lost records of copy `lost@1`");
+    assert_warns(&backup.restore(&broker, &["--topic", "emptied", "--to", "new", "--dry-run"]), "--with-expired");
+    objects(&broker, &["backup", "prune", &backup.path, "--execute"]);
+    backup.restore(&broker, &["--topic", "lost", "--to", "back"]);
+    assert_eq!(values(&broker, "back"), ["valuable"]);
+}
+
+#[test]
+fn until_warns_of_keys_that_a_compaction_has_taken_before_their_copy() {
+    let (broker, backup) = (broker_with(&["log.cleaner.backoff.ms=20"]), Backup::new());
+    let configs = [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0"), ("segment.ms", "1")];
+    Connection::open(&broker).create_topic_with("table", 1, &configs);
+    put(&broker, "table", now_ms() - 20_000, "copied");
+    backup.copy(&broker, &[]);
+    put(&broker, "table", now_ms() - 10_000, "good");
+    let before_the_accident = moment();
+    [10_000, 20_000].into_iter().for_each(|later| put(&broker, "table", now_ms() + later, "bad"));
+    assert_eventually!(values(&broker, "table") == ["bad", "bad"], "the log is not compacted");
+    backup.copy(&broker, &[]);
+    let plan = backup.restore(&broker, &["--topic", "table", "--to", "back", "--until", &before_the_accident]);
+    assert_warns(&plan, "may lack keys");
+}
+
+#[test]
+fn a_restore_keeps_the_schemas_compacted_and_warns_of_those_of_another_cluster() {
+    let (source, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
+    Connection::open(&source).create_topic_with("_schemas", 1, &[("cleanup.policy", "compact")]);
+    Connection::open(&source).create_topic_with("table", 1, &[("cleanup.policy", "compact")]);
+    backup.copy(&source, &[]);
+    let plan = backup.restore(&target, &["--config", "cleanup.policy=delete"]);
+    assert_eq!(
+        fields(&plan, "topic", "configs"),
+        ["compact", "delete"].map(|policy| json!({"cleanup.policy": policy}))
+    );
+    assert_warns(&backup.restore(&target, &["--skip-existing"]), "wrong schemas");
+    objects(&target, &["topic", "delete", "_schemas", "--lose-schemas"]);
+    let (code, said) = ended(&target, &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains("`ottla topic undelete _schemas`"), "{said}");
 }

@@ -31,6 +31,13 @@ fn begin_restore(backup: &Backup, target: &Broker) {
     );
 }
 
+/// Returns the name of the error with which `group` gets its offset in `orders`.
+fn fetch_error(connection: &mut Connection, group: &str) -> String {
+    let topic = OffsetFetchRequestTopic::default().with_name(topic_name("orders")).with_partition_indexes(vec![0]);
+    let request = OffsetFetchRequest::default().with_group_id(group_id(group)).with_topics(Some(vec![topic]));
+    error_name(connection.call(7, &request).error_code)
+}
+
 /// Writes `old` at offset 2 and `older` at 3 of `orders`, between an aborted transaction and a marker.
 fn write_between_markers(broker: &Broker) {
     Connection::open(broker).create_topic("orders", 1);
@@ -54,9 +61,7 @@ fn a_consumer_waits_for_its_offset_and_the_restore_does_not_wait_for_the_consume
     early.join();
     early.sync(&[]).unwrap();
     let mut connection = Connection::open(&target);
-    let topic = OffsetFetchRequestTopic::default().with_name(topic_name("orders")).with_partition_indexes(vec![0]);
-    let request = OffsetFetchRequest::default().with_group_id(group_id("readers")).with_topics(Some(vec![topic]));
-    assert_eq!(error_name(connection.call(7, &request).error_code), "CoordinatorLoadInProgress");
+    assert_eq!(fetch_error(&mut connection, "readers"), "CoordinatorLoadInProgress");
 
     let checked = run(&mut ottla(&target, &["cluster", "--check"]), b"");
     let printed = String::from_utf8([checked.stdout, checked.stderr].concat()).unwrap();
@@ -83,6 +88,10 @@ fn a_worker_that_joins_during_a_restore_begins_at_the_restored_start_offset() {
     std::fs::write(&file, batch::stamped(&intact, 1, 0)).unwrap();
     assert_eq!(backup.refused_restore(&target, &[]).0, 1);
     std::fs::write(&file, intact).unwrap();
+
+    // A consumer that waits for an offset reads none of its topics, so it must not wait for the records.
+    find_coordinator(&mut connection, "others");
+    assert_eventually!(fetch_error(&mut connection, "others") == "None", "the group waits for an offset");
 
     find_coordinator(&mut connection, "workers");
     let worker = ShareMember::new("workers", 1);
@@ -127,7 +136,7 @@ fn every_client_that_starts_during_a_restore_goes_on_at_its_offset_and_past_the_
 }
 
 #[test(needs_tools)]
-fn the_cleaner_and_the_log_tool_of_kafka_take_the_markers_of_a_restore() {
+fn the_cleaner_and_the_log_tool_of_kafka_take_the_placeholders_of_a_restore() {
     let (mut dumper, backup) = (DumpLogTool::start(), Backup::new());
     let (source, mut target) = (broker_with(&[]), broker_with(&["log.cleaner.backoff.ms=20"]));
     write_between_markers(&source);
@@ -146,5 +155,16 @@ fn the_cleaner_and_the_log_tool_of_kafka_take_the_markers_of_a_restore() {
     assert_eq!(values(&target, "orders")[..3], ["old", "older", "new"]);
     assert!(target.stop().success());
     let printed = dumper.check_compacted(&target.partition_dir("orders", 0), &[]);
-    assert_eq!(printed.matches("endTxnMarker: COMMIT").count(), 2, "{printed}");
+    assert_eq!(printed.matches("endTxnMarker: COMMIT").count(), 1, "{printed}");
+}
+
+/// kafka-go takes a marker for a record.
+#[test]
+fn a_log_that_begins_with_a_gap_gets_no_marker_there() {
+    let (source, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
+    write_between_markers(&source);
+    backup.copy(&source, &[]);
+    backup.restore(&target, &[]);
+    let fetched = Connection::open(&target).fetch("orders", 0, 0, 1_000).records;
+    assert_eq!(batch::split(&fetched)[0].len(), 61, "the first batch has more than its header");
 }

@@ -42,16 +42,18 @@ pub fn handle(call: &Call<'_>, request: BrokerHeartbeatRequest<'_>, outbox: &mut
             let _ = node.cluster.control.ask(MetadataOp::ReportLogDirs(report)).await;
         }
         let response = match node.cluster.control.heartbeat(heartbeat).await {
-            Ok(reply) => BrokerHeartbeatResponse {
-                is_caught_up: reply.is_caught_up,
-                is_fenced: reply.is_fenced,
-                should_shut_down: reply.should_shut_down,
-                majority_clock_ms: {
-                    let time = node.cluster.peers.compare_clocks(broker, clock_ms, &node.clock, node.view().image());
-                    if clock_ms == NO_TIME { NO_TIME } else { time }
-                },
-                ..Default::default()
-            },
+            Ok(reply) => {
+                let times = node.cluster.peers.compare_clocks(broker, clock_ms, &node.clock, node.view().image());
+                let [majority_clock_ms, later_clock_ms] = if clock_ms == NO_TIME { [NO_TIME; 2] } else { times };
+                BrokerHeartbeatResponse {
+                    is_caught_up: reply.is_caught_up,
+                    is_fenced: reply.is_fenced,
+                    should_shut_down: reply.should_shut_down,
+                    majority_clock_ms,
+                    later_clock_ms,
+                    ..Default::default()
+                }
+            }
             Err(error) => BrokerHeartbeatResponse { error_code: error.code(), ..Default::default() },
         };
         move |outbox: &mut Outbox| responder.respond(outbox, &response)

@@ -58,6 +58,8 @@ pub fn losses(node: &Node, view: &View) -> Vec<Loss> {
         let kind = match note.kind {
             LossKind::Truncated => describe_cluster::TRUNCATED,
             LossKind::Replaced => describe_cluster::REPLACED,
+            LossKind::Accepted => describe_cluster::ACCEPTED,
+            LossKind::RolledBack => describe_cluster::ROLLED_BACK,
             // The note may have outlived its topic.
             LossKind::Missing => return None,
         };

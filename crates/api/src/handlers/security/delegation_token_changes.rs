@@ -46,7 +46,9 @@ pub async fn alter(
         DelegationTokenChange::Move { id, to_ms: Some(_), .. } => (Operation::Alter, id.clone()),
         DelegationTokenChange::Move { id, to_ms: None, .. } => (Operation::Delete, id.clone()),
     };
-    let intent = AlterDelegationToken { change, now_ms: node.clock.now_ms() };
+    // A new token takes the place of those that have expired by this time.
+    let now_ms = if operation == Operation::Create { node.clock.expiry_ms() } else { node.clock.now_ms() };
+    let intent = AlterDelegationToken { change, now_ms };
     let altered = match node.cluster.control.ask(MetadataOp::AlterDelegationToken(intent)).await {
         Ok(Reply::AlterDelegationToken(end_ms)) => Ok(end_ms),
         Ok(other) => unreachable!("the reply does not match the request: {other:?}"),

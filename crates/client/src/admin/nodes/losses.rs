@@ -2,13 +2,13 @@
 
 use record::{Offset, PartitionIndex};
 use wire::messages::accept_lost_logs::{AcceptLostLogsRequest, AcceptLostLogsResponse, LostPartition};
-use wire::messages::describe_cluster::{MISSING, REPLACED, StatusLoss, TRUNCATED};
+use wire::messages::describe_cluster::{ACCEPTED, MISSING, REPLACED, ROLLED_BACK, StatusLoss, TRUNCATED};
 
 use crate::{Address, Admin, Refusal, RequestError, TopicPartition};
 
 const SUBJECT: &str = "the lost logs";
 
-/// Records that a partition has lost, and that nobody has dealt with.
+/// Records that a partition has lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RecordLoss {
@@ -16,7 +16,7 @@ pub struct RecordLoss {
     pub partition: TopicPartition,
     /// The way in which the records were lost.
     pub kind: RecordLossKind,
-    /// The offset after the lost records, as far as it is known.
+    /// The offset after the lost records, as far as it is known; before them for [`RecordLossKind::RolledBack`].
     pub end: Offset,
     /// The path of the node's note about the loss; empty for [`RecordLossKind::Missing`].
     pub note_path: String,
@@ -30,6 +30,10 @@ pub enum RecordLossKind {
     Missing,
     /// The log of the only replica was missing, and the partition has gone on at its end.
     Replaced,
+    /// The log of the only replica was missing, and an operator has let the partition go on. Nothing is left to do.
+    Accepted,
+    /// The log of the only replica was put back to an older state, and may lack records from its end on.
+    RolledBack,
     /// The leader lacks records that were acknowledged, or may have been. The node has them in quarantine.
     Truncated,
     /// A node of a later release reports another kind.
@@ -41,6 +45,8 @@ impl RecordLoss {
         let kind = match loss.kind {
             MISSING => RecordLossKind::Missing,
             REPLACED => RecordLossKind::Replaced,
+            ACCEPTED => RecordLossKind::Accepted,
+            ROLLED_BACK => RecordLossKind::RolledBack,
             TRUNCATED => RecordLossKind::Truncated,
             _ => RecordLossKind::Other,
         };

@@ -232,7 +232,7 @@ async fn beat_there(
     let response: BrokerHeartbeatResponse = response.read().ok()?;
     // A response that has waited while this process was frozen tells an old time.
     if response.error_code.is_none() && Instant::now() <= deadline {
-        clock_comparison::compare(clock, response.majority_clock_ms);
+        clock_comparison::compare(clock, [response.majority_clock_ms, response.later_clock_ms]);
     }
     Some((response, connection))
 }

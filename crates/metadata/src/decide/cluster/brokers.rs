@@ -117,6 +117,7 @@ pub(crate) fn register(
             // The process repeats a request whose response was lost, so it keeps its epoch and its state.
             (record.broker_epoch, record.fenced) = (known.epoch, known.fenced);
             record.in_controlled_shutdown = known.in_controlled_shutdown;
+            (record.was_unfenced, record.is_rolled_back) = (known.fenced && known.has_served, known.is_rolled_back);
             record.cordoned_log_dirs.clone_from(&known.cordoned_log_dirs);
             let reply = BrokerEpoch(known.epoch);
             let records = if Broker::from(&record) == **known { Vec::new() } else { vec![record.into()] };
@@ -124,6 +125,7 @@ pub(crate) fn register(
         }
         None => {
             let reply = BrokerEpoch(record.broker_epoch);
+            record.is_rolled_back = image.broker(intent.id).is_some_and(|known| is_rolled_back(image, known, intent));
             // In the same batch, so that no partition has a second replica before the feature is on.
             let mut records = eligible_leaders::with_second_broker(image, defaults, &record);
             records.push(Record::RegisterBroker(record));
@@ -135,6 +137,17 @@ pub(crate) fn register(
             records.extend(elections::after_restart(rules, image, intent.id, restart));
             Ok(ControllerDecision { records, reply })
         }
+    }
+}
+
+/// Returns whether the log directories in `intent` are older than the process `known`, or than one before it.
+fn is_rolled_back(image: &Image, known: &Broker, intent: &RegisterBroker) -> bool {
+    // A broker notes its epoch before it serves, but only beside other brokers, and not if it is one of Apache Kafka.
+    let has_noted = known.is_self_healing() && image.brokers().nth(1).is_some();
+    match known.has_served {
+        true => has_noted && (0..known.epoch).contains(&intent.continued_epoch),
+        // The last process may have died before it acted on this knowledge.
+        false => known.is_rolled_back,
     }
 }
 
