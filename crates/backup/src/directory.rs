@@ -120,7 +120,7 @@ impl BackupDir {
             self.disk.create_dir_all(&parent_of(path))?;
             // The present run may have written the name already, before it began to copy the partition anew.
             if self.disk.exists(path)? {
-                removal::remove_file(&self.disk, path)?;
+                removal::remove_outdated(&self.disk, path)?;
             }
             let opened = self.disk.open(path, OpenMode::CreatePrivate)?;
             opened.write_all_at(bytes, 0)?;

@@ -111,7 +111,6 @@ fn a_lone_node_expires_nothing_for_an_hour_after_a_jump_even_if_it_is_restarted(
     let producer = connection.init_producer_id();
     let sent = batch::encode(producer, &[Record::of("once")]);
     assert_eq!(connection.produce("orders", 0, sent.clone()), Ok(0));
-    run(&node, &["consume", "orders", "--group", "readers", "--max", "1"]);
     assert_eventually!(
         connection.call(8, &commit_request("billing", "orders", 0, 1)).topics[0].partitions[0].error_code == 0,
         "no commit"

@@ -1,5 +1,5 @@
-//! Asks the brokers which logs they have lost. Such a log goes on at its old end, and so looks as if all its records had
-//! expired. A restore would leave them out, and `prune` would remove their last copy.
+//! Asks the brokers which logs they have lost. Such a log goes on at its old end, and so looks as if all its records
+//! had expired. A restore would leave them out, and `prune` would remove their last copy.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -61,7 +61,7 @@ impl Entries {
 
     /// Removes the unused files, and the directories that have had no others.
     pub fn remove_unused(&self, disk: &Disk) -> Result<(), BackupError> {
-        self.unused.iter().try_for_each(|path| remove_file(disk, path).map_err(BackupError::at(path)))?;
+        self.unused.iter().try_for_each(|path| remove_outdated(disk, path).map_err(BackupError::at(path)))?;
         let dirs: BTreeSet<&Path> = self.unused.iter().filter_map(|path| path.parent()).collect();
         dirs.into_iter().try_for_each(|dir| delete_empty_dir(disk, dir).map_err(BackupError::at(dir)))
     }
@@ -78,6 +78,6 @@ fn named_files(root: &Path, manifest: &Manifest) -> HashSet<PathBuf> {
 }
 
 /// Removes a file that a run has written and that the manifest doesn't name.
-pub fn remove_file(disk: &Disk, path: &Path) -> io::Result<()> {
+pub fn remove_outdated(disk: &Disk, path: &Path) -> io::Result<()> {
     delete_file(disk, DirKind::Backup, path, &Reason::BackupOutdated)
 }

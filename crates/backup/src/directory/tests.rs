@@ -76,3 +76,14 @@ fn files_of_others_are_never_removed() {
     disk.remove_file(&Path::new(PATH).join(MANIFEST)).unwrap();
     assert!(matches!(BackupDir::create(&disk, Path::new(PATH), "cluster"), Err(BackupError::NotEmpty(_))));
 }
+
+#[test]
+fn earlier_runs_outlast_a_run_of_a_release_that_does_not_list_them() {
+    let disk = Disk::sim(SimDisk::new());
+    let (dir, _) = open_or_create(&disk);
+    (1..=2).for_each(|number| run(&dir, number));
+    dir.write_manifest(&Manifest { read_by: None, ..manifest_with(3, Vec::new()) }).unwrap();
+    drop(dir);
+    let (_, manifest) = open_or_create(&disk);
+    assert_eq!(manifest.earlier_runs.iter().map(|earlier| earlier.run).collect::<Vec<_>>(), [1]);
+}

@@ -238,20 +238,30 @@ fn start_source(
     driver.publish_state();
     // A sole voter commits without the network, so the first image has the registration that lets the logs open.
     if driver.state.borrow().is_alone() {
-        // No heartbeat will tell a node without others the time.
-        if driver.controller.quorum().image().brokers().all(|broker| broker.id == registration.id) {
-            metrics.clock.compare(None);
-        }
-        if has_broker {
-            driver.register(registration)?
-        } else {
-            driver.begin_sessions()?
-        }
-        driver.add_users(first_users)?;
+        begin_alone(&mut driver, registration, has_broker, first_users)?;
     }
     driver.send_image(hosting);
     let (control, thread) = ControllerThread::start(driver, hosting.clone()).map_err(StartError::Threads)?;
     Ok(RunningMetadataSource { control, thread: Some(thread), metadata_log, follower: None })
+}
+
+/// Makes the first decisions of a sole voter.
+fn begin_alone(
+    driver: &mut ControllerDriver,
+    registration: RegisterBroker,
+    has_broker: bool,
+    first_users: Vec<ScramUser>,
+) -> Result<(), StartError> {
+    // No heartbeat will tell a node without others the time.
+    if driver.controller.quorum().image().brokers().all(|broker| broker.id == registration.id) {
+        driver.clock.compare(None);
+    }
+    if has_broker {
+        driver.register(registration)?;
+    } else {
+        driver.begin_sessions()?;
+    }
+    Ok(driver.add_users(first_users)?)
 }
 
 /// Returns the times of the broker's heartbeats and registrations.

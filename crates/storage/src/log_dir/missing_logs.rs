@@ -1,8 +1,8 @@
 //! Tells a log that was lost from one that was never created, and continues a lost log at its end.
 //!
 //! The checkpoints name every log that existed a minute ago. Younger ones are in the file `.ottla-new-logs`, a line
-//! `<topic id> <log>` for each. A line is appended when its log is durable, and is not synced itself. So a power failure
-//! can take the proof that a log existed, but never leaves a false one.
+//! `<topic id> <log>` for each. A line is appended when its log is durable, and is not synced itself. So a power
+//! failure can take the proof that a log existed, but never leaves a false one.
 
 use std::collections::HashSet;
 use std::io;

@@ -1,5 +1,5 @@
-//! AcceptLostLogs: lets partitions go on without the lost logs of their only replicas. The API is an extension of Ottla,
-//! and ApiVersions does not list it.
+//! AcceptLostLogs: lets partitions go on without the lost logs of their only replicas. The API is an extension of
+//! Ottla, and ApiVersions does not list it.
 
 use crate::{Array, ErrorCode, Message};
 

@@ -73,8 +73,8 @@ fn start_with_separate_controller() -> (Broker, Nodes) {
     (controller, brokers)
 }
 
-/// Node 3 is as far behind as the snapshot of node 1, so it confirms the snapshot. No stored high watermark tells node 2
-/// that its records were acknowledged.
+/// Node 3 is as far behind as the snapshot of node 1, so it confirms the snapshot. No stored high watermark tells
+/// node 2 that its records were acknowledged.
 #[test]
 fn an_election_that_a_snapshot_has_won_turns_out_to_be_unclean() {
     let (controller, mut nodes) = start_with_separate_controller();

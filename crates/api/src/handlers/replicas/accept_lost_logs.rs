@@ -1,5 +1,5 @@
-//! AcceptLostLogs (key 20024), version 0: lets partitions go on without the lost logs of their only replicas. Only Ottla
-//! has this API.
+//! AcceptLostLogs (key 20024), version 0: lets partitions go on without the lost logs of their only replicas. Only
+//! Ottla has this API.
 
 use access::{Operation, Resource};
 use net::Outbox;

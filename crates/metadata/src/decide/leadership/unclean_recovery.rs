@@ -11,8 +11,8 @@
 //! | neither | all replicas, because each may have committed records that the others have lost |
 //!
 //! A restored snapshot makes the claim, too. That is why other logs must confirm it, why a higher high watermark
-//! refutes it, and why a log that supersedes it wins. If the other logs are as old as the snapshot, the claim passes. So
-//! the metadata remember such an election, and it counts as unclean once an absent replica returns with more records.
+//! refutes it, and why a log that supersedes it wins. If the other logs are as old as the snapshot, the claim passes.
+//! So the metadata remember such an election. It counts as unclean once an absent replica returns with more records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
