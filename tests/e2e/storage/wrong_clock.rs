@@ -10,6 +10,7 @@ use crate::batch::{self, Identity, Record};
 use crate::calls::commit_request;
 use crate::cli::ottla;
 use crate::cluster::ended;
+use crate::groups::find_coordinator;
 use crate::harness::{Broker, BrokerPlacement};
 use crate::raw::Connection;
 use crate::replication::Nodes;
@@ -111,6 +112,7 @@ fn a_lone_node_expires_nothing_for_an_hour_after_a_jump_even_if_it_is_restarted(
     let producer = connection.init_producer_id();
     let sent = batch::encode(producer, &[Record::of("once")]);
     assert_eq!(connection.produce("orders", 0, sent.clone()), Ok(0));
+    find_coordinator(&mut connection, "billing");
     assert_eventually!(
         connection.call(8, &commit_request("billing", "orders", 0, 1)).topics[0].partitions[0].error_code == 0,
         "no commit"
