@@ -9,8 +9,8 @@ use crate::dir_kind::{DirKind, is_segment};
 use crate::reason::Reason;
 use crate::report::{Deleted, report, report_unknown};
 
-/// Removes the file `path` from a directory of this `kind`. A missing file is no error. Of a symbolic link only the
-/// link goes.
+/// Removes the file `path` from a directory of this `kind`. A missing file is no error. If `path` is a symbolic
+/// link, removes the link and leaves its target.
 ///
 /// # Errors
 /// `InvalidInput` if neither Ottla nor Apache Kafka writes such a file there. The file then stays.

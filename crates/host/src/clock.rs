@@ -81,9 +81,8 @@ impl Clock {
         self.trusted_ms().unwrap_or(i64::MIN)
     }
 
-    /// Returns the time at which the age of new data begins. That is [`Clock::now_ms`], unless the clock is known to be
-    /// behind: the data would then look old to other nodes, and to this one after a correction. Takes no lock
-    /// otherwise.
+    /// Returns the time stamp for new data: [`Clock::now_ms`], or the latest time that may be right if the clock is
+    /// behind. With an earlier stamp the data would expire too soon. Takes a lock only while the clock is behind.
     #[inline]
     pub fn stamp_ms(&self) -> i64 {
         let is_behind = self.check.as_ref().is_some_and(|check| check.is_behind.load(Relaxed));

@@ -105,7 +105,8 @@ impl Admin {
     /// Gives the config [`UNFINISHED_RESTORE`] of each topic a new value, or removes it.
     ///
     /// # Errors
-    /// As [`Admin::finish_restore`]. Controllers before 0.17 refuse a new value with INVALID_CONFIG.
+    /// The broker refused or did not respond. Without a response the configs may have changed. Controllers before 0.17
+    /// refuse a new value with INVALID_CONFIG.
     pub async fn alter_unfinished_restores(&self, topics: &[(&str, Option<&str>)]) -> Result<(), RequestError> {
         for topics in topics.chunks(CONFIGS_MAX) {
             let resources = topics.iter().copied().map(with_unfinished_restore).collect();

@@ -109,7 +109,8 @@ impl Admin {
     /// [`Admin::list_deleted_topics`]. The broker may be down.
     ///
     /// # Errors
-    /// Those of [`Admin::list_deleted_topics`].
+    /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster is too old for an undelete, and no
+    /// topics are kept.
     pub async fn list_kept_replicas(&self, broker: BrokerId) -> Result<Vec<KeptReplicas>, RequestError> {
         let request = ListDeletedTopicsRequest { name: None, replicas_of_broker: broker.0, ..Default::default() };
         Ok(self.list_deleted(request).await?.into_iter().filter(|kept| kept.replicas != Some(0)).collect())

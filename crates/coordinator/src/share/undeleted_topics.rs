@@ -7,8 +7,8 @@ use record::{Timestamp, TopicId};
 
 use crate::records::share::{FirstSubscription, ShareTopic, ShareTopics};
 
-/// Adds the undeleted topics to `topics` whose sources are among them, and removes the sources whose states are no
-/// longer needed.
+/// Updates the `topics` of a share group after undeletes. Adds each topic that was undeleted from one of them, and
+/// removes each deleted topic whose queue state is no longer needed.
 pub(super) fn follow_undeletes(topics: &mut ShareTopics, image: &Image, now: Timestamp) {
     let is_unkept = |id: &TopicId| image.topic_by_id(*id).is_none() && image.deleted_topics().by_id(*id).is_none();
     for source in topics.keys().copied().filter(is_unkept).collect::<Vec<_>>() {

@@ -32,8 +32,8 @@ pub struct Broker {
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
     /// `true` once the broker has been in service in this epoch.
     pub has_served: bool,
-    /// `true` if the broker's log directories are older than a process that has served, as after a snapshot was
-    /// restored.
+    /// `true` if the broker has registered with disks in an older state than the one in which it last served, as after
+    /// the restore of a disk snapshot.
     pub is_rolled_back: bool,
 }
 

@@ -130,8 +130,8 @@ impl MissingLogSearch<'_> {
     }
 }
 
-/// Ends the wait of a partition whose only replica has the open `log` again. Notes a loss if the log is older than it
-/// was.
+/// Records that `log`, the only replica of `partition`, is open: the partition no longer waits for a missing log.
+/// Writes a loss note if the disks of the node were put back to an older state.
 pub fn note_open(dirs: &LogDirs, partition: (TopicId, PartitionIndex), log: &Log) {
     let (name, end) = (log.name(), log.reader().end().offset);
     let offsets = log.reader().log_start_offset()..end;

@@ -17,8 +17,8 @@ use crate::segment::removed_batches::{QUARANTINE, TruncatedBatchesDir};
 /// The way in which a partition has lost records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LossKind {
-    /// The leader lacks records that were acknowledged, or may have been. The note counts while their files lie beside
-    /// it.
+    /// The leader lacks records that were acknowledged, or may have been. The note counts as long as the quarantine
+    /// has the segment files of these records.
     Truncated,
     /// The log of an only replica is missing, and its end is unknown.
     Missing,

@@ -59,8 +59,8 @@ pub struct BrokerHeartbeatResponse {
     /// [`NO_TIME`] if no other node tells its time, and [`TIME_PENDING`] while too few have done so.
     #[kafka(tag = 20000, default = NO_TIME)]
     pub majority_clock_ms: i64,
-    /// The later time if the nodes are split into two halves; `majority_clock_ms` is then the earlier one. An extension
-    /// of Ottla.
+    /// The later of the two middle clock times of the nodes, in milliseconds since the Unix epoch; an extension of
+    /// Ottla. It differs from `majority_clock_ms`, the earlier one, only if the number of nodes is even.
     #[kafka(tag = 20001, default = NO_TIME)]
     pub later_clock_ms: i64,
 }
