@@ -8,7 +8,7 @@ use record::{Offset, PartitionIndex, Timestamp, TopicId};
 
 use crate::directory::BackupDir;
 use crate::error::BackupError;
-use crate::manifest::{CopyState, DataFile, Manifest, TopicCopy};
+use crate::manifest::{CopyState, DataFile, Manifest, PartitionCopy, TopicCopy};
 use crate::progress::Progress;
 
 /// The result of [`verify`].
@@ -65,6 +65,9 @@ pub struct Pruning {
 pub enum PruneTarget {
     /// The files of current topics whose records all lie below the log start offset in the cluster.
     Expired,
+    /// The files of topics without compaction whose records are all older than this time. Unlike the log start offsets,
+    /// the time needs no run, for which a full disk has no room.
+    RecordsBefore(Timestamp),
     /// The copies with these labels.
     Copies(Vec<String>),
     /// The offsets, settings, users and ACLs of the earlier runs that began before this time.
@@ -83,6 +86,10 @@ impl Pruning {
             PruneTarget::Expired => {
                 let current = pruned.topics.iter_mut().filter(|topic| topic.state == CopyState::Current);
                 losses.extend(current.filter_map(drop_expired_files));
+            }
+            PruneTarget::RecordsBefore(time) => {
+                let uncompacted = pruned.topics.iter_mut().filter(|topic| !topic.is_compacted());
+                losses.extend(uncompacted.filter_map(|topic| drop_older_files(topic, *time)));
             }
             PruneTarget::Copies(labels) => {
                 for label in labels {
@@ -124,10 +131,24 @@ impl Pruning {
 
 /// Takes the files below the log start offsets out of `topic`. Returns its label and their size, if there are any.
 fn drop_expired_files(topic: &mut TopicCopy) -> Option<(String, u64)> {
+    let expired = |(start, of): (Offset, &PartitionCopy)| of.files.len() - of.files_from(start).len();
+    let counts = topic.consistent_starts().into_iter().zip(&topic.partitions).map(expired).collect();
+    drop_first_files(topic, counts)
+}
+
+/// Takes the first files that have no record from `time` on out of `topic`. Returns its label and their size, if there
+/// are any.
+fn drop_older_files(topic: &mut TopicCopy, time: Timestamp) -> Option<(String, u64)> {
+    // Records without a timestamp have no known age.
+    let is_older = |file: &&DataFile| file.records == 0 || (0..time.0).contains(&file.max_timestamp.0);
+    let counts = topic.partitions.iter().map(|of| of.files.iter().take_while(is_older).count()).collect();
+    drop_first_files(topic, counts)
+}
+
+fn drop_first_files(topic: &mut TopicCopy, counts: Vec<usize>) -> Option<(String, u64)> {
     let before = topic.bytes();
-    for (start, partition) in topic.consistent_starts().into_iter().zip(&mut topic.partitions) {
-        let expired = partition.files.len() - partition.files_from(start).len();
-        let last = partition.files.drain(..expired).next_back();
+    for (count, partition) in counts.into_iter().zip(&mut topic.partitions) {
+        let last = partition.files.drain(..count).next_back();
         partition.missed_end = last.map_or(partition.missed_end, |file| file.end.max(partition.missed_end));
     }
     (topic.bytes() < before).then(|| (topic.label(), before - topic.bytes()))

@@ -129,6 +129,8 @@ pub struct PartitionCopy {
     pub last_batch: Option<LastBatch>,
     /// `true` if a compaction may have removed tombstones before they were read. The next run then copies anew.
     pub may_lack_tombstones: bool,
+    /// The offset from which the files have the commit markers; `None` if only runs before 0.18 have written them.
+    pub markers_from: Option<Offset>,
     /// The files with the committed batches, in the order of their offsets.
     pub files: Vec<DataFile>,
 }
@@ -161,6 +163,8 @@ pub struct DataFile {
     pub bytes: u32,
     /// The number of records in the file.
     pub records: u32,
+    /// The number of commit markers in the file. They tell when transactions were committed, and are not restored.
+    pub markers: u32,
     /// The largest timestamp of the records.
     pub max_timestamp: Timestamp,
     /// The CRC-32C of the whole file.
@@ -315,23 +319,34 @@ impl DataFile {
     /// The largest size of a data file in bytes. It bounds the memory that a manifest can ask for.
     pub(crate) const BYTES_MAX: u32 = 1 << 30;
 
-    /// Returns the description of a file with the content `bytes`; `None` unless the content is whole batches
-    /// in ascending order, without control batches.
+    /// Returns the size in bytes of the batches with records.
+    pub(crate) fn record_bytes(&self) -> u64 {
+        const MARKER_BYTES: u64 = 78;
+        u64::from(self.bytes).saturating_sub(u64::from(self.markers) * MARKER_BYTES)
+    }
+
+    /// Returns the description of a file with the content `bytes`; `None` unless the content is whole batches in
+    /// ascending order.
     pub(crate) fn describe(run: u32, bytes: &[u8]) -> Option<DataFile> {
         let (mut batches, mut file) = (record::batches(bytes), None::<DataFile>);
         let len = u32::try_from(bytes.len()).ok().filter(|len| *len <= DataFile::BYTES_MAX)?;
         for batch in &mut batches {
             let header = *batch.ok()?.header();
             let (start, max_timestamp) = (header.base_offset, Timestamp::NONE);
-            let first = DataFile { run, start, end: start, bytes: len, records: 0, max_timestamp, crc32c: 0 };
+            let first =
+                DataFile { run, start, end: start, bytes: len, records: 0, markers: 0, max_timestamp, crc32c: 0 };
             let file = file.get_or_insert(first);
             let is_in_order = file.end <= start && start < header.next_offset();
-            if !is_in_order || header.next_offset() > ReplicatedBatches::OFFSET_MAX || header.attributes.is_control() {
+            if !is_in_order || header.next_offset() > ReplicatedBatches::OFFSET_MAX {
                 return None;
             }
             file.end = header.next_offset();
-            file.records = file.records.saturating_add(u32::try_from(header.record_count).ok()?);
-            file.max_timestamp = file.max_timestamp.max(header.max_timestamp);
+            if header.attributes.is_control() {
+                file.markers += 1;
+            } else {
+                file.records = file.records.saturating_add(u32::try_from(header.record_count).ok()?);
+                file.max_timestamp = file.max_timestamp.max(header.max_timestamp);
+            }
         }
         file.filter(|_| batches.rest().is_empty()).map(|file| DataFile { crc32c: record::crc32c(bytes), ..file })
     }

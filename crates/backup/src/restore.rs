@@ -12,6 +12,7 @@ mod rewind;
 mod risks;
 mod selection;
 mod topics;
+mod transactions;
 
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
@@ -131,6 +132,7 @@ impl Restore {
                     progress: progress.clone(),
                     copied_topic: topic.copy.id,
                     copy: copy.clone(),
+                    open: topic.open.get(&partition).cloned().unwrap_or_default(),
                     target: IdentifiedPartition {
                         name: TopicPartition { topic: topic.target.name.clone(), partition },
                         topic_id,

@@ -41,7 +41,7 @@ impl AbortedTransactions {
 
 /// Returns whether a control batch marks an aborted transaction. The key of its record has a version and a type; type 0
 /// is ABORT.
-fn is_abort(batch: &Batch<'_>, scratch: &mut Vec<u8>) -> bool {
+pub(crate) fn is_abort(batch: &Batch<'_>, scratch: &mut Vec<u8>) -> bool {
     let Ok(mut records) = batch.records(&DecompressionLimits::default(), scratch) else { return false };
     let first = records.next().and_then(Result::ok);
     first.and_then(|record| record.key).and_then(|key| key.get(2..4)) == Some(&[0, 0])

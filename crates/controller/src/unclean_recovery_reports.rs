@@ -3,6 +3,8 @@
 //! The reports are soft state. A broker repeats its report while the partition has no leader, so a new active
 //! controller soon has them.
 
+use std::sync::Arc;
+
 use metadata::decide::{ReplicaLog, ReplicaLogs};
 use metadata::{Image, LogEnd, MetadataOp};
 use record::{BrokerId, PartitionIndex, TopicId};
@@ -13,9 +15,22 @@ pub struct ReportedReplicaLogs {
     logs: ReplicaLogs,
     /// The end of the metadata log when outdated reports were removed last.
     pruned_at: LogEnd,
+    /// The metadata when this controller became the active one, until it hears of a broker that has run since before.
+    /// So these are the last metadata on which any of those processes has acted.
+    before_outage: Option<Arc<Image>>,
 }
 
 impl ReportedReplicaLogs {
+    /// Begins a term as the active controller with the metadata `image`.
+    pub fn begin(&mut self, image: Arc<Image>) {
+        self.before_outage = Some(image);
+    }
+
+    /// Takes note of a heartbeat of the process that has registered `broker` with `epoch`.
+    pub fn heard(&mut self, broker: BrokerId, epoch: i64) {
+        self.before_outage.take_if(|image| image.broker(broker).is_some_and(|before| before.epoch == epoch));
+    }
+
     /// Gives an intent that elects leaders the logs that were reported before, and remembers those that it brings.
     /// `is_alive` returns whether a broker sends heartbeats.
     pub fn complete(&mut self, intent: &mut MetadataOp, image: &Image, is_alive: impl Fn(BrokerId) -> bool) {
@@ -26,6 +41,7 @@ impl ReportedReplicaLogs {
                 for (key, logs) in reported {
                     logs.into_iter().filter(|log| is_awaited(image, key, log)).for_each(|log| self.put(key, log));
                     recovery.logs.extend(self.logs.get(&key).map(|known| (key, known.clone())));
+                    recovery.in_sync_at_outage.extend(self.in_sync_at_outage(image, key).map(|isr| (key, isr)));
                 }
                 // A fenced broker that sends heartbeats is opening its logs, and its replica is worth waiting for.
                 let fenced = image.brokers().filter(|broker| broker.fenced).map(|broker| broker.id);
@@ -37,6 +53,17 @@ impl ReportedReplicaLogs {
             }
             _ => {}
         }
+    }
+
+    /// Returns the replicas of a partition that were in sync when the whole cluster stopped; `None` if it hasn't, or if
+    /// a replica without a report has run since, and may have got further committed records.
+    fn in_sync_at_outage(&self, image: &Image, key: (TopicId, PartitionIndex)) -> Option<Vec<BrokerId>> {
+        let (before, logs) = (self.before_outage.as_ref()?, self.logs.get(&key)?);
+        let epoch = |image: &Image, id: BrokerId| image.broker(id).map(|broker| broker.epoch);
+        let is_known =
+            |id: &BrokerId| logs.iter().any(|log| log.broker == *id) || epoch(before, *id) == epoch(image, *id);
+        let (then, now) = (before.topic_by_id(key.0)?.partition(key.1)?, image.topic_by_id(key.0)?.partition(key.1)?);
+        now.replicas.iter().all(is_known).then(|| then.isr.to_vec())
     }
 
     /// Removes the reports that `image` has outdated.

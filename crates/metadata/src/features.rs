@@ -45,6 +45,10 @@ pub const SELF_HEALING: i16 = 1;
 /// The level of [`OTTLA_FEATURE`] from which a node takes part in balancing, undelete, fork and restore.
 pub const BALANCE_AND_RESTORE: i16 = 2;
 
+/// The level of [`OTTLA_FEATURE`] from which a node is known to keep the progress of share groups and the results of
+/// transactions for a deleted topic.
+pub const KEEPS_QUEUES: i16 = 3;
+
 /// The feature by which a broker announces that its settings have `broker.session.timeout.ms`.
 /// The lease of such a broker lasts the whole session, so controllers don't replace a silent one earlier.
 /// The feature stands only in registrations, and is never finalized.

@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use wire::{ErrorCode, KafkaError};
 
 use crate::errors::{not_leader, stopping, unavailable, unfit_change};
+use crate::own_ids::OwnIds;
 use crate::replay::ReplayedLog;
 use crate::threads::Threads;
 use crate::verdict::{ClientRequest, Verdict};
@@ -41,7 +42,7 @@ pub struct Leader {
     threads: Threads,
     clock: Clock,
     /// The lock that a change holds from its last decision until its records are applied.
-    turn: AsyncMutex<()>,
+    turn: AsyncMutex<OwnIds>,
     gate: Arc<RwLock<()>>,
     state: RwLock<ReplayedLog>,
     /// A copy of the end of `state`, which needs no lock.
@@ -51,8 +52,6 @@ pub struct Leader {
     own_end: AtomicI64,
     /// A copy of the highest id in `state`, which needs no lock.
     highest_id: AtomicI32,
-    /// The latest id that this tenure has reserved. No other leader gives it, so it stays free if its change fails.
-    reserved_id: AtomicI32,
     has_damage: AtomicBool,
     is_dismissed: AtomicBool,
     figures: Mutex<Option<RegistryFigures>>,
@@ -91,7 +90,6 @@ impl Leader {
             applied_end: AtomicI64::new(NO_OFFSET),
             own_end: AtomicI64::new(NO_OFFSET),
             highest_id: AtomicI32::new(0),
-            reserved_id: AtomicI32::new(0),
             has_damage: AtomicBool::new(false),
             is_dismissed: AtomicBool::new(false),
             figures: Mutex::default(),
@@ -186,7 +184,7 @@ impl Leader {
         reserve: impl AsyncFn(i32) -> Result<i32, KafkaError>,
     ) -> Result<Stored, KafkaError> {
         let turn = timeout(WAIT_MAX, self.turn.lock()).await;
-        let _turn = turn.map_err(|_| unavailable("earlier changes of the schemas take too long"))?;
+        let mut own_ids = turn.map_err(|_| unavailable("earlier changes of the schemas take too long"))?;
         let mut earlier = Some(first);
         for _ in 0..CONFLICTS_MAX {
             let too_few = |code| KafkaError::new(code, "too few replicas of the topic with the schemas are in sync");
@@ -200,7 +198,7 @@ impl Leader {
             if verdict.records.is_empty() {
                 return Ok(Stored::Nothing(verdict));
             }
-            if !self.claim_id(verdict.new_id, &reserve).await? {
+            if !self.claim_id(verdict.new_id, &mut own_ids, &reserve).await? {
                 continue;
             }
             client.report_demands(&verdict);
@@ -220,21 +218,23 @@ impl Leader {
     async fn claim_id(
         &self,
         new_id: Option<NewId>,
+        own_ids: &mut OwnIds,
         reserve: &impl AsyncFn(i32) -> Result<i32, KafkaError>,
     ) -> Result<bool, KafkaError> {
         match new_id {
-            Some(NewId::Next(id)) if id != self.reserved_id.load(Ordering::Relaxed) => {
-                let previous = reserve(id).await?;
+            Some(NewId::Next(id)) => {
+                let Some(last) = own_ids.take(id, self.clock.monotonic()) else { return Ok(true) };
+                let previous = reserve(last).await?;
+                own_ids.reserved(previous, last);
                 if previous >= id {
                     tracing::info!(up_to = previous, "the schema registry skips ids that its topic has no record of");
                     let _gate = self.gate.write().await;
                     self.state.write().await.registry.skip_ids(previous);
                     return Ok(false);
                 }
-                self.reserved_id.store(id, Ordering::Relaxed);
             }
             Some(NewId::Imported(id)) => _ = reserve(id).await?,
-            Some(NewId::Next(_)) | None => {}
+            None => {}
         }
         Ok(true)
     }

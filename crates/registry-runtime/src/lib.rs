@@ -16,6 +16,7 @@
 mod errors;
 mod leader;
 mod other_registry;
+mod own_ids;
 mod replay;
 mod reserved_ids;
 mod runtime;

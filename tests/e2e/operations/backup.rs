@@ -9,6 +9,7 @@ mod kills;
 mod later_runs;
 mod refusals;
 mod request_faults;
+mod until;
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};

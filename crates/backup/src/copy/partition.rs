@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use client::{Admin, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition, OffsetSpec};
 use host::Clock;
-use record::{LeaderEpoch, Offset, Timestamp};
+use record::{BatchHeader, LeaderEpoch, Offset, Timestamp};
 
 use super::continuation::{Restart, has_outgrown, is_same_log, may_lack_tombstones};
 use super::file_writer::FileWriter;
@@ -119,6 +119,7 @@ impl PartitionJob {
         transfer: &mut BatchTransfer,
     ) -> Result<Result<CopiedPartition, Restart>, BackupError> {
         let files = std::mem::take(&mut copy.files);
+        copy.markers_from.get_or_insert(copy.end);
         let is_outgrown = has_outgrown(&files);
         let (mut has_records, begun) = (!files.is_empty(), Timestamp(self.run.clock.now_ms()));
         let mut writer = FileWriter::new(Arc::clone(&self.run.dir), self.partition.clone(), self.run.number, files);
@@ -190,8 +191,10 @@ impl PartitionJob {
         copied: &mut CopiedPartition,
         writer: &mut FileWriter,
     ) -> Result<(), BackupError> {
+        let mut batches: Vec<&[u8]> = read.batches.iter().chain(&read.commit_markers).map(|one| &one[..]).collect();
+        batches.sort_by_key(|batch| batch.first_chunk().map(|header| BatchHeader::decode(header).base_offset));
         let mut bytes = 0;
-        for batch in &read.batches {
+        for batch in batches {
             writer.add(batch).await?;
             bytes += batch.len() as u64;
         }

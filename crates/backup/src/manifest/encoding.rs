@@ -11,14 +11,16 @@ use super::json::Json as _;
 use super::{DataFile, Manifest, PartitionCopy, TopicCopy};
 use crate::error::BackupError;
 
-/// The number of the format that this version writes and reads.
-const FORMAT: u64 = 1;
+/// The number of the latest format, whose data files may have commit markers. A backup without any has format 1, which
+/// earlier releases read too.
+const FORMAT: u64 = 2;
 
 impl Manifest {
     /// Returns the content of the manifest's file.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let backup = self.to_json();
-        let mut file = json!({"format": FORMAT, "crc32c": checksum(&backup)});
+        let has_markers = self.topics.iter().flat_map(TopicCopy::files).any(|(_, file)| file.markers > 0);
+        let mut file = json!({"format": if has_markers { FORMAT } else { 1 }, "crc32c": checksum(&backup)});
         file["backup"] = backup;
         format!("{file}\n").into_bytes()
     }
@@ -27,7 +29,7 @@ impl Manifest {
     pub(crate) fn decode(bytes: &[u8], path: &Path) -> Result<Manifest, BackupError> {
         let file: Value = serde_json::from_slice(bytes).map_err(|error| BackupError::damaged(path, error))?;
         match file["format"].as_u64() {
-            Some(FORMAT) => {}
+            Some(1..=FORMAT) => {}
             Some(later) if later > FORMAT => return Err(BackupError::UnknownFormat(later)),
             _ => return Err(BackupError::damaged(path, "it names no format")),
         }

@@ -83,7 +83,7 @@ fn a_manifest_is_read_as_it_was_written_and_any_changed_byte_is_noticed() {
         changed[position] ^= 1;
         assert!(decode(&changed).is_err(), "byte {position}");
     }
-    assert!(matches!(decode(br#"{"format":2}"#), Err(BackupError::UnknownFormat(2))));
+    assert!(matches!(decode(br#"{"format":3}"#), Err(BackupError::UnknownFormat(3))));
 }
 
 #[test]

@@ -10,6 +10,7 @@ use client::{Admin, BatchTransfer, DeleteBefore, ErrorCode, IdentifiedPartition}
 use record::{Batch, Offset, TopicId};
 use tokio::task::{JoinHandle, spawn_blocking};
 
+use super::transactions::OpenTransactions;
 use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::manifest::{DataFile, PartitionCopy};
@@ -29,6 +30,8 @@ pub struct PartitionRestore {
     /// The id of the topic in the backup.
     pub copied_topic: TopicId,
     pub copy: PartitionCopy,
+    /// The transactions whose batches are left out.
+    pub open: OpenTransactions,
     pub target: IdentifiedPartition,
 }
 
@@ -37,7 +40,7 @@ impl PartitionRestore {
     pub async fn run(self, mut transfer: BatchTransfer) -> Result<((), BatchTransfer), BackupError> {
         let mut end = transfer.restore(&self.target, Offset(-1), &[], false).await?;
         let restored = &self.copy.files[..self.copy.files.len() - self.copy.files_from(end).len()];
-        self.progress.advance(restored.iter().map(|file| u64::from(file.bytes)).sum(), 0);
+        self.progress.advance(restored.iter().map(DataFile::record_bytes).sum(), 0);
         for _ in 0..ATTEMPTS {
             end = match self.append_files(end, &mut transfer).await? {
                 Ok(end) => self.append_end(end, &mut transfer).await?,
@@ -126,17 +129,25 @@ impl PartitionRestore {
         }
     }
 
-    /// Begins to read a data file. The result has its batches without producers and transactions.
+    /// Begins to read a data file. The result has the batches to restore, without producers and transactions.
     fn begin_read(&self, file: DataFile) -> JoinHandle<Result<Vec<u8>, BackupError>> {
         let (dir, topic, partition) = (Arc::clone(&self.dir), self.copied_topic, self.target.name.partition);
+        let open = self.open.clone();
         spawn_blocking(move || {
             let mut bytes = dir.read_file(topic, partition, &file)?;
-            let mut rest = &mut bytes[..];
-            while let Ok(len) = Batch::parse(rest).map(|batch| batch.bytes().len()) {
-                let (batch, later) = rest.split_at_mut(len);
-                record::detach_from_cluster(batch);
-                rest = later;
+            let (mut read, mut kept) = (0, 0);
+            while let Ok(header) = Batch::parse(&bytes[read..]).map(|batch| *batch.header()) {
+                let len = header.total_len();
+                if !header.attributes.is_control() && !open.has(&header) {
+                    if kept < read {
+                        bytes.copy_within(read..read + len, kept);
+                    }
+                    record::detach_from_cluster(&mut bytes[kept..kept + len]);
+                    kept += len;
+                }
+                read += len;
             }
+            bytes.truncate(kept);
             Ok(bytes)
         })
     }

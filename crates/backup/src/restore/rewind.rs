@@ -2,12 +2,13 @@
 
 use std::collections::HashSet;
 
-use record::{Offset, PartitionIndex, Timestamp, TopicId};
+use record::{BatchHeader, Offset, PartitionIndex, Timestamp, TopicId};
 
+use super::transactions::{PartitionTransactions, match_commits};
 use crate::cut::decisions::held_offsets;
 use crate::directory::BackupDir;
 use crate::error::BackupError;
-use crate::manifest::{CopyState, GroupOffset, Manifest, PartitionCopy, TopicCopy};
+use crate::manifest::{CopyState, DataFile, GroupOffset, Manifest, PartitionCopy, TopicCopy};
 
 /// The run from which a restore up to a time takes the offsets, configs, settings, users and ACLs.
 #[derive(Debug)]
@@ -19,11 +20,13 @@ pub struct Rewind {
     pub is_run_before: bool,
     /// The manifest of the run.
     pub state: Manifest,
+    /// The copies after the first run that began later than `until`; empty if that is the latest run.
+    next_topics: Vec<TopicCopy>,
     /// The topics that are compacted in the latest run that has read them.
     compacted: HashSet<TopicId>,
 }
 
-/// The records of the restored files that are later than the time of a [`Rewind`].
+/// The records of the restored files that were not committed at the time of a [`Rewind`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CutOff {
     pub records: u64,
@@ -38,8 +41,11 @@ impl Rewind {
         let before = runs.iter().rfind(|run| run.read_by <= until || run.time == until);
         let run = before.unwrap_or(&runs[0]).run;
         let state = if run == manifest.run { manifest.clone() } else { dir.read_run(run)? };
+        // Without that state the plan only warns of more.
+        let next = runs.iter().find(|next| next.time > until).and_then(|next| dir.read_run(next.run).ok());
+        let next_topics = next.map(|next| next.topics).unwrap_or_default();
         let compacted = manifest.topics.iter().filter(|copy| copy.is_compacted()).map(|copy| copy.id).collect();
-        Ok(Rewind { until, is_run_before: before.is_some(), state, compacted })
+        Ok(Rewind { until, is_run_before: before.is_some(), state, next_topics, compacted })
     }
 
     /// Returns `manifest` with the topics, offsets and configs of the run. [`Rewind::cut`] shortens the records.
@@ -108,7 +114,7 @@ impl Rewind {
             let floor = self.old(copy).and_then(|old| old.partitions.get(index)).map_or(partition.start, |old| old.end);
             let files = partition.files_from(floor);
             let offsets = files.first().map_or(0, |first| partition.end.0.abs_diff(first.start.min(floor).0));
-            files.iter().map(|file| u64::from(file.records)).sum::<u64>() < offsets
+            files.iter().map(|file| u64::from(file.records) + u64::from(file.markers)).sum::<u64>() < offsets
         };
         copy.time > self.until && self.compacted.contains(&copy.id) && copy.partitions.iter().enumerate().any(has_gap)
     }
@@ -118,26 +124,71 @@ impl Rewind {
         copy.records() > 0 || self.old(copy).is_some()
     }
 
-    /// Ends each partition of `copy` before its first batch that has a later record and that the run didn't have.
-    pub(super) fn cut(&self, dir: &BackupDir, copy: &mut TopicCopy) -> Result<CutOff, BackupError> {
+    /// Returns the transactions around the time, for each partition of each of `copies`.
+    pub(super) fn transactions<'m>(
+        &self,
+        dir: &BackupDir,
+        copies: impl Iterator<Item = &'m TopicCopy>,
+    ) -> Vec<Vec<PartitionTransactions>> {
+        let of_copy = |copy: &TopicCopy| {
+            let read = |(index, partition): (PartitionIndex, &PartitionCopy)| {
+                let (floor, markers_from) = (self.floor(copy, index), partition.markers_from.unwrap_or(partition.end));
+                let files = partition.files_from(floor);
+                let may_have_any = |file: &DataFile| file.markers > 0 || file.start.max(floor) < markers_from;
+                let files = if files.iter().any(may_have_any) { files } else { &[] };
+                let headers = files.iter().flat_map(|file| dir.headers(copy.id, index, file));
+                PartitionTransactions::read(headers.skip_while(|one| one.base_offset < floor), markers_from, self.until)
+            };
+            (0..).map(PartitionIndex).zip(&copy.partitions).map(read).collect()
+        };
+        let mut all: Vec<Vec<_>> = copies.map(of_copy).collect();
+        match_commits(all.iter_mut().flatten().collect());
+        all
+    }
+
+    /// Returns the offset up to which the run had copied a partition. Those records were there before the time,
+    /// whatever their timestamps say.
+    fn floor(&self, copy: &TopicCopy, index: PartitionIndex) -> Offset {
+        let had = self.old(copy).filter(|old| self.is_run_before && old.first_run == copy.first_run);
+        had.and_then(|old| old.partitions.get(index.0 as usize)).map_or(Offset(0), |old| old.end)
+    }
+
+    /// Returns the offset after the last records from before the time that a partition of `copy` lacks. What later runs
+    /// have missed was written after the time, unless it lay behind an open transaction.
+    fn missed_end(&self, copy: &TopicCopy, index: PartitionIndex) -> Offset {
+        let latest = &copy.partitions[index.0 as usize];
+        let is_read =
+            |next: &&TopicCopy| (next.id, next.first_run) == (copy.id, copy.first_run) && next.time > self.until;
+        let next = self.next_topics.iter().find(is_read).and_then(|next| next.partitions.get(index.0 as usize));
+        let Some(next) = next.filter(|next| next.end >= next.high_watermark) else { return latest.missed_end };
+        let pruned_end = latest.files.first().map_or(next.end, |first| first.start.min(next.end));
+        next.missed_end.max(pruned_end.min(latest.missed_end))
+    }
+
+    /// Ends each partition of `copy` before its first batch that is later than the time, unless the run or
+    /// `transactions` show that the batch was there.
+    pub(super) fn cut(
+        &self,
+        dir: &BackupDir,
+        copy: &mut TopicCopy,
+        transactions: &[PartitionTransactions],
+    ) -> Result<CutOff, BackupError> {
         let (old, mut cut_off) = (self.old(copy), CutOff::default());
-        // What the run had copied was there before the time, whatever its timestamps say.
-        let had = old.filter(|old| self.is_run_before && old.first_run == copy.first_run);
-        for (index, partition) in (0..).map(PartitionIndex).zip(&mut copy.partitions) {
-            let floor = had.and_then(|old| old.partitions.get(index.0 as usize)).map_or(Offset(0), |old| old.end);
-            let files = partition.files_from(floor).to_vec();
-            for file in files.iter().filter(|file| file.max_timestamp > self.until) {
-                let bytes = dir.read_file(copy.id, index, file)?;
-                let headers = record::batches(&bytes).map_while(Result::ok).map(|batch| *batch.header());
-                let later = headers.skip_while(|one| one.base_offset < floor || one.max_timestamp <= self.until);
-                let later: Vec<_> = later.collect();
-                let Some(first) = later.first() else { continue };
-                end_at(partition, first.base_offset);
-                if file.start < partition.end {
-                    cut_off.records += later.iter().map(|one| u64::from(one.record_count.unsigned_abs())).sum::<u64>();
-                    cut_off.bytes += later.iter().map(|one| one.total_len() as u64).sum::<u64>();
-                }
-                break;
+        for (index, found) in (0..).map(PartitionIndex).zip(transactions) {
+            let (floor, missed_end) = (self.floor(copy, index).max(found.committed_end), self.missed_end(copy, index));
+            let (topic, partition) = (copy.id, &mut copy.partitions[index.0 as usize]);
+            partition.missed_end = missed_end;
+            let read = |file: &DataFile| dir.read_file(topic, index, file);
+            if let Some(end) = end_before_later_batch(partition, floor, self.until, read)? {
+                partition.files.retain(|file| file.start < end);
+                (partition.start, partition.end, partition.high_watermark) = (partition.start.min(end), end, end);
+            }
+            let first_left_out = found.open.start().map_or(partition.end, |start| start.min(partition.end));
+            let headers = partition.files_from(first_left_out).iter().flat_map(|file| dir.headers(topic, index, file));
+            let is_left_out = |header: &BatchHeader| header.base_offset >= partition.end || found.open.has(header);
+            for header in headers.filter(|header| !header.attributes.is_control() && is_left_out(header)) {
+                cut_off.records += u64::from(header.record_count.unsigned_abs());
+                cut_off.bytes += header.total_len() as u64;
             }
         }
         // Partitions that were added after the time would send keys elsewhere.
@@ -168,8 +219,26 @@ fn rewind_groups(copy: &mut TopicCopy) {
     copy.held = None;
 }
 
-fn end_at(partition: &mut PartitionCopy, end: Offset) {
-    partition.files.retain(|file| file.start < end);
-    (partition.start, partition.end, partition.high_watermark) = (partition.start.min(end), end, end);
-    partition.missed_end = partition.missed_end.min(end);
+/// Returns the end of the batches of `partition` before the first one from `floor` on that is later than `until`; `None`
+/// if there is no such batch. `read` returns the content of a data file.
+fn end_before_later_batch(
+    partition: &PartitionCopy,
+    floor: Offset,
+    until: Timestamp,
+    read: impl Fn(&DataFile) -> Result<Vec<u8>, BackupError>,
+) -> Result<Option<Offset>, BackupError> {
+    // A log that ended in the gap of a compaction would need a marker, which kafka-go takes for a record.
+    let mut end = floor.max(partition.start);
+    for file in partition.files_from(floor) {
+        if file.max_timestamp > until || file.markers > 0 {
+            for header in record::batches(&read(file)?).map_while(Result::ok).map(|batch| *batch.header()) {
+                if header.base_offset >= floor && header.max_timestamp > until {
+                    return Ok(Some(end.min(header.base_offset)));
+                }
+                end = end.max(header.next_offset());
+            }
+        }
+        end = end.max(file.end);
+    }
+    Ok(None)
 }

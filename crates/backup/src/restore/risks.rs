@@ -25,6 +25,9 @@ pub enum RestoreRisk {
     LaterCopy,
     /// The topic is compacted, and later records may have replaced some from before the time of the restore.
     CompactedSince,
+    /// The topic may get a part of a transaction that was open at the time of the restore, because the copy lacks its
+    /// commit marker.
+    SplitTransaction,
     /// The topic gets no records, although the copy has this number that the cluster had deleted.
     AllExpired(u64),
     /// The copy is restored in place of the newer one with this label, which has no records.
@@ -60,11 +63,13 @@ fn bytes_before<H: Iterator<Item = BatchHeader>>(
 ) -> u64 {
     let (is_old, mut bytes) = (|time: Timestamp| (0..cutoff.0).contains(&time.0), 0);
     for (index, partition) in (0..).map(PartitionIndex).zip(&copy.partitions) {
-        let old_files = partition.files.iter().take_while(|file| is_old(file.max_timestamp)).count();
+        let old_files =
+            partition.files.iter().take_while(|file| file.records == 0 || is_old(file.max_timestamp)).count();
         bytes += total_bytes(&partition.files[..old_files]);
         // A file may become many segments, which expire one by one.
         let batches = partition.files.get(old_files).into_iter().flat_map(|file| headers(index, file));
-        let restored = batches.skip_while(|header| header.base_offset < partition.start);
+        let restored =
+            batches.filter(|header| header.base_offset >= partition.start && !header.attributes.is_control());
         let old = restored.take_while(|header| header.base_offset < partition.end && is_old(header.max_timestamp));
         bytes += old.map(|header| header.total_len() as u64).sum::<u64>();
     }
@@ -77,7 +82,7 @@ fn bytes_beyond(copy: &TopicCopy, limit: u64) -> u64 {
 }
 
 fn total_bytes(files: &[DataFile]) -> u64 {
-    files.iter().map(|file| u64::from(file.bytes)).sum()
+    files.iter().map(DataFile::record_bytes).sum()
 }
 
 #[cfg(test)]

@@ -1,12 +1,13 @@
 //! Chooses the copies of a restore, and reduces each to the records and offsets that are restored.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use record::PartitionIndex;
 
 use super::options::RestoreOptions;
 use super::rewind::{CutOff, Rewind};
 use super::risks::RestoreRisk;
+use super::transactions::OpenTransactions;
 use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::lacks::Lack;
@@ -25,6 +26,8 @@ pub struct ChosenCopy {
     /// `true` if the restored topic is that of the schema registry.
     pub has_schemas: bool,
     pub cut_off: CutOff,
+    /// The transactions whose batches are left out of each partition.
+    pub open: HashMap<PartitionIndex, OpenTransactions>,
     pub lacks: Vec<Lack>,
     /// The risks that don't depend on the cluster.
     pub risks: Vec<RestoreRisk>,
@@ -38,7 +41,9 @@ pub fn choose(
     options: &RestoreOptions,
 ) -> Result<Vec<ChosenCopy>, BackupError> {
     let (mut chosen, mut names) = (Vec::new(), HashSet::new());
-    for (stored, passed_over) in named_copies(manifest, options)? {
+    let named = named_copies(manifest, options)?;
+    let mut transactions = rewind.map(|rewind| rewind.transactions(dir, named.iter().map(|(copy, _)| *copy)));
+    for (position, (stored, passed_over)) in named.into_iter().enumerate() {
         let name = options.new_name.clone().unwrap_or_else(|| stored.name.clone());
         if !names.insert(name.clone()) {
             return Err(BackupError::SameTarget(name));
@@ -47,10 +52,15 @@ pub fn choose(
         let mut restore_id = format!("{}@{}", copy.id, copy.first_run);
         // Timestamps don't tell whether a record is older than its schema, and a lost id would get a second meaning.
         let stays_whole = options.topics.is_empty() && manifest.schema_topic.as_ref() == Some(&copy.name);
-        if let Some(rewind) = rewind.filter(|_| !stays_whole) {
+        let mut open = HashMap::new();
+        if let Some((rewind, transactions)) = rewind.zip(transactions.as_mut()).filter(|_| !stays_whole) {
+            let transactions = std::mem::take(&mut transactions[position]);
             let is_compacted_since = rewind.is_compacted_since(&copy) && !rewind.is_later_copy(&copy);
             risks.extend(is_compacted_since.then_some(RestoreRisk::CompactedSince));
-            cut_off = rewind.cut(dir, &mut copy)?;
+            cut_off = rewind.cut(dir, &mut copy, &transactions)?;
+            let may_split = transactions.iter().zip(&copy.partitions).any(|(found, of)| found.may_split(of.end));
+            risks.extend(may_split.then_some(RestoreRisk::SplitTransaction));
+            open = (0..).map(PartitionIndex).zip(transactions.into_iter().map(|found| found.open)).collect();
             if options.topics.is_empty() && !rewind.has_existed(&copy) {
                 continue;
             }
@@ -62,7 +72,7 @@ pub fn choose(
         risks.extend(is_outdated.then_some(RestoreRisk::ReplacedKeys));
         let lacks = manifest.lacks_of(&copy);
         let has_schemas = manifest.schema_topic.as_ref() == Some(&name);
-        chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, cut_off, lacks, risks });
+        chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, cut_off, open, lacks, risks });
     }
     Ok(chosen)
 }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, HashMap};
 
 use client::{Admin, ConfigResource, HAS_OFFSETS, NewTopic, Topic, UNFINISHED_RESTORE};
-use record::{Timestamp, TopicId};
+use record::{PartitionIndex, Timestamp, TopicId};
 
 use super::options::RestoreOptions;
 use super::risks::{self, RestoreRisk};
 use super::selection::ChosenCopy;
+use super::transactions::OpenTransactions;
 use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::lacks::Lack;
@@ -32,6 +33,8 @@ pub struct PlannedTopic {
     pub lacks: Vec<Lack>,
     /// The ways in which the restored topic may differ from what the operator expects.
     pub risks: Vec<RestoreRisk>,
+    /// The transactions whose batches are left out of each partition.
+    pub(super) open: HashMap<PartitionIndex, OpenTransactions>,
 }
 
 /// Returns the plans for `chosen` in a cluster with the topics `present`, and the names of the topics that are left
@@ -48,7 +51,7 @@ pub async fn plan(
     let (mut planned, mut existing) = (Vec::new(), Vec::new());
     for chosen in chosen {
         let mut target = new_topic(&chosen, options, brokers);
-        let ChosenCopy { copy, restore_id, cut_off, lacks, mut risks, .. } = chosen;
+        let ChosenCopy { copy, restore_id, cut_off, open, lacks, mut risks, .. } = chosen;
         let unfinished = present.get(&target.name);
         let mut configs = match unfinished {
             Some(topic) => present_configs(admin, topic).await?,
@@ -69,10 +72,10 @@ pub async fn plan(
         keep_defaults(&mut target, &copy, &configs, options);
         configs.extend(target.configs.iter().cloned());
         risks.extend(risks::of_configs(&copy, &configs, now, |index, file| dir.headers(copy.id, index, file)));
-        let (records, bytes) =
-            (copy.records().saturating_sub(cut_off.records), copy.bytes().saturating_sub(cut_off.bytes));
+        let records = copy.records().saturating_sub(cut_off.records);
+        let bytes = copy.files().map(|(_, file)| file.record_bytes()).sum::<u64>().saturating_sub(cut_off.bytes);
         let unfinished = unfinished.map(|topic| topic.id);
-        planned.push(PlannedTopic { copy, target, restore_id, unfinished, records, bytes, lacks, risks });
+        planned.push(PlannedTopic { copy, target, restore_id, unfinished, records, bytes, lacks, risks, open });
     }
     if existing.is_empty() || options.skip_existing {
         Ok((planned, existing))

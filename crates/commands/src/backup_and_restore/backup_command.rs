@@ -78,6 +78,7 @@ Examples:
   ottla backup prune /backups/kafka                            shows what would be removed
   ottla backup prune /backups/kafka --execute
   ottla backup prune /backups/kafka --topic orders@3 --execute
+  ottla backup prune /backups/kafka --records-before 2026-11-01 --execute
   ottla backup prune /backups/kafka --runs-before 2026-11-01 --execute")]
     Prune {
         /// Directory of the backup
@@ -85,6 +86,9 @@ Examples:
         /// Remove this copy instead, as NAME or NAME@RUN from `ottla backup list`; may be repeated
         #[arg(short, long, value_name = "COPY")]
         topic: Vec<String>,
+        /// Remove the records before this time instead, also if the cluster has them; compacted topics keep theirs
+        #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with_all = ["topic", "runs_before"])]
+        records_before: Option<Timestamp>,
         /// Remove the offsets, users and ACLs of the runs before this time instead, which `restore --until` needs
         #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "topic")]
         runs_before: Option<Timestamp>,
@@ -102,9 +106,11 @@ pub async fn run(args: BackupArgs, connect: &ConnectionArgs, output: OutputForma
         (Some(command), None) if topics.is_empty() && without.is_empty() && !anew => match command {
             BackupCommand::List { dir } => list(&backup::read_manifest(&Disk::real(), &dir)?, output),
             BackupCommand::Verify { dir } => verify(dir, output).await,
-            BackupCommand::Prune { dir, topic, runs_before, execute } => {
+            BackupCommand::Prune { dir, topic, records_before, runs_before, execute } => {
+                let by_time =
+                    records_before.map(PruneTarget::RecordsBefore).or(runs_before.map(PruneTarget::RunsBefore));
                 let of_records = if topic.is_empty() { PruneTarget::Expired } else { PruneTarget::Copies(topic) };
-                prune(&dir, &runs_before.map_or(of_records, PruneTarget::RunsBefore), execute, output)
+                prune(&dir, &by_time.unwrap_or(of_records), execute, output)
             }
         },
         _ => Err(CommandError::usage("the directory and the options of a subcommand follow its name")),
@@ -250,7 +256,11 @@ fn prune(dir: &Path, target: &PruneTarget, execute: bool, output: OutputFormat) 
         let text = format!("the offsets, settings, users and ACLs of {}", plural(pruning.runs as u64, "earlier run"));
         output.line(&text, &json!({"type": "runs", "runs": pruning.runs}))?;
     }
-    let what = if matches!(target, PruneTarget::Expired) { "expired records" } else { "the whole copy" };
+    let what = match target {
+        PruneTarget::Expired => "expired records".to_owned(),
+        PruneTarget::RecordsBefore(before) => format!("records before {}", time(*before)),
+        PruneTarget::Copies(_) | PruneTarget::RunsBefore(_) => "the whole copy".to_owned(),
+    };
     for (label, bytes) in &pruning.losses {
         output.line(
             &format!("{label}: {what}, {}", size(*bytes)),

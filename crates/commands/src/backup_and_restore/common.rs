@@ -82,6 +82,10 @@ impl From<BackupError> for CommandError {
                 CommandFailureKind::Failed,
                 Some("`ottla backup verify DIR` finds all damaged files; `ottla backup DIR --anew` copies topics anew"),
             ),
+            BackupError::Io { source, .. } if source.kind() == std::io::ErrorKind::StorageFull => (
+                CommandFailureKind::Failed,
+                Some("`ottla backup prune DIR` makes room, with --records-before TIME also without a newer run"),
+            ),
             _ => (CommandFailureKind::Failed, None),
         };
         CommandError::of(kind, error).with_hint(hint)

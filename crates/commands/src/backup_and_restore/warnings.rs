@@ -148,6 +148,10 @@ fn of_risk(topic: &PlannedTopic, risk: &RestoreRisk) -> String {
             "`{name}` may lack keys from after the last run before the time, because a compaction has removed them \
              before they were copied; an earlier --until gives the whole state of that run"
         ),
+        RestoreRisk::SplitTransaction => format!(
+            "`{name}` may get a part of a transaction that was open at the time, because the backup doesn't know when \
+             it was committed; --until with the time of a run from `ottla backup list` gives what that run has read"
+        ),
         RestoreRisk::AllExpired(records) => format!(
             "`{name}` gets no records, because the cluster had deleted them; --with-expired brings the copy's {}",
             plural(*records, "record")

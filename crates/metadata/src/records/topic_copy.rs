@@ -20,7 +20,7 @@ pub struct KeptTopicRecord {
     pub configs: Vec<KeptConfig>,
     /// The partitions of the topic, sorted by partition number.
     pub partitions: Vec<KeptPartition>,
-    /// `true` if the progress of share groups is kept too; `false` if a release before 0.17 has deleted the topic.
+    /// `true` if the progress of share groups is kept too; `false` if a node of an earlier release may lose it.
     #[kafka(tag = 0)]
     pub keeps_share_groups: bool,
 }

@@ -376,8 +376,10 @@ impl Partition {
             let from = self.reader.end().offset;
             let removed = work(log, copy, from);
             let to = self.reader.end().offset;
-            if let Some((epoch, replication)) = copy.refuted_epoch.zip(self.replication.get()) {
-                replication.refuted_epoch.store(epoch.0, Ordering::Relaxed);
+            if let Some(replication) = self.replication.get()
+                && removed.as_ref().is_ok_and(|removed| removed.refutes_election)
+            {
+                replication.refuted_epoch.store(copy.doubtful_epoch.0, Ordering::Relaxed);
             }
             // Counted before the error is returned: a failed truncation may have removed a part.
             if to != from {

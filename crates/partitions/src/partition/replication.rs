@@ -6,7 +6,7 @@
 
 mod follower_state;
 
-use std::sync::atomic::AtomicI32;
+use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ pub struct ReplicationState {
     high_watermark: AtomicLogPosition,
     /// The state of this replica as a follower. It changes only while the log is locked, and that lock comes first.
     copy: Mutex<FollowerState>,
-    /// A copy of [`FollowerState::refuted_epoch`] for threads that must not wait for the disk; -1 for `None`.
+    /// The leader epoch of a doubtful election whose leader has lacked records of this replica; -1 without one.
     pub refuted_epoch: AtomicI32,
     /// The fetches of followers that wait for records, or for a higher high watermark.
     pub follower_waiters: Waiters,
@@ -42,7 +42,7 @@ impl ReplicationState {
         ReplicationState {
             leader: Mutex::default(),
             high_watermark: AtomicLogPosition::new(high_watermark),
-            refuted_epoch: AtomicI32::new(copy.refuted_epoch.unwrap_or(LeaderEpoch::NONE).0),
+            refuted_epoch: AtomicI32::new(LeaderEpoch::NONE.0),
             copy: Mutex::new(copy),
             follower_waiters: Waiters::default(),
             start_waiters: Waiters::default(),
@@ -83,6 +83,7 @@ impl ReplicationState {
         leader.iter_mut().for_each(Leader::repeat_request);
         ReplicationState {
             leader: Mutex::new(leader),
+            refuted_epoch: AtomicI32::new(self.refuted_epoch.load(Ordering::Relaxed)),
             ..ReplicationState::new(self.high_watermark(), *self.follower_state())
         }
     }

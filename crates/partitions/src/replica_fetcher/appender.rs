@@ -140,7 +140,7 @@ impl FollowerAppender {
 
     /// Counts what has left the log of `partition`, and has the files removed that are not kept.
     fn discard(&self, partition: &Partition, removed: RemovedSegmentFiles) {
-        let RemovedSegmentFiles { files, quarantined, is_copied_anew } = removed;
+        let RemovedSegmentFiles { files, quarantined, is_copied_anew, .. } = removed;
         if quarantined.is_some() {
             self.counters().quarantined();
         }

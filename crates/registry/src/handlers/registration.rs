@@ -11,6 +11,7 @@ use super::proposal::{Parsed, Proposal};
 use super::search::{Among, Comparison, Outcome, search};
 use crate::content::Content;
 use crate::contexts::DEFAULT_CONTEXT;
+use crate::guid::Guid;
 use crate::response::{Code, Response};
 use crate::state::StoredSchema;
 
@@ -67,10 +68,20 @@ fn add_version(call: &Call<'_>, config: &Config, proposal: &Proposal, mut new: P
     if let Some(known) = known {
         return Ok(add(call, number, known.id, known.guid, &known.content));
     }
-    let id = call.subjects.highest_id().checked_add(1);
-    let id = id.ok_or_else(|| Code::NotPermitted.because("The registry has given the highest possible id."))?;
-    let added = add(call, number, id, free_guid(call, new.content.digest(), id, &new.content), &new.content);
-    Ok(Decision { new_id: Some(NewId::Next(id)), ..added })
+    let (next, digest) = (call.subjects.highest_id().checked_add(1), new.content.digest());
+    let id = next.unwrap_or_else(|| id_by_digest(call, digest));
+    let added = add(call, number, id, free_guid(call, digest, id, &new.content), &new.content);
+    Ok(Decision { new_id: next.map(NewId::Next), ..added })
+}
+
+/// Returns an id for a registry that has no next one, because the highest possible id was imported. Nothing says which
+/// lower ids deleted schemas have had, so the digest picks one of the 2^30 ids that counting never reaches.
+fn id_by_digest(call: &Call<'_>, digest: Guid) -> i32 {
+    const FIRST: i32 = 1 << 30;
+    let [a, b, c, d, ..] = digest.0;
+    let picked = FIRST | (i32::from_be_bytes([a, b, c, d]) & i32::MAX);
+    let is_free = |id: &i32| call.subjects.uses(DEFAULT_CONTEXT, *id).next().is_none();
+    (picked..i32::MAX).chain(FIRST..picked).find(is_free).expect("no registry has room for 2^30 schemas")
 }
 
 /// Returns the schema with `content` in any subject of the default context, also a soft-deleted one.

@@ -366,7 +366,9 @@ fn an_import_keeps_ids_versions_and_guids() {
     assert_eq!(fixture.register("new", record("n")), 52);
     fixture.ok(post, at("M", i32::MAX, i32::MAX));
     fixture.refused(post, at("N", 70, 0), 42205);
-    fixture.refused("POST /subjects/new/versions", record("no"), 42205);
+    // The highest possible id is given, and new schemas still get ids of their own.
+    let ids = ["x", "y"].map(|name| fixture.register(name, record(name)));
+    assert!(ids[0] != ids[1] && ids.iter().all(|id| *id >= 1 << 30), "{ids:?}");
 }
 
 #[test]

@@ -57,14 +57,18 @@ impl CopySource {
         };
         let source = self.name();
         let renamed = if source == name { String::new() } else { format!(" as `{name}`") };
-        let aborted = match copied.partitions.iter().filter(|partition| partition.aborted_transactions > 0).count() {
-            0 => String::new(),
-            count => format!("; unfinished transactions are aborted in {}", plural(count as u64, "partition")),
-        };
-        // Nodes before 0.17 keep neither the state of queues nor the outcomes of transactions.
-        let is_unknown = matches!(self, CopySource::Deleted(_)) && !aborted.is_empty() && !copied.restores_share_groups;
+        let aborted = self.aborted_transactions(copied).map(|aborted| format!("; {aborted}")).unwrap_or_default();
+        format!("{verb} topic `{source}`{renamed} with {}{aborted}", contents(copied))
+    }
+
+    /// Returns the clause that reports the transactions which `copied` aborts; `None` if it aborts none.
+    pub fn aborted_transactions(&self, copied: &CopiedTopic) -> Option<String> {
+        let count = copied.partitions.iter().filter(|partition| partition.aborted_transactions > 0).count();
+        // A node that doesn't keep the state of queues doesn't keep the outcomes of transactions either.
+        let is_unknown = matches!(self, CopySource::Deleted(_)) && !copied.restores_share_groups;
         let doubt = if is_unknown { ", although their producers may have committed them" } else { "" };
-        format!("{verb} topic `{source}`{renamed} with {}{aborted}{doubt}", contents(copied))
+        let partitions = plural(count as u64, "partition");
+        (count > 0).then(|| format!("unfinished transactions are aborted in {partitions}{doubt}"))
     }
 }
 
@@ -114,9 +118,9 @@ pub async fn share_group_warning(admin: &Admin, name: &str, preview: &CopiedTopi
     let has_none = described.iter().any(|(_, topic)| topic.as_ref().is_err_and(is_missing));
     (!has_none).then(|| {
         format!(
-            "share groups begin anew in `{name}`, because an earlier release has not kept their progress; they skip \
-             the records that were waiting or get finished ones again, unless `ottla group reset` chooses the place \
-             before the workers start"
+            "share groups may begin anew in `{name}`, because a node ran an earlier release at the deletion; they \
+             then skip the records that were waiting or get finished ones again, unless `ottla group reset` chooses \
+             the place before the workers start"
         )
     })
 }

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::Path;
 
-use super::{Backup, assert_warns, broker_with, fields, objects, states, write};
+use super::{Backup, assert_warns, broker_with, failure, fields, now_ms, objects, put, states, write};
 use crate::cli::ottla;
 use crate::image::LoopFilesystem;
 use crate::operations::http::{observed, scrape};
@@ -76,13 +76,26 @@ fn prune_works_on_a_full_disk() {
         Connection::open(&broker).create_topic(topic, 1);
     }
     write(&broker, "large", 0, &[&"x".repeat(500_000)]);
+    put(&broker, "small", now_ms() - 60_000, &"old".repeat(10_000));
     backup.copy(&broker, &[]);
     let mut ballast = File::create(disk.mount_point().join("ballast")).unwrap();
-    for bytes in [1 << 20, 1 << 10] {
-        while ballast.write_all(&vec![0; bytes]).is_ok() {}
-        ballast.sync_all().unwrap();
-    }
-    assert!(fs::write(disk.mount_point().join("probe"), [0; 1 << 10]).is_err(), "the disk is not full");
+    let mut fill = || {
+        for bytes in [1 << 20, 1 << 10] {
+            while ballast.write_all(&vec![0; bytes]).is_ok() {}
+            ballast.sync_all().unwrap();
+        }
+        assert!(fs::write(disk.mount_point().join("probe"), [0; 1 << 10]).is_err(), "the disk is not full");
+    };
+    fill();
+    // No run can note that these records have left the cluster.
+    assert_eq!(Connection::open(&broker).delete_records(2, "small", 0, 1), Ok(1));
+    let (_, said) = failure(&broker, &["backup", &backup.path]);
+    assert!(said.contains("--records-before"), "{said}");
+    let before = format!("@{}", now_ms() - 50_000);
+    let pruned = objects(&broker, &["backup", "prune", &backup.path, "--records-before", &before, "--execute"]);
+    assert_eq!(fields(&pruned, "topic", "label"), ["small@1"]);
+    assert_eq!(fields(&objects(&broker, &["backup", "list", &backup.path]), "topic", "lacks")[1][0], "missed");
+    fill();
     objects(&broker, &["backup", "prune", &backup.path, "--topic", "large", "--execute"]);
     assert_eq!(states(&backup, &broker), serde_json::json!({"small@1": "current"}));
     objects(&broker, &["backup", "verify", &backup.path]);

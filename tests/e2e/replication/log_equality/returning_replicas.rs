@@ -7,10 +7,11 @@ use std::time::Duration;
 use rustix::process::Signal;
 
 use crate::batch::{self, Identity, Record};
+use crate::calls::{PRODUCE, produce_request};
 use crate::cluster::ended;
 use crate::harness::{Broker, BrokerPlacement, unique};
 use crate::operations::http::{address_in, get};
-use crate::raw::Connection;
+use crate::raw::{Connection, framed};
 use crate::replication::{Nodes, SETTINGS, log_bytes, signal};
 use crate::transactions::partition_view::PartitionView;
 use crate::transactions::writer::{Writer, coordinator_of};
@@ -108,6 +109,34 @@ fn an_election_that_a_snapshot_has_won_turns_out_to_be_unclean() {
     fs::remove_dir_all(quarantine).unwrap();
     assert_eventually!(ended(nodes.node(1), &["cluster", "--check"]).0 == Some(0), "the finding stays");
     assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "1");
+}
+
+/// Two nodes that had all records don't both come from snapshots, so the end that only the leader had was never
+/// committed.
+#[test]
+fn an_end_that_no_follower_got_before_a_crash_of_all_nodes_is_no_loss() {
+    let (mut controller, mut nodes) = start_with_separate_controller();
+    let topic = unique("crashed");
+    Connection::open(nodes.node(1)).create_topic_on(&topic, &[1, 2, 3], &[]);
+    nodes.ottla(&["produce", &topic], "all\n");
+    controller.kill();
+    [2, 3].into_iter().for_each(|id| nodes.node_mut(id).kill());
+    let log = |nodes: &Nodes| log_bytes(&nodes.node(1).partition_dir(&topic, 0));
+    let (before, mut producer) = (log(&nodes), Connection::open(nodes.node(1)));
+    let record = batch::encode(Identity::NONE, &[Record::of("only on the leader")]);
+    producer.send(&framed(PRODUCE, 1, &produce_request(&topic, 0, record))).unwrap();
+    assert_eventually!(log(&nodes) != before, "the leader has not appended the record");
+    nodes.node_mut(1).kill();
+    controller.start_again_there();
+    [2, 3].into_iter().for_each(|id| nodes.node_mut(id).start_again_there());
+    let is_led = || Connection::open(nodes.node(2)).latest_offset(&topic, 0) == Ok(1);
+    assert_eventually!(is_led() || Connection::open(nodes.node(3)).latest_offset(&topic, 0) == Ok(1), "no leader");
+
+    nodes.node_mut(1).start_again_there();
+    nodes.until_in_sync(&topic);
+    assert!(nodes.node(1).data_dir().join(format!("quarantine/{topic}-0")).exists());
+    assert_eventually!(ended(nodes.node(1), &["cluster", "--check"]).0 == Some(0), "the crash is a finding");
+    assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "0");
 }
 
 /// Returns whether a batch is the marker of a transaction, and still has its record.

@@ -22,7 +22,7 @@ pub fn handle(call: &Call<'_>, request: ReportLogsRequest<'_>, _outbox: &mut Out
         index: PartitionIndex(election.partition_index),
         leader_epoch: LeaderEpoch(election.leader_epoch),
     });
-    let report = RecoverPartitions { logs, starting: Vec::new(), refuted: refuted.collect() };
+    let report = RecoverPartitions { logs, refuted: refuted.collect(), ..Default::default() };
     let intent = MetadataOp::RecoverPartitions(report);
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {

@@ -10,7 +10,7 @@ use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
 use wire::messages::restore_batches::{RestoreBatchesRequest, RestoreBatchesResponse};
 
-use crate::aborted_transactions::AbortedTransactions;
+use crate::aborted_transactions::{AbortedTransactions, is_abort};
 use crate::topic_partition::no_such_partition;
 use crate::{Admin, Isolation, Refusal, RequestError, TopicPartition};
 
@@ -61,6 +61,8 @@ pub enum FetchedBatches {
 pub struct CommittedBatches {
     /// The batches with records that a `read_committed` consumer gets, byte for byte.
     pub batches: Vec<Bytes>,
+    /// The commit markers of producers among those batches, byte for byte.
+    pub commit_markers: Vec<Bytes>,
     /// The number of records in `batches`.
     pub records: u64,
     /// The header of the last batch that was read, which may be a marker or aborted; `None` without batches.
@@ -236,14 +238,24 @@ fn committed(
     let aborted = data.aborted_transactions.iter().flat_map(|aborted| aborted.iter());
     let mut aborted =
         AbortedTransactions::new(aborted.map(|one| (Offset(one.first_offset), ProducerId(one.producer_id))));
-    let mut read = CommittedBatches { batches: Vec::new(), records: 0, last: None, next: range.from, has_gap: false };
+    let mut read = CommittedBatches {
+        batches: Vec::new(),
+        commit_markers: Vec::new(),
+        records: 0,
+        last: None,
+        next: range.from,
+        has_gap: false,
+    };
     let mut scratch = Vec::new();
     for batch in batches.iter().take_while(|batch| batch.header().base_offset < range.until) {
         let header = *batch.header();
         read.has_gap |= header.base_offset > read.next || header.record_count <= header.last_offset_delta;
-        if !aborted.skips(&batch, &mut scratch) && !header.attributes.is_control() && header.record_count > 0 {
+        let is_kept = !aborted.skips(&batch, &mut scratch) && header.record_count > 0;
+        if is_kept && !header.attributes.is_control() {
             read.batches.push(frame.share(batch.bytes()));
             read.records += u64::from(header.record_count.unsigned_abs());
+        } else if is_kept && header.producer_id.0 >= 0 && !is_abort(&batch, &mut scratch) {
+            read.commit_markers.push(frame.share(batch.bytes()));
         }
         (read.last, read.next) = (Some(header), header.next_offset());
     }

@@ -13,6 +13,8 @@
 //! A restored snapshot makes the claim, too. That is why other logs must confirm it, why a higher high watermark
 //! refutes it, and why a log that supersedes it wins. If the other logs are as old as the snapshot, the claim passes.
 //! So the metadata remember such an election. It counts as unclean once an absent replica returns with more records.
+//! That doubt is needless if two present replicas were in sync when the whole cluster crashed: the records that only
+//! the absent one has were never committed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,6 +40,9 @@ pub struct RecoverPartitions {
     pub logs: ReplicaLogs,
     /// The fenced brokers that send heartbeats, and so will describe their logs soon. The controller fills this in.
     pub starting: Vec<BrokerId>,
+    /// The replicas that were in sync when the whole cluster stopped, for the partitions that have committed nothing
+    /// since. The controller fills this in.
+    pub in_sync_at_outage: BTreeMap<(TopicId, PartitionIndex), Vec<BrokerId>>,
     /// The doubtful elections whose leaders have turned out to lack records of the reporting broker.
     pub refuted: Vec<RefutedElection>,
 }
@@ -97,7 +102,8 @@ pub(crate) fn decide(
     let recover = |((topic_id, index), logs): (&(TopicId, PartitionIndex), &Vec<ReplicaLog>)| {
         let topic = image.topic_by_id(*topic_id)?;
         let known = PartitionRef { topic, index: *index, partition: topic.partition(*index)? };
-        let comparison = ReplicaLogComparison::new(&rules, known, logs)?;
+        let mut comparison = ReplicaLogComparison::new(&rules, known, logs)?;
+        comparison.in_sync_at_outage = intent.in_sync_at_outage.get(&(*topic_id, *index)).map_or(&[], Vec::as_slice);
         // Even an unclean election waits for brokers that are starting, whose logs may be better.
         let accepts_loss = rules.permits_unclean_election(topic) && !comparison.lacks_any(&intent.starting);
         comparison.elect(&intent.starting, accepts_loss)
@@ -124,6 +130,7 @@ struct ReplicaLogComparison<'a> {
     known: PartitionRef<'a>,
     /// In the order of the assignment.
     logs: Vec<&'a ReplicaLog>,
+    in_sync_at_outage: &'a [BrokerId],
 }
 
 impl<'a> ReplicaLogComparison<'a> {
@@ -144,7 +151,7 @@ impl<'a> ReplicaLogComparison<'a> {
         };
         let live = partition.replicas.iter().filter(|id| rules.can_lead(**id, partition.directory(**id)));
         let logs = live.filter_map(|id| logs.iter().filter(is_current).find(|log| log.broker == *id)).collect();
-        Some(ReplicaLogComparison { rules, known, logs })
+        Some(ReplicaLogComparison { rules, known, logs, in_sync_at_outage: &[] })
     }
 
     fn elect(&self, starting: &[BrokerId], accepts_loss: bool) -> Option<PartitionChangeRecord> {
@@ -184,11 +191,17 @@ impl<'a> ReplicaLogComparison<'a> {
             ..TargetPartitionState::present(partition)
         };
         let mut change = self.rules.change(self.known, wanted)?;
-        if !is_clean || !is_certain && self.absent().any(|id| self.had_all_records(id)) {
+        if !is_clean || !is_certain && self.may_be_refuted() {
             let leader_epoch = partition.after(&change).leader_epoch;
             change.doubtful_election = DoubtfulElection { leader_epoch, is_unclean: !is_clean };
         }
         Some(change)
+    }
+
+    /// Returns whether an absent replica has committed records that the present ones lack, if one of those is a snapshot.
+    fn may_be_refuted(&self) -> bool {
+        let witnesses = self.logs.iter().filter(|log| log.is_intact && self.in_sync_at_outage.contains(&log.broker));
+        witnesses.count() < 2 && self.absent().any(|id| self.had_all_records(id))
     }
 
     /// Returns whether enough other logs are present to show that `claim` is no restored snapshot: one of every set of

@@ -28,6 +28,8 @@ pub struct RemovedSegmentFiles {
     pub quarantined: Option<PathBuf>,
     /// `true` if the log has begun anew, to copy all records again.
     pub is_copied_anew: bool,
+    /// `true` if the records show that the partition's doubtful election was unclean.
+    pub refutes_election: bool,
 }
 
 impl RemovedSegmentFiles {
@@ -53,15 +55,14 @@ pub fn truncate(
     let mut removed = if (to.max(start) < committed || was_compacted) && !planted::is(Bug::NothingIsQuarantined) {
         let first = to.max(start);
         // A leader that was in sync has all committed records, so only these others can have lost any.
-        let refutes = first < committed && log.epoch_at(first) < copy.doubtful_epoch;
-        let (dir, files) = if refutes || first < high_watermark.min(end) {
+        let refutes_election = first < committed && log.epoch_at(first) < copy.doubtful_epoch;
+        let (dir, files) = if refutes_election || first < high_watermark.min(end) {
             let note = LossNote { log: log.name().to_owned(), kind: LossKind::Truncated, end };
             Arc::clone(log.dir()).note_loss(note, || log.delete_for(&reason).truncate_to_quarantine(to))?
         } else {
             log.delete_for(&reason).truncate_to_quarantine(to)?
         };
-        copy.refuted_epoch = refutes.then_some(copy.doubtful_epoch).or(copy.refuted_epoch);
-        RemovedSegmentFiles { files, quarantined: Some(dir), is_copied_anew: false }
+        RemovedSegmentFiles { files, quarantined: Some(dir), is_copied_anew: false, refutes_election }
     } else {
         RemovedSegmentFiles::deleted(log.delete_for(&reason).truncate_to(to)?)
     };
@@ -108,9 +109,9 @@ pub fn copy_anew(log: &mut Log, copy: &mut FollowerState, start: Offset) -> Resu
     copy.may_have_previous = true;
     let files = log.delete_for(&Reason::CopyAgain(copy.leader)).copy_anew(start)?;
     // The replica lacks committed records, whatever its cluster metadata says so far.
-    let FollowerState { leader, doubtful_epoch, refuted_epoch, .. } = *copy;
-    *copy = FollowerState { leader, doubtful_epoch, refuted_epoch, ..FollowerState::new(Offset(0)) };
-    Ok(RemovedSegmentFiles { files, quarantined: None, is_copied_anew: true })
+    let FollowerState { leader, doubtful_epoch, .. } = *copy;
+    *copy = FollowerState { leader, doubtful_epoch, ..FollowerState::new(Offset(0)) };
+    Ok(RemovedSegmentFiles { files, is_copied_anew: true, ..RemovedSegmentFiles::default() })
 }
 
 /// Gives up the old segments of a log that is copied again, if they are no longer needed. `has_all` says that the

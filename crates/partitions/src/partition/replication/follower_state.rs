@@ -22,8 +22,6 @@ pub struct FollowerState {
     pub leader: BrokerId,
     /// The leader epoch that began with the partition's latest doubtful election; [`LeaderEpoch::NONE`] without one.
     pub doubtful_epoch: LeaderEpoch,
-    /// The leader epoch of a doubtful election whose leader has lacked records of this replica.
-    pub refuted_epoch: Option<LeaderEpoch>,
 }
 
 impl FollowerState {
@@ -37,7 +35,6 @@ impl FollowerState {
             may_have_previous: true,
             leader: BrokerId::NONE,
             doubtful_epoch: LeaderEpoch::NONE,
-            refuted_epoch: None,
         }
     }
 

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tooling::datetime;
-use tooling::formatting::{plural, time};
+use tooling::formatting::time;
 use tooling::topics::copy::{
     CopySource, NEEDED_RIGHTS, is_unanswered, replicas_warning, restore_warning, retention_warning, share_group_warning,
 };
@@ -179,11 +179,7 @@ impl TopicCopyPlan {
         let others = [restore_warning(new_name, &preview), replicas_warning(new_name, &preview), of_source];
         let mut warnings: Vec<_> =
             expiry.into_iter().chain(others.iter().flatten().map(|warning| TopicFinding::warning(warning))).collect();
-        let aborting = preview.partitions.iter().filter(|partition| partition.aborted_transactions > 0).count();
-        if aborting > 0 {
-            let message = format!("Unfinished transactions are aborted in {}.", plural(aborting as u64, "partition"));
-            warnings.push(TopicFinding::new(Tone::Neutral, &message));
-        }
+        warnings.extend(source.aborted_transactions(&preview).map(|text| TopicFinding::new(Tone::Neutral, &text)));
         let partition = |copied: &CopiedPartition| TopicCopyPartition {
             partition: copied.index.0,
             earliest: copied.earliest.0,

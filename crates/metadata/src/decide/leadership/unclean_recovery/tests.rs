@@ -138,6 +138,23 @@ fn only_an_election_that_relied_on_a_claim_can_be_refuted_and_only_once() {
 }
 
 #[test]
+fn two_intact_replicas_that_were_in_sync_at_an_outage_leave_no_doubt() {
+    for (in_sync, texts, is_doubtful) in [
+        (&[0, 1, 2][..], [SHORT, SHORT, "down"], false),
+        (&[1, 2], [SHORT, SHORT, "down"], true),
+        (&[0, 1, 2], [SHORT_DOUBTFUL, SHORT, "down"], true),
+    ] {
+        let in_sync_at_outage = [((uuid(50), PartitionIndex(0)), ids(in_sync))].into();
+        let elect = RecoverPartitions { logs: logs(texts), in_sync_at_outage, ..Default::default() };
+        let image = with_elr(&cluster_with("elr 2 last 1", texts));
+        let image = commit(&image, &TWO_IN_SYNC, &MetadataOp::RecoverPartitions(elect));
+        let partition = &image.topic("t").unwrap().partitions[0];
+        assert!(partition.leader.is_some());
+        assert_eq!(partition.doubtful_election() != DoubtfulElection::default(), is_doubtful, "{in_sync:?}");
+    }
+}
+
+#[test]
 fn a_claim_is_enough_where_one_replica_commits_and_no_other_is_starting() {
     let texts = ["down", LONG, "down"];
     let image = with_elr(&cluster_with("last 1", texts));

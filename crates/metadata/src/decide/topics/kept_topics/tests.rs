@@ -4,7 +4,7 @@ use record::Uuid;
 
 use super::*;
 use crate::decide::topics::delete_topics::{self, DeleteTopics, TopicSelector};
-use crate::features::{BALANCE_AND_RESTORE, SELF_HEALING};
+use crate::features::{BALANCE_AND_RESTORE, KEEPS_QUEUES, SELF_HEALING};
 use crate::records::{ConfigRecord, ConfigResource};
 use crate::testing::{add_topic, after, brokers, committed, uuid, with_ottla_level};
 
@@ -45,6 +45,15 @@ fn nothing_is_kept_while_a_node_is_older() {
     let mut image = cluster(SELF_HEALING);
     create_and_delete(&mut image, 1, 1, None, 1000);
     assert_eq!(expiries(&image), []);
+}
+
+#[test]
+fn the_progress_of_queues_counts_as_kept_only_if_all_nodes_keep_it() {
+    for (level, expected) in [(BALANCE_AND_RESTORE, false), (KEEPS_QUEUES, true)] {
+        let mut image = cluster(level);
+        create_and_delete(&mut image, 1, 1, None, 1000);
+        assert_eq!(image.deleted_topics().by_id(uuid(1)).unwrap().keeps_share_groups, expected);
+    }
 }
 
 #[test]
