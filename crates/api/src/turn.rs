@@ -30,6 +30,7 @@ use wire::{Api as _, ApiKey, Reader, RequestHeader};
 
 use crate::call::{Api, ApiHandler, Call, Connection, HandlerResult, ImpersonatedUser, LazyClientAuthorization};
 use crate::clients::activity::tracker::ConnectionTracker;
+use crate::clients::connection_limits::within_descriptors;
 use crate::clients::produce_rate::ProduceRate;
 use crate::handlers::clients::api_versions;
 use crate::handlers::records::fetch;
@@ -90,7 +91,8 @@ impl Service for RequestService {
     type Session = Connection;
 
     fn connection_limits(&self) -> Arc<ConnectionLimits> {
-        self.0.clients.connection_limits.of(&self.0.config, self.0.view().image())
+        let limits = self.0.clients.connection_limits.of(&self.0.config, self.0.view().image());
+        within_descriptors(limits, host::system::open_files_limits().0, self.0.partitions.log_dirs.open_files_count())
     }
 
     fn excess_connection(&self, address: IpAddr) -> Option<Duration> {

@@ -30,9 +30,8 @@ pub fn examine(options: &ServeOptions) -> Vec<DoctorFinding> {
             let source =
                 options.config_file.as_ref().map_or("the defaults".to_owned(), |file| file.display().to_string());
             findings.push(DoctorFinding::ok("config", format!("{source} can be read, node.id={}", config.node_id.0)));
-            findings.extend(
-                warnings.into_iter().map(|text| DoctorFinding::warn("config", text, "remove or correct the key")),
-            );
+            let warnings = warnings.into_iter().chain(config.listener_mistakes.iter().cloned());
+            findings.extend(warnings.map(|text| DoctorFinding::warn("config", text, "remove or correct the key")));
             findings.extend(overridden_settings::examine(&disk, &config));
             let is_running = data_dirs::examine(&disk, &config, options.replaces_kafka, &mut findings);
             findings.extend(stray_logs::examine(&disk, &config));

@@ -257,6 +257,7 @@ fn observed(config: &Config, options: &ServeOptions) -> MonitoredNode {
         dirs: OnceLock::new(),
         serving: OnceLock::new(),
         stopping: AtomicBool::new(false),
+        has_caught_up: AtomicBool::new(false),
     }
 }
 

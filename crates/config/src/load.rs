@@ -43,6 +43,7 @@ impl Config {
         let provided = merged.provided.clone();
         let mut loaded = Config::combine(sources, merged).map_err(|error| provided.hide_in_error(error))?;
         loaded.warnings.iter_mut().for_each(|warning| provided.hide_in_warning(warning));
+        loaded.config.listener_mistakes.iter_mut().for_each(|mistake| provided.hide_in_warning(mistake));
         loaded.config.provided = provided;
         Ok(loaded)
     }
@@ -167,7 +168,7 @@ impl Config {
 impl LoadedConfig {
     /// Combines the settings that concern other nodes: their addresses, and the listeners for them.
     fn resolve_cluster(&mut self, sources: &StartupConfigSources) -> Result<(), ConfigError> {
-        let Config { unresolved, listeners, cluster, .. } = &mut self.config;
+        let Config { unresolved, listeners, cluster, listener_mistakes, .. } = &mut self.config;
         let naming = &unresolved.naming;
         cluster.takes_nodes = sources.takes_nodes;
         cluster.named = if sources.join.is_empty() { naming.named() } else { joined(&sources.join)? };
@@ -201,9 +202,9 @@ impl LoadedConfig {
             naming.listener_between_brokers.as_ref().filter(|wanted| !wanted.eq_ignore_ascii_case(name))
             && cluster.roles.broker
         {
-            self.warnings
-                .push(format!("inter.broker.listener.name={wanted}: no listener has this name, so brokers use {name}"));
+            listener_mistakes.push(format!("inter.broker.listener.name={wanted}: no listener has this name"));
         }
+        listener_mistakes.extend(listeners.iter().chain(&cluster.controller_listeners).filter_map(|one| one.mistake()));
         cluster.listener_between_brokers = name.to_owned();
         self.warnings.extend(cluster.times.warning());
         self.warnings.extend(self.config.replication.limit_wait());

@@ -58,6 +58,9 @@ pub struct Config {
     /// The addresses on which the node accepts clients (`listeners`), each with its entry of `advertised.listeners`.
     /// Listeners for controllers are left out.
     pub listeners: Vec<Listener>,
+    /// The settings of listeners with which Apache Kafka doesn't start, each with its cause. Neither does a node with a
+    /// new data directory. One that has run before starts all the same, so that an upgrade doesn't stop it.
+    pub listener_mistakes: Vec<String>,
     /// The number of event loops (`num.network.threads`); by default one per core.
     pub loops: usize,
     /// The number of partitions of a topic that is created without a number of partitions (`num.partitions`).
@@ -159,6 +162,7 @@ impl Default for Config {
             cordoned_log_dirs: Vec::new(),
             rack: None,
             listeners: Vec::new(),
+            listener_mistakes: Vec::new(),
             loops: cores(),
             num_partitions: 1,
             default_replication_factor: 1,

@@ -12,7 +12,7 @@ use metadata::decide::{
     unclean_elections,
 };
 use metadata::records::{RegisterControllerRecord, VotersRecord};
-use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
+use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint, events};
 use quorum::{ProposeError, Quorum, RaftMessage};
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch};
@@ -94,6 +94,8 @@ pub struct Controller {
     shown: Option<LogEnd>,
     /// The unclean elections that the owner doesn't know yet.
     unclean_elections: u64,
+    /// The sentences on the decision that is being committed, and its cause. They are logged once it is committed.
+    events: (Vec<String>, String),
 }
 
 /// The decision that is being committed. There is at most one, because the next one must be decided from its result.
@@ -142,6 +144,7 @@ impl Controller {
             former: None,
             shown: None,
             unclean_elections: 0,
+            events: Default::default(),
         };
         controller.extend_log(now);
         Ok(controller)
@@ -273,6 +276,8 @@ impl Controller {
         if !is_committed && !is_lost {
             return Ok(());
         }
+        let (events, cause) = std::mem::take(&mut self.events);
+        events.iter().filter(|_| is_committed).for_each(|event| tracing::info!(cause, "{event}"));
         if let Some(request) = self.in_flight.take().and_then(|in_flight| in_flight.asked) {
             self.conclude(request, is_committed, effects);
         }
@@ -316,6 +321,9 @@ impl Controller {
                 self.upkeep.begin(now.monotonic);
                 self.balancer.begin(now.monotonic);
                 self.active_since = Some(epoch);
+                if self.quorum.voters().len() > 1 {
+                    tracing::info!(epoch = epoch.0, "this node has the active controller now");
+                }
             }
             true => {}
             false => {
@@ -382,7 +390,7 @@ impl Controller {
         let image = self.quorum.image();
         let records = self.balancer.look(&image, &self.detector.suspects(&image), now.monotonic);
         // After a failure, such as a full disk, the marks are not as the balancer expects them, and it plans again.
-        self.propose(&image, records, now).ok()?
+        self.propose(&image, records, "the balancer".to_owned(), now).ok()?
     }
 
     fn decide_on(
@@ -470,7 +478,7 @@ impl Controller {
             Request::Balancer(command) => {
                 let image = self.quorum.image();
                 let records = self.balancer.command(&image, command)?;
-                return Ok((PendingResponse::Balancer, self.propose(&image, records, now)?));
+                return Ok((PendingResponse::Balancer, self.propose(&image, records, "a request".to_owned(), now)?));
             }
             Request::Sizes(report) => {
                 let image = self.quorum.image();
@@ -512,7 +520,7 @@ impl Controller {
             // In the same batch: afterwards nothing shows that the broker is new.
             decision.records.extend(self.balancer.with_registration(&image, registration.id));
         }
-        Ok((decision.reply, self.propose(&image, decision.records, now)?))
+        Ok((decision.reply, self.propose(&image, decision.records, events::cause(&image, intent), now)?))
     }
 
     /// Proposes `records`, which were decided from `image`, to the quorum. Returns the end of the log with them; `None`
@@ -521,6 +529,7 @@ impl Controller {
         &mut self,
         image: &Image,
         records: Vec<Record>,
+        cause: String,
         now: CurrentTime,
     ) -> Result<Option<LogEnd>, RequestError> {
         if records.is_empty() {
@@ -529,6 +538,7 @@ impl Controller {
         // Found now, because the proposal takes the records, and counted only if it is accepted.
         let unclean: Vec<_> = unclean_elections(image, &records).collect();
         let refuted: Vec<_> = refuted_elections(&records).collect();
+        let events = events::describe(image, &records);
         let proposed = self.quorum.propose(records, now.unix_ms).map_err(|error| match error {
             ProposeError::StorageFull => RequestError::StorageFull,
             ProposeError::NotLeader => RequestError::NotController,
@@ -549,6 +559,7 @@ impl Controller {
                 "an election was unclean after all: a replica that was absent has records that the leader lacks"
             );
         }
+        self.events = (events, cause);
         self.unclean_elections += (unclean.len() + refuted.len()) as u64;
         Ok(Some(proposed))
     }

@@ -14,7 +14,7 @@ mod scram;
 mod snapshot;
 mod topic;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use record::{BrokerId, PartitionIndex, ProducerId, TopicId, Uuid};
@@ -50,6 +50,7 @@ pub struct Image {
     groups: Arc<ConfigsByResourceName>,
     next_producer_id: ProducerId,
     highest_schema_id: i32,
+    removed_log_dirs: Arc<BTreeSet<Uuid>>,
     features: Arc<BTreeMap<Arc<str>, i16>>,
     scram: Arc<ScramUsers>,
     acls: Arc<Acls>,
@@ -89,6 +90,7 @@ impl Image {
             groups: Arc::default(),
             next_producer_id: ProducerId(0),
             highest_schema_id: 0,
+            removed_log_dirs: Arc::default(),
             features: Arc::default(),
             scram: Arc::default(),
             acls: Arc::default(),
@@ -188,6 +190,11 @@ impl Image {
         let controllers = self.controllers.keys().copied().filter(|id| !self.has_controller_of_level(*id, level));
         // The registration as a broker is outdated once the node is only a controller.
         brokers.filter(|id| !self.is_only_controller(*id)).chain(controllers).next()
+    }
+
+    /// Returns whether the directory with this id has belonged to a broker that was removed.
+    pub fn is_removed_log_dir(&self, directory: Uuid) -> bool {
+        self.removed_log_dirs.contains(&directory)
     }
 
     /// Returns the deleted topics that are kept for an undelete. Images share them as long as none changes.
@@ -337,6 +344,7 @@ impl Image {
             Record::Config(r) => self.set_config(r)?,
             Record::ProducerIds(r) => self.next_producer_id = r.next_producer_id,
             Record::HighestSchemaId(r) => self.highest_schema_id = self.highest_schema_id.max(r.schema_id),
+            Record::RemovedLogDirs(r) => Arc::make_mut(&mut self.removed_log_dirs).extend(&r.log_dirs),
             Record::FeatureLevel(r) => self.set_feature(r),
             Record::UserScramCredential(_) | Record::RemoveUserScramCredential(_) => {
                 Arc::make_mut(&mut self.scram).apply(record);

@@ -26,6 +26,7 @@ pub mod codec;
 mod controller_rejection;
 pub mod decide;
 mod error;
+pub mod events;
 pub mod features;
 pub mod image;
 pub mod legacy_format_v1;

@@ -28,7 +28,7 @@ pub use broker::{
 };
 pub use cluster::{
     AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, FeatureLevelRecord, HighestSchemaIdRecord,
-    NoOpRecord, ProducerIdsRecord, ZkMigrationStateRecord,
+    NoOpRecord, ProducerIdsRecord, RemovedLogDirsRecord, ZkMigrationStateRecord,
 };
 pub use config::{ConfigRecord, ConfigResource};
 pub use control::{
@@ -226,6 +226,8 @@ records! {
         20002 => TopicOrigin(TopicOriginRecord);
         /// Raises the highest id that a schema has had.
         20003 => HighestSchemaId(HighestSchemaIdRecord);
+        /// Shuts out the log directories of a removed broker.
+        20004 => RemovedLogDirs(RemovedLogDirsRecord);
     }
     control {
         /// Begins a leadership of the metadata log.

@@ -158,8 +158,22 @@ impl LogDirs {
     /// Returns whether failed log directories keep the node from serving: all have failed, or the one that holds the
     /// metadata log.
     pub fn have_failed(&self) -> bool {
-        let have_all_failed = !self.dirs.is_empty() && self.working().next().is_none();
-        have_all_failed || self.metadata.is_some_and(|index| self.dirs[index].failed())
+        self.have_all_failed() || self.metadata.is_some_and(|index| self.dirs[index].failed())
+    }
+
+    /// Returns whether the node has log directories, and each of them has failed.
+    pub fn have_all_failed(&self) -> bool {
+        !self.dirs.is_empty() && self.working().next().is_none()
+    }
+
+    /// Returns the paths of the log directories whose disks hang. Does no I/O.
+    pub fn hung_paths(&self) -> Vec<String> {
+        self.dirs.iter().filter(|dir| dir.hangs()).map(|dir| dir.path().display().to_string()).collect()
+    }
+
+    /// Returns the number of segment files that are open.
+    pub fn open_files_count(&self) -> usize {
+        self.dirs.iter().map(|dir| dir.open_files_count()).sum()
     }
 
     /// Checks whether any log directory takes new logs. Looks again at the disks of directories that were full. Passes

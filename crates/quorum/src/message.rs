@@ -29,6 +29,11 @@ impl RaftMessage {
         &self.receiver
     }
 
+    /// Returns whether the message responds to one of a leader, so that its sender follows the receiver.
+    pub fn is_from_follower(&self) -> bool {
+        matches!(self.inner.msg_type, MessageType::MsgAppendResponse | MessageType::MsgHeartbeatResponse)
+    }
+
     /// Returns the member that sent the message, with its endpoints.
     pub fn from(&self) -> &Voter {
         &self.sender

@@ -211,6 +211,11 @@ impl Follower {
         !self.is_late || self.is_advancing
     }
 
+    /// Makes the follower late until it has caught up again.
+    pub(crate) fn forget_catching_up(&mut self) {
+        (self.caught_up_at, self.latest_fetch, self.is_idle, self.is_late) = (None, None, false, true);
+    }
+
     /// Gives the follower time to catch up, because it becomes in sync at `now`.
     pub(crate) fn joins(&mut self, now: Duration) {
         self.caught_up_at = self.caught_up_at.max(Some(now));

@@ -193,6 +193,15 @@ impl Leader {
         };
     }
 
+    /// Lets the follower `stuck`, which has stopped copying, leave the in-sync set with the next
+    /// [`Leader::alteration`], unless fewer than `min_in_sync` replicas would stay. Returns whether it will leave.
+    pub fn give_up_on(&mut self, stuck: BrokerId, min_in_sync: usize) -> bool {
+        let stays = |one: &&Follower| one.id != stuck && !one.is_late && self.term.isr.contains(&one.id);
+        let can_be_spared = 1 + self.followers.iter().filter(stays).count() >= min_in_sync;
+        let leaves = |one: &&mut Follower| can_be_spared && one.id == stuck && !one.is_late;
+        self.followers.iter_mut().find(leaves).map(Follower::forget_catching_up).is_some()
+    }
+
     /// Returns the change of the in-sync set that the caller must request from the controller now. At most one is in
     /// flight. Pass its result to [`Leader::altered`]. The high watermark may rise afterwards, because late followers
     /// no longer count.

@@ -207,6 +207,11 @@ impl LogDir {
         self.stalls.is_slow(coarse_monotonic_ms())
     }
 
+    /// Returns whether a call of [`LogDir::timed`] has been running for 5 seconds. Does no I/O.
+    pub fn hangs(&self) -> bool {
+        self.stalls.hangs(coarse_monotonic_ms())
+    }
+
     /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room
     /// since. Does no I/O.
     pub fn is_full(&self) -> bool {

@@ -7,7 +7,8 @@ use kafka_protocol::protocol::StrBytes;
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit, setrlimit};
 
 use crate::bad_input::WellBehavedClient;
-use crate::harness::{Broker, unique};
+use crate::batch::{self, Identity, Record};
+use crate::harness::{Broker, PATIENCE, unique};
 use crate::raw::{Connection, framed};
 
 const LIMIT_BYTES: u64 = 256 << 20;
@@ -108,4 +109,20 @@ fn configure(connection: &mut Connection, key: &str, value: Option<&str>) {
         AlterConfigsResource::default().with_resource_type(4).with_resource_name(text("1")).with_configs(vec![config]);
     let response = connection.call(1, &IncrementalAlterConfigsRequest::default().with_resources(vec![resource]));
     assert_eq!(response.responses[0].error_code, 0, "{:?}", response.responses[0].error_message);
+}
+
+#[test]
+fn idle_connections_leave_descriptors_for_a_new_segment() {
+    const DESCRIPTORS: u64 = 400;
+    let broker = Broker::own(&[]);
+    let mut producer = Connection::open(&broker);
+    producer.create_topic_with("t", 1, &[("segment.ms", "1"), ("retention.ms", "-1")]);
+    let limit = Rlimit { current: Some(DESCRIPTORS), maximum: Some(DESCRIPTORS) };
+    prlimit(Pid::from_raw(i32::try_from(broker.pid()).unwrap()), Resource::Nofile, limit).unwrap();
+    let mut idle: Vec<_> = (0..DESCRIPTORS).map(|_| Connection::open(&broker)).collect();
+    assert!(idle.last_mut().unwrap().closes_within(PATIENCE), "the broker keeps more connections than it can afford");
+    for offset in 0..3 {
+        let record = batch::at(1_000 * (offset + 1), &batch::encode(Identity::NONE, &[Record::of("one")]));
+        assert_eq!(producer.produce("t", 0, record), Ok(offset));
+    }
 }

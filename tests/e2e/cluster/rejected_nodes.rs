@@ -2,7 +2,11 @@
 
 use std::process::{Command, Stdio};
 
+use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
+
+use super::{cluster_of, ended};
 use crate::harness::{Broker, PATIENCE, lines_of, serve, unused_address};
+use crate::raw::Connection;
 use crate::tools::run;
 
 /// Returns the command that starts a node on an empty directory, which must end by itself.
@@ -79,4 +83,59 @@ fn a_node_waits_for_the_one_that_it_names() {
     let home = tempfile::tempdir().unwrap();
     let nobody = unused_address();
     assert_waits_with(new_node(&home, &["--join", &nobody]), &format!("waiting for {nobody} (nobody listens there)"));
+}
+
+#[test]
+fn a_removed_node_joins_again_only_with_an_empty_directory() {
+    let mut nodes = cluster_of(2);
+    assert!(nodes[1].stop().success());
+    assert_eventually!(ended(&nodes[0], &["cluster", "remove", "2"]).0 == Some(0), "the node is not removed");
+    let again = run(serve(&nodes[1].data_dir(), &["--listen", nodes[1].bootstrap()]).env("NO_COLOR", "1"), b"");
+    let said = String::from_utf8_lossy(&again.stderr);
+    assert!(!again.status.success() && said.contains("this node was removed"), "{said}");
+    let _new = Broker::own(&["--join", nodes[0].bootstrap(), "--set", "node.id=2"]);
+}
+
+#[test]
+fn unusable_listeners_stop_a_new_node_and_are_a_finding_of_one_that_has_run() {
+    let mut old = Broker::own(&[]);
+    for (setting, cause) in [
+        ("advertised.listeners=PLAINTEXT://${HOST_IP}:9092", "a variable was not expanded"),
+        ("advertised.listeners=PLAINTEXT://http://localhost:9092", "a host name has no scheme"),
+        ("advertised.listeners=PLAINTEXT://127.0.0.3 127.0.0.2:9092", "a listener has only one address"),
+        ("inter.broker.listener.name=INTERNL", "no listener has this name"),
+    ] {
+        let refused = run(&mut new_node(&tempfile::tempdir().unwrap(), &["--set", setting]), b"");
+        let said = String::from_utf8_lossy(&refused.stderr);
+        assert!(refused.status.code() == Some(1) && said.contains(&format!("{setting}: {cause}")), "{said}");
+    }
+    assert!(old.stop().success());
+    old.set_options(["--set", "inter.broker.listener.name=INTERNL"].map(str::to_owned).into());
+    old.start_again();
+    let (code, said) = ended(&old, &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains("node 1 runs with inter.broker.listener.name=INTERNL"), "{said}");
+    assert!(old.stderr().lines().any(|line| line.contains("ERROR") && line.contains("INTERNL")));
+}
+
+#[test]
+fn the_check_finds_an_advertised_port_at_which_nobody_listens() {
+    let (listening, advertised) = (unused_address(), unused_address());
+    let settings =
+        [format!("listeners=PLAINTEXT://{listening}"), format!("advertised.listeners=PLAINTEXT://{advertised}")];
+    let _node = Broker::own(&["--set", &settings[0], "--set", &settings[1]]);
+    let (code, said) = ended(&Broker::at(listening), &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains(&format!("can't be reached at {advertised}")), "{said}");
+}
+
+/// librdkafka gives up on a broker that lists no Metadata.
+#[test]
+fn a_node_that_waits_to_join_lists_its_apis_to_clients() {
+    let (home, own) = (tempfile::tempdir().unwrap(), unused_address());
+    let mut command = serve(&home.path().join("data"), &["--listen", &own, "--join", &unused_address()]);
+    let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let mut connection = testkit::wait_for_ok(|| Connection::try_to(&own).map_err(|error| error.to_string()));
+    let listed = connection.call(0, &ApiVersionsRequest::default()).api_keys;
+    child.kill().unwrap();
+    child.wait().unwrap();
+    assert!(listed.iter().any(|api| api.api_key == ApiKey::Metadata as i16), "{listed:?}");
 }

@@ -56,6 +56,18 @@ fn limits(config: &Config, image: &Image) -> net::ConnectionLimits {
     }
 }
 
+/// Lowers `limits` so that connections leave descriptors for the `log_files` that are open, and an eighth of all
+/// `descriptors` for new segments, checkpoints and connections to other nodes. `None` stands for no limit.
+pub fn within_descriptors(
+    limits: Arc<net::ConnectionLimits>,
+    descriptors: Option<u64>,
+    log_files: usize,
+) -> Arc<net::ConnectionLimits> {
+    let descriptors = descriptors.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX);
+    let max = (descriptors - descriptors / 8).saturating_sub(log_files);
+    if max < limits.max { Arc::new(net::ConnectionLimits { max, ..(*limits).clone() }) } else { limits }
+}
+
 /// Returns the largest number of new connections per second; `None` for Kafka's default, which stands for no limit.
 fn limited(rate: u32) -> Option<u32> {
     (rate != ListenerLimits::NONE.rate).then_some(rate)

@@ -19,6 +19,7 @@ use metrics::Metrics;
 use net::http::{Handler, HttpResponse};
 use net::{EventLoopObserver, LoopObservers};
 use partitions::log_dirs::LogDirs;
+use partitions::partition::Partition;
 use partitions::view::View;
 use queues::Queues;
 use record::BrokerId;
@@ -48,6 +49,8 @@ pub struct MonitoredNode {
     pub serving: OnceLock<MonitoredServices>,
     /// `true` once the node has begun to stop.
     pub stopping: AtomicBool,
+    /// `true` once `/ready` has found the replicas of this process in sync.
+    pub has_caught_up: AtomicBool,
 }
 
 /// The parts of a node that exist only once it serves clients, for the HTTP endpoints.
@@ -94,6 +97,17 @@ impl MonitoredServices {
         })
     }
 
+    /// Returns the number of this broker's replicas that are out of sync, and can catch up by copying their leaders.
+    fn replicas_behind(&self) -> usize {
+        let view = self.published.load();
+        let is_behind = |replica: &&Arc<Partition>| {
+            let known = view.image().topic_by_id(replica.topic_id()).and_then(|topic| topic.partition(replica.index()));
+            let lags = known.is_some_and(|known| known.leader.is_some() && !known.isr.contains(&self.broker));
+            lags && !replica.is_being_added() && !replica.dir().is_full() && !replica.dir().failed()
+        };
+        view.topics().flat_map(|topic| topic.open_partitions()).filter(is_behind).count()
+    }
+
     /// Returns whether all replicas of this broker are offline while clients can go to other brokers. The only broker
     /// stays ready, because operators need it to delete the topics.
     fn has_only_offline_replicas(&self) -> bool {
@@ -116,7 +130,7 @@ pub fn handler(node: Arc<MonitoredNode>) -> Handler {
                     body: node.metrics_text().await.into_bytes(),
                 },
                 "/health" => node.health().await,
-                "/ready" => status(node.not_ready(), "ready"),
+                "/ready" => status([node.not_ready(), Vec::from_iter(node.catching_up())].concat(), "ready"),
                 _ => HttpResponse::text(404, "there are /metrics, /health and /ready\n"),
             }
         })
@@ -181,7 +195,7 @@ impl MonitoredNode {
         }
     }
 
-    /// Responds to `/health`: reports event loops that are stuck, and threads that have ended after a panic.
+    /// Responds to `/health`: reports what only a restart ends, such as event loops that are stuck.
     async fn health(&self) -> HttpResponse {
         let Some(serving) = self.serving.get().filter(|_| !self.is_stopping()) else {
             return HttpResponse::text(200, "starting or stopping\n");
@@ -190,6 +204,9 @@ impl MonitoredNode {
         // Side loops are there to wait for slow disks, which a restart would not make faster.
         let pings: Vec<_> = serving.loops.common().iter().map(EventLoopObserver::ping).collect();
         let mut problems = self.ended_threads();
+        if self.dirs.get().is_some_and(|dirs| dirs.have_all_failed()) {
+            problems.push("all log directories have failed after I/O errors: restart the broker".to_owned());
+        }
         for (index, ping) in pings.into_iter().enumerate() {
             match tokio::time::timeout_at(deadline, ping).await {
                 Ok(true) => {}
@@ -241,6 +258,8 @@ impl MonitoredNode {
             reasons.push(format!("starting: {} of {} logs are open", recovery.logs_done, recovery.logs));
         }
         reasons.extend(self.serving.get().into_iter().flat_map(MonitoredServices::blocked_loops));
+        let hung = self.dirs.get().map(|dirs| dirs.hung_paths()).unwrap_or_default();
+        reasons.extend(hung.into_iter().map(|path| format!("the disk with {path} hangs")));
         let now = self.metrics.clock.monotonic();
         reasons.extend(self.serving.get().and_then(|serving| serving.peers.foreign_calls().advice(now)));
         if self.serving.get().is_some_and(MonitoredServices::has_only_offline_replicas) {
@@ -261,6 +280,15 @@ impl MonitoredNode {
             );
         }
         reasons
+    }
+
+    /// Returns the reason why a rolling restart must not stop the next node yet. A node that falls behind later stays
+    /// ready, because its clients have no better one.
+    fn catching_up(&self) -> Option<String> {
+        let serving = self.serving.get().filter(|_| !self.has_caught_up.load(Ordering::Relaxed))?;
+        let behind = serving.replicas_behind();
+        self.has_caught_up.fetch_or(behind == 0, Ordering::Relaxed);
+        (behind > 0).then(|| format!("catching up: {behind} of this node's replicas are not in sync yet"))
     }
 
     fn is_stopping(&self) -> bool {
@@ -303,6 +331,7 @@ mod tests {
             dirs: OnceLock::new(),
             serving: OnceLock::new(),
             stopping: AtomicBool::new(false),
+            has_caught_up: AtomicBool::new(false),
         }
     }
 

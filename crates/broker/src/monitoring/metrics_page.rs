@@ -589,7 +589,8 @@ fn topics(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSource
         topics.iter().flat_map(|topic| topic.open_partitions()).map(|open| open.reader().damaged_segments()).sum();
     let help = "Number of segments with damaged records, which consumers can't read.";
     text.single("ottla_damaged_segments", Gauge, help, damaged);
-    replica_metrics::partitions(text, &topics, of.view.image());
+    let is_controller = of.quorum.as_ref().is_some_and(|quorum| quorum.state.is_active);
+    replica_metrics::partitions(text, &topics, of.view.image(), is_controller);
     for ((name, _), kind, help, value) in SUMMED {
         text.metric(name, kind, help);
         for topic in &topics {

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use metadata::Image;
+use metadata::{Broker, Image};
 use metrics::prometheus_text::MetricType::Gauge;
 use metrics::prometheus_text::PrometheusText;
 use partitions::partition::Partition;
 use partitions::view::HostedTopic;
+use record::BrokerId;
 
 /// The numbers of partitions that lack replicas in sync, a leader, or the replicas to which they move.
 #[derive(Default)]
@@ -30,9 +31,11 @@ impl UnhealthyPartitionCounts {
 }
 
 /// Adds the numbers of partitions to `text` that lack replicas in sync or a leader, or that move. `topics` are those
-/// with a replica on this broker, and `image` is the cluster metadata.
-pub fn partitions(text: &mut PrometheusText, topics: &[&HostedTopic], image: &Image) {
-    let mut lacking = UnhealthyPartitionCounts::default();
+/// with a replica on this broker, and `image` is the cluster metadata. `is_controller` is `true` on the node with the
+/// active controller.
+pub fn partitions(text: &mut PrometheusText, topics: &[&HostedTopic], image: &Image, is_controller: bool) {
+    let leader = if is_controller { abandoned_partitions(image) } else { 0 };
+    let mut lacking = UnhealthyPartitionCounts { leader, ..UnhealthyPartitionCounts::default() };
     for hosted in topics {
         let Some(topic) = image.topic_by_id(hosted.id) else { continue };
         for partition in hosted.open_partitions() {
@@ -44,10 +47,21 @@ pub fn partitions(text: &mut PrometheusText, topics: &[&HostedTopic], image: &Im
     let help = "Number of partitions that the broker leads and that take no records with acks=all, because fewer replicas are in sync \
                 than min.insync.replicas demands.";
     text.single("ottla_under_min_isr_partitions", Gauge, help, lacking.min_in_sync);
-    let help = "Number of partitions with a replica on the broker that no broker leads.";
+    let help = "Number of partitions with a replica on the broker that no broker leads. The active controller adds \
+                those whose replicas are all down.";
     text.single("ottla_leaderless_partitions", Gauge, help, lacking.leader);
     let help = "Number of partitions that the broker leads and whose replicas move to other brokers.";
     text.single("ottla_reassigning_partitions", Gauge, help, lacking.moved_replicas);
+}
+
+/// Returns the number of partitions without a leader that no broker counts, because their replicas are all down.
+fn abandoned_partitions(image: &Image) -> usize {
+    let is_down = |partition: &metadata::Partition, id: BrokerId| {
+        let has_lost_dir = |broker: &Broker| partition.directory(id).is_some_and(|dir| !broker.has_online_dir(dir));
+        image.broker(id).is_none_or(|broker| broker.fenced || has_lost_dir(broker))
+    };
+    let leaderless = image.topics().iter().flat_map(|topic| topic.partitions()).filter(|(_, one)| one.leader.is_none());
+    leaderless.filter(|(_, one)| one.replicas.iter().all(|id| is_down(one, *id))).count()
 }
 
 /// Adds the lag of each follower to `text`, in records and in seconds. Each partition comes with the name of its topic

@@ -78,9 +78,11 @@ impl DataDirectories {
             taken.replaced = kafka_data_dir_takeover::examine(disk, config, &taken.log_dirs())?;
         }
         // Before the locks, so that a refused directory of another broker stays as it is.
-        if taken.replaced.is_none() {
-            taken.refuse_foreign(disk)?;
+        let has_run = taken.replaced.is_some() || taken.refuse_foreign(disk)?;
+        if let Some(mistake) = config.listener_mistakes.first().filter(|_| !has_run) {
+            return Err(StartError::Listener(mistake.clone()));
         }
+        config.listener_mistakes.iter().for_each(|mistake| tracing::error!("{mistake}; correct it, and restart"));
         taken.lock(disk)?;
         hide_metadata(disk, metadata_dir);
         if taken.replaced == Some(ReplacedKafkaNodeRole::Broker) {
@@ -96,7 +98,8 @@ impl DataDirectories {
         usable.map(|index| &*self.dirs[index].path).collect()
     }
 
-    fn refuse_foreign(&mut self, disk: &Disk) -> Result<(), StartError> {
+    /// Refuses directories of other brokers. Returns whether this node has run with them before.
+    fn refuse_foreign(&mut self, disk: &Disk) -> Result<bool, StartError> {
         let metadata_dir = self.dirs[self.metadata].path.clone();
         let has_metadata = meta_properties::refuse_foreign(disk, &metadata_dir).map_err(|error| {
             // A new directory with partitions that were moved by hand may have become the first one in `log.dirs`.
@@ -114,7 +117,7 @@ impl DataDirectories {
             let refused = unless_io(meta_properties::refuse_foreign_beside(disk, path, &metadata_dir, has_metadata))?;
             self.unless_faulty(index, refused)?;
         }
-        Ok(())
+        Ok(has_metadata)
     }
 
     fn lock(&mut self, disk: &Disk) -> Result<(), StartError> {

@@ -29,6 +29,9 @@ pub enum StartError {
     /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
+    /// A new node has a setting of its listeners with which clients or other nodes can't use it as meant.
+    #[error("{0}")]
+    Listener(String),
     /// The settings ask for a console that would be more open than they allow.
     #[error(transparent)]
     Console(#[from] ConsoleSettingsError),

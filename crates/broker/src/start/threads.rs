@@ -14,7 +14,7 @@ use cluster::peers::{
 };
 use config::{AuthorizerMode, Config};
 use controller::MetadataLogReader;
-use host::{Disk, Pool};
+use host::{Clock, Disk, Pool};
 use metadata::decide::RegisterBroker;
 use metadata::features::ONLY_CONTROLLER;
 use metadata::records::{FeatureRange, RegisterControllerRecord};
@@ -24,7 +24,7 @@ use observer::BrokerLifecycleTimeouts;
 use partitions::hosting::{HostedLogs, LogOpener, LogsLoadedFlag, ReplicaDataLossTracker, ReplicationContext};
 use partitions::log_dirs::{LogDirs, Trash};
 use partitions::maintenance::periodic_tasks::{PeriodicTasksSignal, signal_channel};
-use partitions::partition::FLUSHES_MAX;
+use partitions::partition::{FLUSHES_MAX, IsrChangeQueue, Partition};
 use partitions::view::View;
 use security::authentication::ScramUser;
 use tokio::sync::watch;
@@ -103,8 +103,7 @@ pub fn start_threads(
 ) -> Result<RunningNodeThreads, StartError> {
     let ThreadParts { joined, protection, first_users, registration, directories, replication, .. } = parts;
     let (published, metrics) = (parts.view, &observed.metrics);
-    let (queue, max_lag) = (replication.alterations.clone(), config.replication.max_lag);
-    let led = IsrUpdateContext { queue, published: Arc::clone(&published), max_lag, clock: metrics.clock.clone() };
+    let led = isr_updates(config, replication.alterations.clone(), &published, &metrics.clock);
     let origin = RosterExchangeContext::new(disk, config, directories.metadata_id());
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
     // By the epoch of its last process the controller tells whether the broker may have lost records (KIP-966).
@@ -306,6 +305,16 @@ fn hosting(
     let (defaults, cordoned) = (config.topic_defaults.clone(), config.cordoned_log_dirs.clone());
     let hosting = HostedLogs::new(opener, config.broker_id(), defaults, cordoned, pools, trash.clone(), replication);
     Ok((log_dirs, hosting, integrity))
+}
+
+fn isr_updates(
+    config: &Config,
+    queue: IsrChangeQueue<Partition>,
+    published: &Arc<ArcSwap<View>>,
+    clock: &Clock,
+) -> IsrUpdateContext {
+    let config::ReplicationConfig { max_lag, drops_stuck_followers, .. } = config.replication;
+    IsrUpdateContext { queue, published: Arc::clone(published), max_lag, drops_stuck_followers, clock: clock.clone() }
 }
 
 /// Returns the number of log files that may be open: five eighths of the process's file descriptors. The rest is for

@@ -106,6 +106,9 @@ pub enum ClusterJoinError {
         /// The id of the member with this directory.
         id: BrokerId,
     },
+    /// The data directory has belonged to a node that was removed.
+    #[error("this node was removed from the cluster: to join again, start it with an empty data directory")]
+    Removed,
     /// Other machines cannot connect to the address that the node tells them.
     #[error(
         "this node tells others to connect to {host}:{port}, which only its own machine can reach: set --listen or \

@@ -39,9 +39,13 @@ impl UnregisteredJoinedNodes {
         quorum: &QuorumStatus,
         now: Duration,
     ) -> Result<BrokerId, ClusterJoinError> {
+        let was_removed = |directories: &[Uuid]| directories.iter().any(|id| image.is_removed_log_dir(*id));
+        if was_removed(joining.directories) {
+            return Err(ClusterJoinError::Removed);
+        }
         // Held until the node is listed, so that two nodes that join at once get different ids.
         let mut pending = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        pending.retain(|node| now < node.until && image.broker(node.id).is_none());
+        pending.retain(|node| now < node.until && image.broker(node.id).is_none() && !was_removed(&node.directories));
         let has_broker = |id| image.broker(id).is_some() && !image.is_only_controller(id);
         let is_known = |id| has_broker(id) || pending.iter().any(|node| node.id == id);
         let replicas = quorum.voters.iter().chain(&quorum.learners).map(|replica| &replica.member);

@@ -37,12 +37,15 @@ pub struct QuorumHealth {
 }
 
 impl LastQuorumContactTimes {
-    pub(super) fn note(&mut self, state: &QuorumState, own: BrokerId, from: BrokerId, now: Duration) {
+    /// Notes a message from the node in `sender`, which has `true` if the message says that it follows this node.
+    pub(super) fn note(&mut self, state: &QuorumState, own: BrokerId, sender: (BrokerId, bool), now: Duration) {
+        let (from, follows) = sender;
         if state.status.voters.iter().chain(&state.status.learners).any(|one| one.member.node == from) {
             self.heard.insert(from, now);
         }
         let confirmed = match state.status.leader {
-            Some(leader) if leader == own => self.majority_heard(state, own, now),
+            // A controller that hangs still takes itself for the leader when it gets the messages of its successor.
+            Some(leader) if leader == own && follows => self.majority_heard(state, own, now),
             Some(leader) if leader == from => Some(now),
             _ => None,
         };
@@ -87,7 +90,8 @@ mod tests {
     use super::*;
 
     /// Returns the active controller, the age of the metadata in seconds and the silent voters, as node `own` knows
-    /// them after 10 s. Node 1 leads the nodes 1 to `voters`; each of `messages` is a sender and a second.
+    /// them after 10 s. Node 1 leads the nodes 1 to `voters`; each of `messages` is a sender and a second. A
+    /// negative sender leads itself.
     fn after(own: i32, voters: i32, messages: &[(i32, u64)]) -> (Option<i32>, u64, Vec<i32>) {
         let voter = |id| QuorumReplica { member: Voter { node: BrokerId(id), ..Voter::default() }, log_end: None };
         let leader = Some(BrokerId(1));
@@ -95,7 +99,7 @@ mod tests {
         let state = Arc::new(QuorumState { status, is_active: own == 1, ..QuorumState::default() });
         let mut contact = LastQuorumContactTimes::default();
         for &(from, second) in messages {
-            contact.note(&state, BrokerId(own), BrokerId(from), Duration::from_secs(second));
+            contact.note(&state, BrokerId(own), (BrokerId(from.abs()), from > 0), Duration::from_secs(second));
         }
         let health = contact.health(state, BrokerId(own), leader, Duration::from_secs(10));
         let silent = health.silent_voters.iter().map(|voter| voter.0).collect();
@@ -107,6 +111,7 @@ mod tests {
         assert_eq!(after(1, 1, &[]), (Some(1), 0, vec![]));
         assert_eq!(after(1, 3, &[(3, 4), (2, 9)]), (Some(1), 1, vec![3]));
         assert_eq!(after(1, 3, &[(3, 4), (2, 5), (4, 10)]), (None, 5, vec![]), "node 4 has no vote");
+        assert_eq!(after(1, 3, &[(3, 4), (-2, 10)]), (None, 6, vec![]), "node 2 has taken over");
         assert_eq!(after(1, 5, &[(3, 4), (2, 10)]), (None, 6, vec![]));
     }
 

@@ -3,16 +3,17 @@
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use quorum::RaftMessage;
 use record::BrokerId;
 
 use super::Peers;
 use super::last_quorum_contact::{LastQuorumContactTimes, QuorumHealth};
 
 impl Peers {
-    /// Takes note that a message of the controller on node `from` has arrived.
-    pub fn heard_from(&self, from: BrokerId, now: Duration) {
+    /// Takes note that `message` has arrived from the controller of another node.
+    pub fn heard_from(&self, message: &RaftMessage, now: Duration) {
         let state = Arc::clone(&self.0.quorum.borrow());
-        self.contact().note(&state, self.0.node, from, now);
+        self.contact().note(&state, self.0.node, (message.from().node, message.is_from_follower()), now);
     }
 
     /// Takes note that the active controller has served the metadata log to this node, which isn't in the quorum.

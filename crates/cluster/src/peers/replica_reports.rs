@@ -7,6 +7,7 @@ pub mod isr_changes;
 mod leaderless_logs;
 mod log_sizes;
 pub mod replica_dirs;
+pub(super) mod stuck_followers;
 
 pub use alter_partition::IsrUpdateContext;
 pub use isr_changes::{IsrChange, IsrChangeResults};

@@ -15,6 +15,7 @@ use super::broker_lifecycle::task_dependencies::{BrokerLifecycleContext, Lifecyc
 use super::broker_lifecycle::voter_address_update;
 use super::liveness_probes::probe_nodes;
 use super::raft_transport::{RaftSenderContext, RaftTransport};
+use super::replica_reports::stuck_followers;
 use super::{ActiveController, PeerRuntime, Peers, PeersThread};
 use crate::control::QuorumState;
 use crate::membership::peer_addresses::addresses;
@@ -81,6 +82,9 @@ impl Peers {
         self.runtime().spawn(self.clone().report_directories(lifecycle.replicas.clone(), lifecycle.images.clone()));
         self.runtime().spawn(self.clone().report_sizes(lifecycle.replicas.clone(), lifecycle.images.clone()));
         self.runtime().spawn(self.clone().keep_in_sync(lifecycle.led.clone(), lifecycle.images.clone()));
+        if lifecycle.led.drops_stuck_followers {
+            self.runtime().spawn(stuck_followers::watch(lifecycle.led.clone()));
+        }
         let published = Arc::clone(&lifecycle.replicas.published);
         self.runtime().spawn(self.clone().report_logs(published, lifecycle.doubts.clone(), lifecycle.images.clone()));
         self.runtime().spawn(async move {
@@ -243,6 +247,7 @@ mod tests {
                 queue: IsrChangeQueue::default(),
                 published,
                 max_lag: Duration::from_secs(30),
+                drops_stuck_followers: true,
                 clock,
             },
         };

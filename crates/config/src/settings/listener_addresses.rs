@@ -30,6 +30,19 @@ impl Listener {
     pub fn protocol(&self) -> SecurityProtocol {
         SecurityProtocol::new(self.is_encrypted, self.has_sasl)
     }
+
+    /// Returns the mistake in the advertised address, if its host has a character that Apache Kafka refuses.
+    pub(crate) fn mistake(&self) -> Option<String> {
+        let advertised = self.advertised.as_ref()?;
+        let wrong = advertised.host.chars().find(|one| !one.is_ascii_alphanumeric() && !"-%._:".contains(*one))?;
+        let cause = match wrong {
+            '$' => "a variable was not expanded",
+            '/' => "a host name has no scheme or path",
+            ' ' => "a listener has only one address",
+            _ => "a host name has only letters, digits and the signs -%._:",
+        };
+        Some(format!("advertised.listeners={}://{}:{}: {cause}", self.name, advertised.host, advertised.port))
+    }
 }
 
 /// The host and port of a listener, or of the address that it advertises. Port 0 stands for any free port.

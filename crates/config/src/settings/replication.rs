@@ -39,6 +39,8 @@ pub struct ReplicationConfig {
     /// The time after which a follower that hasn't caught up with its leader is no longer in sync
     /// (`replica.lag.time.max.ms`).
     pub max_lag: Duration,
+    /// `true` unless `replica.lag.time.max.ms` is set: a follower that copies nothing at all then leaves earlier.
+    pub drops_stuck_followers: bool,
     /// `true` if consumers should read from a replica in their own rack (`replica.selector.class`, KIP-392).
     pub reads_from_closest: bool,
     /// `true` if the active controller moves leaderships back to the preferred replicas
@@ -91,6 +93,7 @@ impl Default for ReplicationConfig {
             backoff: Duration::from_secs(1),
             response_timeout: Duration::from_secs(30),
             max_lag: Duration::from_secs(30),
+            drops_stuck_followers: true,
             reads_from_closest: false,
             balances_leaders: true,
             balance_interval: Duration::from_secs(300),

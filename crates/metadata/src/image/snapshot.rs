@@ -9,7 +9,7 @@ use crate::Record;
 use crate::features::METADATA_VERSION;
 use crate::records::{
     ConfigRecord, ConfigResource, FeatureLevelRecord, HighestSchemaIdRecord, PartitionRecord, ProducerIdsRecord,
-    TopicRecord, ZkMigrationStateRecord,
+    RemovedLogDirsRecord, TopicRecord, ZkMigrationStateRecord,
 };
 
 impl Image {
@@ -48,6 +48,9 @@ impl Image {
         }
         if self.highest_schema_id > 0 {
             records.push(HighestSchemaIdRecord { schema_id: self.highest_schema_id }.into());
+        }
+        if !self.removed_log_dirs.is_empty() {
+            records.push(RemovedLogDirsRecord { log_dirs: self.removed_log_dirs.iter().copied().collect() }.into());
         }
         records.extend(self.scram.records());
         records.extend(self.acls.records());

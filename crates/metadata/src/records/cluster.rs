@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use record::{BrokerId, ProducerId};
+use record::{BrokerId, ProducerId, Uuid};
 use wire::Message;
 
 /// The new level of a feature, such as `metadata.version`, in the whole cluster.
@@ -70,4 +70,11 @@ pub struct AbortTransactionRecord {
 pub struct HighestSchemaIdRecord {
     /// The id up to which no schema id is free. A lower one than that of an earlier record changes nothing.
     pub schema_id: i32,
+}
+
+/// The log directories of a broker that was removed after it had stopped. No node may join with one of them.
+#[derive(Debug, Clone, PartialEq, Eq, Message)]
+pub struct RemovedLogDirsRecord {
+    /// The `directory.id` of each directory. Those of earlier records stay removed.
+    pub log_dirs: Vec<Uuid>,
 }

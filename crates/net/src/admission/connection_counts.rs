@@ -62,7 +62,7 @@ struct ConnectionRateLimiter(Option<Instant>);
 /// The limit on open connections that a new connection would exceed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ConnectionLimitReached {
-    #[error("max.connections is reached")]
+    #[error("max.connections is reached, or the limit of open files")]
     Total,
     #[error("max.connections.per.ip is reached")]
     PerIp,

@@ -23,8 +23,8 @@ pub enum RegistrationError {
     Feature,
     /// The controllers don't accept the log directories of the node.
     #[error(
-        "the controllers refuse the log directories of this node: another node is registered with one of them. Don't copy a data \
-         directory to a second node"
+        "the controllers refuse the log directories of this node: another node is registered with one of them, or this node was \
+         removed. Don't copy a data directory to a second node, and give a removed node empty ones"
     )]
     Directories,
     /// Another process is registered with the node id.

@@ -209,6 +209,17 @@ impl Partition {
         alteration
     }
 
+    /// Has the replica of `broker`, which has stopped copying, leave the in-sync set if the partition can spare it.
+    /// Returns whether it will leave.
+    pub fn give_up_on(self: &Arc<Self>, broker: BrokerId) -> bool {
+        let give_up = |leader: &mut Leader| leader.give_up_on(broker, self.needed_in_sync(leader));
+        let leaves = self.replication.get().and_then(|of| of.with_leader(give_up)) == Some(true);
+        if leaves {
+            self.alterations.add(self);
+        }
+        leaves
+    }
+
     /// Notes that an append was refused because the disk is full. If others are in sync, one of them should lead now.
     pub fn needs_successor(self: &Arc<Self>) {
         if self.replication.get().is_some() {

@@ -437,3 +437,15 @@ fn added_replicas_count_as_soon_as_the_controller_may_have_ended_the_reassignmen
         assert_eq!(leader.established_replicas(), established);
     }
 }
+
+#[test]
+fn a_stuck_follower_leaves_at_once_but_never_the_last_one_that_is_needed() {
+    let mut leader = leader(&[1, 2, 3]);
+    leader.fetched(&fetch(2, 10, 10), at(1)).unwrap();
+    leader.fetched(&fetch(3, 10, 10), at(1)).unwrap();
+    assert_eq!([3, 2].map(|id| leader.give_up_on(BrokerId(id), 2)), [true, false]);
+    // A follower with a full disk fetches the same records again and again.
+    leader.fetched(&fetch(3, 10, 20), at(2)).unwrap();
+    let alteration = leader.alteration(Offset(20), &all_may_join, MAX_LAG, at(2)).unwrap();
+    assert_eq!(alteration.isr.iter().map(|(id, _)| id.0).collect::<Vec<_>>(), [1, 2]);
+}

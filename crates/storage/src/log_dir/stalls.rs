@@ -10,6 +10,8 @@ use std::sync::atomic::{AtomicU64, AtomicUsize};
 
 /// The time for which a directory counts as slow after a stall. An overloaded disk stalls again before it is over.
 const SLOW_MS: u64 = 5_000;
+/// The duration from which on a running operation counts as hung.
+const HANG_MS: u64 = 5_000;
 /// The number of operations that are watched while they run. Further ones count when they end.
 const SLOTS: usize = 16;
 /// The value of a slot without an operation.
@@ -70,11 +72,19 @@ impl StallDetector {
     pub(crate) fn is_slow(&self, now_ms: u64) -> bool {
         // Once for each tick of the clock, because other cores write to the slots all the time.
         if self.checked_at_ms.load(Relaxed) != now_ms {
-            let oldest = self.running.iter().map(|slot| slot.0.load(Relaxed)).fold(FREE, u64::min);
-            self.judge(oldest, now_ms);
+            self.judge(self.oldest_began_ms(), now_ms);
             self.checked_at_ms.store(now_ms, Relaxed);
         }
         now_ms < self.slow_until_ms.load(Relaxed)
+    }
+
+    /// Returns whether an operation has run for so long that the disk is no longer just slow.
+    pub(crate) fn hangs(&self, now_ms: u64) -> bool {
+        now_ms.saturating_sub(self.oldest_began_ms()) >= HANG_MS
+    }
+
+    fn oldest_began_ms(&self) -> u64 {
+        self.running.iter().map(|slot| slot.0.load(Relaxed)).fold(FREE, u64::min)
     }
 
     fn judge(&self, began_ms: u64, now_ms: u64) {
@@ -108,9 +118,12 @@ mod tests {
     #[test]
     fn an_operation_that_hangs_is_noticed_beside_quick_ones() {
         let stalls = StallDetector::new(20);
-        let _hanging = stalls.begin(100);
+        let hanging = stalls.begin(100);
         (0..2 * SLOTS).for_each(|_| stalls.end(stalls.begin(110), 110));
         assert_eq!([119, 120, 10 * SLOW_MS].map(|now| stalls.is_slow(now)), [false, true, true]);
+        assert_eq!([99 + HANG_MS, 100 + HANG_MS].map(|now| stalls.hangs(now)), [false, true]);
+        drop(hanging);
+        assert!(!stalls.hangs(10 * HANG_MS));
     }
 
     #[test]

@@ -1,8 +1,8 @@
-//! The disks of brokers, and the findings for those that are full or nearly full.
+//! The disks of brokers, and the findings for those that are full, nearly full, or unknown.
 
 use std::time::Duration;
 
-use client::{Admin, BrokerId, LogDirSpace, RequestError};
+use client::{Admin, BrokerId, CallError, ConnectError, LogDirSpace, RequestError};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -39,9 +39,28 @@ pub async fn load(brokers: &[BrokerId], admin: &Admin) -> Vec<NodeDisks> {
 }
 
 impl NodeDisks {
-    /// Returns a finding for each log directory that is known to lack room.
+    /// Returns a finding for each log directory that is known to lack room, or one for a broker that didn't answer.
     pub fn findings(&self) -> impl Iterator<Item = Finding> {
-        self.dirs.iter().flatten().flatten().filter_map(|dir| finding(self.node, dir))
+        self.dirs.iter().flatten().flatten().filter_map(|dir| finding(self.node, dir)).chain(self.silence())
+    }
+
+    /// Returns the finding for a broker that has told its status, but not its disks. This request goes to the advertised
+    /// address, while that for the status may go to a bootstrap address.
+    fn silence(&self) -> Option<Finding> {
+        let node = self.node;
+        let (text, remedy) = match &self.dirs {
+            None => (format!("node {node} doesn't answer for its disks"), "check them, and its advertised.listeners"),
+            Some(Err(RequestError::Call(CallError::Connect(
+                ConnectError::NobodyListens { address }
+                | ConnectError::UnknownHost { address, .. }
+                | ConnectError::TimedOut { address, .. },
+            )))) => (
+                format!("node {node} runs, but can't be reached at {address}, to which it sends clients"),
+                "correct advertised.listeners",
+            ),
+            Some(_) => return None,
+        };
+        Some(Finding::warning(FindingSubject::Node(node), text, remedy))
     }
 }
 

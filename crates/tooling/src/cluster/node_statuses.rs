@@ -1,5 +1,6 @@
 //! The answers of the nodes to the question for their status, and the decision what they say about the quorum.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -128,8 +129,11 @@ impl NodeStatuses {
     fn in_contact(&self) -> Option<BrokerId> {
         let is_confirmed = |active| self.status(active).is_none_or(|own| own.active_controller == Some(active));
         let in_contact = self.statuses().filter(|status| status.active_controller.is_some_and(is_confirmed));
-        let best = in_contact.min_by_key(|status| (status.is_starting, status.active_controller != Some(status.node)));
-        best.map(|status| status.node)
+        // A former controller that hangs or is cut off may not know of its successor.
+        let rank = |status: &&NodeStatus| {
+            (status.is_starting, Reverse(status.quorum_epoch), status.active_controller != Some(status.node))
+        };
+        in_contact.min_by_key(rank).map(|status| status.node)
     }
 
     fn may_be_electing(&self) -> bool {
@@ -144,6 +148,7 @@ mod tests {
 
     /// Returns the verdict after `millis` in a cluster of three voters. Each node is `pending`, `silent`, `old` (it
     /// tells no status), or its active controller and the age of its metadata in seconds, such as `1/0` and `-/9`.
+    /// The epoch of the quorum is the id of the active controller.
     fn verdict(nodes: [&str; 3], millis: u64) -> QuorumHealthVerdict {
         let address: Address = "host:9092".parse().unwrap();
         let described = |status| {
@@ -160,6 +165,7 @@ mod tests {
             Some((active, age)) => {
                 let mut status = NodeStatus::default();
                 (status.node, status.active_controller) = (id, active.parse().ok().map(BrokerId));
+                status.quorum_epoch = active.parse().unwrap_or(0);
                 status.metadata_age = Duration::from_secs(age.parse().unwrap());
                 status.voters = (1..=3).map(|id| (BrokerId(id), address.clone())).collect();
                 described(Some(status))
@@ -182,6 +188,8 @@ mod tests {
             (["2/0", "2/0", "pending"], 3000, ask(2)),
             // The node that the command has reached first is cut off from the others.
             (["-/60", "3/0", "3/0"], 0, ask(3)),
+            // The former controller hangs.
+            (["1/0", "2/0", "2/0"], 0, ask(2)),
             // Two nodes are dead, or frozen.
             (["-/60", "silent", "silent"], 0, NoQuorum),
             (["-/60", "pending", "pending"], 0, Open),

@@ -98,6 +98,7 @@ impl ClusterOverview {
             Some(outage) => vec![outage.clone()],
             None => {
                 let mut problems = problems::of_nodes(&nodes, controllers.len());
+                problems.extend(survey.answers.statuses().flat_map(problems::of_status));
                 problems.extend(survey.answers.statuses().flat_map(data_risks::findings));
                 // Only nodes of Ottla tell a status, and only they know the requests.
                 if status.is_some() {

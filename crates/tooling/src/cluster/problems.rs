@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use client::{BrokerId, OverriddenSetting, Partition, Topic};
+use client::{BrokerId, NodeStatus, OverriddenSetting, Partition, Topic};
 use serde_json::{Value, json};
 
 use super::finding::FindingSubject::{Cluster, Node, Partitions};
@@ -66,6 +66,22 @@ fn state(node: &NodeSummary) -> Option<Finding> {
         (NodeState::Running, _) => return None,
     };
     Some(Finding::warning(Node(id), text, remedy))
+}
+
+/// Returns the problems that a node reports of its disks and its listeners.
+pub fn of_status(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    let id = status.node;
+    let hung = status.hung_log_dirs.iter().map(move |path| {
+        let text = format!("the disk of node {id} with {path} hangs");
+        Finding::outage(Node(id), text, "kill the node, so that other replicas take over, and check the disk")
+    });
+    hung.chain(status.listener_mistakes.iter().map(move |mistake| {
+        Finding::warning(
+            Node(id),
+            format!("node {id} runs with {mistake}"),
+            "correct the setting, and restart the node",
+        )
+    }))
 }
 
 fn cordon(node: &NodeSummary) -> Option<Finding> {

@@ -107,6 +107,15 @@ pub struct NodeStatus<'a> {
     /// The losses of records that nobody has dealt with.
     #[kafka(tag = 2)]
     pub losses: Array<'a, StatusLoss<'a>>,
+    /// The latest epoch of the metadata quorum that the node knows.
+    #[kafka(tag = 3)]
+    pub quorum_epoch: i32,
+    /// The paths of the log directories in which an operation has waited for the disk for seconds, and still waits.
+    #[kafka(tag = 4)]
+    pub hung_log_dirs: Array<'a, &'a str>,
+    /// The settings of listeners that a new node would refuse; empty if the client may not describe configs.
+    #[kafka(tag = 5)]
+    pub listener_mistakes: Array<'a, &'a str>,
 }
 
 /// Records that a partition has lost.

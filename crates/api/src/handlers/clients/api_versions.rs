@@ -8,6 +8,7 @@ use metadata::decide::SupportedFeature;
 use metadata::features::KRAFT_VERSION;
 use net::Outbox;
 use security::authentication::LoginState;
+use security::listeners::audience::ListenerAudience;
 use wire::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
@@ -83,6 +84,13 @@ pub fn reject_version(apis: &[Api], header: &RequestHeader<'_>, outbox: &mut Out
         ..Default::default()
     };
     Responder::in_version(header, 0).respond(outbox, &response);
+}
+
+/// Returns the APIs that a node will serve to clients once it belongs to a cluster.
+pub fn of_joining_node(apis: &[Api]) -> Vec<ApiVersion> {
+    let image = Image::default();
+    let served = apis.iter().filter(|api| api.is_for(ListenerAudience::Clients) && is_listed(api.key, &image));
+    served.map(api_version).collect()
 }
 
 /// Returns whether the response to ApiVersions lists an API.

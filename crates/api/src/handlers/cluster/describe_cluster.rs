@@ -7,7 +7,9 @@ use access::{Operation, Resource};
 use net::Outbox;
 use quorum::QuorumStatus;
 use security::listeners::audience::ListenerAudience;
-use wire::messages::describe_cluster::{DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse};
+use wire::messages::describe_cluster::{
+    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse, NodeStatus,
+};
 use wire::{ApiKey, Array, ErrorCode};
 
 use super::node_status;
@@ -84,12 +86,16 @@ fn respond_with_status(
         return;
     }
     let health = node.cluster.peers.quorum_health(node.clock.monotonic());
-    let overridden = match may(Operation::DescribeConfigs) {
-        true => config::overridden(&node.config, call.view.image()),
-        false => Vec::new(),
+    let (overridden, mistakes) = match may(Operation::DescribeConfigs) {
+        true => (config::overridden(&node.config, call.view.image()), &node.config.listener_mistakes[..]),
+        false => (Vec::new(), &[][..]),
     };
-    let losses = node_status::losses(node, call.view);
-    let status = node_status::status(node, call.view, &health, &overridden, &losses);
+    let (losses, hung) = (node_status::losses(node, call.view), node.partitions.log_dirs.hung_paths());
+    let status = NodeStatus {
+        hung_log_dirs: hung.iter().map(String::as_str).collect(),
+        listener_mistakes: mistakes.iter().map(String::as_str).collect(),
+        ..node_status::status(node, call.view, &health, &overridden, &losses)
+    };
     call.respond(outbox, &DescribeClusterResponse { status, ..response });
 }
 

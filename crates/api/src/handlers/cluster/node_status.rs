@@ -121,5 +121,7 @@ pub fn status<'s>(
         clock_jump_ms,
         clock_ahead_ms,
         losses: losses.iter().map(loss).collect(),
+        quorum_epoch: health.state.status.epoch.0,
+        ..NodeStatus::default()
     }
 }

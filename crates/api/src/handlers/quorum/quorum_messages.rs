@@ -38,7 +38,7 @@ fn receive(call: &Call<'_>, request: &QuorumMessagesRequest<'_>) -> Option<(Erro
     for message in request.messages.iter() {
         match quorum::RaftMessage::decode(message) {
             Ok(message) => {
-                call.node.cluster.peers.heard_from(message.from().node, call.node.clock.monotonic());
+                call.node.cluster.peers.heard_from(&message, call.node.clock.monotonic());
                 call.node.cluster.control.receive(message);
             }
             Err(error) => return Some((ErrorCode::INVALID_REQUEST, error.to_string())),

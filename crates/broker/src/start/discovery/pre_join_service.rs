@@ -1,15 +1,15 @@
 //! Answers other nodes while this one belongs to no cluster yet.
 //!
 //! Nodes that start together with empty directories ask each other for their state, and agree on the one that founds
-//! the cluster. Clients that connect meanwhile get no answers. Their connections close when the node has a cluster, and
-//! they connect again.
+//! the cluster. Clients that connect meanwhile get no answer but that to ApiVersions. Their connections close when the
+//! node has a cluster, and they connect again.
 
 use std::future::pending;
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use api::call::Responder;
-use api::handlers::clients::api_versions::reject_version;
+use api::handlers::clients::api_versions::{of_joining_node, reject_version};
 use api::login::is_from_node;
 use api::refused_request::invalid_header;
 use api::table;
@@ -210,7 +210,8 @@ fn begin_login(
     (!has_begun).then(|| RequestHandlingResult::Close("the listener lacks the mechanism of another node".into()))
 }
 
-/// Responds with the versions of ApiVersions alone, because this node serves no other API to clients yet.
+/// Responds to ApiVersions. Other nodes get only that API, so that they send no request which would wait. Clients get
+/// all that this node will serve, because some give up on a broker without Metadata.
 fn list_versions(header: &RequestHeader<'_>, outbox: &mut Outbox) {
     let versions = ApiVersionsRequest::VERSIONS;
     if !versions.contains(header.api_version) {
@@ -218,6 +219,7 @@ fn list_versions(header: &RequestHeader<'_>, outbox: &mut Outbox) {
     }
     let own =
         ApiVersion { api_key: ApiVersionsRequest::API_KEY.0, min_version: versions.min, max_version: versions.max };
-    let response = ApiVersionsResponse { api_keys: vec![own].into(), ..Default::default() };
+    let listed = if is_from_node(header) { vec![own] } else { of_joining_node(table::TABLE) };
+    let response = ApiVersionsResponse { api_keys: listed.into(), ..Default::default() };
     Responder::new(header).respond(outbox, &response);
 }

@@ -54,6 +54,12 @@ pub struct NodeStatus {
     pub clock_ahead_ms: i64,
     /// The losses of records on the node that nobody has dealt with.
     pub losses: Vec<RecordLoss>,
+    /// The latest epoch of the metadata quorum that the node knows; 0 from releases before 0.18.
+    pub quorum_epoch: i32,
+    /// The paths of the log directories in which an operation has waited for the disk for 5 s, and still waits.
+    pub hung_log_dirs: Vec<String>,
+    /// The settings of listeners that a new node would refuse; empty if the client may not describe configs.
+    pub listener_mistakes: Vec<String>,
 }
 
 /// A setting of a node's start for which the cluster has stored another value.
@@ -129,6 +135,9 @@ impl NodeStatus {
             clock_jump_ms: status.clock_jump_ms,
             clock_ahead_ms: status.clock_ahead_ms,
             losses: status.losses.iter().map(RecordLoss::from_wire).collect(),
+            quorum_epoch: status.quorum_epoch,
+            hung_log_dirs: status.hung_log_dirs.iter().map(str::to_owned).collect(),
+            listener_mistakes: status.listener_mistakes.iter().map(str::to_owned).collect(),
         }
     }
 }

@@ -24,7 +24,7 @@ pub enum StopBlocker {
     NoSuchNode(BrokerId),
     /// No active controller has answered, so nothing else is known.
     NoQuorum,
-    /// The brokers are fenced, starting or silent.
+    /// The brokers are fenced, starting or silent, or have a disk that hangs.
     BrokersOut(Vec<BrokerId>),
     /// The controllers are down, or lack metadata records.
     ControllersBehind(Vec<BrokerId>),
@@ -103,10 +103,10 @@ impl Admin {
         }
         let mut answers: Vec<(BrokerId, NodeDescription)> = tasks.join_all().await.into_iter().flatten().collect();
         answers.retain(|(id, answer)| {
-            let works = answer
-                .status
-                .as_ref()
-                .is_none_or(|status| status.node == *id && !status.is_starting && status.active_controller.is_some());
+            let works = answer.status.as_ref().is_none_or(|status| {
+                let is_in_contact = !status.is_starting && status.active_controller.is_some();
+                status.node == *id && is_in_contact && status.hung_log_dirs.is_empty()
+            });
             works && answer.cluster_id == described.cluster_id
         });
         let is_in_service = |id: BrokerId| {

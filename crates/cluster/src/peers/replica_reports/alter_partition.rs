@@ -36,7 +36,9 @@ pub struct IsrUpdateContext {
     pub published: Arc<ArcSwap<View>>,
     /// The time after which a follower that hasn't caught up is no longer in sync (`replica.lag.time.max.ms`).
     pub max_lag: Duration,
-    /// The clock for that time.
+    /// `true` if a follower that copies nothing at all leaves the in-sync sets before that time.
+    pub drops_stuck_followers: bool,
+    /// The clock for these times.
     pub clock: Clock,
 }
 
@@ -96,7 +98,7 @@ impl Peers {
 
 impl IsrUpdateContext {
     /// Returns the partitions that this node may lead, because it has their logs open.
-    fn all(&self) -> Vec<Arc<Partition>> {
+    pub(super) fn all(&self) -> Vec<Arc<Partition>> {
         let view = self.published.load();
         let open = view.topics().flat_map(|topic| topic.open_partitions());
         open.filter(|partition| partition.is_led_here()).cloned().collect()

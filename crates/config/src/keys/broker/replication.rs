@@ -63,8 +63,11 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The time between two writes of the high watermarks."),
     long("replica.lag.time.max.ms")
         .default("30000")
-        .obeyed(|c: &mut Config, v| put(&mut c.replication.max_lag, wait(v)))
-        .doc("The time after which a replica that hasn't caught up with its leader is no longer in sync."),
+        .obeyed(|c: &mut Config, v| {
+            c.replication.drops_stuck_followers = false;
+            put(&mut c.replication.max_lag, wait(v))
+        })
+        .doc("The time after which a replica that hasn't caught up is out of sync. Unless set, a stuck one is after 7 s."),
     text("replica.selector.class")
         .obeyed(|c: &mut Config, v| put(&mut c.replication.reads_from_closest, selector(v)))
         .doc("The way to choose the replica from which a consumer reads. Without it, consumers read from the leader."),

@@ -106,8 +106,6 @@ fn brokers_connect_to_each_other_at_the_listener_that_the_keys_select() {
     ] {
         assert_eq!(load(&format!("{listeners}{keys}\n")).listener_between_brokers, name, "{keys}");
     }
-    let (_, warnings) = load_with("inter.broker.listener.name=IN\n", StartupConfigSources::default()).unwrap();
-    assert_eq!(warnings, ["inter.broker.listener.name=IN: no listener has this name, so brokers use PLAINTEXT"]);
     let only_encrypted = load("listeners=SSL://:9093\n");
     assert_eq!(
         (only_encrypted.listener_between_brokers.as_str(), only_encrypted.named_protocol),

@@ -13,7 +13,8 @@ use crate::decide::leadership::partition_change::{PartitionChangeRules, TopicRep
 use crate::decide::leadership::{elections, eligible_leaders};
 use crate::features::METADATA_VERSION;
 use crate::records::{
-    BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, UnregisterBrokerRecord,
+    BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, RemovedLogDirsRecord,
+    UnregisterBrokerRecord,
 };
 use crate::{Broker, ConfigResource, Image, Record, Refusal, reserved_directory_ids};
 
@@ -197,6 +198,9 @@ fn check_log_dirs(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal>
     if distinct.len() != intent.log_dirs.len() {
         return refuse("Duplicate directory ID in request");
     }
+    if let Some(dir) = intent.log_dirs.iter().find(|dir| image.is_removed_log_dir(**dir)) {
+        return refuse(&format!("Directory {dir} belongs to a broker that was removed"));
+    }
     // A directory id that another broker has shows a copied data directory.
     for other in image.brokers().filter(|other| other.id != intent.id) {
         if let Some(dir) = other.log_dirs.iter().find(|dir| distinct.contains(dir)) {
@@ -297,7 +301,10 @@ pub(crate) fn unregister(image: &Image, intent: &UnregisterBroker) -> Result<Con
     let cordon = image.broker_configs(id).and_then(|configs| configs.value(CORDONED));
     let uncordon = cordon.map(|_| ConfigRecord::new(&ConfigResource::Broker(id), CORDONED, None).into());
     let record = UnregisterBrokerRecord { broker_id: id, broker_epoch: broker.epoch };
-    Ok(ControllerDecision { records: uncordon.into_iter().chain([record.into()]).collect(), reply: () })
+    // A broker that still runs registers again, and one of Apache Kafka may do so after a restart, as it would there.
+    let is_final = broker.fenced && broker.is_self_healing();
+    let shut_out = is_final.then(|| RemovedLogDirsRecord { log_dirs: broker.log_dirs.to_vec() }.into());
+    Ok(ControllerDecision { records: uncordon.into_iter().chain([record.into()]).chain(shut_out).collect(), reply: () })
 }
 
 /// Returns the record that changes the registration of `broker` as `set` says.

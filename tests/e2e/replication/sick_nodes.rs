@@ -1,0 +1,116 @@
+//! Tests of nodes that run but can't do all their work, and of what probes, metrics and logs say about them.
+
+use rustix::process::Signal;
+
+use super::failure_detection::ENDLESS_SESSION;
+use super::{Nodes, signal};
+use crate::batch::{self, Identity, Record};
+use crate::calls::{PRODUCE, base_offset, produce_request};
+use crate::cluster::ended;
+use crate::harness::{Broker, unique};
+use crate::operations::http::{address_in, get, observed, scrape};
+use crate::raw::{Connection, framed};
+use crate::request_cost::strace::{Tracer, require_strace};
+
+const METRICS: [&str; 2] = ["--metrics", "127.0.0.1:0"];
+
+/// Returns the address of a node's metrics, which is another one after each start.
+fn endpoint(node: &Broker) -> String {
+    node.stderr().lines().rev().find_map(address_in).expect("the node logs the address")
+}
+
+fn one_record() -> Vec<u8> {
+    batch::encode(Identity::NONE, &[Record::of("one")])
+}
+
+#[track_caller]
+fn assert_logged(node: &Broker, parts: &[&str]) {
+    let is_logged = || node.stderr().lines().any(|line| parts.iter().all(|part| line.contains(part)));
+    assert_eventually!(is_logged(), "no line has {parts:?}");
+}
+
+/// No session ends, so only the leader can take the follower out. By its lag that would take 30 s.
+#[test]
+fn a_follower_that_copies_nothing_leaves_early_and_the_log_says_so() {
+    let nodes = Nodes::start_with(3, &ENDLESS_SESSION);
+    let topic = unique("stuck");
+    let mut connection = Connection::open(nodes.node(1));
+    connection.create_topic_on(&topic, &[1, 2, 3], &[]);
+    nodes.ottla(&["produce", &topic], "before\n");
+    signal(nodes.node(3), Signal::STOP);
+    let request = produce_request(&topic, 0, one_record()).with_timeout_ms(25_000);
+    assert_eq!(base_offset(&connection.call(PRODUCE, &request)), Ok(1));
+    signal(nodes.node(3), Signal::CONT);
+    nodes.ottla(&["topic", "alter", &topic, "--set", "retention.ms=86400000"], "");
+
+    let (partition, leader) = (format!("{topic}-0"), nodes.node(1));
+    assert_logged(leader, &["created topics", &topic]);
+    assert_logged(leader, &["a follower has copied nothing", "broker=3"]);
+    assert_logged(leader, &["node 3 is no longer in sync in", &partition, "the leader, node 1"]);
+    assert_logged(leader, &["node 3 is in sync in", &partition]);
+    assert_logged(leader, &[&format!("retention.ms=86400000 of topic {topic}")]);
+}
+
+#[test]
+fn a_restarted_node_is_ready_only_when_its_replicas_are_in_sync() {
+    let mut nodes = Nodes::start_with(3, &METRICS);
+    let (topic, alone) = (unique("behind"), unique("alone"));
+    let mut connection = Connection::open(nodes.node(1));
+    connection.create_topic_on(&topic, &[1, 2, 3], &[("leader.replication.throttled.replicas", "*")]);
+    Connection::open(nodes.node(3)).create_topic_on(&alone, &[3], &[]);
+    let throttle = |nodes: &Nodes, change: [&str; 2]| {
+        nodes.ottla(&[&["config", "alter", "--broker-defaults"], &change[..]].concat(), "");
+    };
+    throttle(&nodes, ["--set", "leader.replication.throttled.rate=1"]);
+    nodes.node_mut(3).kill();
+    // No running node has a replica of that partition.
+    let leaderless = || scrape(&endpoint(nodes.node(1))).value("ottla_leaderless_partitions", &[]);
+    assert_eventually!(leaderless() == Some(1.0), "nobody counts the partition");
+    nodes.ottla(&["produce", &topic], &format!("{}\n", "x".repeat(99_999)).repeat(30));
+
+    nodes.node_mut(3).start_again_there();
+    assert_logged(nodes.node(1), &["registered nodes: 3", "node 3 has started after a crash"]);
+    let address = endpoint(nodes.node(3));
+    let (status, reason) = get(&address, "/ready");
+    assert!(status == 503 && reason.contains("catching up: 1 of"), "{status} {reason}");
+    assert_eventually!(scrape(&address).value("ottla_ready", &[]) == Some(1.0), "the metric waits, too");
+    throttle(&nodes, ["--unset", "leader.replication.throttled.rate"]);
+    assert_eventually!(get(&address, "/ready").0 == 200, "the node is not ready");
+}
+
+/// Returns a broker with one record in the topic `t`, its endpoint, and a tracer that injects `fault` into writes of
+/// the segment.
+fn with_faulty_segment(fault: &str) -> (Broker, String, Tracer) {
+    require_strace();
+    // Side loops make all writes, so that the common ones go on.
+    let (broker, address) = observed(&["--set", "ottla.slow.disk.ms=0"]);
+    let mut connection = Connection::open(&broker);
+    connection.create_topic("t", 1);
+    connection.produce("t", 0, one_record()).unwrap();
+    let segment = broker.partition_dir("t", 0).join("00000000000000000000.log");
+    let inject = format!("inject=pwritev:{fault}");
+    let tracer = Tracer::attach_with(&broker, &["-P", segment.to_str().unwrap(), "-e", &inject]);
+    (broker, address, tracer)
+}
+
+#[test(needs_tools)]
+fn a_node_whose_disks_have_all_failed_asks_for_a_restart() {
+    let (broker, address, _tracer) = with_faulty_segment("error=EIO");
+    assert_eq!(get(&address, "/health").0, 200);
+    Connection::open(&broker).produce("t", 0, one_record()).unwrap_err();
+    let (status, reason) = get(&address, "/health");
+    assert!(status == 503 && reason.contains("all log directories have failed"), "{status} {reason}");
+}
+
+#[test(needs_tools)]
+fn a_disk_that_hangs_is_named_by_the_probe_and_by_the_check() {
+    let (broker, address, tracer) = with_faulty_segment("delay_enter=600s");
+    let mut producer = Connection::open(&broker);
+    producer.send(&framed(PRODUCE, 1, &produce_request("t", 0, one_record()))).unwrap();
+    let named = format!("with {} hangs", broker.data_dir().display());
+    assert_eventually!(get(&address, "/ready").1.contains(&named), "the probe doesn't name the disk");
+    let (code, said) = ended(&broker, &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains(&format!("the disk of node 1 {named}")), "{said}");
+    drop(tracer.finish());
+    assert_eventually!(get(&address, "/ready").0 == 200, "the finding outlasts its cause");
+}
