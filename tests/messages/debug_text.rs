@@ -54,7 +54,7 @@ const OUR_FIELDS: [&str; 17] = [
 
 /// More fields that only `wire` has, each after the beginning of the names of its messages, because other messages have
 /// fields of the same name.
-const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 11] = [
+const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 12] = [
     ("AllocateProducerIdsRequest", ", schema_id: -1"),
     ("AllocateProducerIdsResponse", ", previous_schema_id: -1"),
     ("ApiVersionsRequest", ", cluster_id: None, node_id: -1"),
@@ -66,6 +66,7 @@ const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 11] = [
     ("ShareFetchRequest", ", share_acquire_mode: 0, is_renew_ack: false"),
     ("TxnOffsetCommit", ", topic_id: Uuid(AAAAAAAAAAAAAAAAAAAAAA)"),
     ("WriteShareGroupStateRequest", ", delivery_complete_count: -1"),
+    ("WriteTxnMarkersRequest", ", base_timestamp: -1"),
 ];
 
 /// The names of the fields that contain bytes other than record data, such as `metadata`.

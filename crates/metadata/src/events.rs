@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use record::BrokerId;
 
+use crate::balance::marks;
+use crate::decide::ElectionType;
 use crate::records::{BrokerRegistrationChangeRecord, ConfigRecord, PartitionChangeRecord};
 use crate::{ConfigResource, Image, MetadataOp, Record};
 
@@ -23,12 +25,19 @@ pub fn describe(image: &Image, records: &[Record]) -> Vec<String> {
     for record in records {
         match record {
             Record::Topic(topic) => changes.add("created topics", || topic.name.to_string()),
+            Record::RemoveTopic(removed) => {
+                if let Some(topic) = image.topic_by_id(removed.topic_id) {
+                    changes.add("deleted topics", || topic.name.to_string());
+                }
+            }
             Record::Partition(new) => {
                 if let Some(topic) = image.topic_by_id(new.topic_id) {
                     changes.add("added partitions", || format!("{}-{}", topic.name, new.partition_id));
                 }
             }
             Record::PartitionChange(change) => changes.add_partition(image, change),
+            // The balancer keeps its state in configs of a node that doesn't exist.
+            Record::Config(config) if config.resource() == Some(ConfigResource::Broker(marks::OWNER)) => {}
             Record::Config(config) => changes.add("changed configs", || config_change(config)),
             Record::RegisterBroker(broker) => changes.add("registered nodes", || broker.broker_id.to_string()),
             Record::UnregisterBroker(broker) => changes.add("removed nodes", || broker.broker_id.to_string()),
@@ -63,6 +72,10 @@ pub fn cause(image: &Image, intent: &MetadataOp) -> String {
         MetadataOp::ReportLogDirs(report) => format!("node {} has reported on its log directories", report.broker),
         MetadataOp::RecoverPartitions(_) => "the logs of the replicas were compared".to_owned(),
         MetadataOp::BalanceLeaders(_) => "the controller elects missing and preferred leaders".to_owned(),
+        MetadataOp::ElectLeaders(wanted) if wanted.election_type == ElectionType::Preferred => {
+            "the preferred leader is in sync".to_owned()
+        }
+        MetadataOp::CopyTopic(copy) => if copy.is_undelete { "an undelete" } else { "a fork" }.to_owned(),
         MetadataOp::RaiseReplication(_) => "the cluster has grown".to_owned(),
         _ => "a request".to_owned(),
     }

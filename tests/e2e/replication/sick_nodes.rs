@@ -49,6 +49,8 @@ fn a_follower_that_copies_nothing_leaves_early_and_the_log_says_so() {
     assert_logged(leader, &["node 3 is no longer in sync in", &partition, "the leader, node 1"]);
     assert_logged(leader, &["node 3 is in sync in", &partition]);
     assert_logged(leader, &[&format!("retention.ms=86400000 of topic {topic}")]);
+    nodes.ottla(&["topic", "delete", &topic], "");
+    assert_logged(leader, &["deleted topics", &topic]);
 }
 
 #[test]

@@ -29,7 +29,8 @@ structs! {
 
     write_txn_markers::WriteTxnMarkersRequest<'static> { markers }
     write_txn_markers::WritableTxnMarker<'static> {
-        producer_id, producer_epoch, transaction_result, topics, coordinator_epoch, transaction_version,
+        producer_id, producer_epoch, transaction_result, topics, coordinator_epoch, transaction_version;
+        base_timestamp = -1
     }
     write_txn_markers::WritableTxnMarkerTopic<'static> { name, partition_indexes }
     write_txn_markers::WriteTxnMarkersResponse<'static> { markers }

@@ -219,8 +219,8 @@ fn rewind_groups(copy: &mut TopicCopy) {
     copy.held = None;
 }
 
-/// Returns the end of the batches of `partition` before the first one from `floor` on that is later than `until`; `None`
-/// if there is no such batch. `read` returns the content of a data file.
+/// Returns the end of the batches of `partition` before the first one from `floor` on that is later than `until`;
+/// `None` if there is no such batch. `read` returns the content of a data file.
 fn end_before_later_batch(
     partition: &PartitionCopy,
     floor: Offset,

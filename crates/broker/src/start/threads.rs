@@ -313,8 +313,9 @@ fn isr_updates(
     published: &Arc<ArcSwap<View>>,
     clock: &Clock,
 ) -> IsrUpdateContext {
-    let config::ReplicationConfig { max_lag, drops_stuck_followers, .. } = config.replication;
-    IsrUpdateContext { queue, published: Arc::clone(published), max_lag, drops_stuck_followers, clock: clock.clone() }
+    let config::ReplicationConfig { max_lag, drops_stuck_followers, max_wait, .. } = config.replication;
+    let (published, clock) = (Arc::clone(published), clock.clone());
+    IsrUpdateContext { queue, published, max_lag, drops_stuck_followers, max_wait, clock }
 }
 
 /// Returns the number of log files that may be open: five eighths of the process's file descriptors. The rest is for

@@ -244,6 +244,7 @@ impl Admin {
             topics: vec![topic].into(),
             coordinator_epoch: open.coordinator_epoch.max(0),
             transaction_version: 0,
+            base_timestamp: -1,
         };
         let request = WriteTxnMarkersRequest { markers: vec![marker].into() };
         let frame = self.client.broker_connection(leader).await?.call(&request).await?;

@@ -248,6 +248,7 @@ mod tests {
                 published,
                 max_lag: Duration::from_secs(30),
                 drops_stuck_followers: true,
+                max_wait: Duration::ZERO,
                 clock,
             },
         };

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use backup::{BackupError, CopyOptions, CopyReport, Lack, Manifest, Part, Progress, PruneTarget, Pruning, TopicCopy};
 use client::Admin;
-use host::Disk;
+use host::{Clock, Disk};
 use record::Timestamp;
 use serde_json::{Value, json};
 use tooling::formatting::{count, plural, size, time};
@@ -86,7 +86,7 @@ Examples:
         /// Remove this copy instead, as NAME or NAME@RUN from `ottla backup list`; may be repeated
         #[arg(short, long, value_name = "COPY")]
         topic: Vec<String>,
-        /// Remove the records before this time instead, also if the cluster has them; compacted topics keep theirs
+        /// Remove the files with only older records instead, also if the cluster has them; not of compacted topics
         #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with_all = ["topic", "runs_before"])]
         records_before: Option<Timestamp>,
         /// Remove the offsets, users and ACLs of the runs before this time instead, which `restore --until` needs
@@ -247,6 +247,12 @@ async fn verify(dir: PathBuf, output: OutputFormat) -> Result<(), CommandError> 
 }
 
 fn prune(dir: &Path, target: &PruneTarget, execute: bool, output: OutputFormat) -> Result<(), CommandError> {
+    if let PruneTarget::RecordsBefore(before) = target
+        && before.0 > Clock::real().now_ms()
+    {
+        let text = format!("--records-before {} lies in the future, and would remove all records", time(*before));
+        return Err(CommandError::usage(text));
+    }
     let pruning = Pruning::prepare(&Disk::real(), dir, target)?;
     if execute {
         pruning.execute()?;
@@ -266,6 +272,11 @@ fn prune(dir: &Path, target: &PruneTarget, execute: bool, output: OutputFormat) 
             &format!("{label}: {what}, {}", size(*bytes)),
             &json!({"type": "topic", "label": label, "bytes": bytes}),
         )?;
+    }
+    if matches!(target, PruneTarget::RecordsBefore(_)) && !pruning.losses.is_empty() {
+        let text =
+            "later runs don't copy these records again, even if the cluster has them; `--topic NAME --anew` does";
+        warn(text, output)?;
     }
     let freed = size(pruning.freed_bytes);
     let text = if execute { format!("freed {freed}") } else { format!("nothing was changed; --execute frees {freed}") };

@@ -179,7 +179,13 @@ fn an_offset_for_an_ended_transaction_is_refused() {
         let marker = TransactionMarker { result, coordinator_epoch: 0 };
         fixture
             .shard
-            .end_transaction(&TransactionEnd { producer_id, producer_epoch, marker, has_own_epoch: true })
+            .end_transaction(&TransactionEnd {
+                producer_id,
+                producer_epoch,
+                marker,
+                has_own_epoch: true,
+                base_timestamp: Timestamp::NONE,
+            })
             .unwrap();
     };
     assert_eq!(commit(0, 3), Err(ErrorCode::INVALID_TXN_STATE), "nobody has asked the coordinator");

@@ -58,15 +58,19 @@ impl TransactionCompletion {
         if self.wait_for_decision().await.is_err() {
             return;
         }
-        let DecidedTransaction { producer, result, has_own_epoch, .. } = self.ending;
+        let DecidedTransaction { producer, result, has_own_epoch, started_at, .. } = self.ending;
         // Partitions refuse a marker whose coordinator epoch is older than the last one, which fences a former
         // coordinator.
         let coordinator_epoch = self.shard.partition().leader_epoch().0;
+        // By this time a restore finds the markers of one commit. It is before the start, so that it differs from the
+        // time of each marker.
+        let needs_base = result == TransactionResult::Commit && !has_own_epoch && started_at.0 > 0;
         let end = TransactionEnd {
             producer_id: producer.id,
             producer_epoch: producer.epoch,
             marker: TransactionMarker { result, coordinator_epoch },
             has_own_epoch,
+            base_timestamp: if needs_base { Timestamp(started_at.0 - 1) } else { Timestamp::NONE },
         };
         let (mut left, mut pause) = (self.ending.partitions.clone(), PAUSE);
         loop {
@@ -166,6 +170,7 @@ impl TransactionCompletion {
                 topics: topics.collect(),
                 coordinator_epoch: end.marker.coordinator_epoch,
                 transaction_version: if end.has_own_epoch { 2 } else { 0 },
+                base_timestamp: end.base_timestamp.0,
             };
             let request = WriteTxnMarkersRequest { markers: vec![marker].into() };
             let response = coordinators.marker_connections.of(end.producer_id).call(leader, &request).await;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use record::{ProducerEpoch, ProducerId, TransactionResult};
+use record::{ProducerEpoch, ProducerId, Timestamp, TransactionResult};
 use wire::ErrorCode;
 
 use super::add_partitions::TransactionalProducerIdentity;
@@ -21,6 +21,8 @@ pub struct DecidedTransaction {
     pub result: TransactionResult,
     /// `true` if the transaction has an epoch of its own (KIP-890).
     pub has_own_epoch: bool,
+    /// The time at which the transaction began.
+    pub started_at: Timestamp,
     /// The partitions that have no marker yet.
     pub partitions: TransactionPartitions,
 }
@@ -147,6 +149,7 @@ impl TransactionalIdStates {
             producer: transaction.identity(),
             result: transaction.state.result(),
             has_own_epoch: transaction.has_own_epoch,
+            started_at: Timestamp(transaction.started_at),
             partitions: transaction.partitions.clone(),
         })
     }

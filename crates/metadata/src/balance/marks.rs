@@ -24,7 +24,7 @@ use crate::records::ConfigRecord;
 use crate::{ConfigResource, Image, Record};
 
 /// The broker whose configs are the marks. A node without a broker looks for its own configs under -1.
-const OWNER: BrokerId = BrokerId(-2);
+pub(crate) const OWNER: BrokerId = BrokerId(-2);
 const FOUNDED: &str = "balancer.founded";
 const PAUSED: &str = "balancer.paused";
 const REPORTS: &str = "balancer.reports";

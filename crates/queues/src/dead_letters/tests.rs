@@ -113,8 +113,13 @@ fn deleted_and_damaged_records_get_letters_without_a_copy_and_markers_get_none()
     *damaged.last_mut().unwrap() ^= 1;
     let source = partition(&[batch(Compression::None, &[b"expired"]), compacted, damaged]);
     let marker = TransactionMarker { result: TransactionResult::Abort, coordinator_epoch: 0 };
-    let end =
-        TransactionEnd { producer_id: ProducerId(1), producer_epoch: ProducerEpoch(0), marker, has_own_epoch: false };
+    let end = TransactionEnd {
+        producer_id: ProducerId(1),
+        producer_epoch: ProducerEpoch(0),
+        marker,
+        has_own_epoch: false,
+        base_timestamp: Timestamp::NONE,
+    };
     source.end_transaction(&end, NOW).unwrap();
     source.advance_start(Offset(1), &source.retention()).unwrap();
     let expected = ["0 deleted", "1 1", "2 deleted", "3 3", "4 deleted", "5 unreadable", "7 deleted"];

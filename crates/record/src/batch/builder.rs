@@ -63,6 +63,13 @@ impl BatchBuilder {
         self
     }
 
+    /// Sets the time from which the timestamps of the records are counted, instead of that of the first record.
+    pub(super) fn base_timestamp(&mut self, base: Timestamp) -> &mut Self {
+        assert!(self.record_count == 0, "the records so far are counted from another time");
+        self.base_timestamp = base;
+        self
+    }
+
     /// Appends one record to the batch.
     ///
     /// # Panics
@@ -137,7 +144,7 @@ impl BatchBuilder {
 
     fn see_timestamp(&mut self, timestamp: Timestamp) {
         if self.record_count == 0 {
-            self.base_timestamp = timestamp;
+            self.base_timestamp = if self.base_timestamp == Timestamp::NONE { timestamp } else { self.base_timestamp };
             self.max_timestamp = timestamp;
         }
         self.max_timestamp = self.max_timestamp.max(timestamp);

@@ -1,7 +1,8 @@
 //! Transaction markers: the control batches that end the transaction of a producer in a partition (KIP-98).
 //!
 //! A marker is one record. Its key has a version and the type, its value a version and the epoch of the coordinator
-//! that wrote it.
+//! that wrote it. Nothing in Kafka's markers says which of them belong to one transaction, unless each transaction has
+//! an epoch of its own (KIP-890). Ottla gives the others a common base timestamp, which no reader sees.
 
 use super::Batch;
 use super::builder::BatchBuilder;
@@ -37,8 +38,13 @@ const LIMITS: DecompressionLimits =
 impl TransactionMarker {
     /// Returns the control batch that ends the transaction of the producer `id` in `epoch`.
     pub fn to_batch(self, id: ProducerId, epoch: ProducerEpoch, now: Timestamp) -> Vec<u8> {
+        self.to_batch_from(Timestamp::NONE, id, epoch, now)
+    }
+
+    /// Returns the same batch with the base timestamp `base`, unless that is [`Timestamp::NONE`].
+    pub fn to_batch_from(self, base: Timestamp, id: ProducerId, epoch: ProducerEpoch, now: Timestamp) -> Vec<u8> {
         let mut builder = BatchBuilder::new(Compression::None);
-        builder.producer(id, epoch, -1).transactional(true);
+        builder.producer(id, epoch, -1).transactional(true).base_timestamp(base);
         self.add_to(&mut builder, now);
         builder.build()
     }
@@ -90,6 +96,18 @@ mod tests {
                 (ProducerId(9), ProducerEpoch(3), -1)
             );
             assert_eq!(TransactionMarker::read(&batch), Some(marker));
+        }
+    }
+
+    #[test]
+    fn the_base_timestamp_does_not_change_the_time_of_a_marker() {
+        let marker = TransactionMarker { result: TransactionResult::Commit, coordinator_epoch: 7 };
+        for base in [Timestamp(5), Timestamp(9_000)] {
+            let bytes = marker.to_batch_from(base, ProducerId(9), ProducerEpoch(3), Timestamp(1_000));
+            let (batch, mut scratch) = (Batch::parse(&bytes).unwrap(), Vec::new());
+            let time = batch.records(&LIMITS, &mut scratch).unwrap().next().unwrap().unwrap().timestamp;
+            assert_eq!((batch.header().base_timestamp, batch.header().max_timestamp), (base, time));
+            assert_eq!(time, Timestamp(1_000));
         }
     }
 

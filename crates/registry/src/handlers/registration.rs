@@ -6,12 +6,12 @@ use super::call::{Call, Decision, NewId};
 use super::compatibility::conflicts;
 use super::import::import;
 use super::new_version::{add, existing, free_guid, next_number};
+use super::parsing;
 use super::policy::{self, Config, IMPORT};
 use super::proposal::{Parsed, Proposal};
 use super::search::{Among, Comparison, Outcome, search};
 use crate::content::Content;
 use crate::contexts::DEFAULT_CONTEXT;
-use crate::guid::Guid;
 use crate::response::{Code, Response};
 use crate::state::StoredSchema;
 
@@ -69,17 +69,20 @@ fn add_version(call: &Call<'_>, config: &Config, proposal: &Proposal, mut new: P
         return Ok(add(call, number, known.id, known.guid, &known.content));
     }
     let (next, digest) = (call.subjects.highest_id().checked_add(1), new.content.digest());
-    let id = next.unwrap_or_else(|| id_by_digest(call, digest));
+    let id = next.unwrap_or_else(|| id_by_digest(call, &new.content));
     let added = add(call, number, id, free_guid(call, digest, id, &new.content), &new.content);
     Ok(Decision { new_id: next.map(NewId::Next), ..added })
 }
 
 /// Returns an id for a registry that has no next one, because the highest possible id was imported. Nothing says which
 /// lower ids deleted schemas have had, so the digest picks one of the 2^30 ids that counting never reaches.
-fn id_by_digest(call: &Call<'_>, digest: Guid) -> i32 {
+fn id_by_digest(call: &Call<'_>, content: &Content) -> i32 {
     const FIRST: i32 = 1 << 30;
-    let [a, b, c, d, ..] = digest.0;
-    let picked = FIRST | (i32::from_be_bytes([a, b, c, d]) & i32::MAX);
+    let [a, b, c, d, ..] = content.digest().0;
+    // The digest has only the names of referenced versions, which a permanent deletion frees for other schemas.
+    let targets = content.references.iter().flat_map(|one| parsing::target(call.subjects, call.subject, one, content));
+    let mixed = targets.fold(i32::from_be_bytes([a, b, c, d]), |mixed, target| mixed.wrapping_mul(31) ^ target.id());
+    let picked = FIRST | (mixed & i32::MAX);
     let is_free = |id: &i32| call.subjects.uses(DEFAULT_CONTEXT, *id).next().is_none();
     (picked..i32::MAX).chain(FIRST..picked).find(is_free).expect("no registry has room for 2^30 schemas")
 }

@@ -369,6 +369,16 @@ fn an_import_keeps_ids_versions_and_guids() {
     // The highest possible id is given, and new schemas still get ids of their own.
     let ids = ["x", "y"].map(|name| fixture.register(name, record(name)));
     assert!(ids[0] != ids[1] && ids.iter().all(|id| *id >= 1 << 30), "{ids:?}");
+    let outer_ids = ["int", "string"].map(|kind| {
+        let text = format!(r#"{{"type":"record","name":"I","fields":[{{"name":"f","type":"{kind}"}}]}}"#);
+        fixture.register("inner", json!({"schema": text}));
+        let id = fixture.register("outer", referrer("O", "I", "inner"));
+        for path in ["outer", "outer?permanent=true", "inner", "inner?permanent=true"] {
+            fixture.delete(&format!("/subjects/{path}"));
+        }
+        id
+    });
+    assert_ne!(outer_ids[0], outer_ids[1], "the same text refers to another schema");
 }
 
 #[test]

@@ -31,6 +31,10 @@ impl SharePartition {
 
     /// Gives the members the records of `locks` again, as far as those are still unfinished.
     pub fn restore_locks(&mut self, locks: Locks) {
+        // The write of an earlier delivery may not have been made. A store without it would look like a reset.
+        if locks.0.iter().any(|held| held.delivery_count > 1) {
+            self.writes.note_whole_state();
+        }
         for held in locks.0 {
             if self.end < held.offsets.end {
                 self.runs.insert(Run::available(self.end..held.offsets.end, 0));

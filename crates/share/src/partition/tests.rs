@@ -68,6 +68,19 @@ fn locks_pass_to_a_share_partition_that_is_loaded_anew() {
 }
 
 #[test]
+fn a_passed_lock_whose_delivery_count_was_never_stored_is_no_sign_of_a_reset() {
+    let mut queue = TestQueue::new(defaults(), &[1]);
+    queue.fetch("leaves", 1);
+    queue.records.release_all("leaves", queue.now);
+    assert_eq!(queue.fetch("holds", 1), [(0, 0, 2)]);
+    let locks = queue.records.locks();
+    queue.reload();
+    queue.records.restore_locks(locks);
+    queue.store_all();
+    assert!(queue.records.agrees_with(Offset(0), &queue.store.batches()));
+}
+
+#[test]
 fn a_lock_ends_unless_it_is_renewed() {
     let mut queue = TestQueue::new(defaults(), &[4]);
     queue.fetch("a", 4);

@@ -39,7 +39,7 @@ impl Log {
         now: Timestamp,
     ) -> Result<Offset, EndTransactionError> {
         self.producers.check_end(end)?;
-        let bytes = end.marker.to_batch(end.producer_id, end.producer_epoch, now);
+        let bytes = end.marker.to_batch_from(end.base_timestamp, end.producer_id, end.producer_epoch, now);
         let batch = ProducedBatch::of_broker(&Batch::parse(&bytes).expect("the batch was just built"));
         // A repeated marker says nothing about the next transaction, which may be about to begin.
         let ended = if end.has_own_epoch { ProducerEpoch(end.producer_epoch.0 - 1) } else { end.producer_epoch };

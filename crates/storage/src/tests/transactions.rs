@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use host::SimDisk;
 use host::sim::PowerLossOutcome;
 use proptest::prelude::*;
-use record::{ProducerEpoch, ProducerId, ReplicatedBatches, TransactionMarker, TransactionResult};
+use record::{ProducerEpoch, ProducerId, ReplicatedBatches, Timestamp, TransactionMarker, TransactionResult};
 
 use super::support::*;
 use crate::producers::SequenceError;
@@ -25,7 +25,13 @@ pub(crate) fn transactional(id: i64, sequence: i32) -> Vec<u8> {
 
 pub(crate) fn end(id: i64, result: TransactionResult) -> TransactionEnd {
     let marker = TransactionMarker { result, coordinator_epoch: 3 };
-    TransactionEnd { producer_id: ProducerId(id), producer_epoch: ProducerEpoch(0), marker, has_own_epoch: false }
+    TransactionEnd {
+        producer_id: ProducerId(id),
+        producer_epoch: ProducerEpoch(0),
+        marker,
+        has_own_epoch: false,
+        base_timestamp: Timestamp::NONE,
+    }
 }
 
 /// Lets a producer begin a transaction, as the broker does after it has asked the coordinator.
@@ -217,7 +223,8 @@ fn a_repeated_marker_does_not_stop_the_next_transaction() {
     append(&mut log, &[transactional(1, 0)]);
     let marker = TransactionMarker { result: TransactionResult::Commit, coordinator_epoch: 3 };
     let (producer_id, producer_epoch) = (ProducerId(1), ProducerEpoch(1));
-    let end = TransactionEnd { producer_id, producer_epoch, marker, has_own_epoch: true };
+    let end =
+        TransactionEnd { producer_id, producer_epoch, marker, has_own_epoch: true, base_timestamp: Timestamp::NONE };
     log.end_transaction(&end, EPOCH, NOW).unwrap();
     let next = log.begin_verification(producer_id, producer_epoch, 0, NOW).unwrap().unwrap();
     log.end_transaction(&end, EPOCH, NOW).unwrap();

@@ -1,6 +1,6 @@
 //! The end of a transaction, as its coordinator sends it to the partitions.
 
-use record::{ProducerEpoch, ProducerId, TransactionMarker};
+use record::{ProducerEpoch, ProducerId, Timestamp, TransactionMarker};
 
 /// The end of a producer's transaction, as its coordinator has decided it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,6 +13,8 @@ pub struct TransactionEnd {
     pub marker: TransactionMarker,
     /// `true` in version 2 of transactions, in which each transaction has an epoch of its own (KIP-890).
     pub has_own_epoch: bool,
+    /// The base timestamp that all markers of the transaction get; [`Timestamp::NONE`] if they have none in common.
+    pub base_timestamp: Timestamp,
 }
 
 /// The reason why the end of a transaction is too late for a log.

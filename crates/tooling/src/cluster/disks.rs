@@ -44,8 +44,8 @@ impl NodeDisks {
         self.dirs.iter().flatten().flatten().filter_map(|dir| finding(self.node, dir)).chain(self.silence())
     }
 
-    /// Returns the finding for a broker that has told its status, but not its disks. This request goes to the advertised
-    /// address, while that for the status may go to a bootstrap address.
+    /// Returns the finding for a broker that has told its status, but not its disks. This request goes to the
+    /// advertised address, while that for the status may go to a bootstrap address.
     fn silence(&self) -> Option<Finding> {
         let node = self.node;
         let (text, remedy) = match &self.dirs {

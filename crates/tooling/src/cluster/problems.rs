@@ -22,7 +22,7 @@ pub fn of_nodes(nodes: &[NodeSummary], voters: usize) -> Vec<Finding> {
     let absent =
         nodes.iter().filter(is_absent).filter(|node| node.role.is_some_and(|role| role.contains("controller")));
     if voters > 2 && voters.checked_sub(absent.count()) == Some(voters / 2 + 1) {
-        let text = format!("only {} of {voters} controllers run", voters / 2 + 1);
+        let text = format!("only {} of {voters} controllers are known to run", voters / 2 + 1);
         problems.push(Finding::warning(Cluster, text, "one more failure ends the quorum"));
     }
     if voters == 2 {
@@ -51,7 +51,7 @@ fn state(node: &NodeSummary) -> Option<Finding> {
         ),
         (NodeState::Silent, _) => (
             format!("node {id} doesn't answer at {address}"),
-            "check that it runs, and that this machine can reach it".to_owned(),
+            "check that it runs, that this machine can reach it, and its advertised.listeners".to_owned(),
         ),
         (NodeState::Running, 1..) if !node.has_partitions => (
             format!("node {id} is only a controller, but has {partitions} from its time as a broker"),
@@ -250,7 +250,7 @@ mod tests {
         assert_begin(&of_nodes(&nodes[..1], 1), &[]);
         assert_begin(&of_nodes(&nodes[..1], 2), &["the cluster has two controllers"]);
         let absent = NodeSummary { role: Some("controller"), ..NodeSummary::example(2, NodeState::Down, 0) };
-        assert_begin(&of_nodes(&[absent], 3), &["node 2 is down", "only 2 of 3 controllers run"]);
+        assert_begin(&of_nodes(&[absent], 3), &["node 2 is down", "only 2 of 3 controllers are known to run"]);
     }
 
     #[test]

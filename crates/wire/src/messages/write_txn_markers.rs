@@ -30,6 +30,9 @@ pub struct WritableTxnMarker<'a> {
     /// The version of the transaction: 2 if each transaction has an epoch of its own.
     #[kafka(versions = 2..)]
     pub transaction_version: i8,
+    /// The base timestamp that all markers of the transaction get; -1 for none. An extension of Ottla.
+    #[kafka(tag = 20000, default = -1)]
+    pub base_timestamp: i64,
 }
 
 /// The partitions of one topic that need a marker.

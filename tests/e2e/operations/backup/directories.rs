@@ -91,6 +91,8 @@ fn prune_works_on_a_full_disk() {
     assert_eq!(Connection::open(&broker).delete_records(2, "small", 0, 1), Ok(1));
     let (_, said) = failure(&broker, &["backup", &backup.path]);
     assert!(said.contains("--records-before"), "{said}");
+    let (_, said) = failure(&broker, &["backup", "prune", &backup.path, "--records-before", "2999-01-01", "--execute"]);
+    assert!(said.contains("lies in the future"), "{said}");
     let before = format!("@{}", now_ms() - 50_000);
     let pruned = objects(&broker, &["backup", "prune", &backup.path, "--records-before", &before, "--execute"]);
     assert_eq!(fields(&pruned, "topic", "label"), ["small@1"]);

@@ -10,8 +10,9 @@ use crate::cli::ottla;
 use crate::groups::member::committed;
 use crate::harness::Broker;
 use crate::raw::Connection;
+use crate::replication::Nodes;
 use crate::tools::output_of;
-use crate::transactions::writer::Writer;
+use crate::transactions::writer::{Writer, coordinator_of};
 
 /// Returns a time after all that has happened, and before all that will.
 fn moment() -> String {
@@ -132,6 +133,30 @@ fn until_brings_a_transaction_whole_or_not_at_all() {
     assert_eq!(fields(&plan, "warning", "text"), [""; 0]);
     backup.restore(&target, &["--topic", "debits", "--to", "all"]);
     assert_eq!(values(&target, "all"), ["half", "whole", "plain"]);
+}
+
+/// The markers are moments apart, like those of one commit. One is written by the coordinator, one by another node.
+#[test]
+fn until_tells_the_transactions_of_a_producer_apart() {
+    let (nodes, target, backup) = (Nodes::start(3), broker_with(&[]), Backup::new());
+    let coordinator = coordinator_of(&mut Connection::open(nodes.node(1)), "quick");
+    let other = coordinator % 3 + 1;
+    let open = |id: i32| Connection::open(nodes.node(id));
+    open(coordinator).create_topic_on("first", &[coordinator], &[]);
+    open(other).create_topic_on("second", &[other], &[]);
+    backup.copy(nodes.node(1), &[]);
+    let mut writer = Writer::with(open(coordinator), open(coordinator), "quick", 60_000);
+    writer.write_at(Some(now_ms()), "first", 0, &[Record::of("in time")]);
+    writer.commit();
+    let before_the_accident = moment();
+    writer.reconnect(open(coordinator), open(other));
+    writer.write_at(Some(now_ms() - 60_000), "second", 0, &[Record::of("too late")]);
+    writer.commit();
+    backup.copy(nodes.node(1), &[]);
+
+    let plan = backup.restore(&target, &["--until", &before_the_accident]);
+    assert_eq!((values(&target, "first"), values(&target, "second")), (vec!["in time".into()], vec![]));
+    assert_eq!(fields(&plan, "warning", "text"), [""; 0]);
 }
 
 #[test]

@@ -166,8 +166,13 @@ impl HostedLogs {
             }
             RecordContent::Keyed(KeyedRecord::Marker(producer_id, result)) => {
                 let marker = TransactionMarker { result, coordinator_epoch: 0 };
-                let end =
-                    TransactionEnd { producer_id, producer_epoch: ProducerEpoch(0), marker, has_own_epoch: false };
+                let end = TransactionEnd {
+                    producer_id,
+                    producer_epoch: ProducerEpoch(0),
+                    marker,
+                    has_own_epoch: false,
+                    base_timestamp: Timestamp::NONE,
+                };
                 return UnacknowledgedBatch::marker(partition, &end, now);
             }
         };

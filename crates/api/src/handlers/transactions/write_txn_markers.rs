@@ -98,6 +98,7 @@ fn end_of(marker: &WritableTxnMarker<'_>) -> TransactionEnd {
         producer_epoch: ProducerEpoch(marker.producer_epoch),
         marker: TransactionMarker { result, coordinator_epoch: marker.coordinator_epoch },
         has_own_epoch: marker.transaction_version >= 2,
+        base_timestamp: Timestamp(marker.base_timestamp),
     }
 }
 

@@ -38,6 +38,8 @@ pub struct IsrUpdateContext {
     pub max_lag: Duration,
     /// `true` if a follower that copies nothing at all leaves the in-sync sets before that time.
     pub drops_stuck_followers: bool,
+    /// The longest time that a follower's fetch waits for records (`replica.fetch.wait.max.ms`).
+    pub max_wait: Duration,
     /// The clock for these times.
     pub clock: Clock,
 }

@@ -16,7 +16,8 @@ use super::alter_partition::IsrUpdateContext;
 
 /// The time between two checks. Checks are counted instead of seconds, so a stall of this node counts as one.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The number of checks in a row without progress after which a follower is stuck.
+/// The number of checks in a row without progress after which a follower is stuck, beyond the time for which its
+/// fetch may wait for more records.
 const CHECKS_MAX: u32 = 6;
 
 /// A log directory of a follower's broker.
@@ -31,23 +32,27 @@ struct DirProgress {
     behind: Vec<Arc<Partition>>,
     /// The number of checks since they have had all records, or have got on.
     idle_checks: u32,
+    /// The number of checks since they have got on.
+    quiet_checks: u32,
 }
 
 /// Has stuck followers leave the in-sync sets, until the node stops.
 pub async fn watch(led: IsrUpdateContext) {
+    let checks_max = CHECKS_MAX.saturating_add(u32::try_from(led.max_wait.as_secs()).unwrap_or(u32::MAX));
     let mut before: HashMap<FollowerDir, DirProgress> = HashMap::new();
     loop {
         sleep(CHECK_INTERVAL).await;
         let partitions = led.all();
         let mut dirs = progress(&partitions, led.published.load().image());
         for (dir, now) in &mut dirs {
-            let unchanged = before.get(dir).filter(|then| then.ends == now.ends && !then.behind.is_empty());
-            now.idle_checks = unchanged.map_or(0, |then| then.idle_checks + 1);
+            let unchanged = before.get(dir).filter(|then| then.ends == now.ends);
+            now.quiet_checks = unchanged.map_or(0, |then| then.quiet_checks.saturating_add(1));
+            now.idle_checks = unchanged.filter(|then| !then.behind.is_empty()).map_or(0, |then| then.idle_checks + 1);
         }
-        let stuck = stuck(&dirs);
+        let stuck = stuck(&dirs, checks_max);
         // Followers can't copy from a node whose own disk hangs, and must stay in sync to take over from it.
         if !stuck.is_empty() && !partitions.iter().any(|partition| partition.dir().hangs()) {
-            stuck.into_iter().for_each(|dir| give_up_on(dir.0, &dirs[&dir].behind));
+            stuck.into_iter().for_each(|dir| give_up_on(dir.0, &dirs[&dir]));
         }
         before = dirs;
     }
@@ -69,23 +74,24 @@ fn progress(led: &[Arc<Partition>], image: &Image) -> HashMap<FollowerDir, DirPr
     dirs
 }
 
-/// Returns the directories that are stuck. Returns none if several brokers follow and none of them gets on, because the
-/// cause is then more likely on this node.
-fn stuck(dirs: &HashMap<FollowerDir, DirProgress>) -> Vec<FollowerDir> {
+/// Returns the directories that are stuck. Returns none if several brokers lack records and no follower gets on,
+/// because the cause is then more likely on this node.
+fn stuck(dirs: &HashMap<FollowerDir, DirProgress>, checks_max: u32) -> Vec<FollowerDir> {
     let idle_for = |checks: u32| dirs.iter().filter(move |(_, of)| of.idle_checks >= checks).map(|(dir, _)| *dir);
-    let brokers: HashSet<BrokerId> = dirs.keys().map(|(broker, _)| *broker).collect();
-    let is_general = brokers.len() > 1 && idle_for(CHECKS_MAX / 2).count() == dirs.len();
-    if is_general { Vec::new() } else { idle_for(CHECKS_MAX).collect() }
+    let brokers: HashSet<BrokerId> = idle_for(CHECKS_MAX / 2).map(|(broker, _)| broker).collect();
+    let is_general = brokers.len() > 1 && dirs.values().all(|of| of.quiet_checks >= CHECKS_MAX / 2);
+    if is_general { Vec::new() } else { idle_for(checks_max).collect() }
 }
 
-fn give_up_on(broker: BrokerId, behind: &[Arc<Partition>]) {
-    let partitions = behind.iter().filter(|partition| partition.give_up_on(broker)).count();
+fn give_up_on(broker: BrokerId, dir: &DirProgress) {
+    let partitions = dir.behind.iter().filter(|partition| partition.give_up_on(broker)).count();
     if partitions > 0 {
         tracing::warn!(
             broker = broker.0,
             partitions,
-            "a follower has copied nothing for {CHECKS_MAX} s and leaves the in-sync replicas; check its disk, and its \
-             link to this node"
+            "a follower has copied nothing for {} s and leaves the in-sync replicas; check its disk, and its link to \
+             this node",
+            dir.idle_checks
         );
     }
 }
@@ -95,15 +101,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_follower_is_stuck_only_beside_one_that_gets_on_or_alone() {
-        for (idle_checks, expected) in
-            [(&[6, 0][..], &[0][..]), (&[5, 0], &[]), (&[6], &[0]), (&[9, 9], &[]), (&[6, 3], &[])]
-        {
-            let dir = |(id, idle_checks): (i32, &u32)| {
-                ((BrokerId(id), None), DirProgress { idle_checks: *idle_checks, ..DirProgress::default() })
+    fn followers_are_stuck_unless_several_stand_still_and_none_gets_on() {
+        let (busy, quiet, idle) = ((0, 0), (0, 9), (6, 6));
+        for (checks, expected) in [
+            (&[idle, busy][..], &[0][..]),
+            (&[(5, 5), busy], &[]),
+            (&[idle], &[0]),
+            (&[idle, quiet], &[0]),
+            (&[idle, (3, 3)], &[]),
+            (&[idle, idle, quiet], &[]),
+            (&[idle, idle, busy], &[0, 1]),
+        ] {
+            let dir = |(id, &(idle_checks, quiet_checks))| {
+                ((BrokerId(id), None), DirProgress { idle_checks, quiet_checks, ..DirProgress::default() })
             };
-            let found = stuck(&(0..).zip(idle_checks).map(dir).collect());
-            assert_eq!(found.iter().map(|(broker, _)| broker.0).collect::<Vec<_>>(), expected, "{idle_checks:?}");
+            let found = stuck(&(0..).zip(checks).map(dir).collect(), CHECKS_MAX);
+            let mut brokers: Vec<i32> = found.iter().map(|(broker, _)| broker.0).collect();
+            brokers.sort_unstable();
+            assert_eq!(brokers, expected, "{checks:?}");
         }
     }
 }

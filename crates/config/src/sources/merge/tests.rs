@@ -121,7 +121,8 @@ fn providers_fill_placeholders_and_their_values_are_not_shown() {
     let described = format!("{:?}", ConfigLayers::new(&config, &Image::default()).broker());
     assert!(described.contains("broker.rack") && !described.contains("hunter2"));
     let warned = load(&[&PROVIDERS[..], &["KAFKA_INTER_BROKER_LISTENER_NAME=${env:OWN_WORD}"]].concat(), &[]).unwrap();
-    assert!(warned.warnings.len() == 1 && !warned.warnings[0].contains("hunter2"), "{:?}", warned.warnings);
+    let mistakes = warned.config.listener_mistakes;
+    assert!(mistakes.len() == 1 && !mistakes[0].contains("hunter2"), "{mistakes:?}");
 }
 
 #[test]

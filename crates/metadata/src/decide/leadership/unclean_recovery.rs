@@ -198,7 +198,7 @@ impl<'a> ReplicaLogComparison<'a> {
         Some(change)
     }
 
-    /// Returns whether an absent replica has committed records that the present ones lack, if one of those is a snapshot.
+    /// Returns whether an absent replica has committed records that the present ones lack, if one is a snapshot.
     fn may_be_refuted(&self) -> bool {
         let witnesses = self.logs.iter().filter(|log| log.is_intact && self.in_sync_at_outage.contains(&log.broker));
         witnesses.count() < 2 && self.absent().any(|id| self.had_all_records(id))
