@@ -37,6 +37,9 @@ pub struct Throttle {
 /// The longest pause before the limit is checked again, because a new rate may apply by then.
 pub(crate) const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
+/// The longest time for which the bytes of replicas in sync hold back the others: Kafka's window for the rate.
+const IN_SYNC_DEBT_MAX: Duration = Duration::from_secs(11);
+
 impl Default for Throttle {
     /// Returns a throttle without a limit.
     fn default() -> Throttle {
@@ -79,11 +82,21 @@ impl Throttle {
 
     /// Counts `bytes` that were copied for throttled replicas by `now`, a time on the monotonic clock.
     pub fn spend(&self, bytes: u64, now: Duration) {
+        self.spend_within(bytes, now, Duration::MAX);
+    }
+
+    /// Counts the `bytes` of one replica. One in sync never waits, so a burst of its records must be forgotten in time.
+    pub fn spend_for_replica(&self, bytes: u64, is_in_sync: bool, now: Duration) {
+        self.spend_within(bytes, now, if is_in_sync { IN_SYNC_DEBT_MAX } else { Duration::MAX });
+    }
+
+    fn spend_within(&self, bytes: u64, now: Duration, debt_max: Duration) {
+        let latest = nanoseconds(now.saturating_add(debt_max).as_nanos());
         let rate = u128::from(self.rate.load(Relaxed).max(1));
         let needed = nanoseconds(u128::from(bytes) * 1_000_000_000 / rate);
         let now = nanoseconds(now.as_nanos());
         // From `now` at the earliest: idle time earns no credit for a later burst.
-        let add = |until: u64| Some(until.max(now).saturating_add(needed));
+        let add = |until: u64| Some(until.max(now).saturating_add(needed).min(latest).max(until));
         let _ = self.busy_until.fetch_update(Relaxed, Relaxed, add);
     }
 
@@ -125,6 +138,17 @@ mod tests {
         assert_eq!(throttle.pause(START + ms(600)), None);
         throttle.spend(1_000_000, START + ms(700));
         assert_eq!(throttle.pause(START + ms(700)), Some(LONGEST_PAUSE), "another rate may apply by then");
+    }
+
+    #[test]
+    fn a_burst_of_a_replica_in_sync_is_forgotten() {
+        let throttle = Throttle::default();
+        throttle.set_rate(1000);
+        throttle.spend_for_replica(1_000_000, true, START);
+        assert_eq!(throttle.busy_until(), START + IN_SYNC_DEBT_MAX);
+        throttle.spend_for_replica(9_000, false, START);
+        throttle.spend_for_replica(1_000, true, START);
+        assert_eq!(throttle.busy_until(), START + IN_SYNC_DEBT_MAX + ms(9_000));
     }
 
     #[test]

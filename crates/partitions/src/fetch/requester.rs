@@ -140,7 +140,8 @@ impl FetchRequester {
         if let FetchRequester::Follower(follower) = self
             && follower.is_throttled(partition)
         {
-            follower.leader.throttles.leader.spend(bytes, follower.leader.clock.monotonic());
+            let LeaderFetchContext { clock, throttles, .. } = &follower.leader;
+            throttles.leader.spend_for_replica(bytes, partition.is_in_sync(follower.id), clock.monotonic());
         }
     }
 }

@@ -133,7 +133,8 @@ impl FollowerAppender {
         }
         self.discard(partition, removed);
         if partition.is_throttled_follower(self.this) {
-            self.throttles.follower.spend(records.len() as u64, self.clock().monotonic());
+            let has_kept_up = partition.traffic().lag() == Some(0);
+            self.throttles.follower.spend_for_replica(records.len() as u64, has_kept_up, self.clock().monotonic());
         }
         Ok(())
     }
