@@ -136,8 +136,8 @@ fn drop_expired_files(topic: &mut TopicCopy) -> Option<(String, u64)> {
     drop_first_files(topic, counts)
 }
 
-/// Takes the first files that have no record from `time` on out of `topic`. Returns its label and their size, if there
-/// are any.
+/// Removes the leading data files whose records are all older than `time` from each partition of `topic`.
+/// Returns the topic's label and the size of the removed files; `None` if no file was removed.
 fn drop_older_files(topic: &mut TopicCopy, time: Timestamp) -> Option<(String, u64)> {
     // Records without a timestamp have no known age.
     let is_older = |file: &&DataFile| file.records == 0 || (0..time.0).contains(&file.max_timestamp.0);

@@ -325,8 +325,8 @@ impl DataFile {
         u64::from(self.bytes).saturating_sub(u64::from(self.markers) * MARKER_BYTES)
     }
 
-    /// Returns the description of a file with the content `bytes`; `None` unless the content is whole batches in
-    /// ascending order.
+    /// Returns the manifest entry for a data file with the content `bytes`.
+    /// Returns `None` unless `bytes` are whole record batches with ascending offsets.
     pub(crate) fn describe(run: u32, bytes: &[u8]) -> Option<DataFile> {
         let (mut batches, mut file) = (record::batches(bytes), None::<DataFile>);
         let len = u32::try_from(bytes.len()).ok().filter(|len| *len <= DataFile::BYTES_MAX)?;

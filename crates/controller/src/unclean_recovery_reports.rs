@@ -15,8 +15,8 @@ pub struct ReportedReplicaLogs {
     logs: ReplicaLogs,
     /// The end of the metadata log when outdated reports were removed last.
     pruned_at: LogEnd,
-    /// The metadata when this controller became the active one, until it hears of a broker that has run since before.
-    /// So these are the last metadata on which any of those processes has acted.
+    /// The cluster metadata at the time when this controller became active, taken as the state at a crash of all nodes.
+    /// It is `None` once a broker process from before that time sends a heartbeat, which disproves such a crash.
     before_outage: Option<Arc<Image>>,
 }
 

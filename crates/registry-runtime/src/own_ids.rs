@@ -1,7 +1,7 @@
 //! Decides which schema ids a leader reserves at the controller.
 //!
 //! A reservation costs a commit of the cluster metadata, and the next leader skips the reserved ids that stay unused.
-//! So a leader reserves one id at a time, and further ones only while new schemas come in quick succession.
+//! The leader of the schema topic therefore reserves one id for each new schema, and up to 100 more during a burst.
 
 use std::time::Duration;
 

@@ -80,8 +80,8 @@ fn a_restarted_node_is_ready_only_when_its_replicas_are_in_sync() {
     assert_eventually!(get(&address, "/ready").0 == 200, "the node is not ready");
 }
 
-/// Returns a broker with one record in the topic `t`, its endpoint, and a tracer that injects `fault` into writes of
-/// the segment.
+/// Starts a broker with one record in the topic `t`, and injects `fault` into the writes to that topic's segment file.
+/// Returns the broker, the address of its metrics, and the tracer that injects the fault.
 fn with_faulty_segment(fault: &str) -> (Broker, String, Tracer) {
     require_strace();
     // Side loops make all writes, so that the common ones go on.

@@ -25,8 +25,8 @@ pub enum RestoreRisk {
     LaterCopy,
     /// The topic is compacted, and later records may have replaced some from before the time of the restore.
     CompactedSince,
-    /// The topic may get a part of a transaction that was open at the time of the restore, because the copy lacks its
-    /// commit marker.
+    /// The restore may bring only a part of a transaction that was open at the time of `--until`.
+    /// The backup lacks its commit marker, or can't tell which markers belong to it.
     SplitTransaction,
     /// The topic gets no records, although the copy has this number that the cluster had deleted.
     AllExpired(u64),

@@ -31,8 +31,8 @@ impl UnhealthyPartitionCounts {
 }
 
 /// Adds the numbers of partitions to `text` that lack replicas in sync or a leader, or that move. `topics` are those
-/// with a replica on this broker, and `image` is the cluster metadata. `is_controller` is `true` on the node with the
-/// active controller.
+/// with a replica on this broker, and `image` is the cluster metadata.
+/// The active controller (`is_controller`) also counts the leaderless partitions whose replicas are all down.
 pub fn partitions(text: &mut PrometheusText, topics: &[&HostedTopic], image: &Image, is_controller: bool) {
     let leader = if is_controller { abandoned_partitions(image) } else { 0 };
     let mut lacking = UnhealthyPartitionCounts { leader, ..UnhealthyPartitionCounts::default() };

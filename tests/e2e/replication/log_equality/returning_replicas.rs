@@ -111,8 +111,8 @@ fn an_election_that_a_snapshot_has_won_turns_out_to_be_unclean() {
     assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "1");
 }
 
-/// Two nodes that had all records don't both come from snapshots, so the end that only the leader had was never
-/// committed.
+/// All nodes crash while only the leader has the last records, and the two followers elect a leader without it.
+/// Both were in sync, so those records were never committed, and the election must not count as unclean.
 #[test]
 fn an_end_that_no_follower_got_before_a_crash_of_all_nodes_is_no_loss() {
     let (mut controller, mut nodes) = start_with_separate_controller();

@@ -13,8 +13,8 @@
 //! A restored snapshot makes the claim, too. That is why other logs must confirm it, why a higher high watermark
 //! refutes it, and why a log that supersedes it wins. If the other logs are as old as the snapshot, the claim passes.
 //! So the metadata remember such an election. It counts as unclean once an absent replica returns with more records.
-//! That doubt is needless if two present replicas were in sync when the whole cluster crashed: the records that only
-//! the absent one has were never committed.
+//! An election is not remembered if two present replicas were in sync when the whole cluster crashed.
+//! Unless both are snapshots, the records that only an absent replica has were never committed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
