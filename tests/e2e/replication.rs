@@ -296,7 +296,7 @@ impl Nodes {
 }
 
 /// Sends a signal to the process of a node. After `STOP`, returns when all threads of the process have stopped.
-fn signal(node: &Broker, signal: Signal) {
+pub fn signal(node: &Broker, signal: Signal) {
     let pid = Pid::from_raw(i32::try_from(node.pid()).unwrap()).expect("no process has the id 0");
     kill_process(pid, signal).unwrap();
     if signal == Signal::STOP {

@@ -11,4 +11,5 @@ mod lost_logs;
 mod retention;
 mod scrubber;
 mod slow_disk;
+pub mod snapshots;
 mod wrong_clock;

@@ -5,6 +5,7 @@
 mod cluster_state;
 mod continuation;
 mod file_writer;
+mod late_commits;
 mod lost_logs;
 mod merge;
 mod offsets;
@@ -32,6 +33,7 @@ pub use merge::{CopiedTopic, CopyReport};
 use merge::{continued, merge};
 pub use options::CopyOptions;
 use partition::{PartitionJob, RunContext};
+pub(crate) use source::TRANSACTION_PATIENCE;
 use source::{Source, SourceTopic};
 pub use warning::CopyWarning;
 
@@ -105,6 +107,7 @@ fn partition_jobs(run: &Arc<RunContext>, topic: &SourceTopic, earlier: Option<&T
             run: Arc::clone(run),
             partition: IdentifiedPartition { name, topic_id: topic.id },
             bounds: bounds.clone(),
+            early_mark: topic.early_marks.get(index).copied().unwrap_or_default(),
             earlier,
             is_log_lost: false,
             tombstone_retention_ms: now.into_iter().chain(before).min(),

@@ -4,7 +4,8 @@
 //!
 //! 1. the log start offsets, so that no group has left behind records that the cut counts as deleted;
 //! 2. the offsets of groups, and the start offsets of share groups;
-//! 3. the high watermarks. A record that a group wrote before a commit of step 2 lies below them;
+//! 3. the high watermarks, twice. A record that a group wrote before a commit of step 2 lies below them. A transaction
+//!    with a marker below the first reading has all its records below the second;
 //! 4. the high watermark of the schema registry's topic. The schema of each record of step 3 lies below it.
 //!
 //! The first two steps count only for a copy that has reached all high watermarks. [`decisions`] has that rule, and
@@ -56,6 +57,8 @@ pub struct TopicCut {
     pub starts: Vec<Offset>,
     /// The offsets of groups; none if they were not wanted.
     pub offsets: Result<Vec<GroupOffset>, Refusal>,
+    /// The high watermarks of the first reading; none if they are unknown.
+    pub early_marks: Vec<Offset>,
     pub high_watermarks: Vec<Offset>,
 }
 
@@ -74,6 +77,8 @@ impl Cut {
         if with_groups && !topics.is_empty() {
             offsets = read_offsets(admin).await.map_err(BackupError::of_part(Part::Offsets))?;
         }
+        topics.retain(|topic| starts.get(&topic.id).is_some_and(Result::is_ok));
+        let mut early = log_offsets::list(admin, &topics, OffsetSpec::Latest, Isolation::ReadUncommitted).await?;
         let mut cut = Cut::default();
         // Each step lists the topics anew, because a topic or partition may have been created for what came before.
         for of_schemas in [false, true] {
@@ -81,6 +86,9 @@ impl Cut {
             cut.schema_topic = topics.iter().any(|topic| topic.name == schema_topic).then(|| schema_topic.clone());
             topics.retain(|topic| is_wanted(topic) && (topic.name == schema_topic) == of_schemas);
             cut.add_topics(admin, topics, &mut starts, &mut offsets).await?;
+        }
+        for of in &mut cut.topics {
+            of.early_marks = early.remove(&of.topic.id).and_then(Result::ok).unwrap_or_default();
         }
         cut.topics.sort_unstable_by(|a, b| a.topic.name.cmp(&b.topic.name));
         Ok(cut)
@@ -107,7 +115,7 @@ impl Cut {
                 (Ok(mut starts), Ok(high_watermarks)) => {
                     starts.resize(high_watermarks.len(), Offset(0));
                     let offsets = offsets.remove(&topic.name).unwrap_or(Ok(Vec::new()));
-                    self.topics.push(TopicCut { topic, starts, offsets, high_watermarks });
+                    self.topics.push(TopicCut { topic, starts, offsets, early_marks: Vec::new(), high_watermarks });
                 }
                 (Err(refusal), _) | (_, Err(refusal)) => self.failures.push((topic.name, refusal)),
             }

@@ -131,6 +131,8 @@ pub struct PartitionCopy {
     pub may_lack_tombstones: bool,
     /// The offset from which the files have the commit markers; `None` if only runs before 0.18 have written them.
     pub markers_from: Option<Offset>,
+    /// `true` if the latest run has copied a transaction that may have more records beyond the ends of the copies.
+    pub has_late_commit: bool,
     /// The files with the committed batches, in the order of their offsets.
     pub files: Vec<DataFile>,
 }
@@ -256,6 +258,11 @@ impl TopicCopy {
         has_policy(self.config("cleanup.policy"), "compact")
     }
 
+    /// Returns whether a transaction of the topic was committed while the run that read it last was under way.
+    pub(crate) fn has_late_commit(&self) -> bool {
+        self.partitions.iter().any(|partition| partition.has_late_commit)
+    }
+
     /// Returns the offsets of groups that were read last, which may be ahead of the records that the groups wrote.
     pub fn latest_offsets(&self) -> &[GroupOffset] {
         self.held.as_ref().map_or(&self.offsets, |held| &held.latest)
@@ -319,10 +326,13 @@ impl DataFile {
     /// The largest size of a data file in bytes. It bounds the memory that a manifest can ask for.
     pub(crate) const BYTES_MAX: u32 = 1 << 30;
 
-    /// Returns the size in bytes of the batches with records.
+    /// Returns the size in bytes of the batches with records. It may be too large by a few bytes for each marker.
     pub(crate) fn record_bytes(&self) -> u64 {
-        const MARKER_BYTES: u64 = 78;
-        u64::from(self.bytes).saturating_sub(u64::from(self.markers) * MARKER_BYTES)
+        const MARKER_BYTES_MIN: u64 = 78;
+        match self.records {
+            0 if self.markers > 0 => 0,
+            _ => u64::from(self.bytes).saturating_sub(u64::from(self.markers) * MARKER_BYTES_MIN),
+        }
     }
 
     /// Returns the manifest entry for a data file with the content `bytes`.

@@ -40,7 +40,7 @@ impl AbortedTransactions {
 }
 
 /// Returns whether a control batch marks an aborted transaction. The key of its record has a version and a type; type 0
-/// is ABORT.
+/// is ABORT. Unlike a broker, a consumer needs no value in the record, so the key alone decides.
 pub(crate) fn is_abort(batch: &Batch<'_>, scratch: &mut Vec<u8>) -> bool {
     let Ok(mut records) = batch.records(&DecompressionLimits::default(), scratch) else { return false };
     let first = records.next().and_then(Result::ok);

@@ -317,7 +317,7 @@ impl Controller {
                     false => self.former.take().filter(|(node, _)| !self.detector.runs(*node)),
                 };
                 self.sessions.begin(&self.quorum.image(), former, now.monotonic);
-                self.reported_logs.begin(self.quorum.image());
+                self.reported_logs.begin(&self.quorum.image());
                 self.upkeep.begin(now.monotonic);
                 self.balancer.begin(now.monotonic);
                 self.active_since = Some(epoch);

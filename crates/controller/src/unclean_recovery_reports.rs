@@ -3,6 +3,7 @@
 //! The reports are soft state. A broker repeats its report while the partition has no leader, so a new active
 //! controller soon has them.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use metadata::decide::{ReplicaLog, ReplicaLogs};
@@ -15,20 +16,23 @@ pub struct ReportedReplicaLogs {
     logs: ReplicaLogs,
     /// The end of the metadata log when outdated reports were removed last.
     pruned_at: LogEnd,
-    /// The cluster metadata at the time when this controller became active, taken as the state at a crash of all nodes.
-    /// It is `None` once a broker process from before that time sends a heartbeat, which disproves such a crash.
-    before_outage: Option<Arc<Image>>,
+    /// The cluster metadata at the last heartbeat that each broker has sent in service, or at the start of the term.
+    last_heard: BTreeMap<BrokerId, Arc<Image>>,
 }
 
 impl ReportedReplicaLogs {
     /// Begins a term as the active controller with the metadata `image`.
-    pub fn begin(&mut self, image: Arc<Image>) {
-        self.before_outage = Some(image);
+    pub fn begin(&mut self, image: &Arc<Image>) {
+        self.last_heard = image.brokers().map(|broker| (broker.id, Arc::clone(image))).collect();
     }
 
-    /// Takes note of a heartbeat of the process that has registered `broker` with `epoch`.
-    pub fn heard(&mut self, broker: BrokerId, epoch: i64) {
-        self.before_outage.take_if(|image| image.broker(broker).is_some_and(|before| before.epoch == epoch));
+    /// Takes note of a heartbeat of `broker` that has arrived while the metadata were `image`.
+    pub fn heard(&mut self, broker: BrokerId, image: &Arc<Image>) {
+        // A fenced broker copies no records.
+        if image.broker(broker).is_some_and(|known| !known.fenced) {
+            self.last_heard.insert(broker, Arc::clone(image));
+        }
+        self.last_heard.retain(|id, _| image.broker(*id).is_some());
     }
 
     /// Gives an intent that elects leaders the logs that were reported before, and remembers those that it brings.
@@ -55,15 +59,13 @@ impl ReportedReplicaLogs {
         }
     }
 
-    /// Returns the replicas of a partition that were in sync when the whole cluster stopped; `None` if it hasn't, or if
-    /// a replica without a report has run since, and may have got further committed records.
+    /// Returns the replicas of a partition that were in sync when the last of those without a report was in service;
+    /// `None` if that is unknown, or if all have reported.
     fn in_sync_at_outage(&self, image: &Image, key: (TopicId, PartitionIndex)) -> Option<Vec<BrokerId>> {
-        let (before, logs) = (self.before_outage.as_ref()?, self.logs.get(&key)?);
-        let epoch = |image: &Image, id: BrokerId| image.broker(id).map(|broker| broker.epoch);
-        let is_known =
-            |id: &BrokerId| logs.iter().any(|log| log.broker == *id) || epoch(before, *id) == epoch(image, *id);
-        let (then, now) = (before.topic_by_id(key.0)?.partition(key.1)?, image.topic_by_id(key.0)?.partition(key.1)?);
-        now.replicas.iter().all(is_known).then(|| then.isr.to_vec())
+        let (logs, now) = (self.logs.get(&key)?, image.topic_by_id(key.0)?.partition(key.1)?);
+        let absent = now.replicas.iter().filter(|id| logs.iter().all(|log| log.broker != **id));
+        let last = absent.filter_map(|id| self.last_heard.get(id)).max_by_key(|then| then.end().offset)?;
+        Some(last.topic_by_id(key.0)?.partition(key.1)?.isr.to_vec())
     }
 
     /// Removes the reports that `image` has outdated.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use crate::clock::coarse_monotonic_ms;
-use crate::filesystem_types::{DirEntry, OpenMode};
+use crate::filesystem_types::{DirEntry, FileTimes, OpenMode};
 use crate::fresh_write::FreshWrite;
 use crate::last_writes::{self, LastCachedWrite};
 use crate::os_filesystem::FilePermissions;
@@ -206,6 +206,14 @@ impl Disk {
         match &self.0 {
             DiskBackend::Real => os_filesystem::cache_identity(path),
             DiskBackend::Sim(disk) => disk.cache_identity(path).map(Some),
+        }
+    }
+
+    /// Returns the times of the file `path`; `None` if its filesystem doesn't store when files are created.
+    pub fn file_times(&self, path: &Path) -> io::Result<Option<FileTimes>> {
+        match &self.0 {
+            DiskBackend::Real => os_filesystem::file_times(path),
+            DiskBackend::Sim(_) => Ok(None),
         }
     }
 

@@ -1,5 +1,7 @@
 //! The types that the operating system's filesystem and the simulated one have in common.
 
+use std::time::SystemTime;
+
 /// The ways in which [`crate::Disk::open`] opens a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
@@ -22,6 +24,15 @@ pub struct DirEntry {
     pub name: String,
     /// `true` for a directory, but not for a link to one.
     pub is_dir: bool,
+}
+
+/// The times that a filesystem stores for a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FileTimes {
+    /// The time at which the file was created on this filesystem. No program can set it.
+    pub created: SystemTime,
+    /// The time of the last write. A copy may have that of its original.
+    pub modified: SystemTime,
 }
 
 /// Returns a new fingerprint of a file, mixed from its fingerprint so far, `sum`, and the number `fact`, such as the

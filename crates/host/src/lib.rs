@@ -39,7 +39,7 @@ pub use clock::{Clock, ClockDoubt, ClockNote, ClusterTime, SimClock, coarse_mono
 pub use direct_io::DirectFile;
 pub use disk::{DirLock, Disk, File, Filesystem, PageCacheMissCounter};
 pub use file_slice::FileSlice;
-pub use filesystem_types::{DirEntry, OpenMode};
+pub use filesystem_types::{DirEntry, FileTimes, OpenMode};
 pub use last_writes::keep_last_writes;
 pub use malloc_trim::release_unused_memory;
 pub use open_files_limit::raise_open_files_limit;

@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use rustix::fs::{AtFlags, FallocateFlags, FlockOperation, StatxFlags};
 use rustix::io::Errno;
 
-use crate::filesystem_types::{DirEntry, OpenMode, mix};
+use crate::filesystem_types::{DirEntry, FileTimes, OpenMode, mix};
 
 /// The users who can open new files and directories.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -245,6 +245,12 @@ pub(crate) fn fingerprint(path: &Path) -> io::Result<u64> {
     let metadata = fs::metadata(path)?;
     let facts = [metadata.ino(), metadata.len(), metadata.mtime() as u64, metadata.mtime_nsec() as u64];
     Ok(facts.into_iter().fold(0, mix))
+}
+
+pub(crate) fn file_times(path: &Path) -> io::Result<Option<FileTimes>> {
+    let metadata = fs::metadata(path)?;
+    let modified = metadata.modified()?;
+    Ok(metadata.created().ok().map(|created| FileTimes { created, modified }))
 }
 
 pub(crate) fn available_bytes(path: &Path) -> io::Result<u64> {

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use super::snapshots::Snapshot;
 use crate::batch::{self, Identity, Record};
 use crate::cluster::ended;
 use crate::harness::Broker;
@@ -158,4 +159,26 @@ fn a_node_that_is_put_back_to_a_snapshot_reports_its_only_replicas() {
     node.start_again_there();
     let said = assert_finding(node, "topic `younger` waits");
     assert!(said.contains("topic `older` may have lost records from offset 1 on"), "{said}");
+}
+
+/// No other node knows anything, and the copy's session file is that of the process that has crashed.
+#[test]
+fn a_copy_of_a_running_node_reports_its_only_replicas_and_a_crash_does_not() {
+    let mut broker = filled();
+    broker.kill();
+    broker.start_again();
+    assert_eq!(ended(&broker, &["cluster", "--check"]).0, Some(0));
+    let snapshot = Snapshot::as_copy(&broker);
+    assert_eq!(produce(&broker, "ledger"), Ok(3));
+    broker.kill();
+    snapshot.put_back();
+    broker.start_again();
+    assert_finding(&broker, "topic `ledger` may have lost records from offset 3 on");
+
+    ["ledger-0", "other-0"]
+        .into_iter()
+        .for_each(|log| fs::remove_dir_all(broker.data_dir().join("quarantine").join(log)).unwrap());
+    broker.kill();
+    broker.start_again();
+    assert_eq!(ended(&broker, &["cluster", "--check"]).0, Some(0), "the copy is reported twice");
 }

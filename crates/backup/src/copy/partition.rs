@@ -9,6 +9,7 @@ use record::{BatchHeader, LeaderEpoch, Offset, Timestamp};
 
 use super::continuation::{Restart, has_outgrown, is_same_log, may_lack_tombstones};
 use super::file_writer::FileWriter;
+use super::late_commits::LateCommits;
 use super::warning::CopyWarning;
 use crate::directory::BackupDir;
 use crate::error::BackupError;
@@ -34,6 +35,8 @@ pub struct PartitionJob {
     pub partition: IdentifiedPartition,
     /// The log start offset and the end of the stable records in the cut of the run.
     pub bounds: Range<Offset>,
+    /// The high watermark before the cut. A transaction with a marker below it is whole in the cut.
+    pub early_mark: Offset,
     /// The copy to continue, with the start time of the run that last read the partition.
     pub earlier: Option<(PartitionCopy, Timestamp)>,
     /// `true` if the log begins at the start of `bounds` because its broker has lost the older records.
@@ -125,6 +128,7 @@ impl PartitionJob {
         let mut writer = FileWriter::new(Arc::clone(&self.run.dir), self.partition.clone(), self.run.number, files);
         let mut copied = CopiedPartition { copy, ..CopiedPartition::default() };
         self.raise_start(&mut copied, self.bounds.start);
+        let mut late_commits = LateCommits::new(self.early_mark);
         while copied.copy.end < self.bounds.end {
             let read = match self.fetch_next(&mut copied, transfer).await? {
                 Ok(read) => read,
@@ -139,8 +143,9 @@ impl PartitionJob {
                 copied.copy.may_lack_tombstones |= may_lack;
             }
             has_records |= !read.batches.is_empty();
-            self.store(&read, &mut copied, &mut writer).await?;
+            self.store(&read, &mut copied, &mut writer, &mut late_commits).await?;
         }
+        copied.copy.has_late_commit = late_commits.any();
         if copied.copy.may_lack_tombstones {
             copied.warnings.push(CopyWarning::SlowCopy(self.partition.name.clone()));
         }
@@ -190,11 +195,14 @@ impl PartitionJob {
         read: &CommittedBatches,
         copied: &mut CopiedPartition,
         writer: &mut FileWriter,
+        late_commits: &mut LateCommits,
     ) -> Result<(), BackupError> {
         let mut batches: Vec<&[u8]> = read.batches.iter().chain(&read.commit_markers).map(|one| &one[..]).collect();
-        batches.sort_by_key(|batch| batch.first_chunk().map(|header| BatchHeader::decode(header).base_offset));
+        let header = |batch: &[u8]| batch.first_chunk().map(BatchHeader::decode);
+        batches.sort_by_key(|batch| header(batch).map(|header| header.base_offset));
         let mut bytes = 0;
         for batch in batches {
+            header(batch).iter().for_each(|header| late_commits.add(header));
             writer.add(batch).await?;
             bytes += batch.len() as u64;
         }

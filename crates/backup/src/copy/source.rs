@@ -17,7 +17,7 @@ use crate::manifest::{ClusterState, GroupOffset, Manifest};
 use crate::part::Part;
 
 /// The longest time for which a run waits for open transactions.
-const TRANSACTION_PATIENCE: Duration = Duration::from_secs(10);
+pub const TRANSACTION_PATIENCE: Duration = Duration::from_secs(10);
 /// The configs that decide when records are removed. A restore keeps their values where its cluster has other defaults.
 const REMOVAL_CONFIGS: [&str; 5] =
     ["cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"];
@@ -53,6 +53,8 @@ pub struct SourceTopic {
     pub defaults: BTreeMap<String, String>,
     /// The offsets of each partition that the run copies: from the log start offset to the end of the stable records.
     pub bounds: Vec<Range<Offset>>,
+    /// The offset of each partition from which a commit marker may belong to a transaction that exceeds the cut.
+    pub early_marks: Vec<Offset>,
     /// The offsets of groups; `None` if the run leaves them out.
     pub offsets: Option<Vec<GroupOffset>>,
 }
@@ -171,6 +173,7 @@ impl SourceTopic {
             configs,
             defaults,
             bounds: Vec::new(),
+            early_marks: cut.early_marks.clone(),
             offsets: options.has(Part::Offsets).then_some(offsets),
         })
     }

@@ -76,7 +76,10 @@ objects! {
         held, was_uncompacted, is_superseded
     }
     HeldOffsets { time, starts, latest }
-    PartitionCopy { start, end, last_batch, may_lack_tombstones, files; high_watermark, missed_end, markers_from }
+    PartitionCopy {
+        start, end, last_batch, may_lack_tombstones, files;
+        high_watermark, missed_end, markers_from, has_late_commit
+    }
     LastBatch { start, end, leader_epoch, records, crc32c }
     DataFile { run, start, end, bytes, records, max_timestamp, crc32c; markers }
     GroupOffset { group, is_share, partition, offset, metadata }

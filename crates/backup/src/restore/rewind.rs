@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use record::{BatchHeader, Offset, PartitionIndex, Timestamp, TopicId};
 
 use super::transactions::{PartitionTransactions, match_commits};
+use crate::copy::TRANSACTION_PATIENCE;
 use crate::cut::decisions::held_offsets;
 use crate::directory::BackupDir;
 use crate::error::BackupError;
@@ -117,6 +118,15 @@ impl Rewind {
             files.iter().map(|file| u64::from(file.records) + u64::from(file.markers)).sum::<u64>() < offsets
         };
         copy.time > self.until && self.compacted.contains(&copy.id) && copy.partitions.iter().enumerate().any(has_gap)
+    }
+
+    /// Returns whether the restore of `copy`, which is not cut yet, may reach a commit that was late for its run.
+    pub(super) fn reaches_late_commit(&self, copy: &TopicCopy) -> bool {
+        // All that the run has copied is restored, also of a transaction whose marker came after the time.
+        let waited_until = self.state.latest_run().read_by.0.saturating_add(TRANSACTION_PATIENCE.as_millis() as i64);
+        let is_during_run = self.is_run_before && self.until.0 < waited_until;
+        copy.time <= self.until && copy.has_late_commit()
+            || is_during_run && self.old(copy).is_some_and(TopicCopy::has_late_commit)
     }
 
     /// Returns whether the topic of `copy`, which is cut, is known to have existed at the time.

@@ -28,6 +28,8 @@ pub enum RestoreRisk {
     /// The restore may bring only a part of a transaction that was open at the time of `--until`.
     /// The backup lacks its commit marker, or can't tell which markers belong to it.
     SplitTransaction,
+    /// The restore may bring only a part of a transaction, because it was under way during a run.
+    TransactionAtEnd,
     /// The topic gets no records, although the copy has this number that the cluster had deleted.
     AllExpired(u64),
     /// The copy is restored in place of the newer one with this label, which has no records.

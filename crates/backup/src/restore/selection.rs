@@ -52,6 +52,8 @@ pub fn choose(
         let mut restore_id = format!("{}@{}", copy.id, copy.first_run);
         // Timestamps don't tell whether a record is older than its schema, and a lost id would get a second meaning.
         let stays_whole = options.topics.is_empty() && manifest.schema_topic.as_ref() == Some(&copy.name);
+        let is_late = rewind.map_or(copy.has_late_commit(), |rewind| rewind.reaches_late_commit(&copy));
+        risks.extend(is_late.then_some(RestoreRisk::TransactionAtEnd));
         let mut open = HashMap::new();
         if let Some((rewind, transactions)) = rewind.zip(transactions.as_mut()).filter(|_| !stays_whole) {
             let transactions = std::mem::take(&mut transactions[position]);
@@ -74,7 +76,22 @@ pub fn choose(
         let has_schemas = manifest.schema_topic.as_ref() == Some(&name);
         chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, cut_off, open, lacks, risks });
     }
+    note_held_transactions(&mut chosen);
     Ok(chosen)
+}
+
+/// Adds a risk to each copy with transactions if an open one has ended a copy early. Behind it may lie records of
+/// transactions that were committed long before the run.
+fn note_held_transactions(chosen: &mut [ChosenCopy]) {
+    let partitions = || chosen.iter().flat_map(|one| &one.copy.partitions);
+    // In a single partition, a transaction that has its marker is whole.
+    if partitions().nth(1).is_none() || partitions().all(|partition| partition.end >= partition.high_watermark) {
+        return;
+    }
+    for ChosenCopy { copy, risks, .. } in chosen {
+        let is_new = copy.files().any(|(_, file)| file.markers > 0) && !risks.contains(&RestoreRisk::TransactionAtEnd);
+        risks.extend(is_new.then_some(RestoreRisk::TransactionAtEnd));
+    }
 }
 
 /// Returns the copies that `options` name. A copy that was chosen in place of an empty one has a risk that says so.

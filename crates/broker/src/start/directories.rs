@@ -227,15 +227,21 @@ impl DataDirectories {
         let opened = in_parallel(self.dirs, |DataDirectory { path, fault }| {
             let dir = LogDir::new(disk.clone(), path.clone()).with_open_files_max(max).with_stall_limit(stall_limit);
             match fault.map_or_else(|| dir.last_use(), Err) {
-                Ok(last) => Ok((Arc::new(dir), last.stop)),
+                Ok(last) => Ok((Arc::new(dir), last)),
                 Err(error) => Err((path, error)),
             }
         });
         let mut dirs = Vec::new();
-        let mut stops = Vec::new();
+        let (mut stops, mut has_copy) = (Vec::new(), false);
         for (index, opened) in opened.into_iter().enumerate() {
             let (dir, stop) = match opened {
-                Ok(opened) => opened,
+                Ok((dir, last)) if last.is_copy => {
+                    tracing::warn!(dir = %dir.path().display(),
+                        "the log directory is a copy that was made without a clean stop; its logs may lack records");
+                    has_copy = true;
+                    (dir, last.stop)
+                }
+                Ok((dir, last)) => (dir, last.stop),
                 Err((path, source)) if metadata == Some(index) => return Err(StartError::in_dir(&path, source)),
                 Err((path, error)) => (Arc::new(LogDir::unusable(disk.clone(), path, &error)), LastShutdown::Unknown),
             };
@@ -246,7 +252,9 @@ impl DataDirectories {
             let path = dirs[0].path().to_path_buf();
             return Err(StartError::in_dir(&path, io::Error::other("none of the log directories can be used")));
         }
-        Ok((LogDirs::new(dirs, metadata, self.is_dir_missing).with_ids(ids), stops))
+        let dirs = LogDirs::new(dirs, metadata, self.is_dir_missing).with_ids(ids);
+        dirs.lost.set_rolled_back(has_copy);
+        Ok((dirs, stops))
     }
 }
 

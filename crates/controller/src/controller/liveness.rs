@@ -118,7 +118,7 @@ impl Controller {
                 // (KIP-631).
                 check_epoch(&image, heartbeat.broker, heartbeat.epoch)?;
                 self.detector.heard(heartbeat.broker, now.monotonic);
-                self.reported_logs.heard(heartbeat.broker, heartbeat.epoch);
+                self.reported_logs.heard(heartbeat.broker, &image);
                 // The session is renewed even if the heartbeat must wait for a decision.
                 let is_routine = self.sessions.beat(&image, heartbeat, now.monotonic) == BrokerTransition::None;
                 Ok(is_routine.then(|| PendingResponse::Heartbeat(heartbeat.clone())))

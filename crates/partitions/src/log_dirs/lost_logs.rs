@@ -33,7 +33,7 @@ impl LostLogs {
         self.lock().get_mut(&partition).into_iter().for_each(|lost| lost.is_accepted = true);
     }
 
-    /// Notes whether the disks of a starting node are known to be in an older state than the cluster has seen.
+    /// Notes whether the disks of a starting node are in an older state than the cluster has seen, or may be.
     pub fn set_rolled_back(&self, is_rolled_back: bool) {
         self.is_rolled_back.store(is_rolled_back, Ordering::Release);
     }

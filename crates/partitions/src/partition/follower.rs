@@ -343,7 +343,7 @@ impl Partition {
         self.is_being_added.load(Ordering::Relaxed)
     }
 
-    /// Returns the doubtful election whose leader has lacked records of this replica; `None` if there was none.
+    /// Returns the election whose leader has lacked records of this replica; `None` if there was none.
     pub fn refuted_election(&self) -> Option<RefutedElection> {
         let leader_epoch = LeaderEpoch(self.replication.get()?.refuted_epoch.load(Ordering::Relaxed));
         (leader_epoch != LeaderEpoch::NONE).then_some(RefutedElection {
@@ -377,9 +377,11 @@ impl Partition {
             let removed = work(log, copy, from);
             let to = self.reader.end().offset;
             if let Some(replication) = self.replication.get()
-                && removed.as_ref().is_ok_and(|removed| removed.refutes_election)
+                && let Ok(RemovedSegmentFiles { lost_epoch: Some(lost), .. }) = removed
             {
-                replication.refuted_epoch.store(copy.doubtful_epoch.0, Ordering::Relaxed);
+                // If the metadata remember no election since the records, the present leadership stands for it.
+                let refuted = if lost < copy.doubtful_epoch { copy.doubtful_epoch } else { epoch };
+                replication.refuted_epoch.store(refuted.0, Ordering::Relaxed);
             }
             // Counted before the error is returned: a failed truncation may have removed a part.
             if to != from {

@@ -17,6 +17,9 @@
 //!
 //! The session file is removed when the directory fails: what a failed sync covered is in the page cache only, and
 //! nobody knows for how long.
+//!
+//! A snapshot of a running node has the same session file as a node that has crashed. If the files were put back by a
+//! program that copies them with their times, those show it: the copies were created after their last change.
 
 use std::io;
 use std::path::Path;
@@ -24,6 +27,7 @@ use std::path::Path;
 use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
 
+use super::{HIGH_WATERMARKS, RECOVERY_POINTS};
 use crate::files;
 use crate::files::io_errors::is_storage_full;
 
@@ -60,6 +64,8 @@ pub struct LastDirUse {
     /// `true` if the last user was another program than Ottla, such as Apache Kafka. Its logs may have gaps between
     /// their offsets anywhere.
     pub is_foreign: bool,
+    /// `true` if the files are copies that were made without a clean stop. The originals may have got more records.
+    pub is_copy: bool,
 }
 
 /// The epoch of a broker that is registered nowhere.
@@ -99,9 +105,12 @@ pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastDirUse> {
     let mark = files::read_if_there(disk, &dir.join(CLEAN_SHUTDOWN))?;
     let broker_epoch = mark.as_deref().and_then(epoch_in).unwrap_or(NO_EPOCH);
     let (is_closed, writer) = (mark.is_some(), LastLogDirProcess::read(session.as_deref()));
+    let is_copy = !is_closed && matches!(writer, LastLogDirProcess::Running(_)) && has_copied_files(disk, dir);
     let stop = match writer {
         // Kafka writes and removes the mark, too, so it counts whatever the session file says.
         _ if is_closed => LastShutdown::Clean,
+        // A copy may lack even records that were synced.
+        _ if is_copy => LastShutdown::Unknown,
         // The same boot and the same mount: the page cache still has every write of the dead process.
         LastLogDirProcess::Running(written) if cache.as_deref() == Some(written) => LastShutdown::ProcessCrash,
         LastLogDirProcess::Running(_) | LastLogDirProcess::TakingOver => LastShutdown::PowerFailure,
@@ -113,7 +122,16 @@ pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastDirUse> {
         LastLogDirProcess::Stopped(epoch) => !is_closed || epoch != broker_epoch,
         LastLogDirProcess::Unknown => is_closed,
     };
-    Ok(LastDirUse { stop, broker_epoch, is_foreign })
+    Ok(LastDirUse { stop, broker_epoch, is_foreign, is_copy })
+}
+
+/// Returns whether files have been copied into `dir` since its session file was written. A program like `rsync`
+/// replaces only files that differ, so the session file may be the original.
+fn has_copied_files(disk: &Disk, dir: &Path) -> bool {
+    let times = |name: &str| disk.file_times(&dir.join(name)).ok().flatten();
+    let Some(session) = times(SESSION) else { return false };
+    let mut files = [SESSION, RECOVERY_POINTS, HIGH_WATERMARKS].into_iter().filter_map(times);
+    files.any(|file| file.created > file.modified.max(session.modified))
 }
 
 /// Begins to use the log directory `dir`, whose last use was `last`: renews the session file, and then removes the mark

@@ -268,7 +268,7 @@ fn a_directory_that_kafka_has_used_since_is_recognized() {
     dir.recovery_is_complete().unwrap();
     dir.set_broker_epoch(7);
     dir.mark_clean_shutdown().unwrap();
-    let last = |stop, broker_epoch, is_foreign| LastDirUse { stop, broker_epoch, is_foreign };
+    let last = |stop, broker_epoch, is_foreign| LastDirUse { stop, broker_epoch, is_foreign, is_copy: false };
     let found = || last_use(dir.disk(), dir.path()).unwrap();
     assert_eq!(found(), last(LastShutdown::Clean, 7, false));
     let mark = dir.path().join(".kafka_cleanshutdown");

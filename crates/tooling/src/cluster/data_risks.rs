@@ -72,7 +72,8 @@ fn of_loss(id: BrokerId, loss: &RecordLoss) -> Finding {
         RecordLossKind::RolledBack => Finding::warning(
             Node(id),
             format!(
-                "{partition} may have lost records from offset {end} on, because node {id} has an older disk state"
+                "{partition} may have lost records from offset {end} on, because node {id} has an older disk state, or \
+                 a copy that was made without a clean stop"
             ),
             format!("reset the groups that are beyond that offset, and remove the file {note_path} on that node"),
         ),

@@ -179,3 +179,21 @@ fn until_warns_only_of_missed_records_that_may_be_older_than_the_time() {
     };
     assert_eq!([lacks(&early), lacks(&late)], [json!([]), json!(["missed"])]);
 }
+
+#[test]
+fn a_restore_warns_if_a_committed_transaction_may_lie_partly_behind_an_open_one() {
+    let (source, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
+    ["debits", "credits"].into_iter().for_each(|topic| Connection::open(&source).create_topic(topic, 1));
+    let (mut open, mut done) = (Writer::start(&source, "open", 60_000), Writer::start(&source, "done", 60_000));
+    open.write("credits", 0, &[Record::of("in the way")]);
+    ["debits", "credits"].into_iter().for_each(|topic| _ = done.write(topic, 0, &[Record::of("half")]));
+    done.commit();
+    assert_eventually!(Connection::open(&source).latest_offset("debits", 0) == Ok(2), "a marker is missing");
+    backup.copy(&source, &[]);
+    assert_warns(&backup.restore(&target, &["--dry-run"]), "`debits` may get a part of a transaction");
+
+    open.commit();
+    assert_eventually!(Connection::open(&source).latest_offset("credits", 0) == Ok(4), "a marker is missing");
+    backup.copy(&source, &[]);
+    assert_eq!(fields(&backup.restore(&target, &["--dry-run"]), "warning", "text"), [""; 0]);
+}

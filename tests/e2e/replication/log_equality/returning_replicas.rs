@@ -1,7 +1,6 @@
 //! Tests of replicas that return after the log of their partition has changed behind their back.
 
 use std::fs;
-use std::process::Command;
 use std::time::Duration;
 
 use rustix::process::Signal;
@@ -13,6 +12,7 @@ use crate::harness::{Broker, BrokerPlacement, unique};
 use crate::operations::http::{address_in, get};
 use crate::raw::{Connection, framed};
 use crate::replication::{Nodes, SETTINGS, log_bytes, signal};
+use crate::storage::snapshots::Snapshot;
 use crate::transactions::partition_view::PartitionView;
 use crate::transactions::writer::{Writer, coordinator_of};
 
@@ -74,23 +74,69 @@ fn start_with_separate_controller() -> (Broker, Nodes) {
     (controller, brokers)
 }
 
+/// Returns a controller, three brokers and a topic with one record, of which each broker has a replica.
+fn start_with_record(name: &str) -> (Broker, Nodes, String) {
+    let ((controller, nodes), topic) = (start_with_separate_controller(), unique(name));
+    Connection::open(nodes.node(1)).create_topic_on(&topic, &[1, 2, 3], &[]);
+    nodes.ottla(&["produce", &topic], "all\n");
+    (controller, nodes, topic)
+}
+
+/// The originals of a snapshot's files may have got more records, so a copy can't claim to have all.
+#[test]
+fn a_copy_of_a_running_node_wins_no_election_without_the_absent_replica() {
+    let (controller, mut nodes, topic) = start_with_record("copied");
+    assert!(nodes.node_mut(3).stop().success());
+    let snapshot = Snapshot::as_copy(nodes.node(1));
+    nodes.ottla(&["produce", &topic], "acknowledged\n");
+    [2, 1].into_iter().for_each(|id| nodes.node_mut(id).kill());
+    snapshot.put_back();
+    [1, 3].into_iter().for_each(|id| nodes.node_mut(id).start_again_there());
+    assert!(nodes.node(1).stderr().contains("is a copy that was made without a clean stop"));
+
+    nodes.node_mut(2).start_again_there();
+    nodes.until_in_sync(&topic);
+    assert_eq!(Connection::open(nodes.node(nodes.partitions(&topic)[0].leader)).latest_offset(&topic, 0), Ok(2));
+    assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "0");
+}
+
+/// Nothing in the metadata casts doubt on the election. Only the high watermark of node 1 shows the loss.
+#[test]
+fn an_election_among_snapshots_of_one_moment_turns_out_to_be_unclean() {
+    let (mut controller, mut nodes, topic) = start_with_record("rewound");
+    let snapshots = [&controller, nodes.node(2), nodes.node(3)].map(Snapshot::in_place);
+    nodes.ottla(&["produce", &topic], "acknowledged\n");
+    controller.kill();
+    [2, 3].into_iter().for_each(|id| nodes.node_mut(id).kill());
+    nodes.node_mut(1).kill();
+    let checkpoint = format!("0\n1\n{topic} 0 2\n");
+    fs::write(nodes.node(1).data_dir().join("replication-offset-checkpoint"), checkpoint).unwrap();
+    snapshots.into_iter().for_each(Snapshot::put_back);
+    controller.start_again_there();
+    [2, 3].into_iter().for_each(|id| nodes.node_mut(id).start_again_there());
+    until_led_without_node_1(&nodes, &topic);
+
+    nodes.node_mut(1).start_again_there();
+    assert_eventually!(metric(&controller, "ottla_unclean_leader_elections_total") == "1", "it counts as clean");
+    let (code, said) = ended(nodes.node(1), &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains(&format!("of topic `{topic}` lacks records")), "{said}");
+}
+
+fn until_led_without_node_1(nodes: &Nodes, topic: &str) {
+    let leads = |id: i32| Connection::open(nodes.node(id)).latest_offset(topic, 0) == Ok(1);
+    assert_eventually!(leads(2) || leads(3), "no leader");
+}
+
 /// Node 3 is as far behind as the snapshot of node 1, so it confirms the snapshot. No stored high watermark tells
 /// node 2 that its records were acknowledged.
 #[test]
 fn an_election_that_a_snapshot_has_won_turns_out_to_be_unclean() {
-    let (controller, mut nodes) = start_with_separate_controller();
-    let topic = unique("restored");
-    Connection::open(nodes.node(1)).create_topic_on(&topic, &[1, 2, 3], &[]);
-    nodes.ottla(&["produce", &topic], "all\n");
+    let (controller, mut nodes, topic) = start_with_record("restored");
     assert!(nodes.node_mut(3).stop().success());
-    let (data, snapshot) = (nodes.node(1).data_dir(), nodes.node(1).home().join("snapshot"));
-    signal(nodes.node(1), Signal::STOP);
-    assert!(Command::new("cp").arg("-a").args([&data, &snapshot]).status().unwrap().success());
-    signal(nodes.node(1), Signal::CONT);
+    let snapshot = Snapshot::in_place(nodes.node(1));
     nodes.ottla(&["produce", &topic], "acknowledged\n");
     [2, 1].into_iter().for_each(|id| nodes.node_mut(id).kill());
-    fs::remove_dir_all(&data).unwrap();
-    fs::rename(&snapshot, &data).unwrap();
+    snapshot.put_back();
     [1, 3].into_iter().for_each(|id| nodes.node_mut(id).start_again_there());
     nodes.until(&topic, "two replicas are in sync", |partitions| partitions[0].isr.contains(&3));
     assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "0");
@@ -111,32 +157,48 @@ fn an_election_that_a_snapshot_has_won_turns_out_to_be_unclean() {
     assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "1");
 }
 
-/// All nodes crash while only the leader has the last records, and the two followers elect a leader without it.
+/// All brokers crash while only the leader has the last records, and the two followers elect a leader without it.
 /// Both were in sync, so those records were never committed, and the election must not count as unclean.
-#[test]
-fn an_end_that_no_follower_got_before_a_crash_of_all_nodes_is_no_loss() {
-    let (mut controller, mut nodes) = start_with_separate_controller();
-    let topic = unique("crashed");
-    Connection::open(nodes.node(1)).create_topic_on(&topic, &[1, 2, 3], &[]);
-    nodes.ottla(&["produce", &topic], "all\n");
-    controller.kill();
-    [2, 3].into_iter().for_each(|id| nodes.node_mut(id).kill());
+fn crash_with_unacknowledged_end(does_controller_crash: bool) {
+    let (mut controller, mut nodes, topic) = start_with_record("crashed");
+    // A controller that runs would have the followers leave before the leader has crashed.
+    match does_controller_crash {
+        true => controller.kill(),
+        false => signal(&controller, Signal::STOP),
+    }
+    [2, 3].into_iter().for_each(|id| signal(nodes.node(id), Signal::STOP));
     let log = |nodes: &Nodes| log_bytes(&nodes.node(1).partition_dir(&topic, 0));
     let (before, mut producer) = (log(&nodes), Connection::open(nodes.node(1)));
     let record = batch::encode(Identity::NONE, &[Record::of("only on the leader")]);
     producer.send(&framed(PRODUCE, 1, &produce_request(&topic, 0, record))).unwrap();
     assert_eventually!(log(&nodes) != before, "the leader has not appended the record");
     nodes.node_mut(1).kill();
-    controller.start_again_there();
+    if !does_controller_crash {
+        signal(&controller, Signal::CONT);
+        assert_eventually!(controller.stderr().contains("other replicas in sync take over"), "no failover");
+    }
+    [2, 3].into_iter().for_each(|id| nodes.node_mut(id).kill());
+    if does_controller_crash {
+        controller.start_again_there();
+    }
     [2, 3].into_iter().for_each(|id| nodes.node_mut(id).start_again_there());
-    let is_led = || Connection::open(nodes.node(2)).latest_offset(&topic, 0) == Ok(1);
-    assert_eventually!(is_led() || Connection::open(nodes.node(3)).latest_offset(&topic, 0) == Ok(1), "no leader");
+    until_led_without_node_1(&nodes, &topic);
 
     nodes.node_mut(1).start_again_there();
     nodes.until_in_sync(&topic);
     assert!(nodes.node(1).data_dir().join(format!("quarantine/{topic}-0")).exists());
     assert_eventually!(ended(nodes.node(1), &["cluster", "--check"]).0 == Some(0), "the crash is a finding");
     assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "0");
+}
+
+#[test]
+fn an_end_that_no_follower_got_before_a_crash_of_all_nodes_is_no_loss() {
+    crash_with_unacknowledged_end(true);
+}
+
+#[test]
+fn an_end_that_no_follower_got_before_a_crash_of_all_brokers_is_no_loss() {
+    crash_with_unacknowledged_end(false);
 }
 
 /// Returns whether a batch is the marker of a transaction, and still has its record.

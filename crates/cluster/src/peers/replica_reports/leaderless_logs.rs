@@ -36,10 +36,11 @@ impl Peers {
             images.borrow_and_update();
             let view = published.load_full();
             let logs = doubts.leaderless_logs(&view, self.0.node);
+            let is_compared = self.has_comparing_controller(view.image());
             // A follower that has refuted an election goes on to join the in-sync set, which changes the view.
-            let mut refuted = refuted_elections(&view);
+            let mut refuted = if is_compared { refuted_elections(&view) } else { Vec::new() };
             let is_waiting = !logs.is_empty() || !refuted.is_empty();
-            if is_waiting && self.has_comparing_controller(view.image()) {
+            if is_waiting && is_compared {
                 self.send_logs(logs).await;
                 // The next report has the rest.
                 refuted.truncate(RecoverPartitions::LOGS_MAX);

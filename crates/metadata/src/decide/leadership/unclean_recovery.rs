@@ -13,9 +13,11 @@
 //! A restored snapshot makes the claim, too. That is why other logs must confirm it, why a higher high watermark
 //! refutes it, and why a log that supersedes it wins. If the other logs are as old as the snapshot, the claim passes.
 //! So the metadata remember such an election. It counts as unclean once an absent replica returns with more records.
-//! An election is not remembered if two present replicas were in sync when the whole cluster crashed.
-//! Unless both are snapshots, the records that only an absent replica has were never committed.
+//! An election is not remembered if two present replicas were still in sync when the absent ones crashed. Unless both
+//! are snapshots, the records that only an absent replica has were never committed. Such an election, like any other,
+//! counts as unclean if a replica returns with records below its high watermark that the leader lacks.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use record::planted::{self, Bug};
@@ -40,21 +42,21 @@ pub struct RecoverPartitions {
     pub logs: ReplicaLogs,
     /// The fenced brokers that send heartbeats, and so will describe their logs soon. The controller fills this in.
     pub starting: Vec<BrokerId>,
-    /// The replicas that were in sync when the whole cluster stopped, for the partitions that have committed nothing
-    /// since. The controller fills this in.
+    /// The replicas of each partition that were in sync when the absent ones were last in service. The controller fills
+    /// this in.
     pub in_sync_at_outage: BTreeMap<(TopicId, PartitionIndex), Vec<BrokerId>>,
-    /// The doubtful elections whose leaders have turned out to lack records of the reporting broker.
+    /// The elections whose leaders have turned out to lack records of the reporting broker.
     pub refuted: Vec<RefutedElection>,
 }
 
-/// A doubtful election whose leader lacks records that may have been committed.
+/// An election whose leader lacks records that may have been committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RefutedElection {
     /// The id of the topic.
     pub topic_id: TopicId,
     /// The number of the partition in its topic.
     pub index: PartitionIndex,
-    /// The leader epoch that began with the election.
+    /// The leader epoch that began with the election; a later one if the metadata don't remember the election.
     pub leader_epoch: LeaderEpoch,
 }
 
@@ -62,8 +64,16 @@ impl RefutedElection {
     /// Returns whether the election still counts as clean in `image`.
     pub fn is_news(&self, image: &Image) -> bool {
         let partition = image.topic_by_id(self.topic_id).and_then(|topic| topic.partition(self.index));
-        let clean = DoubtfulElection { leader_epoch: self.leader_epoch, is_unclean: false };
-        clean != DoubtfulElection::default() && partition.is_some_and(|known| known.doubtful_election() == clean)
+        partition.is_some_and(|known| {
+            let DoubtfulElection { leader_epoch: doubted, is_unclean } = known.doubtful_election();
+            // An unclean election that compared no logs has been counted, but isn't remembered.
+            let remembers_unclean = || known.replicas.iter().all(|id| image.is_self_healing(*id));
+            match self.leader_epoch.cmp(&doubted) {
+                Ordering::Less => false,
+                Ordering::Equal => !is_unclean && doubted != LeaderEpoch::NONE,
+                Ordering::Greater => self.leader_epoch <= known.leader_epoch && remembers_unclean(),
+            }
+        })
     }
 
     fn record(&self) -> PartitionChangeRecord {

@@ -28,8 +28,8 @@ pub struct RemovedSegmentFiles {
     pub quarantined: Option<PathBuf>,
     /// `true` if the log has begun anew, to copy all records again.
     pub is_copied_anew: bool,
-    /// `true` if the records show that the partition's doubtful election was unclean.
-    pub refutes_election: bool,
+    /// The leader epoch of the first record, if the records count as a loss. A later election was unclean then.
+    pub lost_epoch: Option<LeaderEpoch>,
 }
 
 impl RemovedSegmentFiles {
@@ -53,16 +53,21 @@ pub fn truncate(
     let reason = Reason::LeaderLacks(copy.leader);
     // Records that may have been acknowledged are never deleted: this replica may have their last copy.
     let mut removed = if (to.max(start) < committed || was_compacted) && !planted::is(Bug::NothingIsQuarantined) {
-        let first = to.max(start);
+        let (first, epoch) = (to.max(start), log.epoch_at(to.max(start)));
         // A leader that was in sync has all committed records, so only these others can have lost any.
-        let refutes_election = first < committed && log.epoch_at(first) < copy.doubtful_epoch;
-        let (dir, files) = if refutes_election || first < high_watermark.min(end) {
+        let is_loss = first < high_watermark.min(end) || first < committed && epoch < copy.doubtful_epoch;
+        let (dir, files) = if is_loss {
             let note = LossNote { log: log.name().to_owned(), kind: LossKind::Truncated, end };
             Arc::clone(log.dir()).note_loss(note, || log.delete_for(&reason).truncate_to_quarantine(to))?
         } else {
             log.delete_for(&reason).truncate_to_quarantine(to)?
         };
-        RemovedSegmentFiles { files, quarantined: Some(dir), is_copied_anew: false, refutes_election }
+        RemovedSegmentFiles {
+            files,
+            quarantined: Some(dir),
+            is_copied_anew: false,
+            lost_epoch: is_loss.then_some(epoch),
+        }
     } else {
         RemovedSegmentFiles::deleted(log.delete_for(&reason).truncate_to(to)?)
     };

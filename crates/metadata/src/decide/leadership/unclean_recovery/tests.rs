@@ -115,12 +115,12 @@ fn the_best_log_leads_once_no_absent_one_can_be_better() {
 }
 
 #[test]
-fn only_an_election_that_relied_on_a_claim_can_be_refuted_and_only_once() {
+fn an_election_is_counted_as_unclean_only_once() {
     for (before, texts, can_be_refuted) in [
         ("elr 2 last 1", [SHORT, SHORT, "down"], true),
-        // The absent replica was behind, or the leader has not crashed.
-        ("last 0,1", [SHORT, SHORT, "down"], false),
-        ("elr 1,2", ["down", LONG, "down"], false),
+        // These leave no doubt, so a broker reports them only if its high watermark proves the loss.
+        ("last 0,1", [SHORT, SHORT, "down"], true),
+        ("elr 1,2", ["down", LONG, "down"], true),
         // The election has been counted already.
         ("last 1,2", [LONG_DOUBTFUL, SHORT_DOUBTFUL, NEW_DISK], false),
     ] {
@@ -134,6 +134,16 @@ fn only_an_election_that_relied_on_a_claim_can_be_refuted_and_only_once() {
         assert_eq!(counted(&image), usize::from(can_be_refuted), "{before}");
         let next = commit(&image, &TWO_IN_SYNC, &refute);
         assert_eq!((counted(&next), state(&next)), (0, state(&image)), "{before}");
+    }
+}
+
+#[test]
+fn an_election_leaves_no_doubt_if_the_absent_replica_was_behind_or_the_leader_has_not_crashed() {
+    for (before, texts) in [("last 0,1", [SHORT, SHORT, "down"]), ("elr 1,2", ["down", LONG, "down"])] {
+        let elect = MetadataOp::RecoverPartitions(RecoverPartitions { logs: logs(texts), ..Default::default() });
+        let image = commit(&with_elr(&cluster_with(before, texts)), &TWO_IN_SYNC, &elect);
+        let partition = &image.topic("t").unwrap().partitions[0];
+        assert!(partition.leader.is_some() && partition.doubtful_election() == DoubtfulElection::default(), "{before}");
     }
 }
 
