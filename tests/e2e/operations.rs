@@ -6,6 +6,7 @@ mod clients;
 mod container;
 mod deployments;
 mod doctor;
+mod events;
 pub mod http;
 mod logging;
 mod metrics;

@@ -157,8 +157,13 @@ impl Nodes {
     /// Kills all nodes, then starts them again at the same time: none is ready without a majority.
     pub fn crash(&mut self) {
         self.0.iter_mut().for_each(Broker::kill);
+        self.start_together(None);
+    }
+
+    /// Starts the nodes that don't run, except `late`, at the same time.
+    pub fn start_together(&mut self, late: Option<i32>) {
         thread::scope(|scope| {
-            for node in &mut self.0 {
+            for (_, node) in (1..).zip(&mut self.0).filter(|(id, node)| Some(*id) != late && !node.is_ours()) {
                 scope.spawn(|| node.start_again_there());
             }
         });
@@ -212,7 +217,7 @@ impl Nodes {
     }
 
     /// Returns the partitions of a topic, as `node` knows them; none if the topic doesn't exist.
-    fn partitions_at(node: &Broker, topic: &str) -> Vec<PartitionState> {
+    pub fn partitions_at(node: &Broker, topic: &str) -> Vec<PartitionState> {
         let named = MetadataRequestTopic::default().with_name(Some(topic_name(topic)));
         let request = MetadataRequest::default().with_topics(Some(vec![named])).with_allow_auto_topic_creation(false);
         let response = Connection::open(node).call(12, &request);

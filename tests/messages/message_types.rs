@@ -270,6 +270,12 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
 } without_oracle {
     accept_lost_logs::AcceptLostLogsRequest
     accept_lost_logs::AcceptLostLogsResponse
+    check_links::CheckLinksRequest
+    check_links::CheckLinksResponse
+    report_stall::ReportStallRequest
+    report_stall::ReportStallResponse
+    describe_events::DescribeEventsRequest
+    describe_events::DescribeEventsResponse
     check_access::CheckAccessRequest
     check_access::CheckAccessResponse
     commit_topic_copy::CommitTopicCopyRequest

@@ -4,10 +4,12 @@
 use std::cell::{Cell, OnceCell, RefCell};
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use access::{Operation, Principal, Resource};
+use cluster::control::on_behalf_of;
 use cluster::peers::ForwardedClient;
 use host::FileSlice;
 use metrics::requests;
@@ -242,6 +244,11 @@ impl Call<'_> {
         authorization.clone()
     }
 
+    /// Returns the principal that has sent the request, such as `User:alice`.
+    pub fn user(&self) -> String {
+        self.connection.principal.borrow().as_str().to_owned()
+    }
+
     /// Returns a responder, which can write the response after the handler has returned.
     pub fn responder(&self) -> Responder {
         Responder::new(self.header).limited(self.limits())
@@ -290,6 +297,24 @@ impl HandlerResult {
         W: FnOnce(&mut Outbox) + 'static,
     {
         HandlerResult::Later(Box::pin(async move { DeferredResponse::Write(Box::new(work.await)) }))
+    }
+
+    /// Lets the events that the rest of the work causes at the controller name the user of `call`.
+    pub fn on_behalf_of(self, call: &Call<'_>) -> HandlerResult {
+        match self {
+            HandlerResult::Later(work) => HandlerResult::Later(Box::pin(on_behalf_of(call.user(), work))),
+            HandlerResult::Done => HandlerResult::Done,
+        }
+    }
+
+    /// Returns the result of a handler that has told the client where leaders are. A node that may have been replaced
+    /// closes the connection after the response, because the client would go on asking it and learn nothing new.
+    pub fn after_directions(node: &Node) -> HandlerResult {
+        if !node.partitions.may_be_replaced.load(Ordering::Relaxed) {
+            return HandlerResult::Done;
+        }
+        let reason = "this node may have been replaced, so the client must ask another one".into();
+        HandlerResult::Later(Box::pin(std::future::ready(DeferredResponse::WriteAndClose(Box::new(|_| {}), reason))))
     }
 }
 

@@ -33,6 +33,7 @@ macro_rules! guarded {
 const GUARDED: &[ClusterAclProtectedApi] = guarded! {
     Describe {
         check_access::CheckAccessResponse
+        check_links::CheckLinksResponse
         describe_acls::DescribeAclsResponse
         describe_clients::DescribeClientsResponse
         describe_log_dirs::DescribeLogDirsResponse
@@ -71,6 +72,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         quorum_messages::QuorumMessagesResponse
         report_logs::ReportLogsResponse
         report_sizes::ReportSizesResponse
+        report_stall::ReportStallResponse
         stage_replicas::StageReplicasResponse
         update_raft_voter::UpdateRaftVoterResponse
     }

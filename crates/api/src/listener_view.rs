@@ -54,15 +54,16 @@ impl<'v> ListenerClusterView<'v> {
     /// Returns the leader of a partition. `hosted` is the partition's topic on this node, and `partition` its metadata.
     ///
     /// # Errors
-    /// LEADER_NOT_AVAILABLE when no broker leads the partition or the leader cannot open the log; LISTENER_NOT_FOUND
-    /// when the leader lacks the listener.
+    /// LEADER_NOT_AVAILABLE when no broker leads the partition or this node does but cannot open the log or may have
+    /// been replaced; LISTENER_NOT_FOUND when the leader lacks the listener.
     pub fn leader(
         &self,
         hosted: Option<&HostedTopic>,
         index: PartitionIndex,
         partition: &Partition,
     ) -> Result<BrokerId, ErrorCode> {
-        let leader = partition.leader.filter(|id| !self.lacks_log(hosted, index, *id));
+        let is_outdated = |id| id == self.this && hosted.is_some_and(|hosted| hosted.may_be_replaced(index));
+        let leader = partition.leader.filter(|id| !self.lacks_log(hosted, index, *id) && !is_outdated(*id));
         let broker = leader.and_then(|id| self.view.image().broker(id)).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
         broker.endpoint(self.listener).map(|_| broker.id).ok_or(ErrorCode::LISTENER_NOT_FOUND)
     }
@@ -110,6 +111,10 @@ impl<'v> CurrentLeaderHints<'v> {
         let Some(partition) = topic.and_then(|topic| topic.partition(index)) else {
             return LeaderIdAndEpoch::default();
         };
+        let hosted = topic.and_then(|topic| self.cluster.view.topic_by_id(topic.id));
+        if partition.leader == Some(self.cluster.this) && hosted.is_some_and(|hosted| hosted.may_be_replaced(index)) {
+            return LeaderIdAndEpoch::default();
+        }
         if let Some((broker, endpoint)) = partition.leader.and_then(|leader| self.cluster.alive(leader))
             && self.endpoints.iter().all(|known| known.node_id != broker.id.0)
         {

@@ -177,6 +177,9 @@ pub const TABLE: &[Api] = &[
     api!(everywhere clients::describe_refusals::DescribeRefusalsRequest),
     api!(schemas::schema_registry::SchemaRegistryRequest),
     api!(replicas::accept_lost_logs::AcceptLostLogsRequest),
+    api!(between nodes replicas::report_stall::ReportStallRequest),
+    api!(everywhere cluster::describe_events::DescribeEventsRequest),
+    api!(cluster::check_links::CheckLinksRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

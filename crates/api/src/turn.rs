@@ -433,7 +433,9 @@ impl<'f> TurnState<'_, 'f> {
                 if cluster_authorization::refuses(call, outbox) {
                     return Ok(HandlerResult::Done);
                 }
-                handle(call, body, outbox).map_err(|error| invalid_body(header, &error))
+                let result = handle(call, body, outbox).map_err(|error| invalid_body(header, &error))?;
+                let is_of_user = api.is_some_and(|api| api.is_decision && !api.is_for_nodes);
+                Ok(if is_of_user { result.on_behalf_of(call) } else { result })
             }
             // A newer client can't know our versions yet, so it gets them with the error and tries again (KIP-511).
             _ if header.api_key == ApiKey::API_VERSIONS.0 => {

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 
 use api::node::Node;
 use cluster::control::ControllerThread;
+use cluster::events::EventFilesThread;
 use cluster::membership::advertised_addresses::{endpoints, listener_between_brokers};
 use cluster::membership::fatal_error::ClusterError;
 use config::ConsoleAddress;
@@ -28,6 +29,7 @@ use crate::monitoring::MonitoredNode;
 use crate::threads::audit::AuditThreads;
 use crate::threads::hosting::LogHostingThread;
 use crate::threads::log_maintenance::LogMaintenanceThreads;
+use crate::threads::watchdog::WatchdogThread;
 
 /// The threads of the coordinators.
 pub struct CoordinatorThreads {
@@ -57,6 +59,8 @@ pub struct RunningNode {
     pub(crate) renewal: Option<CertificateRenewalThread>,
     pub(crate) jwks: Option<JwksThread>,
     pub(crate) audit: AuditThreads,
+    pub(crate) events: EventFilesThread,
+    pub(crate) watchdog: WatchdogThread,
     /// The newest cluster metadata.
     pub(crate) images: watch::Receiver<Arc<Image>>,
     pub(crate) data_dirs: Vec<PathBuf>,
@@ -170,6 +174,7 @@ impl RunningNode {
         // Other nodes take over what this one leads while it still serves.
         let cluster = &self.node.config.cluster;
         self.node.cluster.peers.leave(cluster.has_controlled_shutdown && cluster.roles.broker);
+        self.watchdog.stop();
         // Early, so that requests that wait for their group get a response before their connections close.
         self.coordinators.groups.stop();
         self.coordinators.transactions.stop();
@@ -197,6 +202,8 @@ impl RunningNode {
         self.node.cluster.peers.stop();
         // Before the thread `hosting`, through which the controller's last images and answers go.
         self.controller.into_iter().for_each(ControllerThread::stop);
+        // Before the mark of a clean stop, after which no file changes.
+        self.events.stop();
         self.hosting.stop();
         // Last, so that health checks report a stopping node until the end.
         drop(self.endpoint);

@@ -15,6 +15,7 @@ mod replication;
 mod sockets;
 pub mod threads;
 
+use std::convert::Infallible;
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
@@ -31,6 +32,7 @@ use api::turn::RequestService;
 use arc_swap::ArcSwap;
 use cluster::Cluster;
 use cluster::control::{ControllerThread, QuorumWatch};
+use cluster::events::EventFilesThread;
 use cluster::features;
 use cluster::log_dir_moves::LogDirMoves;
 use cluster::membership::advertised_addresses::endpoints;
@@ -60,6 +62,7 @@ use crate::running_node::{CoordinatorThreads, RunningNode};
 use crate::threads::audit::{AuditThreads, UnstartedAuditLog};
 use crate::threads::hosting::LogHostingThread;
 use crate::threads::log_maintenance::LogMaintenanceThreads;
+use crate::threads::watchdog::WatchdogThread;
 use connection_security::{NodeSecurity, NodeSecuritySources};
 use coordinators::CoordinatorParts;
 use directories::DataDirectories;
@@ -73,10 +76,13 @@ use security::encryption::{CertificateRenewalThread, EncryptedListener, Encrypti
 use security::listeners::insecure::{self, ListenerSecurityLevel};
 use security::quotas::Quotas;
 use sockets::ListeningSockets;
-use threads::{ThreadParts, start_threads};
+use threads::{RunningNodeThreads, ThreadParts, start_threads};
 
 /// The longest time for which a start waits until the controllers know the log directories of its replicas.
 const DIRECTORIES_MAX: Duration = Duration::from_secs(5);
+
+/// The time between two warnings of a starting node that hears no active controller.
+const UNHEARD_WARNING_EVERY: Duration = Duration::from_secs(15);
 
 /// The options with which `ottla serve` starts a node. Without `Debug`, because they may have passwords.
 #[derive(Clone, Default)]
@@ -185,8 +191,7 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     insecure::warn(&node.config, &ListenerSecurityLevel::all(&node.config, &addresses, &protected));
     node.security.authentication.warn(node.partitions.published.load().image());
     tell_of_metadata(&node);
-    history_sampler::start(&node);
-    api::schema_ids::begin_backfill(&node, images.clone());
+    let (events, watchdog) = begin_background_work(&node, &server, &images).map_err(StartError::Threads)?;
     observed.serve(serving(&node, &server, &protected));
     Ok(RunningNode {
         server,
@@ -200,6 +205,8 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
         renewal,
         jwks,
         audit,
+        events,
+        watchdog,
         images,
         data_dirs,
         durability,
@@ -207,6 +214,18 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
         endpoint,
         _locks: locks,
     })
+}
+
+/// Starts the work that a node does only once it is in service.
+fn begin_background_work(
+    node: &Arc<Node>,
+    server: &net::Server,
+    images: &watch::Receiver<Arc<Image>>,
+) -> io::Result<(EventFilesThread, WatchdogThread)> {
+    history_sampler::start(node);
+    api::schema_ids::begin_backfill(node, images.clone());
+    let events = EventFilesThread::start(&node.cluster.events, &Disk::real(), &node.config.metadata_dir)?;
+    Ok((events, WatchdogThread::start(node, server.disconnector())?))
 }
 
 /// Logs the settings that the cluster metadata ignores or overrides, and the features that are off.
@@ -350,8 +369,25 @@ fn wait_until_in_service(
             error = ended => Err(StartError::Cluster(error)),
             durability = in_service => durability,
             end = node.cluster.peers.lifecycle_ended() => Err(StartError::NotTaken(refusal(end))),
+            never = warn_while_unheard(node) => match never {},
         }
     })
+}
+
+/// Says from time to time that a starting node hears no active controller. Its own calls may work all the while.
+async fn warn_while_unheard(node: &Node) -> Infallible {
+    loop {
+        tokio::time::sleep(UNHEARD_WARNING_EVERY).await;
+        if node.cluster.quorum.state().status.leader.is_none() && node.cluster.control.has_controller() {
+            let advertised = node.cluster.peers.roster_exchange().map(|exchange| exchange.roster().own.endpoints);
+            let advertised: Vec<_> = advertised.iter().flatten().map(|at| format!("{}:{}", at.host, at.port)).collect();
+            tracing::warn!(
+                "this node hears no active controller; check that most controllers run, and that they can reach {}, \
+                 its address in advertised.listeners",
+                advertised.join(" or ")
+            );
+        }
+    }
 }
 
 /// Waits until the controllers know in which log directories the replicas of this node are. After a directory got
@@ -395,7 +431,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         open_credentials((&disk, &config, &rng, &clock), options, placement, addresses, stored, &published)?;
     let pools = ThreadPools::start().map_err(StartError::Threads)?;
     let trash = Trash::new(disk.clone(), Arc::clone(&pools.general));
-    let (replication, BrokerRoutes { to_coordinators, to_queues, to_replicas, to_audit_topic }) =
+    let (replication, BrokerRoutes { to_coordinators, to_queues, to_replicas, to_audit_topic, to_brokers }) =
         replication_parts(&config, &between_brokers, &published, &trash, &metrics);
     let (replica_fetchers, throttles) = (replication.followers.clone(), Arc::clone(&replication.throttles));
     let (first_users, view) = (first_users(options, &config, placement, &rng), Arc::clone(&published));
@@ -404,30 +440,24 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         ThreadParts { joined, protection, first_users, registration, directories, view, replication, coordinators };
     let audit = open_audit_log(&disk, &config, &metrics)?;
     let started = start_threads(&disk, &config, observed, &trash, parts)?;
-    let peer_admission =
-        PeerAdmission::new(&config, addresses, placement.names_others, &started.quorum.borrow().status);
-    let cluster = Cluster {
-        id: cluster,
-        directory_id: directory,
-        log_dir_moves: LogDirMoves::new(&started.log_dirs, &published, started.source.control.clone())
-            .map_err(StartError::Threads)?,
-        control: started.source.control,
-        quorum: QuorumWatch::new(started.quorum),
-        metadata_log: started.source.metadata_log,
-        peers: started.peers,
-        peer_admission,
-        pending_nodes: UnregisteredJoinedNodes::default(),
-        producer_ids: ProducerIdAllocator::default(),
+    let cluster = cluster_of(&config, &started, (cluster, directory), (addresses, placement), &published)?;
+    let partitions = Partitions {
+        published,
+        log_dirs: started.log_dirs,
+        trash,
+        logs_open: started.logs_open,
+        may_be_replaced: AtomicBool::new(false),
+        to_brokers,
+        fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
+        replica_fetchers,
+        throttles,
     };
-    let (log_dirs, logs_open) = (started.log_dirs, started.logs_open);
-    let (fetch_sessions, quotas) =
-        (FetchSessions::new(config.fetch_sessions_max), Quotas::new(clock.clone(), config.quotas));
-    let clients = Clients::new(&config, &clock);
+    let (clients, quotas) = (Clients::new(&config, &clock), Quotas::new(clock.clone(), config.quotas));
     let node = Arc::new(Node {
         clock,
         rng,
         pools,
-        partitions: Partitions { published, log_dirs, trash, logs_open, fetch_sessions, replica_fetchers, throttles },
+        partitions,
         coordinators: started.coordinators.handles,
         queues: started.coordinators.queues,
         registry: Arc::new(RegistryRuntime::default()),
@@ -450,6 +480,30 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         encryption,
         follower: started.source.follower,
         lifecycle: started.lifecycle,
+    })
+}
+
+/// Returns the place in the cluster with the id `id` of a node whose threads have `started`.
+fn cluster_of(
+    config: &Config,
+    started: &RunningNodeThreads,
+    (id, directory_id): (Uuid, Uuid),
+    (addresses, placement): (&[SocketAddr], &ClusterPlacement),
+    published: &Arc<ArcSwap<View>>,
+) -> Result<Cluster, StartError> {
+    let control = &started.source.control;
+    Ok(Cluster {
+        id,
+        events: started.lifecycle.led.events.clone(),
+        directory_id,
+        log_dir_moves: LogDirMoves::new(&started.log_dirs, published, control.clone()).map_err(StartError::Threads)?,
+        control: control.clone(),
+        quorum: QuorumWatch::new(started.quorum.clone()),
+        metadata_log: started.source.metadata_log.clone(),
+        peers: started.peers.clone(),
+        peer_admission: PeerAdmission::new(config, addresses, placement.names_others, &started.quorum.borrow().status),
+        pending_nodes: UnregisteredJoinedNodes::default(),
+        producer_ids: ProducerIdAllocator::default(),
     })
 }
 

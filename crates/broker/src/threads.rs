@@ -3,3 +3,4 @@
 pub mod audit;
 pub mod hosting;
 pub mod log_maintenance;
+pub mod watchdog;

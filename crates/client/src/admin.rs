@@ -9,6 +9,7 @@ mod configs;
 mod create_partitions;
 mod delete_records;
 mod deleted_topics;
+mod events;
 mod features;
 mod fork_and_undelete;
 mod groups;
@@ -46,6 +47,7 @@ pub use clients::{RefusedAttempt, RefusedAttempts, RefusedStep};
 pub use configs::{Config, ConfigOrigin, ConfigResource};
 pub use delete_records::DeleteBefore;
 pub use deleted_topics::{DeletedTopic, KeptReplicas};
+pub use events::{ClusterEvent, ClusterEvents, EventFilter};
 pub use features::Features;
 pub use fork_and_undelete::{CopiedPartition, CopiedTopic, TopicCopy};
 pub use groups::{
@@ -53,7 +55,7 @@ pub use groups::{
     SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology, UnreadRecords,
 };
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
-pub use nodes::{HistoryStep, Latencies, NodeHistory};
+pub use nodes::{BrokenLink, HistoryStep, Latencies, NodeHistory};
 pub use nodes::{
     NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StopBlocker,
 };

@@ -78,6 +78,7 @@ pub use admin::{
     BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,
     BalancerStatus, DEFAULT_COPY_RATE, MoveReason, NodeShare, PlannedMove, StopBlocker,
 };
+pub use admin::{BrokenLink, ClusterEvent, ClusterEvents, EventFilter};
 pub use admin::{
     ClientActivity, ClientConnection, ClientFilter, ClientIdentity, ClientLoad, ClientMonitor, ClosedConnection,
     ConnectionFailure, ConnectionRates, ConnectionTotals, GroupLoad, NodeCoverage, TopicLoad, TopicRates, TopicUse,

@@ -9,14 +9,17 @@ mod controller_thread;
 mod error;
 mod hosting_inbox;
 mod quorum_watch;
+mod requester;
 
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, SyncSender, TrySendError};
+use std::time::Duration;
 
 use controller::{
     BalancerCommand, BalancerStatus, BalancerSummary, ControllerResponse, Heartbeat, HeartbeatReply, ProbeResult,
-    ProbeTarget, Request, SizeReport,
+    ProbeTarget, Request, SizeReport, StallReport,
 };
 use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, UpdateFeatures};
 use metadata::{MetadataOp, Reply};
@@ -32,6 +35,7 @@ pub use error::ControllerCommandError;
 use error::ControllerReply;
 pub use hosting_inbox::{MetadataApplierInbox, MetadataApplierOrders, MetadataApplierReceiver};
 pub use quorum_watch::QuorumWatch;
+pub use requester::on_behalf_of;
 
 /// A handle that sends orders to the threads which change the cluster metadata and host its partitions. A clone sends
 /// to the same threads.
@@ -44,6 +48,8 @@ pub struct MetadataControlHandle {
     probe_targets: watch::Receiver<Vec<ProbeTarget>>,
     balancer: watch::Receiver<Option<BalancerSummary>>,
     hosting: MetadataApplierInbox,
+    /// The time on the coarse clock at which the controller began its present work; `u64::MAX` while it has none.
+    working_since_ms: Arc<AtomicU64>,
 }
 
 impl MetadataControlHandle {
@@ -52,7 +58,13 @@ impl MetadataControlHandle {
     pub fn without_controller(hosting: MetadataApplierInbox) -> MetadataControlHandle {
         let (client_places, (_, probe_targets)) = (Arc::new(Semaphore::new(1)), watch::channel(Vec::new()));
         let (_, balancer) = watch::channel(None);
-        MetadataControlHandle { to_controller: None, client_places, probe_targets, balancer, hosting }
+        let working_since_ms = Arc::new(AtomicU64::new(u64::MAX));
+        MetadataControlHandle { to_controller: None, client_places, probe_targets, balancer, hosting, working_since_ms }
+    }
+
+    /// Returns the time that this node's controller has spent on its present piece of work, which may wait for a disk.
+    pub fn present_wait(&self) -> Duration {
+        Duration::from_millis(host::coarse_monotonic_ms().saturating_sub(self.working_since_ms.load(Ordering::Relaxed)))
     }
 
     /// Returns whether this node has a controller, active or not.
@@ -127,7 +139,7 @@ impl MetadataControlHandle {
     /// Carries out the heartbeat of a broker, and returns the state that the broker has now.
     pub async fn heartbeat(&self, heartbeat: Heartbeat) -> Result<HeartbeatReply, ControllerCommandError> {
         let request = Request::Heartbeat(heartbeat);
-        match self.send(|answered| ControllerCommand::Request { request, answered }).await? {
+        match self.send(|answered| ControllerCommand::request(request, answered)).await? {
             ControllerResponse::Heartbeat(reply) => Ok(reply),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
@@ -136,7 +148,7 @@ impl MetadataControlHandle {
     /// Changes the members of the quorum, and waits until the change is committed.
     pub async fn change_members(&self, change: quorum::MembershipChange) -> Result<(), ControllerCommandError> {
         let request = Request::Members(change);
-        match self.send(|answered| ControllerCommand::Request { request, answered }).await? {
+        match self.send(|answered| ControllerCommand::request(request, answered)).await? {
             ControllerResponse::Members => Ok(()),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
@@ -150,7 +162,7 @@ impl MetadataControlHandle {
     /// Carries out the command of an operator to the balancer, and returns the state of the balancer after it.
     pub async fn command_balancer(&self, command: BalancerCommand) -> Result<BalancerStatus, ControllerCommandError> {
         let request = Request::Balancer(command);
-        match self.send(|answered| ControllerCommand::Request { request, answered }).await? {
+        match self.send(|answered| ControllerCommand::request(request, answered)).await? {
             ControllerResponse::Balancer(status) => Ok(*status),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
@@ -159,7 +171,7 @@ impl MetadataControlHandle {
     /// Passes the sizes of a broker's logs and disks to the balancer.
     pub async fn report_sizes(&self, report: SizeReport) -> Result<(), ControllerCommandError> {
         let request = Request::Sizes(report);
-        self.send(|answered| ControllerCommand::Request { request, answered }).await.map(drop)
+        self.send(|answered| ControllerCommand::request(request, answered)).await.map(drop)
     }
 
     /// Passes a message from the controller of another node to this node's controller. Drops the message if too many
@@ -176,6 +188,11 @@ impl MetadataControlHandle {
     /// Passes the result of a probe of `node` to this node's controller.
     pub fn probed(&self, node: BrokerId, probe: ProbeResult) {
         self.tell(ControllerCommand::Probed(node, probe));
+    }
+
+    /// Passes a broker's report of a stalled disk to this node's controller.
+    pub fn stalled(&self, report: StallReport) {
+        self.tell(ControllerCommand::Stalled(report));
     }
 
     /// Has this node's controller tell the others that it leads them, if it does, because one of them has just started.
@@ -228,7 +245,7 @@ impl MetadataControlHandle {
     /// Has this node's controller carry out a change of the cluster metadata, and returns the reply.
     pub async fn ask(&self, intent: MetadataOp) -> Result<Reply, ControllerCommandError> {
         let request = Request::Change(intent);
-        match self.send(|answered| ControllerCommand::Request { request, answered }).await? {
+        match self.send(|answered| ControllerCommand::request(request, answered)).await? {
             ControllerResponse::Change(reply) => Ok(reply),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }

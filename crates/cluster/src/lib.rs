@@ -2,6 +2,7 @@
 //! metadata.
 //!
 //! - [`control`] runs this node's controller on a thread, and takes orders for it.
+//! - [`events`] keeps what has happened, for operators.
 //! - [`membership`] decides which nodes belong to the cluster, and notices when this one doesn't.
 //! - [`peers`] has the connections to other nodes: Raft messages, forwarded requests, and the lifecycle and reports of
 //!   this broker.
@@ -11,6 +12,7 @@
 
 pub mod control;
 pub mod default_replication_factor;
+pub mod events;
 pub mod features;
 pub mod log_dir_moves;
 pub mod membership;
@@ -22,6 +24,8 @@ use record::Uuid;
 
 /// The cluster, as one of its nodes takes part in it.
 pub struct Cluster {
+    /// The events that this node has seen or caused.
+    pub events: events::EventJournal,
     /// The id of the cluster.
     pub id: Uuid,
     /// The id of the directory in which this node has its metadata.

@@ -2,6 +2,7 @@
 //!
 //! All of it runs on the thread `peers`. A single node has no such thread.
 
+mod all_controllers;
 mod broker_lifecycle;
 mod clock_comparison;
 mod forwarded_config_changes;
@@ -48,7 +49,7 @@ pub use replica_reports::{IsrChange, IsrChangeResults, IsrUpdateContext, Replica
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 /// The words in the client ids of nodes that name the purpose of a connection, as in `ottla-node-1`.
-const PURPOSES: [&str; 6] = ["node", "follower", "transactions", "queues", "scrubber", "audit"];
+const PURPOSES: [&str; 7] = ["node", "follower", "transactions", "queues", "scrubber", "audit", "watchdog"];
 
 /// Returns whether a node connects to others with this client id. Anybody can use it, so it proves nothing.
 pub fn is_client_id(client_id: &str) -> bool {

@@ -4,7 +4,7 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `admin/` | `topic`, `group`, `schema`, `txn`, `cluster`, `clients`, `top`, `config`, `acl`, `quota` and `user` |
+//! | `admin/` | `topic`, `group`, `cluster`, `events` and the others that show or change a running cluster |
 //! | `server/` | `serve`, `run`, `console`, and the tools at a node: `doctor`, `health`, `cert`, `log dump` |
 //! | `backup_and_restore/` | `backup` and `restore` |
 //! | `records/` | `produce` and `consume` |
@@ -33,7 +33,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 
-use admin::{acl, clients, cluster, config, group, quota, top, topic, txn, user};
+use admin::{acl, clients, cluster, config, events, group, quota, top, topic, txn, user};
 use backup_and_restore::{backup_command, restore_command};
 use command_error::CommandError;
 use completions_and_man_pages::{completions, man_pages};
@@ -116,6 +116,7 @@ enum Command {
     #[command(subcommand)]
     Txn(txn::TxnCommand),
     Cluster(cluster::ClusterArgs),
+    Events(events::EventsArgs),
     Clients(clients::ClientsArgs),
     Top(top::TopArgs),
     Console(standalone_console::ConsoleArgs),
@@ -170,6 +171,7 @@ fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
             Command::Schema(command) => admin::schema::run(command, &global.connect, output).await,
             Command::Txn(command) => txn::run(command, &global.connect, output).await,
             Command::Cluster(args) => cluster::run(args, &global.connect, output).await,
+            Command::Events(args) => events::run(args, &global.connect, output).await,
             Command::Clients(args) => clients::run(args, &global.connect, output).await,
             Command::Top(args) => top::run(args, &global.connect, output).await,
             Command::Console(args) => standalone_console::run(args, &global.connect, output).await,

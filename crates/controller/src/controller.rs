@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use host::Disk;
 use metadata::decide::{
-    FenceBroker, RegisterBroker, ShutDownBroker, TopicReplicationDefaults, UnfenceBroker, refuted_elections,
-    unclean_elections,
+    FenceBroker, RegisterBroker, ReplaceSuspectedBrokers, ShutDownBroker, TopicReplicationDefaults, UnfenceBroker,
+    refuted_elections, unclean_elections,
 };
+use metadata::events::{self, Event};
 use metadata::records::{RegisterControllerRecord, VotersRecord};
-use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint, events};
+use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
 use quorum::{ProposeError, Quorum, RaftMessage};
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch};
@@ -62,6 +63,8 @@ pub struct ControllerEffects {
     pub messages: Vec<RaftMessage>,
     /// The cluster metadata, if it has changed since the last call.
     pub image: Option<Arc<Image>>,
+    /// The events of the committed decisions, each with the request that has caused it.
+    pub events: Vec<(Option<ControllerRequestId>, Event)>,
     /// The number of partitions that got a leader which may lack acknowledged records.
     pub unclean_elections: u64,
     /// `true` if [`Controller::work_briefly`] has left decisions undone that are possible now.
@@ -79,7 +82,7 @@ pub struct Controller {
     balancer: Balancer,
     detector: FailureDetector,
     /// The suspects whose partitions were looked at last, and the end of the log with the resulting changes.
-    replaced: (Vec<BrokerId>, LogEnd),
+    replaced: (ReplaceSuspectedBrokers, LogEnd),
     failover: ControllerFailover,
     next_tick: Duration,
     waiting: RequestQueue,
@@ -94,8 +97,8 @@ pub struct Controller {
     shown: Option<LogEnd>,
     /// The unclean elections that the owner doesn't know yet.
     unclean_elections: u64,
-    /// The sentences on the decision that is being committed, and its cause. They are logged once it is committed.
-    events: (Vec<String>, String),
+    /// The events of the decision that is being committed. The owner gets them once it is committed.
+    events: Vec<Event>,
 }
 
 /// The decision that is being committed. There is at most one, because the next one must be decided from its result.
@@ -144,7 +147,7 @@ impl Controller {
             former: None,
             shown: None,
             unclean_elections: 0,
-            events: Default::default(),
+            events: Vec::new(),
         };
         controller.extend_log(now);
         Ok(controller)
@@ -276,8 +279,8 @@ impl Controller {
         if !is_committed && !is_lost {
             return Ok(());
         }
-        let (events, cause) = std::mem::take(&mut self.events);
-        events.iter().filter(|_| is_committed).for_each(|event| tracing::info!(cause, "{event}"));
+        let ticket = in_flight.asked.as_ref().map(|request| request.ticket);
+        effects.events.extend(self.events.drain(..).filter(|_| is_committed).map(|event| (ticket, event)));
         if let Some(request) = self.in_flight.take().and_then(|in_flight| in_flight.asked) {
             self.conclude(request, is_committed, effects);
         }
@@ -296,7 +299,10 @@ impl Controller {
             PendingResponse::Reply(reply) => ControllerResponse::Change(reply),
             // Computed only now, so that the broker never hears of a state that isn't committed.
             PendingResponse::Heartbeat(heartbeat) => {
-                ControllerResponse::Heartbeat(self.sessions.reply(&self.quorum.image(), &heartbeat))
+                let mut reply = self.sessions.reply(&self.quorum.image(), &heartbeat);
+                // This ends the lease of the broker, whose next report then lets others take over.
+                reply.is_caught_up &= !self.detector.stalled.steps_aside(heartbeat.broker);
+                ControllerResponse::Heartbeat(reply)
             }
             PendingResponse::Balancer => {
                 ControllerResponse::Balancer(Box::new(self.balancer.status(&self.quorum.image())))
@@ -311,6 +317,7 @@ impl Controller {
         match self.quorum.is_leader() {
             // The epoch is compared, because this node may have lost and won the leadership between two calls.
             true if self.active_since != Some(epoch) => {
+                effects.events.extend(self.takeover().map(|event| (None, event)));
                 // A former leader that still answers probes gets a fresh session like any other broker.
                 let former = match planted::is(Bug::FormerLeaderStaysSilent) {
                     true => self.former,
@@ -321,9 +328,6 @@ impl Controller {
                 self.upkeep.begin(now.monotonic);
                 self.balancer.begin(now.monotonic);
                 self.active_since = Some(epoch);
-                if self.quorum.voters().len() > 1 {
-                    tracing::info!(epoch = epoch.0, "this node has the active controller now");
-                }
             }
             true => {}
             false => {
@@ -340,6 +344,18 @@ impl Controller {
         }
     }
 
+    /// Returns the event that this controller has become the active one; `None` if it is the only voter.
+    fn takeover(&self) -> Option<Event> {
+        let cause = match self.former {
+            Some((node, _)) => {
+                self.detector.symptom(node).unwrap_or_else(|| format!("node {node} has handed over, or was too slow"))
+            }
+            None => "no controller was active".to_owned(),
+        };
+        let text = format!("node {} has the active controller now", self.quorum.member().node);
+        (self.quorum.voters().len() > 1).then(|| Event::new(events::kind::CONTROLLER, text, cause))
+    }
+
     /// Makes the next decision on which the availability of partitions depends. Returns `false` if there is nothing to
     /// decide.
     fn decide_urgent(&mut self, effects: &mut ControllerEffects, now: CurrentTime) -> bool {
@@ -347,7 +363,9 @@ impl Controller {
         if let Some((id, epoch)) = self.sessions.expired(&self.quorum.image(), now.monotonic) {
             tracing::warn!(broker = id.0, "the broker sent no heartbeat within its session and is fenced");
             // After a failure, the next tick tries again.
-            if let Ok((_, Some(end))) = self.change(&MetadataOp::FenceBroker(FenceBroker { id, epoch }), now) {
+            let (fence, cause) =
+                (FenceBroker { id, epoch }, format!("node {id} has sent no heartbeat within its session"));
+            if let Ok((_, Some(end))) = self.change_because(&MetadataOp::FenceBroker(fence), &cause, now) {
                 self.sessions.depose(id, end.offset);
                 self.in_flight = Some(UncommittedDecision { end, asked: None });
                 return true;
@@ -388,9 +406,9 @@ impl Controller {
             return None;
         }
         let image = self.quorum.image();
-        let records = self.balancer.look(&image, &self.detector.suspects(&image), now.monotonic);
+        let records = self.balancer.look(&image, &self.detector.unfit(&image), now.monotonic);
         // After a failure, such as a full disk, the marks are not as the balancer expects them, and it plans again.
-        self.propose(&image, records, "the balancer".to_owned(), now).ok()?
+        self.propose(&image, records, "the balancer", now).ok()?
     }
 
     fn decide_on(
@@ -468,7 +486,7 @@ impl Controller {
                     self.upkeep.note_alterations(alterations, now.monotonic);
                     let image = self.quorum.image();
                     // A leader would otherwise add a suspect to the in-sync replicas again at once.
-                    alterations.bar(&image, &self.detector.suspects(&image));
+                    alterations.bar(&image, &self.replicas, &self.detector.to_replace(&image));
                 }
                 let is_alive = |broker| self.sessions.is_alive(broker, now.monotonic);
                 self.reported_logs.complete(&mut intent, &self.quorum.image(), is_alive);
@@ -478,7 +496,7 @@ impl Controller {
             Request::Balancer(command) => {
                 let image = self.quorum.image();
                 let records = self.balancer.command(&image, command)?;
-                return Ok((PendingResponse::Balancer, self.propose(&image, records, "a request".to_owned(), now)?));
+                return Ok((PendingResponse::Balancer, self.propose(&image, records, "a request", now)?));
             }
             Request::Sizes(report) => {
                 let image = self.quorum.image();
@@ -514,13 +532,23 @@ impl Controller {
 
     /// Decides on a change, and proposes its records to the quorum.
     fn change(&mut self, intent: &MetadataOp, now: CurrentTime) -> Result<(Reply, Option<LogEnd>), RequestError> {
+        self.change_because(intent, &events::cause(&self.quorum.image(), intent), now)
+    }
+
+    /// Works like [`Controller::change`], for a `cause` that the intent doesn't tell.
+    fn change_because(
+        &mut self,
+        intent: &MetadataOp,
+        cause: &str,
+        now: CurrentTime,
+    ) -> Result<(Reply, Option<LogEnd>), RequestError> {
         let image = self.quorum.image();
         let mut decision = metadata::decide(&image, &self.replicas, intent)?;
         if let MetadataOp::RegisterBroker(registration) = intent {
             // In the same batch: afterwards nothing shows that the broker is new.
             decision.records.extend(self.balancer.with_registration(&image, registration.id));
         }
-        Ok((decision.reply, self.propose(&image, decision.records, events::cause(&image, intent), now)?))
+        Ok((decision.reply, self.propose(&image, decision.records, cause, now)?))
     }
 
     /// Proposes `records`, which were decided from `image`, to the quorum. Returns the end of the log with them; `None`
@@ -529,7 +557,7 @@ impl Controller {
         &mut self,
         image: &Image,
         records: Vec<Record>,
-        cause: String,
+        cause: &str,
         now: CurrentTime,
     ) -> Result<Option<LogEnd>, RequestError> {
         if records.is_empty() {
@@ -538,7 +566,7 @@ impl Controller {
         // Found now, because the proposal takes the records, and counted only if it is accepted.
         let unclean: Vec<_> = unclean_elections(image, &records).collect();
         let refuted: Vec<_> = refuted_elections(&records).collect();
-        let events = events::describe(image, &records);
+        let events = events::describe(image, &records, cause);
         let proposed = self.quorum.propose(records, now.unix_ms).map_err(|error| match error {
             ProposeError::StorageFull => RequestError::StorageFull,
             ProposeError::NotLeader => RequestError::NotController,
@@ -559,7 +587,7 @@ impl Controller {
                 "an election was unclean after all: a replica that was absent has records that the leader lacks"
             );
         }
-        self.events = (events, cause);
+        self.events = events;
         self.unclean_elections += (unclean.len() + refuted.len()) as u64;
         Ok(Some(proposed))
     }

@@ -41,6 +41,7 @@ pub use controller::{Controller, ControllerEffects, ControllerSettings, CurrentT
 pub use error::ControllerError;
 pub use failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
 pub use failure_detection::probe::{PROBE_INTERVAL, ProbeResult, ProbeTarget, ProbedListeners};
+pub use failure_detection::stalls::{StallLevel, StallReport};
 pub use metadata_log::{CheckpointFile, DIR as METADATA_LOG_DIR, FetchPositionCheck, MetadataLog, MetadataLogReader};
 pub use partition_maintenance::PartitionMaintenanceOptions;
 pub use request::{ControllerRequestId, ControllerResponse, Request, RequestError};

@@ -49,6 +49,9 @@ pub const BALANCE_AND_RESTORE: i16 = 2;
 /// transactions for a deleted topic.
 pub const KEEPS_QUEUES: i16 = 3;
 
+/// The level of [`OTTLA_FEATURE`] from which a node keeps events, and its controller takes reports of stalled disks.
+pub const EVENTS_AND_STALLS: i16 = 4;
+
 /// The feature by which a broker announces that its settings have `broker.session.timeout.ms`.
 /// The lease of such a broker lasts the whole session, so controllers don't replace a silent one earlier.
 /// The feature stands only in registrations, and is never finalized.

@@ -23,6 +23,7 @@ use tokio::time::Instant;
 use crate::admission::connection_counts::{AcceptedConnection, ConnectionCounter};
 use crate::listener::congestion_control::CongestionControl;
 use crate::listener::event_loop_choice::EventLoopBalancer;
+use crate::socket::accepted::AcceptedSocket;
 use crate::{ConnectionLimits, Service};
 
 /// The number of connections that the kernel keeps until they are accepted.
@@ -216,7 +217,7 @@ impl Acceptor {
         if let Err(error) = self.congestion.apply(&stream, peer) {
             tracing::debug!(%peer, %error, "the connection keeps the congestion control for local connections");
         }
-        let permit = match self.connections.admit(peer.ip(), self.index, limits) {
+        let mut permit = match self.connections.admit(peer.ip(), self.index, limits) {
             Ok(permit) => permit,
             Err(reason) => return tracing::debug!(%peer, %reason, "connection refused"),
         };
@@ -230,6 +231,7 @@ impl Acceptor {
             });
             return;
         }
+        permit.bind(AcceptedSocket::of(&stream, peer));
         let (listener, tls) = (self.index, self.tls.clone());
         let connection = AcceptedConnection { stream, peer, listener, tls, permit, local_user: None };
         self.placement.borrow_mut().place(connection);

@@ -79,6 +79,13 @@ impl Server {
         LocalConnections { inbox: Arc::clone(&last.inbox), connections: Arc::clone(&self.connections) }
     }
 
+    /// Returns a function that ends all connections which listeners have accepted, even if their event loops are
+    /// blocked. Any thread may call it.
+    pub fn disconnector(&self) -> Box<dyn Fn() + Send> {
+        let connections = Arc::clone(&self.connections);
+        Box::new(move || connections.disconnect_all())
+    }
+
     /// Returns the counters of each event loop of the common lane.
     pub fn stats(&self) -> impl ExactSizeIterator<Item = &Arc<EventLoopStats>> {
         self.loops.iter().map(|one| &one.stats)

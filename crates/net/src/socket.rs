@@ -4,6 +4,7 @@
 //! clearing the readiness then saves the call that would only return `EAGAIN`. A peer that has probably sent its next
 //! request already is read again without waiting for an event ([`SpeculativeReadPredictor`]).
 
+pub(crate) mod accepted;
 mod byte_queue;
 pub(crate) mod plain_stream;
 mod read_predictor;

@@ -27,6 +27,18 @@ pub struct BrokerConnectOptions {
     pub link: LinkOptions,
 }
 
+impl BrokerConnectOptions {
+    /// Returns the address at which this node connects to `broker`; `None` if it has none.
+    pub fn address(&self, broker: BrokerId) -> Option<Address> {
+        address(&self.published.load(), broker, &self.listener, protocol_of(&self.link.connect))
+    }
+}
+
+fn address(view: &View, broker: BrokerId, listener: &str, protocol: SecurityProtocol) -> Option<Address> {
+    let endpoint = view.image().broker(broker)?.endpoint_for_brokers(listener, protocol)?;
+    Some(Address { host: endpoint.host.to_string(), port: endpoint.port })
+}
+
 /// The connections to other brokers. They open with the first request.
 pub struct BrokerConnections {
     links: Links,
@@ -109,9 +121,7 @@ impl BrokerConnections {
     }
 
     fn addresses(&self, view: &View, broker: BrokerId) -> Vec<Address> {
-        let found = view.image().broker(broker);
-        let endpoint = found.and_then(|broker| broker.endpoint_for_brokers(&self.listener, self.protocol));
-        endpoint.map(|endpoint| Address { host: endpoint.host.to_string(), port: endpoint.port }).into_iter().collect()
+        Vec::from_iter(address(view, broker, &self.listener, self.protocol))
     }
 }
 

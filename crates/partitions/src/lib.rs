@@ -28,6 +28,7 @@ pub mod topic_copies;
 pub mod view;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use arc_swap::ArcSwap;
 
@@ -41,6 +42,10 @@ pub struct Partitions {
     pub trash: log_dirs::Trash,
     /// The flag that is set once the logs are open. Until then clients wait.
     pub logs_open: Arc<hosting::LogsLoadedFlag>,
+    /// `true` while other nodes may lead some of the partitions that this one takes for its own.
+    pub may_be_replaced: AtomicBool,
+    /// The route for rare questions to other brokers, each of which opens a connection of its own.
+    pub to_brokers: broker_connections::BrokerConnectOptions,
     /// The fetch sessions of all clients (KIP-227).
     pub fetch_sessions: fetch::FetchSessions,
     /// The threads that copy partitions from other brokers.

@@ -76,6 +76,8 @@ pub struct Partition {
     exempts_adding: AtomicBool,
     /// `true` while a reassignment adds the replica of this node, and the replica is not in sync.
     is_being_added: AtomicBool,
+    /// `true` while this node leads the partition only as far as its own metadata know.
+    may_be_replaced: AtomicBool,
     /// The queue of partitions whose in-sync set should change.
     alterations: IsrChangeQueue<Partition>,
     settings: ArcSwap<TopicSettings>,
@@ -155,6 +157,7 @@ impl Partition {
             replication: OnceLock::new(),
             exempts_adding: AtomicBool::new(false),
             is_being_added: AtomicBool::new(false),
+            may_be_replaced: AtomicBool::new(false),
             alterations,
             is_being_restored: AtomicBool::new(settings.topic.is_being_restored),
             settings: ArcSwap::new(settings),
@@ -197,6 +200,19 @@ impl Partition {
     /// Returns whether this node leads the partition, so that clients may write to it and read from it.
     pub fn is_led_here(&self) -> bool {
         self.leadership.load().is_here
+    }
+
+    /// Returns whether another node may lead the partition although this one hasn't been told. Clients are sent away
+    /// then, and followers are still served.
+    pub fn may_be_replaced(&self) -> bool {
+        self.may_be_replaced.load(Ordering::Relaxed)
+    }
+
+    /// Sets the result of [`Partition::may_be_replaced`]. Takes no lock that a thread may hold while it waits for a disk.
+    pub fn set_may_be_replaced(&self, may_be_replaced: bool) {
+        if !self.may_be_replaced.swap(may_be_replaced, Ordering::Relaxed) && may_be_replaced {
+            self.wake_all();
+        }
     }
 
     /// Checks that this node leads the partition, in the leader epoch that a client knows (KIP-320). An epoch of -1

@@ -185,14 +185,20 @@ impl HostedTopic {
         self.partitions.iter().any(|hosted| matches!(hosted, HostedPartition::Offline))
     }
 
+    /// Returns whether this node has a replica of the partition with this index that [`Partition::may_be_replaced`].
+    pub fn may_be_replaced(&self, index: PartitionIndex) -> bool {
+        self.open_partition(index).is_some_and(|partition| partition.may_be_replaced())
+    }
+
     /// Returns the partition with this index, which this node leads.
     ///
     /// # Errors
-    /// NOT_LEADER_OR_FOLLOWER when another broker leads the partition, or none. Otherwise those of
+    /// NOT_LEADER_OR_FOLLOWER when another broker leads the partition or may do so, or none. Otherwise those of
     /// [`HostedTopic::replica`].
     pub fn partition(&self, index: PartitionIndex) -> Result<&Arc<Partition>, KafkaError> {
         let partition = self.replica(index)?;
-        if partition.is_led_here() { Ok(partition) } else { Err(ErrorCode::NOT_LEADER_OR_FOLLOWER.into()) }
+        let serves = partition.is_led_here() && !partition.may_be_replaced();
+        serves.then_some(partition).ok_or_else(|| ErrorCode::NOT_LEADER_OR_FOLLOWER.into())
     }
 
     /// Returns the partition with this index, whether this node leads it or not.

@@ -44,6 +44,7 @@ pub use membership::change::MembershipChange;
 pub use membership::member::{MemberId, is_same_place};
 pub use membership::quorum_status::{MemberSyncState, QuorumReplica, QuorumStatus};
 pub use membership::roster::{Roster, RosterComparisonResult};
+pub use membership::term_history::TermHistory;
 pub use message::RaftMessage;
 pub use startup::lost_majority_recovery::{QuorumRecoveryResult, begin_anew, recover};
 pub use startup::open::{QuorumBootstrapMode, QuorumOptions, VOTERS_MAX, has_member};

@@ -4,3 +4,4 @@ pub(crate) mod change;
 pub(crate) mod member;
 pub(crate) mod quorum_status;
 pub(crate) mod roster;
+pub(crate) mod term_history;

@@ -212,6 +212,11 @@ impl LogDir {
         self.stalls.hangs(coarse_monotonic_ms())
     }
 
+    /// Returns the time for which the oldest running call of [`LogDir::timed`] has run. Does no I/O.
+    pub fn present_wait(&self) -> Duration {
+        Duration::from_millis(self.stalls.longest_running_ms(coarse_monotonic_ms()))
+    }
+
     /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room
     /// since. Does no I/O.
     pub fn is_full(&self) -> bool {

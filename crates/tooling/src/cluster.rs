@@ -11,6 +11,7 @@ pub mod drain;
 pub mod feature_levels;
 pub mod finding;
 pub mod kept_logs;
+mod links;
 pub mod move_progress;
 pub mod node_statuses;
 pub mod node_summary;

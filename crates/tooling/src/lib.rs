@@ -9,6 +9,7 @@ pub mod cluster;
 pub mod config_keys;
 pub mod datetime;
 pub mod escape;
+pub mod events;
 pub mod follower_lag;
 pub mod formatting;
 pub mod groups;

@@ -134,6 +134,9 @@ api_keys! { OWN_DEFINITIONS:
     20022 DESCRIBE_REFUSALS "DescribeRefusals" 0..=0 0;
     20023 SCHEMA_REGISTRY "SchemaRegistry" 0..=0 0;
     20024 ACCEPT_LOST_LOGS "AcceptLostLogs" 0..=0 0;
+    20025 REPORT_STALL "ReportStall" 0..=0 0;
+    20026 DESCRIBE_EVENTS "DescribeEvents" 0..=0 0;
+    20027 CHECK_LINKS "CheckLinks" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

@@ -93,6 +93,13 @@ impl Network {
         rules.iter().for_each(|rule| run(&format!("nft add rule {CHAIN} {rule} drop")));
     }
 
+    /// Cuts the link between two nodes until [`Network::heal`].
+    pub fn cut_link(&self, one: usize, other: usize) {
+        for (from, to) in [(one, other), (other, one)] {
+            run(&format!("nft add rule {CHAIN} ip saddr {} ip daddr {} drop", address(from), address(to)));
+        }
+    }
+
     /// Delays all packets from and to the node `id`, also those of clients.
     pub fn slow_down(&self, id: i32) -> SlowLink {
         run(&format!("ip link add slow{id} type veth peer name relay{id}"));

@@ -1,15 +1,17 @@
 //! Tests of nodes that run but can't do all their work, and of what probes, metrics and logs say about them.
 
+use kafka_protocol::messages::MetadataRequest;
 use rustix::process::Signal;
 
 use super::failure_detection::ENDLESS_SESSION;
-use super::{Nodes, signal};
+use super::network::{Network, NetworkFault, address};
+use super::{Nodes, are_preferred, signal};
 use crate::batch::{self, Identity, Record};
-use crate::calls::{PRODUCE, base_offset, produce_request};
+use crate::calls::{FETCH, PRODUCE, base_offset, fetch_request, produce_request};
 use crate::cluster::ended;
-use crate::harness::{Broker, unique};
+use crate::harness::{Broker, BrokerPlacement, PATIENCE, unique};
 use crate::operations::http::{address_in, get, observed, scrape};
-use crate::raw::{Connection, framed};
+use crate::raw::{Connection, error_name, framed};
 use crate::request_cost::strace::{Tracer, require_strace};
 
 const METRICS: [&str; 2] = ["--metrics", "127.0.0.1:0"];
@@ -45,10 +47,10 @@ fn a_follower_that_copies_nothing_leaves_early_and_the_log_says_so() {
 
     let (partition, leader) = (format!("{topic}-0"), nodes.node(1));
     assert_logged(leader, &["created topics", &topic]);
-    assert_logged(leader, &["a follower has copied nothing", "broker=3"]);
+    assert_logged(leader, &["node 3 has copied nothing", &partition]);
     assert_logged(leader, &["node 3 is no longer in sync in", &partition, "the leader, node 1"]);
     assert_logged(leader, &["node 3 is in sync in", &partition]);
-    assert_logged(leader, &[&format!("retention.ms=86400000 of topic {topic}")]);
+    assert_logged(leader, &[&format!("set retention.ms=86400000 for topics: {topic}")]);
     nodes.ottla(&["topic", "delete", &topic], "");
     assert_logged(leader, &["deleted topics", &topic]);
 }
@@ -71,7 +73,7 @@ fn a_restarted_node_is_ready_only_when_its_replicas_are_in_sync() {
     nodes.ottla(&["produce", &topic], &format!("{}\n", "x".repeat(99_999)).repeat(30));
 
     nodes.node_mut(3).start_again_there();
-    assert_logged(nodes.node(1), &["registered nodes: 3", "node 3 has started after a crash"]);
+    assert_logged(nodes.node(1), &["node 3 has registered", "node 3 has started after a crash"]);
     let address = endpoint(nodes.node(3));
     let (status, reason) = get(&address, "/ready");
     assert!(status == 503 && reason.contains("catching up: 1 of"), "{status} {reason}");
@@ -115,4 +117,91 @@ fn a_disk_that_hangs_is_named_by_the_probe_and_by_the_check() {
     assert!(code == Some(1) && said.contains(&format!("the disk of node 1 {named}")), "{said}");
     drop(tracer.finish());
     assert_eventually!(get(&address, "/ready").0 == 200, "the finding outlasts its cause");
+}
+
+/// Holds the writes of `node` to the first segment of `topic`, until the tracer finishes.
+fn hang(node: &Broker, topic: &str) -> Tracer {
+    let segment = node.partition_dir(topic, 0).join("00000000000000000000.log");
+    Tracer::attach_with(node, &["-P", segment.to_str().unwrap(), "-e", "inject=pwritev:delay_enter=600s"])
+}
+
+/// The node answers all probes and sends its heartbeats, so only its own report can get it replaced.
+#[test(needs_tools)]
+fn a_leader_whose_disk_hangs_steps_aside_and_frees_its_producers() {
+    require_strace();
+    let nodes = Nodes::start_with(3, &[&ENDLESS_SESSION[..], &["--set", "ottla.slow.disk.ms=0"]].concat());
+    let (topic, alone) = (unique("hung"), unique("alone"));
+    let mut producer = Connection::open(nodes.node(2));
+    producer.create_topic_on(&topic, &[2, 3, 1], &[]);
+    producer.create_topic_on(&alone, &[2], &[]);
+    assert_eq!(producer.produce(&topic, 0, one_record()), Ok(0));
+    let tracer = hang(nodes.node(2), &topic);
+    producer.send(&framed(PRODUCE, 1, &produce_request(&topic, 0, one_record()))).unwrap();
+
+    assert_eq!(nodes.until_led_by_another(&topic, 0, 2), 3);
+    assert_eventually!(Connection::open(nodes.node(3)).produce(&topic, 0, one_record()).is_ok(), "no write");
+    assert!(producer.closes_within(PATIENCE), "the producer waits for the disk");
+    assert_eq!(nodes.partitions(&alone)[0].leader, 2, "the last replica in sync has stepped aside");
+    let events = ended(nodes.node(1), &["events"]).1;
+    let named = format!("the log directory {} of node 2 stalls", nodes.node(2).data_dir().display());
+    let is_explained = |line: &str| line.contains("node 3 now leads") && line.contains("a disk of node 2 stalls");
+    assert!(events.contains(&named) && events.lines().any(is_explained), "{events}");
+
+    drop(tracer.finish());
+    nodes.until(&topic, "node 2 leads again", are_preferred);
+    nodes.until_in_sync(&topic);
+    nodes.assert_equal_logs(&topic);
+}
+
+/// Starts three nodes in `network`, and returns them with a topic that has one record and is led by node 3.
+fn start_in(network: &Network) -> (Nodes, String) {
+    let place = |id: i32| {
+        let place = BrokerPlacement { network: Some(network.process(id)), ..BrokerPlacement::default() };
+        let listeners = format!("listeners=PLAINTEXT://{}:9092", address(id as usize));
+        (place, ["--cluster", "--set", &listeners].map(str::to_owned).into())
+    };
+    let (nodes, topic) = (Nodes::start_at(3, place), unique("cut"));
+    Connection::open(nodes.node(3)).create_topic_on(&topic, &[3, 1, 2], &[]);
+    nodes.ottla(&["produce", &topic], "before\n");
+    (nodes, topic)
+}
+
+fn fetch_error(node: &Broker, topic: &str) -> String {
+    let response = Connection::open(node).call(FETCH, &fetch_request(topic, 0, 0, 1 << 20));
+    error_name(response.responses[0].partitions[0].error_code)
+}
+
+#[test(needs_tools)]
+fn a_leader_that_is_cut_off_sends_its_clients_away_and_keeps_its_only_replicas() {
+    Network::run(3, |network| {
+        let ((nodes, topic), alone) = (start_in(network), unique("alone"));
+        let node = nodes.node(3);
+        Connection::open(node).create_topic_on(&alone, &[3], &[]);
+        network.cut(3, NetworkFault::Alone);
+        assert_eventually!(fetch_error(node, &topic) == "NotLeaderOrFollower", "the consumer stays");
+        assert_eq!([&topic, &alone].map(|name| Nodes::partitions_at(node, name)[0].leader), [-1, 3]);
+        let mut asker = Connection::open(node);
+        asker.call(12, &MetadataRequest::default());
+        assert!(asker.closes_within(PATIENCE), "the client can go on asking this node");
+        assert_eq!(Connection::open(node).produce(&alone, 0, one_record()), Ok(0));
+        assert_logged(node, &["node 3 sends away the clients of", &topic]);
+
+        network.heal();
+        nodes.until_in_sync(&topic);
+        assert_eventually!(fetch_error(node, &topic) == "None", "the node serves nobody again");
+    });
+}
+
+#[test(needs_tools)]
+fn a_link_that_is_down_between_two_nodes_makes_no_stop_safe() {
+    Network::run(3, |network| {
+        let nodes = start_in(network).0;
+        let wait = || ended(nodes.node(1), &["cluster", "wait", "1", "--timeout", "0s"]);
+        assert_eventually!(wait().0 == Some(0), "the stop is not safe");
+        network.cut_link(2, 3);
+        let (code, said) = wait();
+        assert!(code == Some(1) && said.contains("from node 2 to node 3"), "{said}");
+        let (code, said) = ended(nodes.node(1), &["cluster", "--check"]);
+        assert!(code == Some(1) && said.contains("node 3 can't reach node 2 (no answer from 10.99.0.2:9092"), "{said}");
+    });
 }

@@ -320,6 +320,8 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(CLUSTER: import_scram_credentials::ImportScramCredentialsRequest -> ImportScramCredentialsResponse, 0),
         denied!(CLUSTER: impersonate::ImpersonateRequest -> ImpersonateResponse, 0, user: "admin", host: "127.0.0.1"),
         denied!(CLUSTER: report_logs::ReportLogsRequest -> ReportLogsResponse, 0),
+        denied!(CLUSTER: check_links::CheckLinksRequest -> CheckLinksResponse, 0),
+        denied!(CLUSTER: report_stall::ReportStallRequest -> ReportStallResponse, 0),
         denied!(CLUSTER: accept_lost_logs::AcceptLostLogsRequest -> AcceptLostLogsResponse, 0),
         denied!(CLUSTER: report_sizes::ReportSizesRequest -> ReportSizesResponse, 0),
         denied!(CLUSTER: balancer::BalancerRequest -> BalancerResponse, 0),

@@ -170,8 +170,10 @@ fn a_copy_of_a_running_node_reports_its_only_replicas_and_a_crash_does_not() {
     assert_eq!(ended(&broker, &["cluster", "--check"]).0, Some(0));
     let snapshot = Snapshot::as_copy(&broker);
     assert_eq!(produce(&broker, "ledger"), Ok(3));
-    broker.kill();
+    assert!(broker.stop().success());
     snapshot.put_back();
+    // An archive that is unpacked over the directory leaves the mark of the clean stop.
+    fs::write(broker.data_dir().join(".kafka_cleanshutdown"), r#"{"version":0,"brokerEpoch":9}"#).unwrap();
     broker.start_again();
     assert_finding(&broker, "topic `ledger` may have lost records from offset 3 on");
 

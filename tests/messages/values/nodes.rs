@@ -160,6 +160,19 @@ structs! {
     accept_lost_logs::LostPartition<'static> { topic, partition_index }
     accept_lost_logs::AcceptLostLogsResponse { error_code }
 
+    check_links::CheckLinksRequest { timeout_ms }
+    check_links::CheckLinksResponse<'static> { throttle_time_ms, error_code, unreachable }
+    check_links::UnreachableBroker<'static> { broker_id, reason }
+
+    report_stall::ReportStallRequest { broker_id, level, has_lease }
+    report_stall::ReportStallResponse { error_code }
+
+    describe_events::DescribeEventsRequest<'static> { since, until, topic, max_events }
+    describe_events::DescribeEventsResponse<'static> { throttle_time_ms, error_code, nodes }
+    describe_events::NodeEvents<'static> { node_id, error_message, events, has_more, kept_since }
+    describe_events::DescribedEvent<'static> { timestamp, kind, text, topics, group, cause, user }
+    describe_events::EventTopic<'static> { name, partitions }
+
     report_sizes::ReportSizesRequest<'static> {
         broker_id, broker_epoch, metadata_offset, total_bytes, usable_bytes, logs,
     }

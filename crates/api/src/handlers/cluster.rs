@@ -2,8 +2,10 @@
 
 pub mod broker_heartbeat;
 pub mod broker_registration;
+pub mod check_links;
 pub mod controller_registration;
 pub mod describe_cluster;
+pub mod describe_events;
 pub mod describe_history;
 pub mod envelope;
 pub mod join_cluster;

@@ -11,3 +11,4 @@ pub mod elect_leaders;
 pub mod list_partition_reassignments;
 pub mod report_logs;
 pub mod report_sizes;
+pub mod report_stall;

@@ -98,5 +98,7 @@ fn of_transactional_id(node: &Node, id: &str) -> Option<usize> {
 }
 
 fn of_partition(node: &Node, partition: &Arc<Partition>) -> Option<usize> {
-    partition.dir().is_slow().then(|| node.partitions.log_dirs.index_of(partition.dir()))
+    // A request that is refused at once must not wait behind those that the disk holds.
+    (partition.dir().is_slow() && !partition.may_be_replaced())
+        .then(|| node.partitions.log_dirs.index_of(partition.dir()))
 }

@@ -145,7 +145,9 @@ impl PartitionJob {
             has_records |= !read.batches.is_empty();
             self.store(&read, &mut copied, &mut writer, &mut late_commits).await?;
         }
-        copied.copy.has_late_commit = late_commits.any();
+        // The marker of a transaction that an earlier run has copied may still lie behind an open one.
+        let is_still_late = copied.copy.has_late_commit && self.bounds.end < self.early_mark;
+        copied.copy.has_late_commit = is_still_late || late_commits.any();
         if copied.copy.may_lack_tombstones {
             copied.warnings.push(CopyWarning::SlowCopy(self.partition.name.clone()));
         }

@@ -76,16 +76,18 @@ pub fn choose(
         let has_schemas = manifest.schema_topic.as_ref() == Some(&name);
         chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, cut_off, open, lacks, risks });
     }
-    note_held_transactions(&mut chosen);
+    note_uneven_ends(&mut chosen);
     Ok(chosen)
 }
 
-/// Adds a risk to each copy with transactions if an open one has ended a copy early. Behind it may lie records of
-/// transactions that were committed long before the run.
-fn note_held_transactions(chosen: &mut [ChosenCopy]) {
+/// Adds a risk to each copy with transactions if some copies end earlier than others: at an open transaction, or
+/// with an earlier run. Beyond those ends may lie records of transactions that the other copies have.
+fn note_uneven_ends(chosen: &mut [ChosenCopy]) {
     let partitions = || chosen.iter().flat_map(|one| &one.copy.partitions);
+    let are_even = partitions().all(|partition| partition.end >= partition.high_watermark)
+        && chosen.windows(2).all(|pair| pair[0].copy.time == pair[1].copy.time);
     // In a single partition, a transaction that has its marker is whole.
-    if partitions().nth(1).is_none() || partitions().all(|partition| partition.end >= partition.high_watermark) {
+    if are_even || partitions().nth(1).is_none() {
         return;
     }
     for ChosenCopy { copy, risks, .. } in chosen {

@@ -67,6 +67,8 @@ pub struct BrokerRoutes {
     pub to_replicas: BrokerConnectOptions,
     /// The route of its audit log.
     pub to_audit_topic: BrokerConnectOptions,
+    /// The route for questions about the health of other brokers.
+    pub to_brokers: BrokerConnectOptions,
 }
 
 /// Returns the parts of the node that replicate its partitions, and its routes to other brokers. `protection` is that
@@ -98,7 +100,8 @@ pub fn replication_parts(
         throttles,
         rates: config.replication.rates,
     };
-    let [to_coordinators, to_queues, to_replicas, to_audit_topic] =
-        ["transactions", "queues", "scrubber", "audit"].map(|purpose| route(config, protection, published, purpose));
-    (parts, BrokerRoutes { to_coordinators, to_queues, to_replicas, to_audit_topic })
+    let [to_coordinators, to_queues, to_replicas, to_audit_topic, to_brokers] =
+        ["transactions", "queues", "scrubber", "audit", "watchdog"]
+            .map(|purpose| route(config, protection, published, purpose));
+    (parts, BrokerRoutes { to_coordinators, to_queues, to_replicas, to_audit_topic, to_brokers })
 }

@@ -6,6 +6,7 @@ use std::sync::mpsc::{Receiver, SyncSender};
 
 use arc_swap::ArcSwap;
 use cluster::control::{ControllerDriver, ControllerThread, MetadataApplierInbox, MetadataControlHandle, QuorumState};
+use cluster::events::EventJournal;
 use cluster::membership::advertised_addresses::listener_for_nodes;
 use cluster::membership::fatal_error::ClusterError;
 use cluster::membership::quorum_roster_exchange::RosterExchangeContext;
@@ -145,6 +146,7 @@ pub fn start_threads(
     };
     let parts = MetadataSourceContext {
         peers: &peers,
+        events: lifecycle.led.events.clone(),
         origin,
         log_dirs: &log_dirs,
         logs_open: &logs_open,
@@ -163,6 +165,7 @@ pub fn start_threads(
 /// The parts of a node that the source of the cluster metadata uses.
 struct MetadataSourceContext<'p> {
     peers: &'p Peers,
+    events: EventJournal,
     origin: RosterExchangeContext,
     log_dirs: &'p Arc<LogDirs>,
     logs_open: &'p Arc<LogsLoadedFlag>,
@@ -186,6 +189,7 @@ fn start_source(
 ) -> Result<RunningMetadataSource, StartError> {
     let MetadataSourceContext {
         peers,
+        events,
         origin,
         log_dirs,
         logs_open,
@@ -230,6 +234,7 @@ fn start_source(
         dirs: Arc::clone(log_dirs),
         clock: metrics.clock.clone(),
         metrics: Arc::clone(metrics),
+        events,
         state,
         outgoing: Box::new(move |messages| outgoing.send(messages)),
         leave: Box::new(move |reason| leaving.report(ClusterError::MetadataLog(reason))),
@@ -315,7 +320,15 @@ fn isr_updates(
 ) -> IsrUpdateContext {
     let config::ReplicationConfig { max_lag, drops_stuck_followers, max_wait, .. } = config.replication;
     let (published, clock) = (Arc::clone(published), clock.clone());
-    IsrUpdateContext { queue, published, max_lag, drops_stuck_followers, max_wait, clock }
+    IsrUpdateContext {
+        queue,
+        published,
+        max_lag,
+        drops_stuck_followers,
+        max_wait,
+        clock,
+        events: EventJournal::default(),
+    }
 }
 
 /// Returns the number of log files that may be open: five eighths of the process's file descriptors. The rest is for

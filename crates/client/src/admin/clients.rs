@@ -19,4 +19,5 @@ pub use connection::{
 };
 pub use filter::ClientFilter;
 pub use monitor::ClientMonitor;
+pub(super) use monitor::FENCED_PATIENCE;
 pub use refusals::{RefusedAttempt, RefusedAttempts, RefusedStep};

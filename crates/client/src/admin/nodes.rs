@@ -2,6 +2,7 @@
 //! can stop.
 
 mod history;
+mod links;
 mod losses;
 mod own_apis;
 mod registration;
@@ -9,6 +10,7 @@ mod status;
 mod stop_safety;
 
 pub use history::{HistoryStep, Latencies, NodeHistory};
+pub use links::BrokenLink;
 pub use losses::{RecordLoss, RecordLossKind};
 pub use registration::RegisteredBroker;
 pub use status::{NodeDescription, NodeStatus, OverriddenSetting};

@@ -1,10 +1,11 @@
 //! The orders to the thread `controller`.
 
-use controller::{ProbeResult, Request};
+use controller::{ProbeResult, Request, StallReport};
 use quorum::MemberId;
 use record::BrokerId;
 
 use super::error::ControllerReply;
+use super::requester::present_user;
 
 /// An order to the thread `controller`.
 pub enum ControllerCommand {
@@ -12,6 +13,8 @@ pub enum ControllerCommand {
     Request {
         /// The request to the active controller.
         request: Request,
+        /// The principal that has sent the request; `None` for a request of a node.
+        user: Option<String>,
         /// The channel for the reply.
         answered: ControllerReply,
     },
@@ -26,6 +29,8 @@ pub enum ControllerCommand {
     Delivery(RaftDeliveryReport),
     /// Tells this node's controller the result of a probe of another node.
     Probed(BrokerId, ProbeResult),
+    /// Tells this node's controller that a disk of a broker stalls.
+    Stalled(StallReport),
     /// Sends heartbeats to the other controllers now, because one of them has just started.
     Greeted,
     /// Passes what another node knows of the quorum's members to this node's controller.
@@ -34,6 +39,13 @@ pub enum ControllerCommand {
     Resign,
     /// Ends the thread.
     Stop,
+}
+
+impl ControllerCommand {
+    /// Returns the order for a request of the user for which the present task works.
+    pub(super) fn request(request: Request, answered: ControllerReply) -> ControllerCommand {
+        ControllerCommand::Request { request, user: present_user(), answered }
+    }
 }
 
 /// The fate of a message to the controller of another node.

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
 
@@ -14,6 +14,7 @@ use controller::{
 };
 use host::Clock;
 use metadata::decide::{AllocateProducerIds, AlterScramCredentials, BrokerEpoch, RegisterBroker, UnfenceBroker};
+use metadata::events::Event;
 use metadata::records::UserScramCredentialRecord;
 use metadata::{Broker, LogEnd, MetadataOp, Reply, VoterEndpoint};
 use metrics::{Metrics, ThreadExitFlagGuard};
@@ -27,6 +28,7 @@ use super::MetadataControlHandle;
 use super::controller_inbox::{ControllerCommand, RaftDeliveryReport};
 use super::error::{ControllerCommandError, ControllerReply};
 use super::hosting_inbox::MetadataApplierInbox;
+use crate::events::EventJournal;
 
 /// The largest number of requests of clients that wait for the controller. Beyond it clients get NOT_CONTROLLER and
 /// retry; no event loop blocks.
@@ -72,6 +74,8 @@ pub struct ControllerDriver {
     pub clock: Clock,
     /// The metrics of the node. The thread reports there that the metadata log failed.
     pub metrics: Arc<Metrics>,
+    /// The journal that gets the events of committed decisions.
+    pub events: EventJournal,
     /// The state of the quorum for request handlers, which the thread replaces.
     pub state: watch::Sender<Arc<QuorumState>>,
     /// Tells whether the logs of this node are open.
@@ -95,7 +99,9 @@ pub struct ControllerThread {
 struct ControllerLoop {
     driver: ControllerDriver,
     hosting: MetadataApplierInbox,
-    waiting: HashMap<ControllerRequestId, ControllerReply>,
+    /// The channel for the reply to each request, and its user.
+    waiting: HashMap<ControllerRequestId, (ControllerReply, Option<String>)>,
+    working_since_ms: Arc<AtomicU64>,
     next_ticket: u64,
     probe_targets: watch::Sender<Vec<ProbeTarget>>,
     balancer: watch::Sender<Option<BalancerSummary>>,
@@ -119,13 +125,25 @@ impl ControllerThread {
             probe_targets: probe_targets.subscribe(),
             balancer: balancer.subscribe(),
             hosting: hosting.clone(),
+            working_since_ms: Arc::new(AtomicU64::new(u64::MAX)),
         };
+        let working_since_ms = Arc::clone(&control.working_since_ms);
         let thread = thread::Builder::new().name("controller".to_owned()).spawn(move || {
             let _guard =
                 ThreadExitFlagGuard { metrics: Arc::clone(&driver.metrics), flag: |metrics| &metrics.control_ended };
             let (waiting, next_ticket, has_more, has_failed) = (HashMap::new(), 0, false, false);
-            ControllerLoop { driver, hosting, waiting, next_ticket, probe_targets, balancer, has_more, has_failed }
-                .run(&received);
+            ControllerLoop {
+                driver,
+                hosting,
+                waiting,
+                working_since_ms,
+                next_ticket,
+                probe_targets,
+                balancer,
+                has_more,
+                has_failed,
+            }
+            .run(&received);
         })?;
         Ok((control, ControllerThread { orders, thread }))
     }
@@ -224,6 +242,7 @@ impl ControllerDriver {
     fn decide(&mut self, intent: MetadataOp) -> Result<Reply, ControllerCommandError> {
         self.controller.request(ControllerRequestId(0), Request::Change(intent));
         let effects = self.controller.work(self.now()).map_err(|error| ControllerCommandError::Failed(text(&error)))?;
+        effects.events.into_iter().for_each(|(_, event)| self.events.info(event));
         match effects.answers.into_iter().next() {
             Some((_, Ok(ControllerResponse::Change(reply)))) => Ok(reply),
             Some((_, Err(refused))) => Err(refused.into()),
@@ -277,10 +296,10 @@ impl ControllerLoop {
     fn take(&mut self, order: ControllerCommand) -> ControlFlow<()> {
         let now = self.driver.now();
         match order {
-            ControllerCommand::Request { request, answered } => self.request(request, answered),
+            ControllerCommand::Request { request, user, answered } => self.request(request, user, answered),
             ControllerCommand::AllocateProducerIds { answered } => {
                 let intent = self.producer_ids_intent();
-                self.request(Request::Change(intent), answered);
+                self.request(Request::Change(intent), None, answered);
             }
             ControllerCommand::Received(message) => {
                 if let Err(error) = self.driver.controller.receive(*message, now) {
@@ -289,6 +308,7 @@ impl ControllerLoop {
             }
             ControllerCommand::Delivery(report) => self.report(report),
             ControllerCommand::Probed(node, probe) => self.driver.controller.probed(node, probe, now),
+            ControllerCommand::Stalled(report) => self.driver.controller.stalled(report, now),
             ControllerCommand::Greeted => self.driver.controller.quorum_mut().send_heartbeats(),
             ControllerCommand::Met(roster) => self.driver.controller.quorum_mut().meet(&roster),
             ControllerCommand::Resign => self.resign(),
@@ -315,14 +335,14 @@ impl ControllerLoop {
         }
     }
 
-    fn request(&mut self, request: Request, answered: ControllerReply) {
+    fn request(&mut self, request: Request, user: Option<String>, answered: ControllerReply) {
         if let Err(error) = self.check(&request) {
             self.answer(vec![(answered, Err(error))]);
             return;
         }
         let ticket = ControllerRequestId(self.next_ticket);
         self.next_ticket += 1;
-        self.waiting.insert(ticket, answered);
+        self.waiting.insert(ticket, (answered, user));
         self.driver.controller.request(ticket, request);
     }
 
@@ -357,7 +377,10 @@ impl ControllerLoop {
             return;
         }
         let now = self.driver.now();
-        match self.driver.controller.work_briefly(now, decisions_max) {
+        self.working_since_ms.store(host::coarse_monotonic_ms(), Ordering::Relaxed);
+        let worked = self.driver.controller.work_briefly(now, decisions_max);
+        self.working_since_ms.store(u64::MAX, Ordering::Relaxed);
+        match worked {
             Ok(effects) => self.carry_out(effects),
             Err(error) => {
                 let reason = text(&error);
@@ -367,7 +390,7 @@ impl ControllerLoop {
                     reason,
                     "the metadata log failed; topics and configs cannot be changed until the broker is restarted"
                 );
-                let failed = |(_, answered)| (answered, Err(ControllerCommandError::Failed(reason.clone())));
+                let failed = |(_, (answered, _))| (answered, Err(ControllerCommandError::Failed(reason.clone())));
                 let answers = self.waiting.drain().map(failed).collect();
                 self.answer(answers);
                 // A single node serves on: without other nodes, its metadata can't become outdated.
@@ -413,9 +436,13 @@ impl ControllerLoop {
         if !effects.messages.is_empty() {
             (self.driver.outgoing)(effects.messages);
         }
+        for (ticket, event) in effects.events {
+            let user = ticket.and_then(|ticket| self.waiting.get(&ticket)?.1.clone());
+            self.driver.events.info(Event { user, ..event });
+        }
         let mut answers = Vec::new();
         for (ticket, answer) in effects.answers {
-            let Some(answered) = self.waiting.remove(&ticket) else { continue };
+            let Some((answered, _)) = self.waiting.remove(&ticket) else { continue };
             let answer = answer.map_err(ControllerCommandError::from);
             if needs_hosting(&answer) {
                 answers.push((answered, answer));

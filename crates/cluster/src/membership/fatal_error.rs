@@ -42,6 +42,13 @@ pub enum ClusterError {
          node again. It then joins the cluster as a new member, and keeps the logs of its partitions"
     )]
     Outdated(BrokerId),
+    /// The node whose id is in the field belongs to a majority that has gone on from an older state of the metadata.
+    #[error(
+        "node {0} and most other controllers have gone on from an older state, as after a restore from snapshots, so \
+         the cluster may lack topics and acknowledged records that only this node has: move the data directories of \
+         this node aside, start it with empty ones, and read what is missing with `ottla log dump`"
+    )]
+    Forked(BrokerId),
     /// Another process, whose address is in the field, runs on the same data and is the member of the cluster.
     #[error(
         "this node runs at {0} already, and one of the two data directories is a copy of the other: to add a node, \
@@ -56,12 +63,12 @@ pub enum ClusterError {
 impl ClusterError {
     /// Returns whether the node must not be started again before the operator has changed the cluster.
     pub fn needs_operator(&self) -> bool {
-        matches!(self, ClusterError::Acl(_) | ClusterError::Twin(_))
+        matches!(self, ClusterError::Acl(_) | ClusterError::Forked(_) | ClusterError::Twin(_))
     }
 
     /// Returns whether the node has no place in its cluster any more, so that it has nothing to hand over.
     pub fn is_expulsion(&self) -> bool {
-        matches!(self, ClusterError::Outdated(_) | ClusterError::Twin(_))
+        matches!(self, ClusterError::Outdated(_) | ClusterError::Forked(_) | ClusterError::Twin(_))
     }
 
     /// Returns the error if the cluster with the metadata `image` has ACLs, although `authorization` doesn't say what

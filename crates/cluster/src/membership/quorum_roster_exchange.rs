@@ -95,7 +95,7 @@ impl QuorumRosterExchange {
         let response = connection.call_unlisted(&request).await?;
         let (response, address) = (response.read::<NodeStateResponse<'_>>()?, connection.address());
         let may_go_on = self.take(&QuorumRosterAnswer::of(&response, address, self.cluster, self.own.node));
-        let outdated = || (!may_go_on).then(|| "shows that this node must not take part in the quorum".to_owned());
+        let outdated = || (!may_go_on).then(|| "has metadata that don't fit those of this node".to_owned());
         match greeting_refusal(&request, expected, &response).or_else(outdated) {
             None => Ok(()),
             Some(reason) => Err(LinkFailure::Refused { address: address.clone(), reason }),
@@ -173,6 +173,8 @@ impl QuorumRosterExchange {
             RosterComparisonResult::Displaced => {
                 ClusterError::Twin(theirs.member(own.id()).and_then(place).unwrap_or_default())
             }
+            RosterComparisonResult::Forked => return false,
+            RosterComparisonResult::Outvoted => ClusterError::Forked(theirs.own.node),
             RosterComparisonResult::Copy => ClusterError::Twin(place(&theirs.own).unwrap_or_default()),
         };
         self.errors.send_if_modified(|known| {

@@ -249,6 +249,7 @@ mod tests {
                 max_lag: Duration::from_secs(30),
                 drops_stuck_followers: true,
                 max_wait: Duration::ZERO,
+                events: Default::default(),
                 clock,
             },
         };

@@ -153,8 +153,8 @@ fn of_risk(topic: &PlannedTopic, risk: &RestoreRisk) -> String {
              it was committed; --until with the time of a run from `ottla backup list` gives what that run has read"
         ),
         RestoreRisk::TransactionAtEnd => format!(
-            "`{name}` may get a part of a transaction, because some were under way while the backup was made; --until \
-             with a time before that run and before those transactions gives only whole ones"
+            "`{name}` may get a part of a transaction, because the backup has not read all partitions at one \
+             moment; --until with a time before the oldest copy and its open transactions gives only whole ones"
         ),
         RestoreRisk::AllExpired(records) => format!(
             "`{name}` gets no records, because the cluster had deleted them; --with-expired brings the copy's {}",

@@ -7,6 +7,7 @@ mod balancer;
 mod disks;
 mod drain;
 mod elect;
+mod events;
 mod features;
 mod health;
 mod history;
@@ -28,6 +29,7 @@ pub fn routes() -> Vec<Route> {
         Route::view::<overview::Overview>(),
         Route::view::<summary::ClusterSummary>(),
         Route::view::<plan::BalanceView>(),
+        Route::view::<events::EventsView>(),
         Route::view::<node::NodeView>(),
         Route::action::<balancer::SetBalancerMode>(),
         Route::action::<balancer::PauseBalancer>(),

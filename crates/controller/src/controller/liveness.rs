@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use metadata::decide::ReplaceSuspectedBrokers;
 use metadata::{LogEnd, MetadataOp, Reply};
 use quorum::{RaftMessage, RaftMessageError};
 use record::BrokerId;
@@ -13,6 +12,7 @@ use super::{Controller, ControllerEffects, CurrentTime, TICK, check_epoch};
 use crate::failure_detection::broker_sessions::BrokerTransition;
 use crate::failure_detection::probe;
 use crate::failure_detection::probe::{ProbeResult, ProbeTarget};
+use crate::failure_detection::stalls::StallReport;
 use crate::pending_answers::{PendingRequest, PendingResponse};
 use crate::request::{ControllerResponse, Request, RequestError};
 
@@ -37,6 +37,7 @@ impl Controller {
         }
         // Missed ticks aren't made up for: a burst of them would end the election timeout at once.
         self.next_tick = now.monotonic + TICK;
+        self.detector.stalled.expire(now.monotonic);
         self.tick();
         true
     }
@@ -71,10 +72,15 @@ impl Controller {
         }
     }
 
+    /// Takes a broker's report that one of its disks stalls. [`Controller::work`] must follow.
+    pub fn stalled(&mut self, report: StallReport, now: CurrentTime) {
+        self.detector.stalled.reported(report, &self.quorum.image(), now.monotonic);
+    }
+
     /// Tells the upkeep which brokers are in service.
     pub(super) fn watch_brokers(&mut self, now: CurrentTime) {
         let image = self.quorum.image();
-        self.upkeep.observe(&image, &self.detector.suspects(&image), now.monotonic);
+        self.upkeep.observe(&image, &self.detector.unfit(&image), now.monotonic);
     }
 
     /// Renews the sessions of the brokers whose heartbeats wait for the quorum. A broker counts the pause before its
@@ -136,21 +142,29 @@ impl Controller {
     /// Returns the end of the log with that change; `None` if nothing changes.
     pub(super) fn replace_suspects(&mut self, now: CurrentTime) -> Option<LogEnd> {
         let image = self.quorum.image();
-        let present = (self.detector.suspects(&image), image.end());
+        let present = (self.detector.to_replace(&image), image.end());
         // The decision visits all partitions, so it runs only if the suspects or the metadata have changed.
         let is_new = self.replaced != present;
         self.replaced = present;
-        if !is_new || self.replaced.0.is_empty() {
+        let brokers = [&self.replaced.0.suspects[..], &self.replaced.0.stalled].concat();
+        if !is_new || brokers.is_empty() {
             return None;
         }
-        let suspects = self.replaced.0.clone();
+        let symptoms: Vec<String> = brokers.iter().filter_map(|broker| self.detector.symptom(*broker)).collect();
+        let intent = MetadataOp::ReplaceSuspectedBrokers(self.replaced.0.clone());
         // After a failure, such as a full disk, the end of the session takes care of the partitions.
-        let changed = self.change(&MetadataOp::ReplaceSuspectedBrokers(ReplaceSuspectedBrokers { suspects }), now);
+        let changed = self.change_because(&intent, &symptoms.join("; "), now);
         let Ok((Reply::ReplaceSuspectedBrokers(partitions), Some(end))) = changed else { return None };
-        // The change itself is no reason to look again.
-        self.replaced.1 = end;
-        for &broker in &self.replaced.0 {
-            let sign = if self.detector.refuses(broker) { "refuses connections" } else { "is silent" };
+        // The change itself is no reason to look again, unless it has left the stalled brokers for later.
+        if self.replaced.0.stalled.is_empty() {
+            self.replaced.1 = end;
+        }
+        for broker in brokers {
+            let sign = match self.detector.refuses(broker) {
+                true => "refuses connections",
+                false if self.detector.stalled.steps_aside(broker) => "has a disk that stalls",
+                false => "is silent",
+            };
             tracing::warn!(broker = broker.0, partitions, "the broker {sign}; other replicas in sync take over");
             self.sessions.depose(broker, end.offset);
         }

@@ -6,11 +6,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use metadata::decide::ReplaceSuspectedBrokers;
 use metadata::features::WHOLE_SESSION;
 use metadata::{Broker, Image};
 use record::BrokerId;
 
 use super::probe::ProbeResult;
+use super::stalls::StalledBrokers;
 
 /// The number of unanswered probes in a row from which on a node is not known to run.
 const DOUBT: u32 = 2;
@@ -31,6 +33,7 @@ pub(crate) struct FailureDetector {
     /// `false` if silence makes no suspects, because the operator has chosen a session timeout.
     suspects_silent: bool,
     nodes: BTreeMap<BrokerId, NodeLiveness>,
+    pub(crate) stalled: StalledBrokers,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +48,7 @@ enum NodeLiveness {
 
 impl FailureDetector {
     pub(crate) fn new(suspects_silent: bool) -> FailureDetector {
-        FailureDetector { suspects_silent, nodes: BTreeMap::new() }
+        FailureDetector { suspects_silent, nodes: BTreeMap::new(), stalled: StalledBrokers::default() }
     }
 
     /// Takes the result of a probe. `image` tells how many brokers there are.
@@ -90,9 +93,32 @@ impl FailureDetector {
         }
     }
 
-    /// Returns whether the process of `node` has given a sign of life a moment ago.
+    /// Returns whether the process of `node` has given a sign of life a moment ago, and is worth waiting for.
     pub(crate) fn runs(&self, node: BrokerId) -> bool {
         matches!(self.nodes.get(&node), Some(NodeLiveness::Trusted { unanswered: ..DOUBT }))
+            && !self.stalled.steps_aside(node)
+    }
+
+    /// Returns in words what is wrong with `node`; `None` if nothing is known to be.
+    pub(crate) fn symptom(&self, node: BrokerId) -> Option<String> {
+        match self.nodes.get(&node) {
+            Some(NodeLiveness::Refusing { .. }) => Some(format!("node {node} refuses connections, as after a crash")),
+            _ if self.stalled.steps_aside(node) => Some(format!("a disk of node {node} stalls")),
+            Some(NodeLiveness::Silent | NodeLiveness::Trusted { unanswered: DOUBT.. }) => {
+                Some(format!("no answer from node {node}, which may be frozen, turned off or cut off"))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the brokers from which others should take over.
+    pub(crate) fn to_replace(&self, image: &Image) -> ReplaceSuspectedBrokers {
+        ReplaceSuspectedBrokers { suspects: self.suspects(image), stalled: self.stalled.replaceable() }
+    }
+
+    /// Returns the brokers that should get no further leaderships or replicas for now.
+    pub(crate) fn unfit(&self, image: &Image) -> Vec<BrokerId> {
+        [self.suspects(image), self.stalled.replaceable()].concat()
     }
 
     /// Returns whether `node` has closed its connection and refuses new ones.

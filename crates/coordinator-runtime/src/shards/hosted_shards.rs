@@ -72,11 +72,11 @@ impl<S: CoordinatorStateMachine> HostedShards<S> {
     /// Returns the shard of a group or transactional id: the partition that the hash of the name selects.
     ///
     /// # Errors
-    /// NOT_COORDINATOR when this node does not have the shard.
+    /// NOT_COORDINATOR when this node does not have the shard, or another node may have taken it over.
     pub fn shard_of(&self, key: &str) -> Result<Arc<HostedShard<S>>, ErrorCode> {
         let hosted = self.hosted.load();
         let shard = hosted.as_ref().and_then(|hosted| hosted.get(hosted.partition_of(key)));
-        shard.cloned().ok_or(ErrorCode::NOT_COORDINATOR)
+        shard.filter(|shard| !shard.partition().may_be_replaced()).cloned().ok_or(ErrorCode::NOT_COORDINATOR)
     }
 
     /// Returns the shard of a partition, if this node has it.

@@ -2,7 +2,7 @@
 
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -10,6 +10,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::ConnectionLimits;
+use crate::socket::accepted::AcceptedSocket;
 
 /// An accepted connection on its way to the event loop that will serve it.
 #[derive(Debug)]
@@ -46,6 +47,8 @@ struct ConnectionCounts {
     at_listener: HashMap<usize, ListenerCounts>,
     /// The pace of new connections at the listeners that [`ConnectionLimits::rate`] limits.
     pace: ConnectionRateLimiter,
+    /// The sockets that listeners have accepted.
+    sockets: HashSet<AcceptedSocket>,
 }
 
 #[derive(Debug, Default)]
@@ -77,6 +80,7 @@ pub(crate) struct ConnectionPermit {
     connections: Arc<ConnectionCounter>,
     ip: IpAddr,
     listener: usize,
+    socket: Option<AcceptedSocket>,
 }
 
 impl ConnectionCounter {
@@ -104,7 +108,13 @@ impl ConnectionCounter {
         let mut counts = self.counts();
         counts.check(ip, listener, limits)?;
         counts.add(ip, listener);
-        Ok(ConnectionPermit { connections: Arc::clone(self), ip, listener })
+        Ok(ConnectionPermit { connections: Arc::clone(self), ip, listener, socket: None })
+    }
+
+    /// Ends all connections that listeners have accepted, without the help of their event loops.
+    pub fn disconnect_all(&self) {
+        let sockets = self.counts().sockets.clone();
+        sockets.into_iter().for_each(AcceptedSocket::shut_down);
     }
 
     fn counts(&self) -> MutexGuard<'_, ConnectionCounts> {
@@ -164,6 +174,12 @@ impl ConnectionCounts {
 }
 
 impl ConnectionPermit {
+    /// Names the socket of the connection, so that [`ConnectionCounter::disconnect_all`] ends it.
+    pub fn bind(&mut self, socket: AcceptedSocket) {
+        self.connections.counts().sockets.insert(socket);
+        self.socket = Some(socket);
+    }
+
     /// Counts the connection as one from `ip` at the listener with this index. If one of the `limits` is reached there,
     /// the connection counts as before.
     pub fn transfer(
@@ -186,7 +202,11 @@ impl ConnectionPermit {
 
 impl Drop for ConnectionPermit {
     fn drop(&mut self) {
-        self.connections.counts().remove(self.ip, self.listener);
+        let mut counts = self.connections.counts();
+        counts.remove(self.ip, self.listener);
+        if let Some(socket) = &self.socket {
+            counts.sockets.remove(socket);
+        }
     }
 }
 

@@ -12,7 +12,10 @@ use super::address::Address;
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     /// No process listens on the broker's port.
-    #[error("nobody listens at {address}: start a broker there with `ottla serve`")]
+    #[error(
+        "nobody listens at {address}: start a broker there with `ottla serve`; if a running broker has \
+         named this address, correct its advertised.listeners"
+    )]
     NobodyListens {
         /// The address at which no process listens.
         address: Address,

@@ -301,6 +301,9 @@ impl PartitionFetchRequest {
         if self.end != ReadUpperBound::LogEnd && partition.is_being_restored() {
             return Err(ErrorCode::REPLICA_NOT_AVAILABLE);
         }
+        if self.end != ReadUpperBound::LogEnd && partition.may_be_replaced() {
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        }
         match self.needs_leader {
             true => partition.check_leader(self.current_leader_epoch),
             false => partition.check_epoch(self.current_leader_epoch),

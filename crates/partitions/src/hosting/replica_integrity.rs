@@ -123,12 +123,27 @@ impl ReplicaDataLossTracker {
                         let committed = last.dir.high_watermark(&name).ok().flatten().unwrap_or_default();
                         self.expected.insert((topic.id, index), (name, committed));
                     }
+                    None if place.is_none() && self.never_had(&name, (topic.id, index)) => {
+                        self.expected.insert((topic.id, index), (name, Offset(0)));
+                    }
                     None => drop(self.doubts.lock().insert((topic.id, index))),
                 }
             }
         }
         // Stored before recovery changes the logs, so that another crash doesn't erase the doubts.
         self.note(image, self.noted_synced());
+    }
+
+    /// Returns whether the last process ended before it created the missing log `name`. Such a replica has lost
+    /// nothing: no record could be committed without it.
+    fn never_had(&self, name: &str, key: PartitionKey) -> bool {
+        self.dirs.iter().all(|last| {
+            let has_no_trace = || {
+                matches!(last.dir.checkpointed_end(name), Ok(None))
+                    && matches!(last.dir.was_just_created(name, key.0), Ok(false))
+            };
+            !last.dir.failed() && last.has_kept(key) && has_no_trace()
+        })
     }
 
     /// Finds the replicas whose logs were opened shorter than they were, or not at all. `view` is the first one with

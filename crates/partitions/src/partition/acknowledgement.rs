@@ -38,7 +38,7 @@ impl Partition {
         if state.is_retired() {
             return Some(Err(state.error()));
         }
-        if !is_same_tenure {
+        if !is_same_tenure || self.may_be_replaced() {
             return Some(Err(PartitionAppendError::NotLeader));
         }
         // A failed sync is final: the kernel may have dropped the pages, and a later sync would not say so.

@@ -120,6 +120,7 @@ impl Quorum {
             is_active,
             has_leader: self.contacts.has_leader(),
             is_settled: self.is_settled,
+            terms: self.engine.store().terms(),
             moved: self.contacts.moved().map(|member| Voter::clone(member)).collect(),
             silent: others.filter(|member| is_active && self.contacts.is_silent(*member)).collect(),
         }

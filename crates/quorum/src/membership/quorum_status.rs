@@ -4,6 +4,7 @@ use metadata::Voter;
 use record::{BrokerId, LeaderEpoch, Offset};
 
 use super::member::MemberId;
+use super::term_history::TermHistory;
 
 /// The leader, the members and the progress of the quorum, as one member knows them.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -41,6 +42,8 @@ pub struct MemberSyncState {
     pub moved: Vec<Voter>,
     /// The members that have not answered for 2 s. Empty unless this member leads.
     pub silent: Vec<MemberId>,
+    /// The latest terms in the member's log.
+    pub terms: TermHistory,
 }
 
 /// The copy of the metadata log on one member of the quorum.

@@ -15,6 +15,7 @@ use record::planted::{self, Bug};
 use super::member;
 use super::member::{MemberId, is_same_place};
 use super::quorum_status::{MemberSyncState, QuorumReplica, QuorumStatus};
+use super::term_history::TermHistory;
 
 /// The members of the quorum, as one node knows them.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -47,6 +48,11 @@ pub enum RosterComparisonResult {
     Displaced,
     /// The node's directory is a copy of that of the other node, which runs.
     Copy,
+    /// The logs of the two nodes have forked, so they must not exchange messages. The other node has to give way, or it
+    /// isn't known yet which one.
+    Forked,
+    /// The logs have forked, and a majority goes on with that of the other node.
+    Outvoted,
 }
 
 impl Roster {
@@ -84,6 +90,9 @@ impl Roster {
         let is_moving_here = theirs.standing.moved.iter().any(is_here);
         if self.is_outdated_by(theirs) {
             RosterComparisonResult::Outdated
+        } else if self.has_forked_from(theirs) {
+            let is_outvoted = theirs.standing.has_leader && !self.standing.has_leader;
+            if is_outvoted { RosterComparisonResult::Outvoted } else { RosterComparisonResult::Forked }
         } else if is_newer && self.standing.is_settled && !is_same_place(listed, &self.own) && !is_moving_here {
             RosterComparisonResult::Displaced
         } else {
@@ -128,6 +137,15 @@ impl Roster {
 
     fn has_voters_of(&self, other: &Roster) -> bool {
         self.voters.iter().map(MemberId::from).eq(other.voters.iter().map(MemberId::from))
+    }
+
+    /// Returns whether the logs of two members with the same voters have forked. Where the voters differ, or one
+    /// decides alone, the lists of voters tell who is right.
+    fn has_forked_from(&self, theirs: &Roster) -> bool {
+        let (own, other) = (&self.standing, &theirs.standing);
+        self.voters.len() > 1
+            && self.has_voters_of(theirs)
+            && own.terms.has_forked_from(&other.terms, own.applied.min(other.applied))
     }
 
     fn has_older_voters_than(&self, theirs: &Roster) -> bool {
@@ -190,6 +208,7 @@ impl Roster {
         [&self.voters, &self.learners, moved].into_iter().for_each(|members| w.list(members, member::put_member));
         [applied, stored, voters_since].into_iter().for_each(|index| w.u64(*index));
         [&self.has_vacated, is_active, has_leader, is_settled].into_iter().for_each(|flag| w.bool(*flag));
+        self.standing.terms.encode(&mut w);
         w.into_bytes()
     }
 
@@ -200,9 +219,10 @@ impl Roster {
         let (voters, learners, moved) = (r.list(member::member)?, r.list(member::member)?, r.list(member::member)?);
         let (applied, stored, voters_since) = (r.u64()?, r.u64()?, r.u64()?);
         let (has_vacated, is_active, has_leader, is_settled) = (r.bool()?, r.bool()?, r.bool()?, r.bool()?);
-        let silent = Vec::new();
+        // Releases before 0.19 send no terms.
+        let (silent, terms) = (Vec::new(), TermHistory::decode(&mut r).unwrap_or_default());
         let standing =
-            MemberSyncState { applied, stored, voters_since, is_active, has_leader, is_settled, moved, silent };
+            MemberSyncState { applied, stored, voters_since, is_active, has_leader, is_settled, moved, silent, terms };
         Ok(Roster { own, first_directory, has_vacated, voters, learners, standing })
     }
 }

@@ -5,6 +5,7 @@ use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 use record::Offset;
 
 use super::raft_snapshot_file::{AppliedRaftState, RaftLogPosition};
+use crate::membership::term_history::TermHistory;
 
 /// The node's durable entries and votes, kept in memory for the Raft engine. Changes must be durable before they are
 /// made here.
@@ -88,6 +89,11 @@ impl RaftLogStore {
     /// Returns the log entries that are not yet applied to the cluster metadata.
     pub(crate) fn unapplied(&self) -> &[Entry] {
         &self.entries[self.place(self.applied.position.index + 1)..]
+    }
+
+    /// Returns the latest terms that begin among the stored entries.
+    pub(crate) fn terms(&self) -> TermHistory {
+        TermHistory::of(&self.entries, self.start.term)
     }
 
     fn end(&self) -> u64 {

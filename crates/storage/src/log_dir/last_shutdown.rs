@@ -105,12 +105,13 @@ pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastDirUse> {
     let mark = files::read_if_there(disk, &dir.join(CLEAN_SHUTDOWN))?;
     let broker_epoch = mark.as_deref().and_then(epoch_in).unwrap_or(NO_EPOCH);
     let (is_closed, writer) = (mark.is_some(), LastLogDirProcess::read(session.as_deref()));
-    let is_copy = !is_closed && matches!(writer, LastLogDirProcess::Running(_)) && has_copied_files(disk, dir);
+    let is_copy = matches!(writer, LastLogDirProcess::Running(_)) && has_copied_files(disk, dir);
+    let broker_epoch = if is_copy { NO_EPOCH } else { broker_epoch };
     let stop = match writer {
+        // A copy may lack even records that were synced, and the mark of a later clean stop may have stayed beside it.
+        _ if is_copy => LastShutdown::Unknown,
         // Kafka writes and removes the mark, too, so it counts whatever the session file says.
         _ if is_closed => LastShutdown::Clean,
-        // A copy may lack even records that were synced.
-        _ if is_copy => LastShutdown::Unknown,
         // The same boot and the same mount: the page cache still has every write of the dead process.
         LastLogDirProcess::Running(written) if cache.as_deref() == Some(written) => LastShutdown::ProcessCrash,
         LastLogDirProcess::Running(_) | LastLogDirProcess::TakingOver => LastShutdown::PowerFailure,
@@ -126,12 +127,13 @@ pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastDirUse> {
 }
 
 /// Returns whether files have been copied into `dir` since its session file was written. A program like `rsync`
-/// replaces only files that differ, so the session file may be the original.
+/// replaces only files that differ, so the session file may be the original. A copy with the mark of a clean stop
+/// doesn't count, because it is whole.
 fn has_copied_files(disk: &Disk, dir: &Path) -> bool {
     let times = |name: &str| disk.file_times(&dir.join(name)).ok().flatten();
     let Some(session) = times(SESSION) else { return false };
-    let mut files = [SESSION, RECOVERY_POINTS, HIGH_WATERMARKS].into_iter().filter_map(times);
-    files.any(|file| file.created > file.modified.max(session.modified))
+    let is_copied = |name| times(name).is_some_and(|file| file.created > file.modified.max(session.modified));
+    [SESSION, RECOVERY_POINTS, HIGH_WATERMARKS].into_iter().any(is_copied) && !is_copied(CLEAN_SHUTDOWN)
 }
 
 /// Begins to use the log directory `dir`, whose last use was `last`: renews the session file, and then removes the mark
@@ -150,7 +152,7 @@ pub(super) fn begin(disk: &Disk, dir: &Path, last: LastDirUse) -> io::Result<boo
     // Without the session file, for which a full disk has no room, only the next start takes longer.
     let is_trusted = is_trusted.or_else(|_| forget(disk, dir).map(|()| false))?;
     // The session file comes first. Without the mark, its `stopped` would mean that Kafka has run since.
-    if last.stop == LastShutdown::Clean {
+    if last.stop == LastShutdown::Clean || last.is_copy {
         delete_file(disk, DirKind::Data, &dir.join(CLEAN_SHUTDOWN), &Reason::Outdated)?;
     }
     // Before any log changes. Otherwise a power failure could bring the mark back, and the next start would verify

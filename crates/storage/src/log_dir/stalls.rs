@@ -80,7 +80,12 @@ impl StallDetector {
 
     /// Returns whether an operation has run for so long that the disk is no longer just slow.
     pub(crate) fn hangs(&self, now_ms: u64) -> bool {
-        now_ms.saturating_sub(self.oldest_began_ms()) >= HANG_MS
+        self.longest_running_ms(now_ms) >= HANG_MS
+    }
+
+    /// Returns the time for which the oldest running operation has run; 0 without one.
+    pub(crate) fn longest_running_ms(&self, now_ms: u64) -> u64 {
+        now_ms.saturating_sub(self.oldest_began_ms())
     }
 
     fn oldest_began_ms(&self) -> u64 {

@@ -75,7 +75,11 @@ fn of_loss(id: BrokerId, loss: &RecordLoss) -> Finding {
                 "{partition} may have lost records from offset {end} on, because node {id} has an older disk state, or \
                  a copy that was made without a clean stop"
             ),
-            format!("reset the groups that are beyond that offset, and remove the file {note_path} on that node"),
+            format!(
+                "reset the groups that have read beyond that offset, and remove the file {note_path} on that node; \
+                 `find {} -name '*.outdated' -delete` removes all such files",
+                note_path.rsplitn(3, '/').last().unwrap_or_default()
+            ),
         ),
         _ => Finding::warning(
             Node(id),

@@ -8,6 +8,7 @@ use client::{Address, BrokerId, Partition, RequestError, Topic};
 use super::disks::{self, NodeDisks};
 use super::feature_levels::ClusterFeatures;
 use super::finding::Finding;
+use super::links;
 use super::node_summary::{NodeState, NodeSummary, working};
 use super::problems::{self, IneffectiveSetting};
 use super::replication_summary::ReplicationSummary;
@@ -102,6 +103,8 @@ impl ClusterOverview {
                 problems.extend(survey.answers.statuses().flat_map(data_risks::findings));
                 // Only nodes of Ottla tell a status, and only they know the requests.
                 if status.is_some() {
+                    let asked = nodes.iter().map(|node| &node.broker).filter(|one| with_disks.contains(&one.id));
+                    problems.extend(links::findings(&asked.collect::<Vec<_>>(), admin).await);
                     problems.extend(deleted_schemas::finding(&topics, admin).await);
                 }
                 problems.extend(disks.iter().flat_map(NodeDisks::findings));

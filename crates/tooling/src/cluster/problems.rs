@@ -34,15 +34,17 @@ pub fn of_nodes(nodes: &[NodeSummary], voters: usize) -> Vec<Finding> {
 fn state(node: &NodeSummary) -> Option<Finding> {
     let (id, address) = (node.broker.id, &node.broker.address);
     let partitions = plural(node.replicas as u64, "partition");
+    let if_it_runs = "If it runs, check its advertised.listeners and its log";
     let (text, remedy) = match (node.state, node.replicas) {
-        (NodeState::Down, 0) => {
-            (format!("node {id} is down"), format!("start it, or remove it with `ottla cluster remove {id}`"))
-        }
+        (NodeState::Down, 0) => (
+            format!("node {id} is down"),
+            format!("start it, or remove it with `ottla cluster remove {id}`. {if_it_runs}"),
+        ),
         (NodeState::Down, _) => (
             format!("node {id} is down and has {partitions}"),
             format!(
                 "start it, or move them to other nodes with `ottla cluster drain {id}`; add a node first if all others \
-                 have these partitions already"
+                 have these partitions already. {if_it_runs}"
             ),
         ),
         (NodeState::Fenced, _) => (
@@ -73,7 +75,7 @@ pub fn of_status(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let id = status.node;
     let hung = status.hung_log_dirs.iter().map(move |path| {
         let text = format!("the disk of node {id} with {path} hangs");
-        Finding::outage(Node(id), text, "kill the node, so that other replicas take over, and check the disk")
+        Finding::outage(Node(id), text, "check the disk; other replicas in sync take over by themselves")
     });
     hung.chain(status.listener_mistakes.iter().map(move |mistake| {
         Finding::warning(

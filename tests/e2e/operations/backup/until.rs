@@ -196,4 +196,6 @@ fn a_restore_warns_if_a_committed_transaction_may_lie_partly_behind_an_open_one(
     assert_eventually!(Connection::open(&source).latest_offset("credits", 0) == Ok(4), "a marker is missing");
     backup.copy(&source, &[]);
     assert_eq!(fields(&backup.restore(&target, &["--dry-run"]), "warning", "text"), [""; 0]);
+    backup.copy(&source, &["--topic", "debits"]);
+    assert_warns(&backup.restore(&target, &["--dry-run"]), "`debits` may get a part of a transaction");
 }

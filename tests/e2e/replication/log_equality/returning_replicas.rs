@@ -8,11 +8,12 @@ use rustix::process::Signal;
 use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, produce_request};
 use crate::cluster::ended;
-use crate::harness::{Broker, BrokerPlacement, unique};
+use crate::harness::{Broker, BrokerPlacement, serve, unique};
 use crate::operations::http::{address_in, get};
 use crate::raw::{Connection, framed};
 use crate::replication::{Nodes, SETTINGS, log_bytes, signal};
 use crate::storage::snapshots::Snapshot;
+use crate::tools::run;
 use crate::transactions::partition_view::PartitionView;
 use crate::transactions::writer::{Writer, coordinator_of};
 
@@ -120,6 +121,27 @@ fn an_election_among_snapshots_of_one_moment_turns_out_to_be_unclean() {
     assert_eventually!(metric(&controller, "ottla_unclean_leader_elections_total") == "1", "it counts as clean");
     let (code, said) = ended(nodes.node(1), &["cluster", "--check"]);
     assert!(code == Some(1) && said.contains(&format!("of topic `{topic}` lacks records")), "{said}");
+}
+
+/// Two nodes elect leaders for terms that the third has had, so Raft alone would take its log for theirs.
+#[test]
+fn a_node_whose_metadata_a_restored_majority_has_replaced_stops_and_keeps_its_logs() {
+    let (mut nodes, topic) = (Nodes::start(3), unique("forked"));
+    Connection::open(nodes.node(1)).create_topic_on(&topic, &[3, 1, 2], &[]);
+    let snapshots = [1, 2].map(|id| Snapshot::in_place(nodes.node(id)));
+    nodes.ottla(&["produce", &topic], "acknowledged\n");
+    ["newer", "newest"].into_iter().for_each(|name| _ = nodes.create(name, &[]));
+    assert!(nodes.node_mut(3).stop().success());
+    [1, 2].into_iter().for_each(|id| nodes.node_mut(id).kill());
+    let log = log_bytes(&nodes.node(3).partition_dir(&topic, 0));
+    snapshots.into_iter().for_each(Snapshot::put_back);
+    nodes.start_together(Some(3));
+
+    let refused = run(&mut serve(&nodes.node(3).data_dir(), &["--listen", nodes.node(3).bootstrap()]), b"");
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert!(refused.status.code() == Some(78) && said.contains("have gone on from an older state"), "{said}");
+    assert!(!log.is_empty() && log_bytes(&nodes.node(3).partition_dir(&topic, 0)) == log);
+    assert_eq!(ended(nodes.node(1), &["cluster", "--check"]).0, Some(1));
 }
 
 fn until_led_without_node_1(nodes: &Nodes, topic: &str) {

@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::time::Duration;
 
-use broker::simulated::PartitionKey;
 use host::Disk;
 use host::sim::PowerLossOutcome;
 use record::{BrokerId, Uuid};
@@ -201,14 +200,13 @@ fn all_die_and_return(world: &mut World, unlucky: MachineId) -> Result<(), Viola
 
 /// Checks that partitions get leaders without the node `late`, unless only that node may have committed records.
 fn all_die_and_one_is_late(world: &mut World, late: MachineId) -> Result<(), Violation> {
-    let (nodes, established) = (world.nodes(), established(world));
+    let nodes = world.nodes();
     let loses_power = all_die(world);
     nodes.into_iter().filter(|node| *node != late).for_each(|node| world.resume(node));
     world.until(|world| {
         world.nodes().into_iter().try_for_each(|node| world.serves(node))?;
         let image = world.history.newest().expect("nodes serve");
         let promised = partitions(image).filter(|(_, topic, _)| !loses_power || is_durable(&topic.name));
-        let promised = promised.filter(|(key, ..)| established.contains(key));
         let is_running = |id: BrokerId| world.registered(image, id).is_some();
         let mut waiting = promised.filter(|(.., of)| of.replicas.len() == 3 && !of.leader.is_some_and(is_running));
         waiting.next().map_or(Ok(()), |(key, topic, _)| Err(format!("{}-{} has no leader", topic.name, key.1)))
@@ -216,14 +214,6 @@ fn all_die_and_one_is_late(world: &mut World, late: MachineId) -> Result<(), Vio
     world.wait_up_to(2_000)?;
     world.resume(late);
     Ok(())
-}
-
-/// Returns the partitions whose replicas all have a log. A log that was never created can't be told from a lost one, so
-/// its partition waits for all replicas.
-fn established(world: &World) -> Vec<PartitionKey> {
-    let image = world.history.newest().expect("a healthy cluster has metadata");
-    let has_logs = |key, replicas: &[BrokerId]| replicas.iter().all(|id| world.replica(image, *id, key).is_some());
-    partitions(image).filter(|(key, _, of)| has_logs(*key, &of.replicas)).map(|(key, ..)| key).collect()
 }
 
 /// Lets a voter miss elections of leaders, and then continue as the only one.

@@ -43,7 +43,7 @@ pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut
     // A client that is denied all its keys must not cause the creation of the topic.
     if call.view.topic(query.topic()).is_some() || !query.keys.iter().any(is_allowed) {
         query.find(call.node, call.view, outbox);
-        return HandlerResult::Done;
+        return HandlerResult::after_directions(call.node);
     }
     let node = Arc::clone(call.node);
     HandlerResult::later(async move {

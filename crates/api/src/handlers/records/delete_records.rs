@@ -12,6 +12,7 @@ use std::time::Duration;
 use access::{Operation, Resource};
 use config::topic::CleanupPolicy;
 use deletion::Reason;
+use metadata::events::{Event, kind};
 use net::wake::Wake;
 use net::{DeferredResponse, Outbox};
 use partitions::error_codes::{append_failure, delete_records_failure};
@@ -48,12 +49,16 @@ pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut 
     let deadline = Instant::now() + Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let deleting = Arc::clone(&node);
     let reason = Reason::DeleteRecords {
-        principal: call.connection.principal.borrow().as_str().to_owned(),
+        principal: call.user(),
         client_id: call.client_id.to_owned(),
         host: call.connection.host.trim_start_matches('/').to_owned(),
     };
+    let cause = format!("DeleteRecords from {}", call.connection.host.trim_start_matches('/'));
+    let event = Event { user: Some(call.user()), ..Event::new(kind::RECORDS, "deleted records of", cause) };
     let work = move || {
         delete(&mut topics, &deleting, &reason);
+        let events = topics.iter().filter_map(|topic| topic.event(event.clone()));
+        events.for_each(|event| deleting.cluster.events.keep_routine(event));
         topics
     };
     HandlerResult::Later(Box::pin(async move {
@@ -104,6 +109,19 @@ struct TopicRecordsDeletion {
     partitions: Vec<PartitionRecordsDeletion>,
 }
 
+impl TopicRecordsDeletion {
+    /// Returns `event` with the partitions that have lost records; `None` if there are none.
+    fn event(&self, mut event: Event) -> Option<Event> {
+        let changed = self.partitions.iter().filter(|one| one.result.is_ok_and(|start| start > one.earlier_start));
+        let changed: Vec<_> = changed.collect();
+        if let [PartitionRecordsDeletion { result: Ok(start), .. }] = changed[..] {
+            event.text = format!("deleted the records below offset {start} of");
+        }
+        changed.iter().for_each(|one| event.add(&self.name, Some(one.index)));
+        (!changed.is_empty()).then_some(event)
+    }
+}
+
 /// The deletion of the records below an offset from one partition, as a DeleteRecords request wants it.
 struct PartitionRecordsDeletion {
     index: i32,
@@ -111,6 +129,8 @@ struct PartitionRecordsDeletion {
     before: i64,
     /// The partition; `None` when it doesn't exist or its records cannot be deleted.
     partition: Option<Arc<Partition>>,
+    /// The partition's log start offset before the request.
+    earlier_start: Offset,
     /// The partition's log start offset after the steps so far, or the error code for the client.
     result: Result<Offset, ErrorCode>,
 }
@@ -131,7 +151,13 @@ impl PartitionRecordsDeletion {
             check_allowed(topic, partition).map(|()| Arc::clone(partition))
         });
         let result = found.as_ref().map(|partition| partition.log_start_offset()).map_err(|error| *error);
-        PartitionRecordsDeletion { index, before, partition: found.ok(), result }
+        PartitionRecordsDeletion {
+            index,
+            before,
+            partition: found.ok(),
+            earlier_start: result.unwrap_or_default(),
+            result,
+        }
     }
 
     /// Stores the new log start offset that the deletion leads to in the partition, so that the next checkpoint file

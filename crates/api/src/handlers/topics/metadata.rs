@@ -32,7 +32,7 @@ pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox
     let (missing, refused) = query.creatable(missing);
     if missing.is_empty() {
         query.respond(call.node, call.view, &refused, outbox);
-        return HandlerResult::Done;
+        return HandlerResult::after_directions(call.node);
     }
     auto_create::create_then_respond(call, query, missing, refused)
 }

@@ -32,7 +32,11 @@ pub fn decide(own: &Roster, answers: &[(Address, Roster)], was_outdated: bool) -
     let objects = |theirs: &Roster| match own.judge(theirs) {
         RosterComparisonResult::Outdated => true,
         RosterComparisonResult::Forgotten => !is_backed,
-        RosterComparisonResult::Current | RosterComparisonResult::Displaced | RosterComparisonResult::Copy => false,
+        RosterComparisonResult::Current
+        | RosterComparisonResult::Displaced
+        | RosterComparisonResult::Copy
+        | RosterComparisonResult::Forked
+        | RosterComparisonResult::Outvoted => false,
     };
     let objecting: Vec<_> = answers.iter().filter(|(_, theirs)| objects(theirs)).collect();
     // Only an active controller can take the node again.

@@ -23,7 +23,7 @@ use crate::{Address, CallError, ConnectError, Refusal, RequestError};
 /// The time beyond the measurement for which a broker's response is awaited by default.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// The time beyond the measurement for which the response of a fenced broker is awaited, which is probably down.
-pub(super) const FENCED_PATIENCE: Duration = Duration::from_secs(1);
+pub(in crate::admin) const FENCED_PATIENCE: Duration = Duration::from_secs(1);
 /// The time for which a broker that doesn't describe its clients is not asked again. Each request leaves a warning or
 /// an error in its log.
 const UNSUPPORTED_FOR: Duration = Duration::from_secs(60);

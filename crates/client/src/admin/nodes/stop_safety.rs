@@ -7,7 +7,7 @@ use record::BrokerId;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::{Admin, NodeDescription, Partition, Quorum, Reassignment, RequestError, Topic, TopicPartition};
+use crate::{Admin, BrokenLink, NodeDescription, Partition, Quorum, Reassignment, RequestError, Topic, TopicPartition};
 
 /// The time after which a node that doesn't describe itself counts as out of service.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
@@ -26,6 +26,8 @@ pub enum StopBlocker {
     NoQuorum,
     /// The brokers are fenced, starting or silent, or have a disk that hangs.
     BrokersOut(Vec<BrokerId>),
+    /// Brokers that are to stay can't connect to each other.
+    LinksDown(Vec<BrokenLink>),
     /// The controllers are down, or lack metadata records.
     ControllersBehind(Vec<BrokerId>),
     /// Brokers have logs of these topics, but the client can't see their state or their configs.
@@ -65,7 +67,7 @@ struct ClusterHealth {
 
 impl Admin {
     /// Returns the reasons not to stop `node` now, or not to stop any one node with `None`. Without any, the quorum and
-    /// all partitions keep working without the node, also for producers with `acks=all`. Needs only Kafka's requests.
+    /// all partitions keep working without the node, also for producers with `acks=all`. Also works with Kafka's brokers.
     ///
     /// # Errors
     /// The cluster refused, or nobody responded. Whether the stop is safe is unknown then.
@@ -83,15 +85,20 @@ impl Admin {
         let serving = described.brokers.iter().map(|one| &one.broker).filter(|one| brokers.contains(&(one.id, true)));
         let active = described.status.as_ref().and_then(|status| status.active_controller);
         // The node with the active controller has the newest metadata.
-        let source = serving.min_by_key(|broker| Some(broker.id) != active).map(|broker| self.at(&broker.address));
+        let source =
+            serving.clone().min_by_key(|broker| Some(broker.id) != active).map(|broker| self.at(&broker.address));
         let Some(source) = source else { return Ok(vec![StopBlocker::NoQuorum]) };
         let Ok(voters) = timeout(ANSWER_WITHIN + CONTACT_WITHIN, source.current_voters()).await else {
             return Ok(vec![StopBlocker::NoQuorum]);
         };
         let Some(voters) = voters? else { return Ok(vec![StopBlocker::NoQuorum]) };
+        let staying: Vec<_> = serving.filter(|broker| Some(broker.id) != node).collect();
+        let broken = self.check_links(&staying).await?;
         let former = described.status.map(|status| status.former_brokers).unwrap_or_default();
         brokers.retain(|(id, _)| !former.contains(id));
-        Ok(source.health(brokers, voters).await?.blockers(node))
+        let mut blockers = source.health(brokers, voters).await?.blockers(node);
+        blockers.extend((!broken.is_empty()).then_some(StopBlocker::LinksDown(broken)));
+        Ok(blockers)
     }
 
     /// Asks all brokers, and returns each with `true` if it answers and no broker knows it as fenced.

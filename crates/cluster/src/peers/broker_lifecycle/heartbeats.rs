@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use controller::{Heartbeat, HeartbeatReply};
 use metadata::decide::{BrokerEpoch, RegisterBroker, ReportLogDirs};
-use metadata::{MetadataOp, Reply};
+use metadata::{Image, LogEnd, MetadataOp, Reply};
 use net::outgoing::Connection;
 use observer::{BrokerLifecycleAction, BrokerLifecycleResponse, BrokerLifecycleStateMachine, Registration};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -32,6 +32,22 @@ struct HeartbeatResult {
     connection: Option<Arc<Connection>>,
 }
 
+/// The number of replicas in sync in the whole cluster, and the end of the metadata log at which it was counted.
+#[derive(Default)]
+struct InSyncCount(usize, LogEnd);
+
+impl InSyncCount {
+    /// Counts the replicas in `image`, and returns whether they are fewer than before.
+    fn has_fallen(&mut self, image: &Image) -> bool {
+        if self.1 == image.end() {
+            return false;
+        }
+        let partitions = image.topics().iter().flat_map(|topic| topic.partitions.iter());
+        let before = std::mem::replace(self, InSyncCount(partitions.map(|one| one.isr.len()).sum(), image.end()));
+        self.0 < before.0
+    }
+}
+
 /// Registers the broker, then sends heartbeats until the node may stop, or until the controllers don't accept the
 /// broker.
 pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) -> LifecycleEnd {
@@ -44,20 +60,22 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
         lifecycle.timing,
         lifecycle.clock.monotonic(),
     );
-    let dirs = Arc::clone(&lifecycle.replicas.dirs);
     let mut stopping = peers.0.stopping.subscribe();
     let (mut active, mut connection) = (peers.0.active.subscribe(), None);
     // The endless lease of a single node ends here: from now on only heartbeats give one.
     peers.0.lease.end();
     // Newer metadata are worth a heartbeat at once if the latest one gave no lease for lack of them.
     let mut is_behind = false;
+    let mut in_sync = InSyncCount::default();
     loop {
-        manager.applied(&lifecycle.images.borrow_and_update());
-        if *lifecycle.logs_open.borrow_and_update() {
-            manager.logs_opened();
-            manager.directories_cordoned(dirs.cordoned_ids());
+        let image = Arc::clone(&lifecycle.images.borrow_and_update());
+        manager.applied(&image);
+        // After a crash, the controller must know that this broker may have committed records with fewer replicas.
+        if in_sync.has_fallen(&image) {
+            manager.hurry(lifecycle.clock.monotonic());
         }
-        dirs.failed_ids().into_iter().for_each(|id| manager.directory_failed(id));
+        drop(image);
+        tell_of_dirs(&mut manager, &mut lifecycle);
         peers.0.fenced_from.store(manager.fenced_from().as_millis() as u64, Ordering::Relaxed);
         let now = lifecycle.clock.monotonic();
         if *stopping.borrow_and_update() {
@@ -103,6 +121,16 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
         };
         manager.received(answer, lifecycle.clock.monotonic());
     }
+}
+
+/// Passes the state of the log directories to `manager`.
+fn tell_of_dirs(manager: &mut BrokerLifecycleStateMachine, lifecycle: &mut BrokerLifecycleContext) {
+    let dirs = &lifecycle.replicas.dirs;
+    if *lifecycle.logs_open.borrow_and_update() {
+        manager.logs_opened();
+        manager.directories_cordoned(dirs.cordoned_ids());
+    }
+    dirs.failed_ids().into_iter().for_each(|id| manager.directory_failed(id));
 }
 
 /// Waits until `connection` has ended; for ever without one.

@@ -22,6 +22,7 @@ use tokio::time::{Instant, sleep_until};
 use wire::messages::alter_partition::AlterPartitionResponse;
 
 use super::isr_changes::{self, IsrChange, IsrChangeResults};
+use crate::events::EventJournal;
 use crate::peers::Peers;
 
 /// The shortest time between two looks at all partitions, and the time until a request is repeated.
@@ -42,6 +43,8 @@ pub struct IsrUpdateContext {
     pub max_wait: Duration,
     /// The clock for these times.
     pub clock: Clock,
+    /// The journal that gets the reasons why followers leave early.
+    pub events: EventJournal,
 }
 
 impl Peers {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::Image;
+use metadata::events::{Event, kind};
 use partitions::partition::Partition;
 use record::{BrokerId, Uuid};
 use tokio::time::sleep;
@@ -52,7 +53,7 @@ pub async fn watch(led: IsrUpdateContext) {
         let stuck = stuck(&dirs, checks_max);
         // Followers can't copy from a node whose own disk hangs, and must stay in sync to take over from it.
         if !stuck.is_empty() && !partitions.iter().any(|partition| partition.dir().hangs()) {
-            stuck.into_iter().for_each(|dir| give_up_on(dir.0, &dirs[&dir]));
+            stuck.into_iter().for_each(|dir| give_up_on(dir.0, &dirs[&dir], &led));
         }
         before = dirs;
     }
@@ -83,16 +84,17 @@ fn stuck(dirs: &HashMap<FollowerDir, DirProgress>, checks_max: u32) -> Vec<Follo
     if is_general { Vec::new() } else { idle_for(checks_max).collect() }
 }
 
-fn give_up_on(broker: BrokerId, dir: &DirProgress) {
-    let partitions = dir.behind.iter().filter(|partition| partition.give_up_on(broker)).count();
-    if partitions > 0 {
-        tracing::warn!(
-            broker = broker.0,
-            partitions,
-            "a follower has copied nothing for {} s and leaves the in-sync replicas; check its disk, and its link to \
-             this node",
-            dir.idle_checks
-        );
+fn give_up_on(broker: BrokerId, dir: &DirProgress, led: &IsrUpdateContext) {
+    let text = format!("node {broker} has copied nothing for {} s and leaves the in-sync replicas of", dir.idle_checks);
+    let cause = format!("node {broker} stands still, or its disk does, or its link to this node is down");
+    let (mut event, view) = (Event::new(kind::IN_SYNC, text, cause), led.published.load());
+    for partition in dir.behind.iter().filter(|partition| partition.give_up_on(broker)) {
+        if let Some(topic) = view.image().topic_by_id(partition.topic_id()) {
+            event.add(&topic.name, Some(partition.index().0));
+        }
+    }
+    if !event.topics.is_empty() {
+        led.events.warn(event);
     }
 }
 

@@ -126,6 +126,11 @@ fn reason(blocker: &StopBlocker) -> WaitReason {
     let (kind, text) = match blocker {
         StopBlocker::NoQuorum => ("no-quorum", "no active controller answers".to_owned()),
         StopBlocker::BrokersOut(ids) => ("nodes-out", format!("not in service: {}", listed(ids, "node"))),
+        StopBlocker::LinksDown(links) => {
+            let links: Vec<_> =
+                links.iter().map(|link| format!("from node {} to node {}", link.from, link.to)).collect();
+            ("links-down", format!("no connection is possible on {}", listed(&links, "link")))
+        }
         StopBlocker::ControllersBehind(ids) => {
             ("controllers-behind", format!("down or behind in the quorum: {}", listed(ids, "controller")))
         }

@@ -78,7 +78,7 @@ pub(crate) struct TargetPartitionState {
     pub(crate) forgotten: Option<BrokerId>,
     /// A broker that has none of its former log directories.
     pub(crate) emptied: Option<BrokerId>,
-    /// The leader that a comparison of the logs has chosen.
+    /// The leader that the decision has chosen itself, as by a comparison of the logs.
     pub(crate) recovered: Option<ElectedLeader>,
     /// `true` if the preferred leader shall lead, even if the present one could stay.
     pub(crate) prefers_first: bool,

@@ -140,7 +140,8 @@ async fn the_error_for_a_closed_port_says_what_to_do() {
     let address: Address = listener.local_addr().unwrap().to_string().parse().unwrap();
     drop(listener);
     let error = Connection::open(&address, &options()).await.err().unwrap().to_string();
-    assert_eq!(error, format!("nobody listens at {address}: start a broker there with `ottla serve`"));
+    assert!(error.starts_with(&format!("nobody listens at {address}: start a broker there")), "{error}");
+    assert!(error.ends_with("correct its advertised.listeners"), "{error}");
 }
 
 #[tokio::test]

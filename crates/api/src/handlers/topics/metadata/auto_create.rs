@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use metadata::events::{Event, kind};
 use net::Outbox;
 use partitions::internal_topics::InternalTopic;
 use wire::{ErrorCode, KafkaError};
@@ -33,8 +34,17 @@ pub fn create_then_respond(
     refused: Vec<AutoTopicCreationFailure>,
 ) -> HandlerResult {
     let node = Arc::clone(call.node);
+    let cause = "a client has asked for a missing topic, and auto.create.topics.enable is true";
+    let mut event =
+        Event { user: Some(call.user()), ..Event::new(kind::TOPIC, "a client has caused the creation of", cause) };
     HandlerResult::later(async move {
-        let mut failures = create(&node, missing).await;
+        let mut failures = create(&node, missing.clone()).await;
+        // The controller knows only that this node has asked.
+        let created = missing.iter().filter(|name| node.view().image().topic(name).is_some());
+        created.for_each(|name| event.add(name, None));
+        if !event.topics.is_empty() {
+            node.cluster.events.keep_routine(event);
+        }
         failures.extend(refused);
         // The latest view, because that of the request lacks the new topics.
         move |outbox: &mut Outbox| query.respond(&node, &node.view(), &failures, outbox)

@@ -1,0 +1,69 @@
+//! Turns the beginning and the end of lasting faults of this node into events. Whoever finds such a fault logs it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use api::node::Node;
+use host::ClockDoubt;
+use metadata::events::{Event, kind};
+use tokio::time::sleep;
+
+/// The time between two looks.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// A fault that lasts. A number is the index of a directory in `log.dirs`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Condition {
+    Full(usize),
+    Failed(usize),
+    WrongClock,
+    LostSession,
+}
+
+/// Looks for changes of the conditions, for ever.
+pub async fn watch(node: &Node) {
+    let mut before = BTreeSet::new();
+    loop {
+        sleep(INTERVAL).await;
+        let now = present(node);
+        for condition in now.symmetric_difference(&before) {
+            node.cluster.events.keep(condition.event(node, now.contains(condition)));
+        }
+        before = now;
+    }
+}
+
+fn present(node: &Node) -> BTreeSet<Condition> {
+    let mut present = BTreeSet::new();
+    for (index, dir) in node.partitions.log_dirs.all().iter().enumerate() {
+        present.extend(dir.is_full().then_some(Condition::Full(index)));
+        present.extend(dir.failed().then_some(Condition::Failed(index)));
+    }
+    let is_clock_wrong = matches!(node.clock.doubt(), Some(ClockDoubt::Jumped(_) | ClockDoubt::Differs(_)));
+    present.extend(is_clock_wrong.then_some(Condition::WrongClock));
+    present.extend(node.cluster.peers.has_lost_session(node.clock.monotonic()).then_some(Condition::LostSession));
+    present
+}
+
+impl Condition {
+    /// Returns the event that the condition has begun, or else that it has ended.
+    fn event(self, node: &Node, has_begun: bool) -> Event {
+        let (id, dirs) = (node.config.node_id, node.partitions.log_dirs.all());
+        let of_dir = |index: usize, state: &str, cause: &str| {
+            let text = format!("the log directory {} of node {id} {state}", dirs[index].path().display());
+            Event::new(kind::DISK, text, cause)
+        };
+        let of_node = |state: &str, cause: &str| Event::new(kind::NODE, format!("node {id} {state}"), cause);
+        match (self, has_begun) {
+            (Condition::Full(index), true) => of_dir(index, "refuses records", "its disk is full"),
+            (Condition::Full(index), false) => of_dir(index, "takes records again", "its disk has room"),
+            (Condition::Failed(index), _) => of_dir(index, "has failed", "an I/O error, which the node's log names"),
+            (Condition::WrongClock, true) => {
+                of_node("expires nothing", "its clock has jumped, or is not the majority's")
+            }
+            (Condition::WrongClock, false) => of_node("expires data again", "it trusts its clock"),
+            (Condition::LostSession, true) => of_node("has lost its session", "it reaches no active controller"),
+            (Condition::LostSession, false) => of_node("has a session again", "it reaches the active controller"),
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! Finds out whether other nodes have taken over partitions of this one without its knowing, and sends their clients
+//! away.
+//!
+//! That can happen only while the node has no lease. It then asks the followers in sync for their leader epochs:
+//!
+//! | a follower in sync | the partition |
+//! |---|---|
+//! | knows no later leader epoch | is served, as when only the controllers are away |
+//! | refuses connections, so its process has ended | is served |
+//! | knows a later leader epoch | has another leader |
+//! | doesn't answer | may have another leader, on the other side of a divided network |
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use api::node::Node;
+use metadata::events::{Event, kind};
+use net::outgoing::{ConnectError, Connection};
+use partitions::broker_connections::BrokerConnectOptions;
+use partitions::partition::Partition;
+use partitions::view::View;
+use record::BrokerId;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use wire::ErrorCode;
+use wire::messages::offset_for_leader_epoch::{
+    OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
+
+/// The pause before each round of questions.
+const PAUSE: Duration = Duration::from_millis(500);
+/// The time in which a follower must answer.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// The number of rounds in a row without an answer after which a follower counts as cut off.
+const SILENT_ROUNDS: u32 = 2;
+/// The time for which a write must have waited for its connection to count as held by the disk.
+const HELD: Duration = Duration::from_secs(2);
+
+/// The partitions that a follower is asked for: the index and the leader epoch of each, by topic.
+type Question = BTreeMap<Arc<str>, Vec<(i32, i32)>>;
+
+/// The partitions for which a follower knows a later leader epoch; `None` if it hasn't answered.
+type Answer = Option<HashSet<(String, i32)>>;
+
+/// A partition that this node leads as far as it knows, beside other replicas in sync.
+struct LedPartition {
+    topic: Arc<str>,
+    partition: Arc<Partition>,
+    followers: Vec<BrokerId>,
+}
+
+/// What this node has learned since it lost its lease.
+#[derive(Default)]
+struct Inquiry {
+    silent_rounds: HashMap<BrokerId, u32>,
+    /// The partitions whose clients are sent away.
+    given_up: Vec<Arc<Partition>>,
+}
+
+/// Asks the followers whenever the node has no lease, for ever. `disconnect` ends the connections of all clients.
+pub async fn watch(node: &Node, disconnect: &dyn Fn()) {
+    let lease = node.cluster.peers.lease();
+    loop {
+        sleep(PAUSE).await;
+        let mut inquiry = Inquiry::default();
+        tokio::select! {
+            biased;
+            () = lease.held(&node.clock) => {}
+            () = inquiry.run(node, disconnect) => {}
+        }
+        inquiry.give_up(node, Vec::new());
+    }
+}
+
+impl Inquiry {
+    async fn run(&mut self, node: &Node, disconnect: &dyn Fn()) {
+        loop {
+            sleep(PAUSE).await;
+            let led = led_partitions(&node.view());
+            let answers = ask_all(&node.partitions.to_brokers, &led).await;
+            let rounds = |id: &BrokerId| self.silent_rounds.get(id).map_or(1, |before| before + 1);
+            let silent = answers.iter().filter(|(_, answer)| answer.is_none());
+            self.silent_rounds = silent.map(|(id, _)| (*id, rounds(id))).collect();
+            let mut events: BTreeMap<String, Event> = BTreeMap::new();
+            let (mut given_up, mut is_held) = (Vec::new(), false);
+            for one in led {
+                let Some(cause) = self.cause(&one, &answers) else { continue };
+                if !one.partition.may_be_replaced() {
+                    let text = format!("node {} sends away the clients of", node.config.node_id);
+                    let event = events.entry(cause).or_insert_with_key(|cause| Event::new(kind::LEADER, text, cause));
+                    event.add(&one.topic, Some(one.partition.index().0));
+                    is_held |= one.partition.dir().present_wait() >= HELD;
+                }
+                given_up.push(one.partition);
+            }
+            self.give_up(node, given_up);
+            // Their event loops wait for the disk, so these clients would get no response before their own timeouts.
+            if is_held {
+                disconnect();
+            }
+            events.into_values().for_each(|event| node.cluster.events.warn(event));
+        }
+    }
+
+    /// Returns the reason why another node may lead a partition; `None` if none can.
+    fn cause(&self, led: &LedPartition, answers: &HashMap<BrokerId, Answer>) -> Option<String> {
+        let key = (led.topic.to_string(), led.partition.index().0);
+        let knows_later = |id: &&BrokerId| answers[*id].as_ref().is_some_and(|later| later.contains(&key));
+        if let Some(id) = led.followers.iter().find(knows_later) {
+            return Some(format!("node {id} knows of a later leader"));
+        }
+        let is_cut_off = |id: &&BrokerId| self.silent_rounds.get(*id).is_some_and(|rounds| *rounds >= SILENT_ROUNDS);
+        let id = led.followers.iter().find(is_cut_off)?;
+        Some(format!("it reaches neither an active controller nor node {id}, so another node may lead"))
+    }
+
+    /// Sends away the clients of `partitions`, and serves those of all others again.
+    fn give_up(&mut self, node: &Node, partitions: Vec<Arc<Partition>>) {
+        let still: HashSet<*const Partition> = partitions.iter().map(Arc::as_ptr).collect();
+        let served = self.given_up.iter().filter(|partition| !still.contains(&Arc::as_ptr(partition)));
+        served.for_each(|partition| partition.set_may_be_replaced(false));
+        node.partitions.may_be_replaced.store(!partitions.is_empty(), Ordering::Relaxed);
+        partitions.iter().for_each(|partition| partition.set_may_be_replaced(true));
+        self.given_up = partitions;
+    }
+}
+
+fn led_partitions(view: &View) -> Vec<LedPartition> {
+    let mut led = Vec::new();
+    for hosted in view.topics() {
+        let Some(topic) = view.image().topic_by_id(hosted.id) else { continue };
+        for partition in hosted.open_partitions().filter(|partition| partition.is_led_here()) {
+            let in_sync = partition.followers().into_iter().filter(|follower| follower.is_in_sync);
+            let followers = in_sync.map(|follower| follower.follower).collect();
+            led.push(LedPartition { topic: Arc::clone(&topic.name), partition: Arc::clone(partition), followers });
+        }
+    }
+    led
+}
+
+async fn ask_all(route: &BrokerConnectOptions, led: &[LedPartition]) -> HashMap<BrokerId, Answer> {
+    let mut questions: HashMap<BrokerId, Question> = HashMap::new();
+    for LedPartition { topic, partition, followers } in led {
+        for follower in followers {
+            let of_topic = questions.entry(*follower).or_default().entry(Arc::clone(topic)).or_default();
+            of_topic.push((partition.index().0, partition.leader_epoch().0));
+        }
+    }
+    let mut tasks = JoinSet::new();
+    for (follower, question) in questions {
+        let route = route.clone();
+        tasks
+            .spawn(async move { (follower, timeout(PATIENCE, ask(&route, follower, &question)).await.ok().flatten()) });
+    }
+    tasks.join_all().await.into_iter().collect()
+}
+
+async fn ask(route: &BrokerConnectOptions, follower: BrokerId, question: &Question) -> Answer {
+    let connection = match Connection::open(&route.address(follower)?, &route.link.connect).await {
+        Err(ConnectError::NobodyListens { .. }) => return Some(HashSet::new()),
+        opened => opened.ok()?,
+    };
+    let partition = |&(partition, epoch): &(i32, i32)| OffsetForLeaderPartition {
+        partition,
+        current_leader_epoch: epoch,
+        leader_epoch: epoch,
+    };
+    let topics = question
+        .iter()
+        .map(|(topic, of)| OffsetForLeaderTopic { topic, partitions: of.iter().map(partition).collect() });
+    let request = OffsetForLeaderEpochRequest { topics: topics.collect(), ..Default::default() };
+    let frame = connection.call(&request).await.ok()?;
+    let mut later = HashSet::new();
+    for topic in frame.read::<OffsetForLeaderEpochResponse<'_>>().ok()?.topics.iter() {
+        let fenced = topic.partitions.iter().filter(|one| one.error_code == ErrorCode::FENCED_LEADER_EPOCH);
+        later.extend(fenced.map(|one| (topic.topic.to_owned(), one.partition)));
+    }
+    Some(later)
+}

@@ -1,0 +1,23 @@
+//! Converts events to the entries of a DescribeEvents response, and back.
+
+use metadata::events::Event;
+use wire::messages::describe_events::{DescribedEvent, EventTopic};
+
+use super::TimedEvent;
+
+/// Returns the entry for an event.
+pub fn described(TimedEvent { time_ms, event }: &TimedEvent) -> DescribedEvent<'_> {
+    let Event { kind, text, topics, group, cause, user } = event;
+    let topics = topics.iter().map(|(name, partitions)| EventTopic { name, partitions: partitions.as_slice().into() });
+    let (group, user) = (group.as_deref(), user.as_deref());
+    DescribedEvent { timestamp: *time_ms, kind, text, topics: topics.collect(), group, cause, user }
+}
+
+/// Returns the event in an entry.
+pub fn event(described: &DescribedEvent<'_>) -> TimedEvent {
+    let topics = described.topics.iter().map(|topic| (topic.name.to_owned(), topic.partitions.iter().collect()));
+    let (group, user) = (described.group.map(str::to_owned), described.user.map(str::to_owned));
+    let event =
+        Event { topics: topics.collect(), group, user, ..Event::new(described.kind, described.text, described.cause) };
+    TimedEvent { time_ms: described.timestamp, event }
+}

@@ -1,0 +1,66 @@
+//! Requests to controllers whether they are active or not: reports of stalled disks, and questions for events.
+//!
+//! Both are rare, so each request has a connection of its own.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use controller::StallReport;
+use metadata::features::EVENTS_AND_STALLS;
+use metadata::records::RegisterControllerRecord;
+use metadata::{Endpoint, Image};
+use net::outgoing::{Address, Connection, ResponseFrame};
+use record::BrokerId;
+use tokio::time::timeout;
+use wire::messages::report_stall::ReportStallRequest;
+use wire::{Message, Request};
+
+use super::Peers;
+
+/// The longest time for a connection and its request.
+const PATIENCE: Duration = Duration::from_secs(3);
+
+impl Peers {
+    /// Returns the registrations of the voters on other nodes. A node without a controller doesn't know who votes, and
+    /// gets all registered controllers.
+    pub fn other_controllers(&self, image: &Image) -> Vec<Arc<RegisterControllerRecord>> {
+        let quorum = Arc::clone(&self.0.quorum.borrow());
+        let voters = &quorum.status.voters;
+        let may_vote = |id: BrokerId| voters.is_empty() || voters.iter().any(|voter| voter.member.node == id);
+        let listening = image.controllers().filter(|known| !known.end_points.is_empty());
+        listening.filter(|known| known.controller_id != self.0.node && may_vote(known.controller_id)).cloned().collect()
+    }
+
+    /// Sends `report` to all controllers that take it. Doesn't wait, and does nothing on a node without other nodes.
+    pub fn report_stall(&self, report: StallReport, image: &Image) {
+        let Some(running) = self.0.running.get() else { return };
+        self.control().stalled(report);
+        let StallReport { broker, level, has_lease } = report;
+        for controller in self.other_controllers(image) {
+            if image.has_controller_of_level(controller.controller_id, EVENTS_AND_STALLS) {
+                let request = ReportStallRequest { broker_id: broker.0, level: level as i8, has_lease };
+                let peers = self.clone();
+                running.runtime.spawn(async move { drop(peers.call_controller(&controller, &request).await) });
+            }
+        }
+    }
+
+    /// Sends a request that only Ottla has to `controller`.
+    ///
+    /// # Errors
+    /// The reason in words why there is no response.
+    pub async fn call_controller<'q, Q: Request + Message<'q>>(
+        &self,
+        controller: &RegisterControllerRecord,
+        request: &Q,
+    ) -> Result<ResponseFrame, String> {
+        let named = controller.end_points.iter().find(|endpoint| endpoint.listener == self.0.listener);
+        let Endpoint { host, port, .. } = named.or(controller.end_points.first()).ok_or("it has no listener")?;
+        let address = Address { host: host.to_string(), port: *port };
+        let call = async {
+            let connection = Connection::open(&address, &self.0.connect).await.map_err(|error| error.to_string())?;
+            connection.call_unlisted(request).await.map_err(|error| error.to_string())
+        };
+        timeout(PATIENCE, call).await.map_err(|_| format!("no answer from {address} within {PATIENCE:?}"))?
+    }
+}
