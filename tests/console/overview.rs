@@ -20,6 +20,11 @@ pub fn tour(site: &Site, browser: &mut Browser) {
     browser.sees("Changed settings");
     browser.open("/ui/cluster");
     browser.sees("metadata.version");
+    browser.click("Events");
+    browser.sees("node 1 has registered");
+    browser.open(&format!("/ui/events?topic={topic}&since=1h"));
+    browser.sees(&format!("created topics: {topic}"));
+    browser.open("/ui/cluster");
     let balancer = || site.json(&["cluster"])[0]["balancer"].clone();
 
     browser.click("Set mode");

@@ -11,7 +11,7 @@ pub mod nodes;
 mod outages;
 pub mod replication_cost;
 mod results;
-mod sick_disks;
+mod sick_nodes;
 pub mod slow_disk;
 
 use std::path::{Path, PathBuf};
@@ -44,9 +44,9 @@ pub enum Measurement {
     /// With default settings: the time until all partitions take writes after a node died or fell silent, the return of
     /// its leaderships, and the nodes that are fenced while partitions are created on saturated cores.
     Failover,
-    /// With default settings: the writes while the disk of one node hangs, or freezes again and again. It needs root,
-    /// and runs only if it is named.
-    SickDisks,
+    /// With default settings: the writes while one node has a hanging disk, cut links or no file descriptors. It needs
+    /// root, and runs only if it is named.
+    Sick,
     /// The time in which a node copies the records that it missed, and the latency of other records meanwhile.
     CatchUp,
     /// The latency of `acks=all` while three nodes of Ottla grow to five and shrink to three.
@@ -113,7 +113,7 @@ pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<
             outputs.keep(&results.report())
         };
         let has_own_nodes =
-            |one: &Measurement| [Measurement::Failover, Measurement::SickDisks, Measurement::Balance].contains(one);
+            |one: &Measurement| [Measurement::Failover, Measurement::Sick, Measurement::Balance].contains(one);
         if options.only.is_empty() || !options.only.iter().all(has_own_nodes) {
             with_defaults(setup, kafka, options, &mut keep)?;
         }
@@ -122,8 +122,8 @@ pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<
             failover::measure(&mut nodes, kafka.map_or(options.faults, |_| options.kafka_faults), &mut keep)?;
             keep(false_failovers::measure(&nodes, options.partitions)?)?;
         }
-        if options.only.contains(&Measurement::SickDisks) {
-            keep(sick_disks::measure(Nodes::start(setup, kafka, &[])?)?)?;
+        if options.only.contains(&Measurement::Sick) {
+            keep(sick_nodes::measure(Nodes::start(setup, kafka, &[])?)?)?;
         }
         if options.has(Measurement::Balance) && kafka.is_none() {
             keep(balancing::measure(setup, options.stored_mb)?)?;

@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -45,6 +46,8 @@ pub struct Broker {
     /// other.
     second: Option<(&'static str, String)>,
     process: Option<Child>,
+    /// The id of the group in which the process runs; `None` for that of the program.
+    group: Option<u32>,
     home: TempDir,
     stops_cleanly: bool,
 }
@@ -116,7 +119,7 @@ impl Broker {
         // Kafka runs in its own directory and needs absolute paths.
         let home = tempfile::Builder::new().prefix("ottla-bench-").tempdir_in(setup.dir.canonicalize()?)?;
         let (bootstrap, stops_cleanly) = (free_address()?, setup.stops_cleanly);
-        Ok(Broker { launch, bootstrap, second: None, process: None, home, stops_cleanly })
+        Ok(Broker { launch, bootstrap, second: None, process: None, group: None, home, stops_cleanly })
     }
 
     /// Returns the broker's name for the tables, `ottla` or `kafka`.
@@ -125,6 +128,11 @@ impl Broker {
             BrokerKind::Ottla(..) => "ottla",
             BrokerKind::Kafka(_) => "kafka",
         }
+    }
+
+    /// Lets the broker's process run in the group with this id from its next start on. That needs root.
+    pub fn set_group(&mut self, group: u32) {
+        self.group = Some(group);
     }
 
     /// Starts the broker's process with the existing data, without waiting until it is ready.
@@ -141,6 +149,9 @@ impl Broker {
                 (apache_kafka::command(dist, self.home.path()), File::create(self.home.path().join("stdout"))?.into())
             }
         };
+        if let Some(group) = self.group {
+            command.gid(group);
+        }
         let program = command.get_program().to_owned();
         let child = command.stdin(Stdio::null()).stdout(stdout).stderr(stderr).spawn();
         self.process = Some(child.with_context(|| format!("{}: is it there?", program.display()))?);

@@ -302,7 +302,7 @@ impl HandlerResult {
     /// Lets the events that the rest of the work causes at the controller name the user of `call`.
     pub fn on_behalf_of(self, call: &Call<'_>) -> HandlerResult {
         match self {
-            HandlerResult::Later(work) => HandlerResult::Later(Box::pin(on_behalf_of(call.user(), work))),
+            HandlerResult::Later(work) => HandlerResult::Later(Box::pin(on_behalf_of(Some(call.user()), work))),
             HandlerResult::Done => HandlerResult::Done,
         }
     }

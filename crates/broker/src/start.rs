@@ -40,6 +40,7 @@ use cluster::membership::joining_node_ids::UnregisteredJoinedNodes;
 use cluster::membership::peer_admission::PeerAdmission;
 use cluster::peers::{BrokerLifecycleContext, LifecycleEnd, MetadataFetcher, ReplicaDirs};
 use cluster::producer_ids::ProducerIdAllocator;
+use cluster::stalled_disks::StalledDisks;
 use config::{AuthorizerMode, Config, StartupConfigSources};
 use coordinator_runtime::group_lag::LagMeter;
 use host::{Clock, Disk, Rng};
@@ -146,9 +147,7 @@ pub const PARTITION_SERIES_MAX: usize = 4000;
 /// Starts a node with these options. It serves clients when this function returns.
 pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let disk = Disk::real();
-    let loaded = Config::load(&sources(&disk, options)?)?;
-    loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-    let mut config = loaded.config;
+    let mut config = load_config(&disk, options)?;
     ConsolePlan::before_start(&config, options.tls.as_ref())?;
     // First, because the locks keep a second process out before this one writes a file or binds a port.
     let mut directories = DataDirectories::take(&disk, &config, options.replaces_kafka)?;
@@ -214,6 +213,13 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
         endpoint,
         _locks: locks,
     })
+}
+
+/// Loads the node's configuration, and logs the warnings about it.
+fn load_config(disk: &Disk, options: &ServeOptions) -> Result<Config, StartError> {
+    let loaded = Config::load(&sources(disk, options)?)?;
+    loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+    Ok(loaded.config)
 }
 
 /// Starts the work that a node does only once it is in service.
@@ -493,6 +499,7 @@ fn cluster_of(
 ) -> Result<Cluster, StartError> {
     let control = &started.source.control;
     Ok(Cluster {
+        stalled_disks: StalledDisks::default(),
         id,
         events: started.lifecycle.led.events.clone(),
         directory_id,

@@ -57,7 +57,8 @@ pub use groups::{
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
 pub use nodes::{BrokenLink, HistoryStep, Latencies, NodeHistory};
 pub use nodes::{
-    NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StopBlocker,
+    NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StalledDisk,
+    StopBlocker,
 };
 pub use offset_lookup::{OffsetFound, OffsetSpec};
 pub use quorum::{Quorum, QuorumReplica};

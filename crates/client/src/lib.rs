@@ -67,7 +67,7 @@ pub use admin::{
     LogCompaction, LogDescription, LogDirSpace, LogReads, MemberToRemove, NewTopic, NodeDescription, NodeStatus,
     OffsetFound, OffsetSpec, OpenTransaction, OverriddenSetting, PartitionLag, Quorum, QuorumReplica, QuotaOwner,
     Quotas, Reassignment, RecordLoss, RecordLossKind, RegisteredBroker, Replica, ScramCredentialInfo, ScramUser,
-    SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology, TopicConfig,
+    SharePartitionLag, StalledDisk, StreamsApplication, StreamsMember, StreamsTask, Subtopology, TopicConfig,
     TransactionDescription, TransactionListing, UnreadRecords,
 };
 pub use admin::{

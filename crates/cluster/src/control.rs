@@ -35,7 +35,7 @@ pub use error::ControllerCommandError;
 use error::ControllerReply;
 pub use hosting_inbox::{MetadataApplierInbox, MetadataApplierOrders, MetadataApplierReceiver};
 pub use quorum_watch::QuorumWatch;
-pub use requester::on_behalf_of;
+pub use requester::{on_behalf_of, present_user};
 
 /// A handle that sends orders to the threads which change the cluster metadata and host its partitions. A clone sends
 /// to the same threads.

@@ -18,6 +18,7 @@ pub mod log_dir_moves;
 pub mod membership;
 pub mod peers;
 pub mod producer_ids;
+pub mod stalled_disks;
 
 use controller::MetadataLogReader;
 use record::Uuid;
@@ -26,6 +27,8 @@ use record::Uuid;
 pub struct Cluster {
     /// The events that this node has seen or caused.
     pub events: events::EventJournal,
+    /// The disks that this node and other brokers have reported as stalled.
+    pub stalled_disks: stalled_disks::StalledDisks,
     /// The id of the cluster.
     pub id: Uuid,
     /// The id of the directory in which this node has its metadata.

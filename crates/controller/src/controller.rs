@@ -346,7 +346,9 @@ impl Controller {
 
     /// Returns the event that this controller has become the active one; `None` if it is the only voter.
     fn takeover(&self) -> Option<Event> {
+        let is_stopping = |node| self.quorum.image().broker(node).is_some_and(|one| one.in_controlled_shutdown);
         let cause = match self.former {
+            Some((node, _)) if is_stopping(node) => format!("node {node} is stopping"),
             Some((node, _)) => {
                 self.detector.symptom(node).unwrap_or_else(|| format!("node {node} has handed over, or was too slow"))
             }

@@ -93,7 +93,7 @@ impl DirKind {
             DirKind::MetadataLog => {
                 name == "quorum-state" || extension == Some("checkpoint") || DirKind::Log.has_file(name)
             }
-            DirKind::Quorum => matches!(without_old(name), "journal" | "state" | "snapshot" | "log"),
+            DirKind::Quorum => matches!(without_old(name), "journal" | "state" | "terms" | "snapshot" | "log"),
             DirKind::Certificates => matches!(name, "ca.pem" | "ca-key.pem" | "node.pem" | "server.pem"),
             DirKind::TemporaryCluster => name == ".lock",
             DirKind::Profiles => name.ends_with(".json"),

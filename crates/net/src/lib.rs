@@ -73,6 +73,7 @@ pub use outbox::expected_request::{AwaitedEvent, ExpectedRequest};
 pub use outbox::response_notes::{NotedError, ResponseNotes};
 pub use sd_notify::notify;
 pub use server::Server;
+pub use server::disconnector::Disconnector;
 pub use server::local_connections::LocalConnections;
 pub use server::loop_observer::{EventLoopObserver, LoopObservers};
 pub use service::{

@@ -10,6 +10,7 @@ use tokio::sync::oneshot;
 use tokio::task::AbortHandle;
 
 use crate::admission::connection_counts::AcceptedConnection;
+use crate::socket::accepted::AcceptedSocket;
 
 thread_local! {
     /// The inbox of the event loop that runs on this thread.
@@ -27,6 +28,8 @@ struct EventLoopInboxState {
     /// `true` if a message has woken the event loop and the loop has not taken the messages yet. Further messages need
     /// not wake it.
     is_loop_woken: bool,
+    /// `true` if the event loop has not taken its messages since the last [`EventLoopInbox::turn_away_if_blocked`].
+    is_overdue: bool,
     reader: Option<Waker>,
     is_closed: bool,
 }
@@ -40,6 +43,8 @@ pub(crate) struct EventLoopMessages {
     /// The connections that move here from other event loops.
     /// They are `Any`, because their type depends on the service.
     pub moved: Vec<Box<dyn Any + Send>>,
+    /// The sockets of the connections in `moved`.
+    pub moved_sockets: Vec<AcceptedSocket>,
     /// A function that starts accepting connections on the event loop.
     pub start_accepting: Option<StartAccepting>,
     pub shutdown: Option<ShutdownMode>,
@@ -110,6 +115,25 @@ impl EventLoopInbox {
         }
     }
 
+    /// Returns whether the event loop has been blocked since the previous call, and if so ends the connections that
+    /// wait for it.
+    pub fn turn_away_if_blocked(&self) -> bool {
+        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if !std::mem::replace(&mut queue.is_overdue, true) {
+            drop(queue);
+            // A loop that runs takes even an empty message.
+            self.post(|_| {});
+            return false;
+        }
+        let EventLoopMessages { connections, moved_sockets, .. } = &mut queue.messages;
+        let (new, moved) = (std::mem::take(connections), std::mem::take(moved_sockets));
+        drop(queue);
+        drop(new);
+        // Not dropped here, because the end of a session may need an event loop.
+        moved.into_iter().for_each(AcceptedSocket::shut_down);
+        true
+    }
+
     /// Waits for messages from other threads and swaps them into `messages`, which must be empty. So the memory of its
     /// vectors is used again.
     pub fn poll_take(&self, cx: &Context<'_>, messages: &mut EventLoopMessages) -> Poll<()> {
@@ -121,7 +145,8 @@ impl EventLoopInbox {
             }
             return Poll::Pending;
         }
-        queue.is_loop_woken = false;
+        (queue.is_loop_woken, queue.is_overdue) = (false, false);
+        queue.messages.moved_sockets.clear();
         std::mem::swap(&mut queue.messages, messages);
         Poll::Ready(())
     }

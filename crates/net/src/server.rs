@@ -1,11 +1,14 @@
 //! The [`Server`] starts and stops the event loops.
 
+#![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
+
+pub(crate) mod disconnector;
 pub(crate) mod event_loop;
 pub(crate) mod local_connections;
 pub(crate) mod loop_observer;
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 
 use crate::admission::connection_counts::ConnectionCounter;
@@ -15,6 +18,7 @@ use crate::listener::event_loop_choice::EventLoopBalancer;
 use crate::listener::{ConnectionAdmissionRules, Listener, PreparedListener, accept_on};
 use crate::loop_inbox::ShutdownMode;
 use crate::memory::budget::MemoryBudget;
+use crate::server::disconnector::Disconnector;
 use crate::server::event_loop::SharedByLoops;
 use crate::server::local_connections::LocalConnections;
 use crate::{Config, EventLoopObserver, EventLoopStats, Lane, LoopObservers, Service};
@@ -28,6 +32,8 @@ pub struct Server {
     side_loops: Arc<SideLoops>,
     local_addrs: Vec<SocketAddr>,
     connections: Arc<ConnectionCounter>,
+    /// Duplicates of the listening sockets, for the [`Disconnector`].
+    listeners: Arc<[TcpListener]>,
 }
 
 impl Server {
@@ -39,6 +45,7 @@ impl Server {
     pub fn start<S: Service>(config: Config, listeners: Vec<Listener>, service: Arc<S>) -> io::Result<Server> {
         assert!(config.loops > 0, "at least one event loop");
         let local_addrs = listeners.iter().map(|listener| listener.socket.local_addr()).collect::<io::Result<_>>()?;
+        let duplicates = listeners.iter().map(|listener| listener.socket.try_clone()).collect::<io::Result<_>>()?;
         let listeners = listeners.into_iter().map(PreparedListener::new).collect::<io::Result<Vec<_>>>()?;
         let budget = Arc::new(MemoryBudget::new(config.budget_bytes));
         let cold_reads = Arc::new(PageCachePrefetchPool::new()?);
@@ -55,6 +62,7 @@ impl Server {
             side_loops: Arc::new(side_loops),
             local_addrs,
             connections: Arc::clone(&connections),
+            listeners: duplicates,
         };
         for index in 0..loops {
             server.loops.push(event_loop::spawn(Lane::COMMON, format!("loop-{index}"), &shared, &server.side_loops)?);
@@ -79,11 +87,14 @@ impl Server {
         LocalConnections { inbox: Arc::clone(&last.inbox), connections: Arc::clone(&self.connections) }
     }
 
-    /// Returns a function that ends all connections which listeners have accepted, even if their event loops are
-    /// blocked. Any thread may call it.
-    pub fn disconnector(&self) -> Box<dyn Fn() + Send> {
-        let connections = Arc::clone(&self.connections);
-        Box::new(move || connections.disconnect_all())
+    /// Returns a handle that ends connections even if their event loops are blocked.
+    pub fn disconnector(&self) -> Disconnector {
+        Disconnector {
+            connections: Arc::clone(&self.connections),
+            common: self.loops.iter().map(|one| Arc::clone(&one.inbox)).collect(),
+            side_loops: Arc::clone(&self.side_loops),
+            listeners: Arc::downgrade(&self.listeners),
+        }
     }
 
     /// Returns the counters of each event loop of the common lane.
@@ -104,6 +115,8 @@ impl Server {
     }
 
     fn end(&mut self, shutdown: ShutdownMode) {
+        // First, or the ports would stay open while the loops drain.
+        self.listeners = Arc::new([]);
         self.loops.extend(self.side_loops.close());
         // All loops are told before any is joined, so that they drain at the same time.
         for one in &self.loops {

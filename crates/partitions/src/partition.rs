@@ -208,7 +208,7 @@ impl Partition {
         self.may_be_replaced.load(Ordering::Relaxed)
     }
 
-    /// Sets the result of [`Partition::may_be_replaced`]. Takes no lock that a thread may hold while it waits for a disk.
+    /// Sets the result of [`Partition::may_be_replaced`]. Takes no lock that is held during a wait for a disk.
     pub fn set_may_be_replaced(&self, may_be_replaced: bool) {
         if !self.may_be_replaced.swap(may_be_replaced, Ordering::Relaxed) && may_be_replaced {
             self.wake_all();

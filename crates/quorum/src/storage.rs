@@ -5,3 +5,4 @@ pub(crate) mod journal;
 pub(crate) mod legacy_format_v1;
 pub(crate) mod raft_log;
 pub(crate) mod raft_snapshot_file;
+pub(crate) mod terms_file;

@@ -50,7 +50,10 @@ use closed_logs::{ClosedLogSummaries, ClosedLogSummary};
 use free_space::FreeSpaceReserve;
 use kept_topic_table::KeptLogs;
 use last_shutdown::NO_EPOCH;
-use offset_checkpoints::OffsetCheckpointFile;
+use offset_checkpoints::{
+    COMPACTED, COMPACTED_COPY, HIGH_WATERMARKS, LOG_START_OFFSETS, LOG_START_OFFSETS_COPY, OffsetCheckpointFile,
+    RECOVERY_POINTS,
+};
 use stalls::StallDetector;
 
 pub(crate) use kept_logs::KeptTopicPin;
@@ -625,13 +628,6 @@ impl LogDir {
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
-
-const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
-const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
-const LOG_START_OFFSETS_COPY: &str = ".ottla-log-start-offsets";
-const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
-const COMPACTED: &str = "cleaner-offset-checkpoint";
-const COMPACTED_COPY: &str = ".ottla-cleaner-offsets";
 
 #[cfg(test)]
 mod tests;

@@ -41,7 +41,7 @@ fn the_events_of_a_topic_have_their_causes_and_outlast_a_crash() {
     broker.start_again();
     broker.kill();
     broker.start_again();
-    assert_eq!(events(&broker, &["--topic", "orders"]), expected);
+    assert_eq!(events(&broker, &["--topic", "orders"])[..4], expected);
     let all = events(&broker, &[]);
     assert!(all.iter().any(|event| event.contains("node 1 has started after a crash")), "{all:?}");
 }
@@ -56,9 +56,12 @@ fn a_broker_tells_the_events_of_a_separate_controller_and_a_silent_node_is_named
     let controller = start(["process.roles=controller", "node.id=4"], &[]);
     let broker = |id| start(["process.roles=broker", &format!("node.id={id}")], &["--join", controller.bootstrap()]);
     let (mut nodes, topic) = (Nodes::of((1..=3).map(broker).collect()), unique("placed"));
-    Connection::open(nodes.node(1)).create_topic_on(&topic, &[3, 1, 2], &[]);
+    Connection::open(nodes.node(3)).create_topic_on(&topic, &[3, 1, 2], &[]);
     let listed = events(nodes.node(2), &["--topic", &topic]);
     assert_eq!(listed[0], format!("created topics: {topic} | a request | User:ANONYMOUS"));
+
+    nodes.ottla(&["topic", "fork", &topic, "copy"], "");
+    assert_eq!(events(nodes.node(2), &["--topic", "copy"])[0], "created topics: copy | a fork | User:ANONYMOUS");
 
     nodes.node_mut(3).kill();
     nodes.until_led_by_another(&topic, 0, 3);
@@ -89,7 +92,9 @@ fn a_user_sees_only_the_events_of_what_they_may_describe() {
     assert_eq!(events(&broker, &login("alice")), ["created topics: orders | a request | User:admin"]);
     let all = events(&broker, &login("admin")).join("\n");
     assert!(
-        ["secret", "retention.ms", "added ACLs", "node 1 has registered"].iter().all(|part| all.contains(part)),
+        ["secret", "retention.ms", "added ACLs of User:alice", "node 1 has registered"]
+            .iter()
+            .all(|part| all.contains(part)),
         "{all}"
     );
 }

@@ -6,6 +6,7 @@ use super::Nodes;
 use crate::cli::ottla;
 use crate::cluster::{shown, until};
 use crate::harness::Broker;
+use crate::raw::Connection;
 use crate::tools::{output_of, run};
 
 /// Returns the row of a node in what `ottla cluster` shows.
@@ -66,6 +67,20 @@ fn a_user_who_may_not_describe_a_topic_hears_neither_balanced_nor_drained() {
     let refused = run(&mut ottla(&broker, &["cluster", "drain", &id]), b"");
     let said = String::from_utf8(refused.stderr).unwrap();
     assert!(refused.status.code() == Some(1) && said.contains("needs Describe on all topics"), "{said}");
+}
+
+/// No running node has a log of the topic, so none can name it.
+#[test]
+fn the_drain_of_a_dead_node_is_refused_if_only_that_node_has_a_hidden_topic() {
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let mut nodes = Nodes::start_with(3, &["--set", authorizer, "--set", "allow.everyone.if.no.acl.found=true"]);
+    Connection::open(nodes.node(3)).create_topic_on("hidden", &[3], &[]);
+    nodes.ottla(&["acl", "add", "--user", "owner", "--do", "read", "--topic", "hidden"], "");
+    assert!(nodes.node_mut(3).stop().success());
+    until(nodes.node(1), &["cluster", "balance"], |plan| plan["unnamed_topics"] == 1);
+    let refused = run(&mut ottla(nodes.node(1), &["cluster", "drain", "3"]), b"");
+    let said = String::from_utf8(refused.stderr).unwrap();
+    assert!(refused.status.code() == Some(1) && said.contains("1 topic that this user may not describe"), "{said}");
 }
 
 #[test]

@@ -50,6 +50,17 @@ fn the_overview_warns_of_the_full_disk_of_a_single_node() {
     assert_eq!(named, [false, true], "{said}");
 }
 
+#[test(needs_root)]
+fn no_stop_is_safe_while_the_disk_of_another_node_is_full() {
+    let disks = Disks::mount().unwrap_or_else(|reason| testkit::cannot_run(reason));
+    let log_dirs = |id: i32| Vec::from_iter((id == 2).then(|| disks.path(0).join("data")));
+    let nodes = Nodes::start_at(3, |id| (BrokerPlacement { log_dirs: log_dirs(id), network: None }, Vec::new()));
+    nodes.ottla(&["cluster", "wait", "1"], "");
+    let _ballast = disks.fill(0);
+    let (code, said) = ended(nodes.node(1), &["cluster", "wait", "1", "--timeout", "0s"]);
+    assert!(code == Some(1) && said.contains("not in service: node 2"), "{said}");
+}
+
 /// Each partition has more than 1 MiB, so one moves at a time. Its files stay on the old node for a minute.
 #[test(needs_root)]
 fn the_relief_of_a_disk_waits_for_the_deletion_of_moved_replicas() {

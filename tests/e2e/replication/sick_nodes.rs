@@ -141,6 +141,14 @@ fn a_leader_whose_disk_hangs_steps_aside_and_frees_its_producers() {
     assert_eq!(nodes.until_led_by_another(&topic, 0, 2), 3);
     assert_eventually!(Connection::open(nodes.node(3)).produce(&topic, 0, one_record()).is_ok(), "no write");
     assert!(producer.closes_within(PATIENCE), "the producer waits for the disk");
+    // More clients than the node has side loops, so that one gets the blocked one.
+    for mut late in (0..16).map(|_| Connection::open(nodes.node(2))).collect::<Vec<_>>() {
+        late.send(&framed(PRODUCE, 1, &produce_request(&topic, 0, one_record()))).unwrap();
+        // A response or the end of the connection; waiting in vain fails the test.
+        late.frame();
+    }
+    let (code, said) = ended(nodes.node(1), &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains("the disk of node 2 with"), "{said}");
     assert_eq!(nodes.partitions(&alone)[0].leader, 2, "the last replica in sync has stepped aside");
     let events = ended(nodes.node(1), &["events"]).1;
     let named = format!("the log directory {} of node 2 stalls", nodes.node(2).data_dir().display());

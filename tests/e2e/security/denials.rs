@@ -321,6 +321,9 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(CLUSTER: impersonate::ImpersonateRequest -> ImpersonateResponse, 0, user: "admin", host: "127.0.0.1"),
         denied!(CLUSTER: report_logs::ReportLogsRequest -> ReportLogsResponse, 0),
         denied!(CLUSTER: check_links::CheckLinksRequest -> CheckLinksResponse, 0),
+        denied!(HIDDEN: describe_events::DescribeEventsRequest -> DescribeEventsResponse, 0,
+            until: i64::MAX, max_events: 100
+        ),
         denied!(CLUSTER: report_stall::ReportStallRequest -> ReportStallResponse, 0),
         denied!(CLUSTER: accept_lost_logs::AcceptLostLogsRequest -> AcceptLostLogsResponse, 0),
         denied!(CLUSTER: report_sizes::ReportSizesRequest -> ReportSizesResponse, 0),

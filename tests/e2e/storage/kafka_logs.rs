@@ -163,14 +163,14 @@ fn refuses(data: &Path, word: &str) {
 }
 
 /// Returns all files below `dir` with their bytes, and all directories with `None`, so that a test can see whether
-/// anything has changed.
+/// anything has changed. The file of events is left out, because a thread writes those of the start at its own pace.
 pub fn tree(dir: &Path) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
     let mut found = BTreeMap::new();
     for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
         if path.is_dir() {
             found.extend(tree(&path));
             found.insert(path, None);
-        } else {
+        } else if !path.ends_with(".ottla-events") {
             found.insert(path.clone(), Some(fs::read(path).unwrap()));
         }
     }

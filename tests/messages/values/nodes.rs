@@ -87,7 +87,9 @@ structs! {
     check_access::CheckAccessResponse<'static> { error_code, error_message, decisions }
     check_access::AccessDecision<'static> { is_allowed, reason }
 
-    commit_topic_copy::CommitTopicCopyRequest<'static> { source_id, is_undelete, name, topic_id, configs, partitions }
+    commit_topic_copy::CommitTopicCopyRequest<'static> {
+        source_id, is_undelete, name, topic_id, configs, partitions, user
+    }
     commit_topic_copy::CommittedCopyPartition<'static> { cut, replicas, holders }
     commit_topic_copy::StagedLogHolder { broker_id, broker_epoch }
     commit_topic_copy::CommitTopicCopyResponse<'static> { throttle_time_ms, error_code, error_message }
@@ -164,7 +166,7 @@ structs! {
     check_links::CheckLinksResponse<'static> { throttle_time_ms, error_code, unreachable }
     check_links::UnreachableBroker<'static> { broker_id, reason }
 
-    report_stall::ReportStallRequest { broker_id, level, has_lease }
+    report_stall::ReportStallRequest<'static> { broker_id, level, has_lease, path }
     report_stall::ReportStallResponse { error_code }
 
     describe_events::DescribeEventsRequest<'static> { since, until, topic, max_events }

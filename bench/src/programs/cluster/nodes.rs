@@ -6,7 +6,9 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use kafka_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
+use kafka_protocol::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
 use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use kafka_protocol::messages::describe_quorum_response::ReplicaState;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -16,6 +18,7 @@ use kafka_protocol::messages::{
     BrokerId, CreateTopicsRequest, DescribeQuorumRequest, ElectLeadersRequest, ListOffsetsRequest, MetadataRequest,
     describe_quorum_response,
 };
+use kafka_protocol::protocol::StrBytes;
 
 use crate::protocol_client::calls::topic_name;
 use crate::protocol_client::raw::{Connection, error_name};
@@ -98,6 +101,11 @@ impl Nodes {
         self.0.iter().map(MeasuredServer::of).collect()
     }
 
+    /// Returns the node with this id.
+    pub fn node(&self, id: i32) -> &Broker {
+        &self.0[id as usize - 1]
+    }
+
     /// Returns the node with this id, to kill, stop or start it.
     pub fn node_mut(&mut self, id: i32) -> &mut Broker {
         &mut self.0[id as usize - 1]
@@ -111,6 +119,15 @@ impl Nodes {
     /// Creates a topic whose partitions all have the same `replicas`. The first of them leads when the function
     /// returns.
     pub fn create(&self, topic: &str, partitions: i32, replicas: &[i32]) -> Result<()> {
+        self.create_with(topic, partitions, replicas, &[])
+    }
+
+    /// Creates a topic like [`Nodes::create`], with the keys and values of `configs`.
+    pub fn create_with(&self, topic: &str, partitions: i32, replicas: &[i32], configs: &[(&str, &str)]) -> Result<()> {
+        let text = |text: &str| StrBytes::from_string(text.to_owned());
+        let config = |(key, value): &(&str, &str)| {
+            CreatableTopicConfig::default().with_name(text(key)).with_value(Some(text(value)))
+        };
         let broker_ids: Vec<BrokerId> = replicas.iter().map(|&id| BrokerId(id)).collect();
         let assignment = |index| {
             CreatableReplicaAssignment::default().with_partition_index(index).with_broker_ids(broker_ids.clone())
@@ -119,6 +136,7 @@ impl Nodes {
             .with_name(topic_name(topic))
             .with_num_partitions(-1)
             .with_replication_factor(-1)
+            .with_configs(configs.iter().map(config).collect())
             .with_assignments((0..partitions).map(assignment).collect());
         let request = CreateTopicsRequest::default().with_topics(vec![creatable]).with_timeout_ms(30_000);
         let created = error_name(Connection::to(self.0[0].bootstrap()).call(7, &request).topics[0].error_code);

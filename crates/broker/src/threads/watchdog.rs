@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
 use api::node::Node;
+use net::Disconnector;
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 
@@ -22,8 +23,8 @@ pub struct WatchdogThread {
 }
 
 impl WatchdogThread {
-    /// Starts the thread. `disconnect` ends the connections of all clients.
-    pub fn start(node: &Arc<Node>, disconnect: Box<dyn Fn() + Send>) -> io::Result<WatchdogThread> {
+    /// Starts the thread.
+    pub fn start(node: &Arc<Node>, clients: Disconnector) -> io::Result<WatchdogThread> {
         let (runtime, node) = (Builder::new_current_thread().enable_all().build()?, Arc::clone(node));
         let (stop, stopped) = oneshot::channel();
         let thread = thread::Builder::new().name("watchdog".to_owned()).spawn(move || {
@@ -32,7 +33,7 @@ impl WatchdogThread {
                     _ = stopped => {}
                     () = disks::watch(&node) => {}
                     () = conditions::watch(&node) => {}
-                    () = replacement::watch(&node, &*disconnect) => {}
+                    () = replacement::watch(&node, &clients) => {}
                 }
             });
             // The lookup of a name may still be under way.

@@ -13,5 +13,5 @@ pub use history::{HistoryStep, Latencies, NodeHistory};
 pub use links::BrokenLink;
 pub use losses::{RecordLoss, RecordLossKind};
 pub use registration::RegisteredBroker;
-pub use status::{NodeDescription, NodeStatus, OverriddenSetting};
+pub use status::{NodeDescription, NodeStatus, OverriddenSetting, StalledDisk};
 pub use stop_safety::StopBlocker;

@@ -69,6 +69,17 @@ pub struct LogDirSpace {
     pub is_cordoned: bool,
 }
 
+impl LogDirSpace {
+    /// The free space in bytes below which a disk counts as full: the reserve of a log directory, and the room that it
+    /// needs to accept appends again.
+    pub const FULL_BELOW_BYTES: u64 = 32 << 20;
+
+    /// Returns whether the disk is full. Some network and FUSE filesystems report no size, and are never full.
+    pub fn is_full(&self) -> bool {
+        self.total_bytes > 0 && self.usable_bytes < Self::FULL_BELOW_BYTES
+    }
+}
+
 impl Admin {
     /// Returns the replicas that each of `brokers` has of these partitions, or of all partitions with `None`. Brokers
     /// that don't respond, and replicas on failed disks, are left out.

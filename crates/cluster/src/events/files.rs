@@ -9,16 +9,15 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use deletion::{DirKind, Reason, delete_file};
-use host::{Clock, Disk, OpenMode};
-use metadata::events::Event;
-use serde_json::{Value, json};
+use host::{Disk, OpenMode};
 
-use super::{EventJournal, KEPT_BYTES, TimedEvent};
+use super::journal::{EventJournal, KEPT_BYTES};
+use super::timed_event::TimedEvent;
 
 const LATEST: &str = ".ottla-events";
 const OLDER: &str = ".ottla-events.old";
@@ -49,8 +48,7 @@ impl EventFilesThread {
 
     /// Waits until the thread has written all events, and has ended.
     pub fn stop(self) {
-        self.journal.lock().is_stopping = true;
-        self.journal.0.changed.notify_one();
+        self.journal.stop();
         if self.thread.join().is_err() {
             tracing::error!("the thread that writes events panicked");
         }
@@ -61,35 +59,17 @@ impl EventFiles {
     fn load(&self, journal: &EventJournal) {
         let [older, latest] = [OLDER, LATEST].map(|name| self.disk.read(&self.dir.join(name)).unwrap_or_default());
         let lines = [&older, &latest].into_iter().flat_map(|text| text.split_inclusive(|byte| *byte == b'\n'));
-        let events: Vec<_> = lines.filter_map(|line| Some((Arc::new(parse(line)?), line.len()))).collect();
-        let mut state = journal.lock();
-        for (event, bytes) in events.into_iter().rev() {
-            state.events.push_front((event, bytes));
-            state.bytes += bytes;
-        }
-        state.has_dropped |= !older.is_empty();
-        state.drop_oldest();
-        journal.0.is_loaded.send_replace(true);
+        let events = lines.filter_map(|line| Some((TimedEvent::parse(line)?, line.len())));
+        journal.load(events.collect(), !older.is_empty());
     }
 
     fn follow(&self, journal: &EventJournal) {
         // The number of events that a full or failed disk has refused. They are tried again with the next ones.
         let mut refused = 0;
         loop {
-            let is_idle = |state: &mut super::JournalState| state.unwritten <= refused && !state.is_stopping;
-            let waited = journal.0.changed.wait_timeout_while(journal.lock(), PAUSE_MAX, is_idle);
-            let mut state = waited.unwrap_or_else(PoisonError::into_inner).0;
-            let is_stopping = state.is_stopping;
-            let sums = state.repeats.end(if is_stopping { i64::MAX } else { Clock::real().now_ms() });
-            drop(state);
-            sums.into_iter().for_each(|sum| journal.push(sum));
-            let state = journal.lock();
-            let new = state.events.range(state.events.len() - state.unwritten..);
-            let new: Vec<_> = new.map(|(event, _)| Arc::clone(event)).collect();
-            drop(state);
+            let (new, is_stopping) = journal.unwritten(refused, PAUSE_MAX);
             refused = if new.is_empty() || self.append(&new).is_ok() { 0 } else { new.len() };
-            let mut state = journal.lock();
-            state.unwritten = state.unwritten.saturating_sub(new.len() - refused);
+            journal.written(new.len() - refused);
             if is_stopping {
                 return;
             }
@@ -105,7 +85,7 @@ impl EventFiles {
         }
         // A crash or a full disk may have left a part of a line.
         let mut text = String::from(if last == [b'\n'] { "" } else { "\n" });
-        text.extend(events.iter().map(|event| line(event)));
+        text.extend(events.iter().map(|event| event.line()));
         file.write_all_at(text.as_bytes(), len)?;
         if len + text.len() as u64 >= KEPT_BYTES as u64 {
             // After a failure, the next events try again.
@@ -116,33 +96,10 @@ impl EventFiles {
     }
 }
 
-/// Returns the line of an event in a file.
-pub(super) fn line(TimedEvent { time_ms, event }: &TimedEvent) -> String {
-    let Event { kind, text, topics, group, cause, user } = event;
-    let object = json!({
-        "time_ms": time_ms, "kind": kind, "text": text, "topics": topics, "group": group, "cause": cause, "user": user,
-    });
-    format!("{object}\n")
-}
-
-fn parse(line: &[u8]) -> Option<TimedEvent> {
-    let mut object: Value = serde_json::from_slice(line).ok()?;
-    let topics = serde_json::from_value(object.get_mut("topics")?.take()).ok()?;
-    let text = |name: &str| object[name].as_str().map(str::to_owned);
-    let event = Event {
-        kind: text("kind")?,
-        text: text("text")?,
-        topics,
-        group: text("group"),
-        cause: text("cause")?,
-        user: text("user"),
-    };
-    Some(TimedEvent { time_ms: object["time_ms"].as_i64()?, event })
-}
-
 #[cfg(test)]
 mod tests {
     use host::SimDisk;
+    use metadata::events::Event;
 
     use super::*;
 

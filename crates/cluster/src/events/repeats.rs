@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::TimedEvent;
+use super::timed_event::TimedEvent;
 
 /// The time in milliseconds after an event in which its repeats are summed up.
 const PERIOD_MS: i64 = 3_600_000;

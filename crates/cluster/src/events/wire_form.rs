@@ -3,7 +3,7 @@
 use metadata::events::Event;
 use wire::messages::describe_events::{DescribedEvent, EventTopic};
 
-use super::TimedEvent;
+use super::timed_event::TimedEvent;
 
 /// Returns the entry for an event.
 pub fn described(TimedEvent { time_ms, event }: &TimedEvent) -> DescribedEvent<'_> {

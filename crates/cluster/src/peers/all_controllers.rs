@@ -31,16 +31,20 @@ impl Peers {
         listening.filter(|known| known.controller_id != self.0.node && may_vote(known.controller_id)).cloned().collect()
     }
 
-    /// Sends `report` to all controllers that take it. Doesn't wait, and does nothing on a node without other nodes.
-    pub fn report_stall(&self, report: StallReport, image: &Image) {
+    /// Sends `report` on the disk with `path` to all controllers that take it. Doesn't wait, and does nothing on a node
+    /// without other nodes.
+    pub fn report_stall(&self, report: StallReport, path: &str, image: &Image) {
         let Some(running) = self.0.running.get() else { return };
         self.control().stalled(report);
         let StallReport { broker, level, has_lease } = report;
         for controller in self.other_controllers(image) {
             if image.has_controller_of_level(controller.controller_id, EVENTS_AND_STALLS) {
-                let request = ReportStallRequest { broker_id: broker.0, level: level as i8, has_lease };
-                let peers = self.clone();
-                running.runtime.spawn(async move { drop(peers.call_controller(&controller, &request).await) });
+                let (peers, path) = (self.clone(), path.to_owned());
+                running.runtime.spawn(async move {
+                    let request =
+                        ReportStallRequest { broker_id: broker.0, level: level as i8, has_lease, path: &path };
+                    drop(peers.call_controller(&controller, &request).await);
+                });
             }
         }
     }

@@ -102,7 +102,9 @@ impl FailureDetector {
     /// Returns in words what is wrong with `node`; `None` if nothing is known to be.
     pub(crate) fn symptom(&self, node: BrokerId) -> Option<String> {
         match self.nodes.get(&node) {
-            Some(NodeLiveness::Refusing { .. }) => Some(format!("node {node} refuses connections, as after a crash")),
+            Some(NodeLiveness::Refusing { .. }) => {
+                Some(format!("node {node} refuses connections, so its process has ended"))
+            }
             _ if self.stalled.steps_aside(node) => Some(format!("a disk of node {node} stalls")),
             Some(NodeLiveness::Silent | NodeLiveness::Trusted { unanswered: DOUBT.. }) => {
                 Some(format!("no answer from node {node}, which may be frozen, turned off or cut off"))

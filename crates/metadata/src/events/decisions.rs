@@ -3,28 +3,39 @@
 //! Changes of the same kind are summed up, so that a failover of thousands of partitions is a few events. Values of
 //! configs appear only for topics, because those of brokers may be secrets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use record::BrokerId;
 
-use super::{Event, kind};
+use super::event::{Event, NAMES_MAX, kind};
 use crate::balance::marks;
 use crate::decide::ElectionType;
-use crate::records::{BrokerRegistrationChangeRecord, ConfigRecord, PartitionChangeRecord};
+use crate::records::{BrokerRegistrationChangeRecord, ConfigRecord, PartitionChangeRecord, QuotaEntity};
 use crate::{ConfigResource, Image, MetadataOp, Record};
 
-/// The largest number of characters of a config's key or value in an event.
-const CONFIG_CHARS_MAX: usize = 100;
+/// The largest number of characters of a name, a config's key or its value in an event.
+const CHARS_MAX: usize = 100;
 
-/// The events of one decision, by their texts.
+/// The changes of one decision.
 #[derive(Default)]
-struct Changes(BTreeMap<String, Event>);
+struct Changes {
+    /// The events, by their texts.
+    events: BTreeMap<String, Event>,
+    /// The users or clients that the event with a text concerns.
+    names: BTreeMap<&'static str, BTreeSet<String>>,
+}
 
 /// Returns an event with this `cause` for each kind of change in `records`, which were decided from `image`.
 pub fn describe(image: &Image, records: &[Record], cause: &str) -> Vec<Event> {
     let mut changes = Changes::default();
     records.iter().for_each(|record| changes.add(image, record));
-    let mut events: Vec<Event> = changes.0.into_values().map(|one| Event { cause: cause.to_owned(), ..one }).collect();
+    for (text, names) in std::mem::take(&mut changes.names) {
+        let listed = Vec::from_iter(names.iter().take(NAMES_MAX).map(String::as_str)).join(", ");
+        let more = (names.len() > NAMES_MAX).then(|| format!(" and {} more", names.len() - NAMES_MAX));
+        changes.event("", text).text = format!("{text} of {listed}{}", more.unwrap_or_default());
+    }
+    let mut events: Vec<Event> =
+        changes.events.into_values().map(|one| Event { cause: cause.to_owned(), ..one }).collect();
     // What happens to a node or a topic explains the rest.
     events.sort_by_key(|event| ![kind::NODE, kind::TOPIC].contains(&event.kind.as_str()));
     events
@@ -37,6 +48,11 @@ pub fn cause(image: &Image, intent: &MetadataOp) -> String {
             None => format!("node {} has joined", start.id),
             Some(known) if known.incarnation == start.incarnation => format!("node {} has asked again", start.id),
             Some(known) if known.epoch == start.previous_epoch => format!("node {} has restarted", start.id),
+            Some(known)
+                if !known.log_dirs.is_empty() && !known.log_dirs.iter().any(|id| start.log_dirs.contains(id)) =>
+            {
+                format!("node {} has started with other log directories", start.id)
+            }
             Some(_) => format!("node {} has started after a crash or an incomplete stop", start.id),
         },
         MetadataOp::UnfenceBroker(broker) => format!("node {} has opened its logs and sends heartbeats", broker.id),
@@ -57,7 +73,7 @@ pub fn cause(image: &Image, intent: &MetadataOp) -> String {
 
 impl Changes {
     fn event(&mut self, kind: &str, text: impl Into<String>) -> &mut Event {
-        self.0.entry(text.into()).or_insert_with_key(|text| Event::new(kind, text, ""))
+        self.events.entry(text.into()).or_insert_with_key(|text| Event::new(kind, text, ""))
     }
 
     fn add(&mut self, image: &Image, record: &Record) {
@@ -75,7 +91,10 @@ impl Changes {
             }
             Record::PartitionChange(change) => self.add_partition(image, change),
             Record::Config(config) => self.add_config(config),
-            Record::RegisterBroker(broker) => self.add_node(broker.broker_id, "has registered"),
+            Record::RegisterBroker(broker) => {
+                let addresses = broker.end_points.iter().map(|one| format!("{}:{}", short(&one.host), one.port));
+                self.add_node(broker.broker_id, &format!("has registered at {}", Vec::from_iter(addresses).join(", ")));
+            }
             Record::UnregisterBroker(broker) => self.add_node(broker.broker_id, "is removed"),
             Record::BrokerRegistrationChange(change) => match change.fenced {
                 BrokerRegistrationChangeRecord::FENCE => self.add_node(change.broker_id, "is out of service"),
@@ -83,11 +102,17 @@ impl Changes {
                 _ if !change.log_dirs.is_empty() => self.add_node(change.broker_id, "has lost a log directory"),
                 _ => {}
             },
-            Record::AccessControlEntry(_) => _ = self.event(kind::ACCESS, "added ACLs"),
-            Record::RemoveAccessControlEntry(_) => _ = self.event(kind::ACCESS, "removed ACLs"),
-            Record::UserScramCredential(_) => _ = self.event(kind::ACCESS, "set passwords of users"),
-            Record::RemoveUserScramCredential(_) => _ = self.event(kind::ACCESS, "removed passwords of users"),
-            Record::ClientQuota(_) => _ = self.event(kind::CONFIG, "changed quotas"),
+            Record::AccessControlEntry(acl) => self.add_name(kind::ACCESS, "added ACLs", &acl.principal),
+            Record::RemoveAccessControlEntry(acl) => {
+                self.add_name(kind::ACCESS, "removed ACLs", image.acls().principal(acl.id).unwrap_or("nobody"));
+            }
+            Record::UserScramCredential(user) => self.add_name(kind::ACCESS, "set passwords", &user.name),
+            Record::RemoveUserScramCredential(user) => self.add_name(kind::ACCESS, "removed passwords", &user.name),
+            Record::ClientQuota(quota) => {
+                let name =
+                    |one: &QuotaEntity| format!("{}={}", one.entity_type, one.entity_name.as_deref().unwrap_or("*"));
+                self.add_name(kind::CONFIG, "changed quotas", &Vec::from_iter(quota.entity.iter().map(name)).join(" "));
+            }
             Record::FeatureLevel(feature) => {
                 self.event(kind::CONFIG, format!("set the feature {} to {}", feature.name, feature.feature_level));
             }
@@ -95,15 +120,16 @@ impl Changes {
         }
     }
 
+    fn add_name(&mut self, kind: &str, text: &'static str, name: &str) {
+        self.event(kind, text);
+        self.names.entry(text).or_default().insert(short(name));
+    }
+
     fn add_node(&mut self, id: BrokerId, what: &str) {
         self.event(kind::NODE, format!("node {id} {what}"));
     }
 
     fn add_config(&mut self, config: &ConfigRecord) {
-        let short = |text: &str| {
-            let end = if text.chars().nth(CONFIG_CHARS_MAX).is_some() { "..." } else { "" };
-            text.chars().take(CONFIG_CHARS_MAX).flat_map(char::escape_debug).chain(end.chars()).collect::<String>()
-        };
         let change = format!("{} {}", if config.value.is_some() { "set" } else { "unset" }, short(&config.name));
         let (owner, group) = match config.resource() {
             Some(ConfigResource::Topic(topic)) => {
@@ -139,6 +165,12 @@ impl Changes {
         add_each(&after.replicas, &before.replicas, kind::REPLICAS, "gets a replica of");
         add_each(&before.replicas, &after.replicas, kind::REPLICAS, "no longer has a replica of");
     }
+}
+
+/// Returns the beginning of a user's `text`, without characters that could begin a line.
+fn short(text: &str) -> String {
+    let end = if text.chars().nth(CHARS_MAX).is_some() { "..." } else { "" };
+    text.chars().take(CHARS_MAX).flat_map(char::escape_debug).chain(end.chars()).collect()
 }
 
 #[cfg(test)]

@@ -27,6 +27,11 @@ impl Acls {
         self.0.iter().filter_map(|(id, entry)| Some((*id, entry.acl.as_ref()?)))
     }
 
+    /// Returns the principal of the ACL with this id.
+    pub fn principal(&self, id: Uuid) -> Option<&str> {
+        Some(&self.0.get(&id)?.record.principal)
+    }
+
     /// Returns a description of the first ACL, such as `the ACL for User:alice`; `None` if there is none.
     pub fn first(&self) -> Option<String> {
         let AccessControlEntryRecord { id, principal, resource_name, .. } = &self.0.values().next()?.record;

@@ -180,6 +180,11 @@ impl ConnectionPermit {
         self.socket = Some(socket);
     }
 
+    /// Returns the socket of the connection; `None` for a connection from this process.
+    pub fn socket(&self) -> Option<AcceptedSocket> {
+        self.socket
+    }
+
     /// Counts the connection as one from `ip` at the listener with this index. If one of the `limits` is reached there,
     /// the connection counts as before.
     pub fn transfer(

@@ -54,6 +54,9 @@ impl<T: Send + 'static> MovingConnection<T> {
         };
         let inbox = Arc::clone(seat.as_ref().map_or(&home, Seat::inbox));
         self.placement = Placement { lane, home: Some(home), _seat: seat };
-        inbox.post(|messages| messages.moved.push(Box::new(self)));
+        inbox.post(|messages| {
+            messages.moved_sockets.extend(self.permit.socket());
+            messages.moved.push(Box::new(self));
+        });
     }
 }

@@ -305,7 +305,7 @@ impl ConnectTask {
     /// soon that a pause must precede the next one.
     async fn serve(&mut self, connection: Arc<Connection>) -> Result<(), LinkFailure> {
         let (begun, address) = (Instant::now(), connection.address().clone());
-        tracing::info!(node = self.node, %address, "connected to a node");
+        tracing::debug!(node = self.node, %address, "connected to a node");
         self.update(|status| {
             *status = SharedLinkStatus { step: LinkPhase::Open(Arc::clone(&connection)), failed: None }
         });
@@ -316,7 +316,7 @@ impl ConnectTask {
             () = connection.closed() => {}
             () = has_moved => return Ok(()),
         }
-        tracing::info!(node = self.node, %address, "the connection to a node has ended");
+        tracing::debug!(node = self.node, %address, "the connection to a node has ended");
         // Without a pause, a node that accepts and closes at once would be called in a tight loop.
         if begun.elapsed() < self.options.backoff.max { Err(LinkFailure::Ended { address }) } else { Ok(()) }
     }

@@ -26,6 +26,7 @@ use crate::storage::journal::{RaftJournal, RaftJournalUpdate};
 use crate::storage::raft_log::RaftLogStore;
 use crate::storage::raft_snapshot_file;
 use crate::storage::raft_snapshot_file::{AppliedRaftState, RaftLogPosition, epoch};
+use crate::storage::terms_file;
 
 /// One member of the quorum for the metadata log. The crate's documentation describes how to drive it.
 pub struct Quorum {
@@ -499,7 +500,9 @@ impl Quorum {
 
     fn try_compact(&mut self) -> Result<(), QuorumError> {
         // The state is durable before the journal loses the entries that it includes.
-        match raft_snapshot_file::write(&self.disk, &self.state_path, (&*self.member).into(), self.applied()) {
+        let (disk, path, applied) = (&self.disk, &self.state_path, self.applied());
+        let written = terms_file::write(disk, path, applied.position, &self.engine.store().applied_terms());
+        match written.and_then(|()| raft_snapshot_file::write(disk, path, (&*self.member).into(), applied)) {
             // A journal above its size limit does no harm. The caller tries again.
             Err(error) if error.is_storage_full() => {
                 tracing::warn!("the disk is full: the journal of the cluster metadata was not compacted");

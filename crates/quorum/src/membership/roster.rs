@@ -220,7 +220,8 @@ impl Roster {
         let (applied, stored, voters_since) = (r.u64()?, r.u64()?, r.u64()?);
         let (has_vacated, is_active, has_leader, is_settled) = (r.bool()?, r.bool()?, r.bool()?, r.bool()?);
         // Releases before 0.19 send no terms.
-        let (silent, terms) = (Vec::new(), TermHistory::decode(&mut r).unwrap_or_default());
+        let terms = if r.rest().is_empty() { TermHistory::default() } else { TermHistory::decode(&mut r)? };
+        let silent = Vec::new();
         let standing =
             MemberSyncState { applied, stored, voters_since, is_active, has_leader, is_settled, moved, silent, terms };
         Ok(Roster { own, first_directory, has_vacated, voters, learners, standing })

@@ -15,6 +15,8 @@ const TERMS_MAX: usize = 32;
 pub struct TermHistory {
     /// The beginnings, the latest first.
     starts: Vec<TermStart>,
+    /// The term and the index of the entry before those beginnings.
+    earlier: Option<(u64, u64)>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,18 +29,29 @@ struct TermStart {
 }
 
 impl TermHistory {
-    /// Returns the history of a log with `entries`, which follow an entry of `earlier_term`.
-    pub(crate) fn of(mut entries: &[Entry], earlier_term: u64) -> TermHistory {
-        let mut starts = Vec::new();
+    /// Returns the history of a log with `entries`, which follow the entry with the term and index `before`.
+    pub(crate) fn of(mut entries: &[Entry], before: (u64, u64)) -> TermHistory {
+        let (mut starts, earlier_term) = (Vec::new(), before.0);
         while let Some(last) = entries.last().filter(|last| last.term > earlier_term && starts.len() < TERMS_MAX) {
-            let (before, of_term) = entries.split_at(entries.partition_point(|entry| entry.term < last.term));
+            let (older, of_term) = entries.split_at(entries.partition_point(|entry| entry.term < last.term));
             let mut batches = of_term.iter().filter(|entry| entry.entry_type == EntryType::EntryNormal);
             let first = batches.find_map(|entry| entry.data.first_chunk().map(BatchHeader::decode));
             let checksum = first.map_or(0, |header| header.crc.into());
             starts.push(TermStart { term: last.term, index: of_term[0].index, checksum });
-            entries = before;
+            entries = older;
         }
-        TermHistory { starts }
+        TermHistory { starts, earlier: Some(entries.last().map_or(before, |last| (last.term, last.index))) }
+    }
+
+    /// Adds the history of the compacted entries, after which this one begins.
+    pub(crate) fn after(mut self, compacted: &TermHistory) -> TermHistory {
+        if compacted.earlier.is_some() && self.starts.len() < TERMS_MAX {
+            self.starts.extend(&compacted.starts);
+            let dropped = self.starts.get(TERMS_MAX).map(|start| (start.term, self.starts[TERMS_MAX - 1].index - 1));
+            self.earlier = dropped.or(compacted.earlier);
+            self.starts.truncate(TERMS_MAX);
+        }
+        self
     }
 
     /// Returns whether Raft can't bring the two logs together. Both have applied the entries up to `applied`.
@@ -47,12 +60,13 @@ impl TermHistory {
     }
 
     fn contradicts(&self, other: &TermHistory, applied: u64) -> bool {
-        let Some(oldest) = other.starts.last() else { return false };
+        let Some((earlier_term, earlier_index)) = other.earlier else { return false };
         self.starts.iter().any(|own| match other.starts.iter().find(|theirs| theirs.term == own.term) {
             Some(theirs) => {
                 own.index != theirs.index || own.checksum != theirs.checksum && own.checksum.min(theirs.checksum) != 0
             }
-            None => (oldest.index..=applied).contains(&own.index),
+            None if own.term == earlier_term => own.index > earlier_index,
+            None => own.index <= applied && (own.term > earlier_term || own.index > earlier_index),
         })
     }
 
@@ -60,11 +74,12 @@ impl TermHistory {
         w.list(&self.starts, |w, start| {
             [start.term, start.index, start.checksum].into_iter().for_each(|one| w.u64(one))
         });
+        w.list(self.earlier.as_slice(), |w, (term, index)| [term, index].into_iter().for_each(|one| w.u64(*one)));
     }
 
     pub(crate) fn decode(r: &mut Reader<'_>) -> Result<TermHistory, DecodeError> {
         let starts = r.list(|r| Ok(TermStart { term: r.u64()?, index: r.u64()?, checksum: r.u64()? }))?;
-        Ok(TermHistory { starts })
+        Ok(TermHistory { starts, earlier: r.list(|r| Ok((r.u64()?, r.u64()?)))?.pop() })
     }
 }
 
@@ -85,7 +100,15 @@ mod tests {
         };
         let entries: Vec<Entry> = (1..).zip(text.split([' ', '|'])).map(entry).collect();
         let (compacted, stored) = entries.split_at(text.split_once('|').map_or(0, |(one, _)| one.split(' ').count()));
-        TermHistory::of(stored, compacted.last().map_or(0, |last| last.term))
+        TermHistory::of(stored, compacted.last().map_or((0, 0), |last| (last.term, last.index)))
+    }
+
+    #[test]
+    fn a_history_goes_on_after_a_compaction() {
+        assert_eq!(history("1 1a 2 2b|2c 3").after(&history("1 1a 2 2b")), history("1 1a 2 2b 2c 3"));
+        let entries: Vec<Entry> = (1..=50).map(|index| Entry { index, term: index, ..Entry::default() }).collect();
+        let compacted = TermHistory::of(&entries[..30], (0, 0));
+        assert_eq!(TermHistory::of(&entries[30..], (30, 30)).after(&compacted), TermHistory::of(&entries, (0, 0)));
     }
 
     #[test]
@@ -97,6 +120,10 @@ mod tests {
             ("a term with other batches", "1 1a 2 2b", "1 1a 2 2c", 2, true),
             ("a term that begins elsewhere", "1 1a 1b 2", "1 1a 2", 2, true),
             ("a term that replaces applied entries", "1 1a 1b 1c", "1 1a 2 2d", 4, true),
+            ("the same after a compaction within the term", "1 1a|1b 1c", "1 1a 2 2d", 4, true),
+            ("the same with an empty log", "1 1a 1b 1c|1d", "1 1a 2 2d", 4, true),
+            ("a compacted term that begins later", "1 1a 2|2b", "1 1a 1b 1c 2", 2, true),
+            ("behind a compacted log", "1 1a 2 2b 3|3c", "1 1a 2", 3, false),
         ] {
             assert_eq!(history(one).has_forked_from(&history(other), applied), has_forked, "{case}");
         }

@@ -23,6 +23,7 @@ use crate::storage::legacy_format_v1::DowngradeGuardFile;
 use crate::storage::raft_log::RaftLogStore;
 use crate::storage::raft_snapshot_file;
 use crate::storage::raft_snapshot_file::{AppliedRaftState, RaftLogPosition, epoch};
+use crate::storage::terms_file;
 
 const JOURNAL: &str = "journal";
 const STATE: &str = "state";
@@ -259,7 +260,8 @@ impl QuorumFiles<'_> {
         // acknowledged.
         let journal = RaftJournal::reopen(self.disk, &self.journal, &first)?;
         let config = engine_config(identity, applied.position);
-        let store = RaftLogStore::new(applied, hard_state, entries);
+        let mut store = RaftLogStore::new(applied, hard_state, entries);
+        store.compacted_terms = terms_file::read(self.disk, &self.state, store.applied.position).unwrap_or_default();
         let engine =
             RawNode::new(&config, store, &crate::consensus::raft_logger::logger()).map_err(OpenError::Engine)?;
         Ok(Quorum {

@@ -16,6 +16,8 @@ pub(crate) struct RaftLogStore {
     entries: Vec<Entry>,
     /// The applied batches that are among the stored entries, in order. A batch that does not count is not in the list.
     batches: Vec<BatchPosition>,
+    /// The terms up to `start`, as far as they are known.
+    pub(crate) compacted_terms: TermHistory,
     pub(crate) hard_state: HardState,
     pub(crate) applied: AppliedRaftState,
 }
@@ -33,7 +35,8 @@ impl RaftLogStore {
             entries.first().is_none_or(|first| first.index == applied.position.index + 1),
             "entries follow the snapshot"
         );
-        RaftLogStore { start: applied.position, entries, batches: Vec::new(), hard_state, applied }
+        let compacted_terms = TermHistory::default();
+        RaftLogStore { start: applied.position, entries, batches: Vec::new(), compacted_terms, hard_state, applied }
     }
 
     /// Stores log entries at their indexes, and removes all entries after them.
@@ -71,6 +74,7 @@ impl RaftLogStore {
 
     /// Removes the log entries that are applied to the cluster metadata.
     pub(crate) fn compact(&mut self) {
+        self.compacted_terms = self.applied_terms();
         let kept = self.place(self.applied.position.index + 1);
         self.entries.drain(..kept);
         self.batches.clear();
@@ -82,6 +86,7 @@ impl RaftLogStore {
     pub(crate) fn install(&mut self, applied: AppliedRaftState) {
         self.entries.clear();
         self.batches.clear();
+        self.compacted_terms = TermHistory::default();
         self.start = applied.position;
         self.applied = applied;
     }
@@ -91,9 +96,18 @@ impl RaftLogStore {
         &self.entries[self.place(self.applied.position.index + 1)..]
     }
 
-    /// Returns the latest terms that begin among the stored entries.
+    /// Returns the latest terms of the log.
     pub(crate) fn terms(&self) -> TermHistory {
-        TermHistory::of(&self.entries, self.start.term)
+        self.terms_with(&self.entries)
+    }
+
+    /// Returns the latest terms of the applied entries.
+    pub(crate) fn applied_terms(&self) -> TermHistory {
+        self.terms_with(&self.entries[..self.place(self.applied.position.index + 1)])
+    }
+
+    fn terms_with(&self, entries: &[Entry]) -> TermHistory {
+        TermHistory::of(entries, (self.start.term, self.start.index)).after(&self.compacted_terms)
     }
 
     fn end(&self) -> u64 {

@@ -27,7 +27,7 @@ use std::path::Path;
 use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
 
-use super::{HIGH_WATERMARKS, RECOVERY_POINTS};
+use super::offset_checkpoints::{HIGH_WATERMARKS, RECOVERY_POINTS};
 use crate::files;
 use crate::files::io_errors::is_storage_full;
 

@@ -19,6 +19,13 @@ use record::Offset;
 use crate::files::checkpoint::{with_checksum, without_checksum};
 use crate::files::{self, checkpoint};
 
+pub(super) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
+pub(super) const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
+pub(super) const LOG_START_OFFSETS_COPY: &str = ".ottla-log-start-offsets";
+pub(super) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
+pub(super) const COMPACTED: &str = "cleaner-offset-checkpoint";
+pub(super) const COMPACTED_COPY: &str = ".ottla-cleaner-offsets";
+
 /// A checkpoint file with an offset for each log, and its copy in memory, which is read on first use.
 #[derive(Debug)]
 pub(super) struct OffsetCheckpointFile {

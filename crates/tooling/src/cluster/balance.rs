@@ -25,7 +25,7 @@ pub async fn set_mode(mode: &str, admin: &Admin) -> Result<Option<BalancerStatus
 
 /// Returns whether `plan` shows that nothing needs to move, and that all partitions have their preferred leaders.
 pub fn is_balanced(plan: &BalancePlan) -> bool {
-    let sees_all = plan.is_complete() && plan.hidden_topics.is_empty();
+    let sees_all = plan.is_complete() && hidden_topics(plan).is_none();
     sees_all && plan.moves.is_empty() && plan.elections.is_empty() && plan.obstacles.is_empty()
 }
 
@@ -60,6 +60,7 @@ pub fn warnings(plan: &BalancePlan) -> Vec<String> {
 
 /// Returns the words for the topics that `plan` can't see; `None` if it sees all.
 pub(super) fn hidden_topics(plan: &BalancePlan) -> Option<String> {
-    let (first, topics) = (plan.hidden_topics.first()?, plural(plan.hidden_topics.len() as u64, "topic"));
-    Some(format!("{topics} that this user may not describe, such as `{first}`"))
+    let count = plan.hidden_topics.len() + plan.unnamed_topics;
+    let example = plan.hidden_topics.first().map(|first| format!(", such as `{first}`")).unwrap_or_default();
+    (count > 0).then(|| format!("{} that this user may not describe{example}", plural(count as u64, "topic")))
 }

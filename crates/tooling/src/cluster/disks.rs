@@ -11,9 +11,6 @@ use crate::formatting::size;
 
 /// The time for which the command waits for a broker. A frozen node must not hide the rest of the overview.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
-/// The free space in bytes below which a disk counts as full: the reserve of a log directory, and the room that it
-/// needs to accept appends again.
-const FULL_BELOW_BYTES: u64 = 32 << 20;
 
 /// The answer of one broker to the question for its disks.
 #[derive(Debug)]
@@ -69,7 +66,7 @@ pub fn finding(node: BrokerId, dir: &LogDirSpace) -> Option<Finding> {
     let state = fullness(dir.total_bytes, dir.usable_bytes)?;
     let (path, free, total) = (&dir.path, size(dir.usable_bytes), size(dir.total_bytes));
     Some(Finding {
-        severity: if dir.usable_bytes < FULL_BELOW_BYTES { Severity::Outage } else { Severity::Warning },
+        severity: if dir.is_full() { Severity::Outage } else { Severity::Warning },
         text: format!("the disk of node {node} is {state}, with {free} of {total} free in {path}"),
         remedy: "grow it, lower the retention of large topics, or run `ottla topic delete-records`".to_owned(),
         subject: FindingSubject::Node(node),
@@ -83,7 +80,7 @@ fn fullness(total_bytes: u64, usable_bytes: u64) -> Option<&'static str> {
     match usable_bytes {
         // Some network and FUSE filesystems report no size.
         _ if total_bytes == 0 => None,
-        ..FULL_BELOW_BYTES => Some("full"),
+        ..LogDirSpace::FULL_BELOW_BYTES => Some("full"),
         _ => (usable_bytes < low_bytes).then_some("nearly full"),
     }
 }

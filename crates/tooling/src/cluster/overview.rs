@@ -98,7 +98,9 @@ impl ClusterOverview {
             // No other remedy works before the quorum is back.
             Some(outage) => vec![outage.clone()],
             None => {
-                let mut problems = problems::of_nodes(&nodes, controllers.len());
+                // First, because a stalled disk explains why its node is out of service.
+                let mut problems = problems::of_stalled_disks(&survey.answers);
+                problems.extend(problems::of_nodes(&nodes, controllers.len()));
                 problems.extend(survey.answers.statuses().flat_map(problems::of_status));
                 problems.extend(survey.answers.statuses().flat_map(data_risks::findings));
                 // Only nodes of Ottla tell a status, and only they know the requests.

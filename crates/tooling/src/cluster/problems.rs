@@ -86,6 +86,18 @@ pub fn of_status(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     }))
 }
 
+/// Returns the disks that stall, unless their own nodes have named them as hanging.
+pub fn of_stalled_disks(answers: &NodeStatuses) -> Vec<Finding> {
+    let is_named = |id| answers.statuses().any(|status| status.node == id && !status.hung_log_dirs.is_empty());
+    let reported = answers.statuses().flat_map(|status| &status.stalled_disks);
+    let stalled = reported.filter(|disk| !disk.is_only_slow && !is_named(disk.node));
+    let finding = |(id, path): (BrokerId, &String)| {
+        let text = format!("the disk of node {id} with {path} stalls");
+        Finding::warning(Node(id), text, "check the disk; other replicas in sync take over by themselves")
+    };
+    BTreeMap::from_iter(stalled.map(|disk| (disk.node, &disk.path))).into_iter().map(finding).collect()
+}
+
 fn cordon(node: &NodeSummary) -> Option<Finding> {
     let id = node.broker.id;
     (node.is_cordoned && !node.is_down()).then(|| {

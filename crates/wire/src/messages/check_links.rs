@@ -1,5 +1,5 @@
-//! CheckLinks: has a broker connect to all other brokers in service, as it would to copy their partitions. The API is an
-//! extension of Ottla. ApiVersions does not list it, and Apache Kafka's brokers close the connection.
+//! CheckLinks: has a broker connect to all other brokers in service, as it would to copy their partitions. The API is
+//! an extension of Ottla. ApiVersions does not list it, and Apache Kafka's brokers close the connection.
 
 use crate::{Array, ErrorCode, Message};
 

@@ -116,6 +116,23 @@ pub struct NodeStatus<'a> {
     /// The settings of listeners that a new node would refuse; empty if the client may not describe configs.
     #[kafka(tag = 5)]
     pub listener_mistakes: Array<'a, &'a str>,
+    /// The number of topics in the cluster, including those that the client may not describe.
+    #[kafka(tag = 6)]
+    pub topic_count: i32,
+    /// The disks of this node and of other brokers on which writes have waited lately.
+    #[kafka(tag = 7)]
+    pub stalled_disks: Array<'a, StatusStall<'a>>,
+}
+
+/// The worst disk of a broker.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct StatusStall<'a> {
+    /// The id of the broker.
+    pub broker_id: i32,
+    /// The path of a directory on the disk.
+    pub path: &'a str,
+    /// The state of the disk: 1 if it is slow, 2 if it stalls, and 3 if it hangs.
+    pub level: i8,
 }
 
 /// Records that a partition has lost.

@@ -1,5 +1,5 @@
-//! DescribeEvents: returns the events that a node keeps, and those of the nodes that are only controllers. The API is an
-//! extension of Ottla. ApiVersions does not list it, and Apache Kafka's brokers close the connection.
+//! DescribeEvents: returns the events that a node keeps, and those of the nodes that are only controllers. The API is
+//! an extension of Ottla. ApiVersions does not list it, and Apache Kafka's brokers close the connection.
 
 use crate::{Array, ErrorCode, Message};
 

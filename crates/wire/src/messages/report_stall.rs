@@ -6,13 +6,15 @@ use crate::{ErrorCode, Message};
 /// A broker's report on its worst disk. The broker repeats it for as long as it holds.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20025, versions = 0..=0, flexible = 0..)]
-pub struct ReportStallRequest {
+pub struct ReportStallRequest<'a> {
     /// The id of the broker.
     pub broker_id: i32,
     /// The state of the disk: 1 if it is slow, 2 if it stalls, and 3 if it hangs.
     pub level: i8,
     /// `true` if the broker may still acknowledge records without its followers.
     pub has_lease: bool,
+    /// The path of a directory on the disk.
+    pub path: &'a str,
 }
 
 /// The response to a [`ReportStallRequest`].

@@ -56,9 +56,9 @@ fn offsets_are_read_before_the_ends_and_a_topic_keeps_its_copy_if_one_is_unreada
     let listed = objects(&broker, &["backup", "list", &backup.path]);
     assert_eq!(fields(&listed, "topic", "groups"), [json!(["workers"]), json!(["readers"])]);
     assert_eq!(fields(&listed, "topic", "records"), [0, 1]);
-    // The log start offsets come before the groups; the high watermarks and the last stable offsets follow them.
+    // The log start offsets come before the groups; the high watermarks follow, around the last stable offsets.
     let (before, after) = (&seen[..first_of_groups.unwrap()], &seen[last_of_groups.unwrap()..]);
-    assert_eq!([lookups(before), lookups(after), lookups(&seen)], [1, 2, 3], "{seen:?}");
+    assert_eq!([lookups(before), lookups(after), lookups(&seen)], [1, 3, 4], "{seen:?}");
 }
 
 #[test]

@@ -127,7 +127,7 @@ fn an_election_among_snapshots_of_one_moment_turns_out_to_be_unclean() {
 #[test]
 fn a_node_whose_metadata_a_restored_majority_has_replaced_stops_and_keeps_its_logs() {
     let (mut nodes, topic) = (Nodes::start(3), unique("forked"));
-    Connection::open(nodes.node(1)).create_topic_on(&topic, &[3, 1, 2], &[]);
+    Connection::open(nodes.node(3)).create_topic_on(&topic, &[3, 1, 2], &[]);
     let snapshots = [1, 2].map(|id| Snapshot::in_place(nodes.node(id)));
     nodes.ottla(&["produce", &topic], "acknowledged\n");
     ["newer", "newest"].into_iter().for_each(|name| _ = nodes.create(name, &[]));

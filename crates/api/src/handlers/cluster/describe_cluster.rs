@@ -8,7 +8,7 @@ use net::Outbox;
 use quorum::QuorumStatus;
 use security::listeners::audience::ListenerAudience;
 use wire::messages::describe_cluster::{
-    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse, NodeStatus,
+    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse, NodeStatus, StatusStall,
 };
 use wire::{ApiKey, Array, ErrorCode};
 
@@ -91,7 +91,11 @@ fn respond_with_status(
         false => (Vec::new(), &[][..]),
     };
     let (losses, hung) = (node_status::losses(node, call.view), node.partitions.log_dirs.hung_paths());
+    let stalled = node.cluster.stalled_disks.at(node.clock.monotonic());
+    let stalls =
+        stalled.iter().map(|one| StatusStall { broker_id: one.broker.0, path: &one.path, level: one.level as i8 });
     let status = NodeStatus {
+        stalled_disks: stalls.collect(),
         hung_log_dirs: hung.iter().map(String::as_str).collect(),
         listener_mistakes: mistakes.iter().map(String::as_str).collect(),
         ..node_status::status(node, call.view, &health, &overridden, &losses)

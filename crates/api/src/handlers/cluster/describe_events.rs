@@ -1,5 +1,5 @@
-//! DescribeEvents (key 20026, Ottla's own), version 0: the events of this node. A broker adds those of the nodes that are
-//! only controllers, because clients can't reach them.
+//! DescribeEvents (key 20026, Ottla's own), version 0: the events of this node. A broker adds those of the nodes that
+//! are only controllers, because clients can't reach them.
 //!
 //! A client sees an event if it may describe its topic, its group, or else the cluster; for configs, it needs
 //! DescribeConfigs. Nodes see all events.

@@ -66,7 +66,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         respond(responder, inner, outbox);
         return HandlerResult::Done;
     }
-    match handle(&forwarded, body, &mut inner) {
+    match handle(&forwarded, body, &mut inner).map(|result| result.on_behalf_of(&forwarded)) {
         Ok(HandlerResult::Done) => {
             respond(responder, inner, outbox);
             HandlerResult::Done

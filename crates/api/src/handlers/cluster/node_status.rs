@@ -122,6 +122,7 @@ pub fn status<'s>(
         clock_ahead_ms,
         losses: losses.iter().map(loss).collect(),
         quorum_epoch: health.state.status.epoch.0,
+        topic_count: i32::try_from(view.image().topics().len()).unwrap_or(i32::MAX),
         ..NodeStatus::default()
     }
 }

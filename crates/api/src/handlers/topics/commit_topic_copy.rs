@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use cluster::control::{on_behalf_of, present_user};
 use metadata::MetadataOp;
 use metadata::decide::{CopyTopic, StagedPartition};
 use net::Outbox;
@@ -35,8 +36,9 @@ pub fn handle(call: &Call<'_>, request: CommitTopicCopyRequest<'_>, _outbox: &mu
         partitions: request.partitions.iter().map(staged).collect(),
     };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
+    let user = Some(request.user.to_owned()).filter(|user| !user.is_empty());
     HandlerResult::later(async move {
-        let error = decide(&node, intent).await.err().unwrap_or(ErrorCode::NONE.into());
+        let error = on_behalf_of(user, decide(&node, intent)).await.err().unwrap_or(ErrorCode::NONE.into());
         move |outbox: &mut Outbox| {
             let (error_code, error_message) = (error.code, error.message.as_deref());
             responder.respond(outbox, &CommitTopicCopyResponse { error_code, error_message, ..Default::default() });
@@ -67,7 +69,8 @@ pub async fn commit(node: &Node, intent: &CopyTopic) -> Result<(), KafkaError> {
             code => Some(Err(KafkaError { code, message })),
         }
     };
-    node.cluster.peers.ask_active(&request(intent), result).await?
+    let user = present_user().unwrap_or_default();
+    node.cluster.peers.ask_active(&request(intent, &user), result).await?
 }
 
 async fn decide(node: &Node, intent: CopyTopic) -> Result<(), KafkaError> {
@@ -75,7 +78,7 @@ async fn decide(node: &Node, intent: CopyTopic) -> Result<(), KafkaError> {
     reply.map(drop).map_err(|error| KafkaError::new(error.code(), error.to_string()))
 }
 
-fn request(intent: &CopyTopic) -> CommitTopicCopyRequest<'_> {
+fn request<'a>(intent: &'a CopyTopic, user: &'a str) -> CommitTopicCopyRequest<'a> {
     let holder = |(broker, epoch): &(BrokerId, i64)| StagedLogHolder { broker_id: broker.0, broker_epoch: *epoch };
     let partition = |(index, staged): (i32, &StagedPartition)| CommittedCopyPartition {
         cut: cut_to_wire(PartitionIndex(index), &staged.cut),
@@ -89,5 +92,6 @@ fn request(intent: &CopyTopic) -> CommitTopicCopyRequest<'_> {
         topic_id: intent.id,
         configs: intent.config_overrides.iter().map(|(name, value)| CopyConfig { name, value }).collect(),
         partitions: (0..).zip(&intent.partitions).map(partition).collect(),
+        user,
     }
 }

@@ -68,6 +68,7 @@ pub fn handle(call: &Call<'_>, request: CopyTopicRequest<'_>, outbox: &mut Outbo
             Err(error) => refuse(&responder, error, outbox),
         }
     })
+    .on_behalf_of(call)
 }
 
 fn check(call: &Call<'_>, request: &CopyTopicRequest<'_>) -> Result<CheckedCopy, KafkaError> {

@@ -1,6 +1,7 @@
 //! Turns the beginning and the end of lasting faults of this node into events. Whoever finds such a fault logs it.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use api::node::Node;
@@ -18,6 +19,7 @@ enum Condition {
     Failed(usize),
     WrongClock,
     LostSession,
+    StrayLogs,
 }
 
 /// Looks for changes of the conditions, for ever.
@@ -25,6 +27,7 @@ pub async fn watch(node: &Node) {
     let mut before = BTreeSet::new();
     loop {
         sleep(INTERVAL).await;
+        node.cluster.events.correct_clock(clock_error_ms(node).unwrap_or(0));
         let now = present(node);
         for condition in now.symmetric_difference(&before) {
             node.cluster.events.keep(condition.event(node, now.contains(condition)));
@@ -39,10 +42,18 @@ fn present(node: &Node) -> BTreeSet<Condition> {
         present.extend(dir.is_full().then_some(Condition::Full(index)));
         present.extend(dir.failed().then_some(Condition::Failed(index)));
     }
-    let is_clock_wrong = matches!(node.clock.doubt(), Some(ClockDoubt::Jumped(_) | ClockDoubt::Differs(_)));
-    present.extend(is_clock_wrong.then_some(Condition::WrongClock));
+    present.extend(clock_error_ms(node).map(|_| Condition::WrongClock));
+    present.extend((node.metrics.stray_logs.load(Relaxed) > 0).then_some(Condition::StrayLogs));
     present.extend(node.cluster.peers.has_lost_session(node.clock.monotonic()).then_some(Condition::LostSession));
     present
+}
+
+/// Returns the milliseconds by which the clock is known to be ahead, or behind if negative.
+fn clock_error_ms(node: &Node) -> Option<i64> {
+    match node.clock.doubt()? {
+        ClockDoubt::Jumped(ms) | ClockDoubt::Differs(ms) => Some(ms),
+        ClockDoubt::Unconfirmed => None,
+    }
 }
 
 impl Condition {
@@ -62,6 +73,10 @@ impl Condition {
                 of_node("expires nothing", "its clock has jumped, or is not the majority's")
             }
             (Condition::WrongClock, false) => of_node("expires data again", "it trusts its clock"),
+            (Condition::StrayLogs, _) => of_node(
+                "keeps logs that it doesn't serve",
+                "the metadata lacks their topics; the node's log names them",
+            ),
             (Condition::LostSession, true) => of_node("has lost its session", "it reaches no active controller"),
             (Condition::LostSession, false) => of_node("has a session again", "it reaches the active controller"),
         }

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use api::node::Node;
+use cluster::stalled_disks::StalledDisk;
 use controller::{StallLevel, StallReport};
 use metadata::events::{Event, kind};
 use tokio::time::sleep;
@@ -25,9 +26,13 @@ pub async fn watch(node: &Node) {
         }
         let is_waiting = node.cluster.control.present_wait() >= METADATA_PATIENCE;
         sample(node, &mut of_metadata, ("the metadata log in", &node.config.metadata_dir), is_waiting);
-        if let Some(level) = of_dirs.iter().chain([&of_metadata]).filter_map(StallHistory::level).max() {
+        let of_disks = of_dirs.iter().zip(dirs.iter().map(|dir| dir.path()));
+        let of_disks = of_disks.chain([(&of_metadata, node.config.metadata_dir.as_path())]);
+        if let Some((level, path)) = of_disks.filter_map(|(history, path)| Some((history.level()?, path))).max() {
             let (broker, has_lease) = (node.config.node_id, node.cluster.peers.lease().is_held(&node.clock));
-            node.cluster.peers.report_stall(StallReport { broker, level, has_lease }, node.view().image());
+            let path = path.display().to_string();
+            node.cluster.peers.report_stall(StallReport { broker, level, has_lease }, &path, node.view().image());
+            node.cluster.stalled_disks.note(StalledDisk { broker, path, level }, node.clock.monotonic());
         }
     }
 }

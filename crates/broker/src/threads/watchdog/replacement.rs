@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use api::node::Node;
 use metadata::events::{Event, kind};
+use net::Disconnector;
 use net::outgoing::{ConnectError, Connection};
 use partitions::broker_connections::BrokerConnectOptions;
 use partitions::partition::Partition;
@@ -51,16 +52,18 @@ struct LedPartition {
     followers: Vec<BrokerId>,
 }
 
-/// What this node has learned since it lost its lease.
+/// The facts that this node has learned since it lost its lease.
 #[derive(Default)]
 struct Inquiry {
     silent_rounds: HashMap<BrokerId, u32>,
     /// The partitions whose clients are sent away.
     given_up: Vec<Arc<Partition>>,
+    /// `true` once a disk has held clients that were sent away.
+    has_disconnected: bool,
 }
 
-/// Asks the followers whenever the node has no lease, for ever. `disconnect` ends the connections of all clients.
-pub async fn watch(node: &Node, disconnect: &dyn Fn()) {
+/// Asks the followers whenever the node has no lease, for ever.
+pub async fn watch(node: &Node, clients: &Disconnector) {
     let lease = node.cluster.peers.lease();
     loop {
         sleep(PAUSE).await;
@@ -68,14 +71,14 @@ pub async fn watch(node: &Node, disconnect: &dyn Fn()) {
         tokio::select! {
             biased;
             () = lease.held(&node.clock) => {}
-            () = inquiry.run(node, disconnect) => {}
+            () = inquiry.run(node, clients) => {}
         }
         inquiry.give_up(node, Vec::new());
     }
 }
 
 impl Inquiry {
-    async fn run(&mut self, node: &Node, disconnect: &dyn Fn()) {
+    async fn run(&mut self, node: &Node, clients: &Disconnector) {
         loop {
             sleep(PAUSE).await;
             let led = led_partitions(&node.view());
@@ -98,7 +101,12 @@ impl Inquiry {
             self.give_up(node, given_up);
             // Their event loops wait for the disk, so these clients would get no response before their own timeouts.
             if is_held {
-                disconnect();
+                clients.end_all();
+            }
+            // Clients come back until they learn of the new leader, and may get a blocked event loop again.
+            self.has_disconnected |= is_held;
+            if self.has_disconnected && node.partitions.log_dirs.all().iter().any(|dir| dir.present_wait() >= HELD) {
+                clients.end_waiting();
             }
             events.into_values().for_each(|event| node.cluster.events.warn(event));
         }

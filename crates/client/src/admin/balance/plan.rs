@@ -48,6 +48,8 @@ pub struct BalancePlan {
     pub out_of_sync: Vec<TopicPartition>,
     /// The topics that running brokers store, and that the plan leaves out because the client may not describe them.
     pub hidden_topics: Vec<String>,
+    /// The number of further topics that the client may not describe. Their brokers are down, so nobody names them.
+    pub unnamed_topics: usize,
     /// The number of running reassignments; for a drain, only of partitions on the drained node.
     pub running: usize,
     /// The number of bytes that `moves` copy; `None` if the size of a partition is unknown.
@@ -105,6 +107,7 @@ impl BalancePlan {
             down: holders.filter(|id| survey.report(*id).is_none() && !is_draining(*id)).collect(),
             out_of_sync: out_of_sync(&layout, is_draining),
             hidden_topics: survey.hidden_topics.clone(),
+            unnamed_topics: survey.unnamed_topics,
             bytes: plan.moves.iter().map(|one| one.bytes).sum(),
             duration: duration(survey, &plan.moves),
             balancer: survey.balancer.clone(),

@@ -9,7 +9,9 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::balancer::BalancerStatus;
-use crate::{Admin, Broker, ConfigResource, ErrorCode, Reassignment, RequestError, Topic, TopicPartition};
+use crate::{
+    Admin, Broker, ConfigResource, ErrorCode, NodeDescription, Reassignment, RequestError, Topic, TopicPartition,
+};
 
 /// The default of `ottla.reassignment.bytes.per.second`. Brokers list that config only if somebody has set it.
 pub const DEFAULT_COPY_RATE: u64 = 32 << 20;
@@ -27,6 +29,8 @@ pub(super) struct ClusterSurvey {
     pub(super) topics: Vec<Topic>,
     /// The names of the topics that running brokers store, and that the client may not describe.
     pub(super) hidden_topics: Vec<String>,
+    /// The number of further topics that the client may not describe. Their brokers are down, so nobody names them.
+    pub(super) unnamed_topics: usize,
     /// The reassignments that were running while the topics were listed.
     pub(super) running: HashMap<TopicPartition, Reassignment>,
     pub(super) balancer: Option<BalancerStatus>,
@@ -56,6 +60,12 @@ impl ClusterSurvey {
         let balancer = admin.describe_balancer().await?;
         let (topics, running) = admin.list_topics_and_moves().await?;
         let hidden_topics = hidden_topics(&reports, &topics, admin).await?;
+        let named = topics.len() + hidden_topics.len();
+        let unnamed_topics = match reports.len() < described.brokers.len() && topics_beyond(named, &described) > 0 {
+            // Counted again, because a topic may have been deleted before the listing.
+            true => topics_beyond(named, &described).min(topics_beyond(named, &admin.describe_node().await?)),
+            false => 0,
+        };
         let with_report = |broker: Broker| {
             let report = reports.remove(&broker.id);
             (broker, report)
@@ -65,6 +75,7 @@ impl ClusterSurvey {
             cordoned: described.status.map(|status| status.cordoned).unwrap_or_default(),
             topics,
             hidden_topics,
+            unnamed_topics,
             running,
             balancer,
         })
@@ -145,6 +156,11 @@ async fn hidden_topics(
         }
     }
     Ok(hidden)
+}
+
+/// Returns how many more topics than `named` the cluster has; 0 if the node doesn't tell their number.
+fn topics_beyond(named: usize, described: &NodeDescription) -> usize {
+    described.status.as_ref().map_or(0, |status| status.topic_count.saturating_sub(named))
 }
 
 /// Returns the answer of a broker, an empty one if it refused, and `None` if it didn't respond.

@@ -60,6 +60,22 @@ pub struct NodeStatus {
     pub hung_log_dirs: Vec<String>,
     /// The settings of listeners that a new node would refuse; empty if the client may not describe configs.
     pub listener_mistakes: Vec<String>,
+    /// The number of topics in the cluster, including those that the client may not describe; 0 before release 0.19.
+    pub topic_count: usize,
+    /// The disks on which writes have waited lately. A node with a controller also knows those of other brokers.
+    pub stalled_disks: Vec<StalledDisk>,
+}
+
+/// The worst disk of a broker whose writes have waited lately.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct StalledDisk {
+    /// The id of the broker.
+    pub node: BrokerId,
+    /// The path of a directory on the disk.
+    pub path: String,
+    /// `true` if the waits have been too short for the broker to step aside.
+    pub is_only_slow: bool,
 }
 
 /// A setting of a node's start for which the cluster has stored another value.
@@ -120,6 +136,11 @@ impl NodeStatus {
             command: setting.command.to_owned(),
         };
         let silent = status.voters.iter().filter(|voter| voter.is_silent);
+        let stalled = |stall: describe_cluster::StatusStall<'_>| StalledDisk {
+            node: BrokerId(stall.broker_id),
+            path: stall.path.to_owned(),
+            is_only_slow: stall.level <= 1,
+        };
         NodeStatus {
             node: BrokerId(status.node_id),
             is_starting: status.is_starting,
@@ -138,6 +159,8 @@ impl NodeStatus {
             quorum_epoch: status.quorum_epoch,
             hung_log_dirs: status.hung_log_dirs.iter().map(str::to_owned).collect(),
             listener_mistakes: status.listener_mistakes.iter().map(str::to_owned).collect(),
+            topic_count: usize::try_from(status.topic_count).unwrap_or(0),
+            stalled_disks: status.stalled_disks.iter().map(stalled).collect(),
         }
     }
 }

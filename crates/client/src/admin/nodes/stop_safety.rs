@@ -24,7 +24,7 @@ pub enum StopBlocker {
     NoSuchNode(BrokerId),
     /// No active controller has answered, so nothing else is known.
     NoQuorum,
-    /// The brokers are fenced, starting or silent, or have a disk that hangs.
+    /// The brokers are fenced, starting or silent, or have a disk that is slow, hangs or is full.
     BrokersOut(Vec<BrokerId>),
     /// Brokers that are to stay can't connect to each other.
     LinksDown(Vec<BrokenLink>),
@@ -67,7 +67,7 @@ struct ClusterHealth {
 
 impl Admin {
     /// Returns the reasons not to stop `node` now, or not to stop any one node with `None`. Without any, the quorum and
-    /// all partitions keep working without the node, also for producers with `acks=all`. Also works with Kafka's brokers.
+    /// all partitions keep working without the node, also for producers with `acks=all`. Works with Kafka's brokers.
     ///
     /// # Errors
     /// The cluster refused, or nobody responded. Whether the stop is safe is unknown then.
@@ -112,7 +112,8 @@ impl Admin {
         answers.retain(|(id, answer)| {
             let works = answer.status.as_ref().is_none_or(|status| {
                 let is_in_contact = !status.is_starting && status.active_controller.is_some();
-                status.node == *id && is_in_contact && status.hung_log_dirs.is_empty()
+                let is_slow = status.stalled_disks.iter().any(|disk| disk.node == *id);
+                status.node == *id && is_in_contact && status.hung_log_dirs.is_empty() && !is_slow
             });
             works && answer.cluster_id == described.cluster_id
         });
@@ -148,15 +149,17 @@ impl Admin {
 
     async fn health(
         &self,
-        brokers: Vec<(BrokerId, bool)>,
+        mut brokers: Vec<(BrokerId, bool)>,
         voters: Vec<(BrokerId, bool)>,
     ) -> Result<ClusterHealth, RequestError> {
         // Teaches the client the addresses of the brokers.
         self.describe_cluster().await?;
         let mut stored = Vec::new();
-        for &(id, _) in brokers.iter().filter(|(_, is_in_service)| *is_in_service) {
-            let replicas = self.logs_of_broker(id, None).await?.replicas;
-            stored.push((id, replicas.into_iter().map(|(partition, _)| partition.topic).collect()));
+        for (id, is_in_service) in brokers.iter_mut().filter(|(_, is_in_service)| *is_in_service) {
+            let logs = self.logs_of_broker(*id, None).await?;
+            // A cordoned directory may have been emptied for that reason.
+            *is_in_service = !logs.dirs.iter().any(|dir| dir.is_full() && !dir.is_cordoned);
+            stored.push((*id, logs.replicas.into_iter().map(|(partition, _)| partition.topic).collect()));
         }
         let (topics, moves) = self.list_topics_and_moves().await?;
         let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();

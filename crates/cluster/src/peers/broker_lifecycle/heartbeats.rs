@@ -52,14 +52,8 @@ impl InSyncCount {
 /// broker.
 pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) -> LifecycleEnd {
     let (id, incarnation) = (lifecycle.registration.id, lifecycle.registration.incarnation);
-    let previous_epoch = lifecycle.registration.previous_epoch;
-    let mut manager = BrokerLifecycleStateMachine::new(
-        id,
-        incarnation,
-        previous_epoch,
-        lifecycle.timing,
-        lifecycle.clock.monotonic(),
-    );
+    let (previous_epoch, now) = (lifecycle.registration.previous_epoch, lifecycle.clock.monotonic());
+    let mut manager = BrokerLifecycleStateMachine::new(id, incarnation, previous_epoch, lifecycle.timing, now);
     let mut stopping = peers.0.stopping.subscribe();
     let (mut active, mut connection) = (peers.0.active.subscribe(), None);
     // The endless lease of a single node ends here: from now on only heartbeats give one.

@@ -187,6 +187,7 @@ fn plan_json(plan: &BalancePlan) -> Value {
         "down": plan.down.iter().map(|id| id.0).collect::<Vec<_>>(),
         "out_of_sync": plan.out_of_sync.len(),
         "hidden_topics": plan.hidden_topics,
+        "unnamed_topics": plan.unnamed_topics,
         "obstacles": plan.obstacles.iter().map(ToString::to_string).collect::<Vec<_>>(),
         "balancer": plan.balancer.as_ref().map(balancer_state::json),
     })

@@ -69,6 +69,10 @@ fn a_roster_is_decoded_as_encoded_and_a_part_of_one_is_refused() {
     sent.standing.moved.push(member("3"));
     let bytes = sent.encode();
     assert_eq!(Roster::decode(&bytes), Ok(sent.clone()));
-    assert_eq!(Roster::decode(&[&bytes[..], b"later fields"].concat()), Ok(sent));
-    assert!((0..bytes.len()).all(|len| Roster::decode(&bytes[..len]).is_err()));
+    assert_eq!(Roster::decode(&[&bytes[..], b"later fields"].concat()), Ok(sent.clone()));
+    // The roster of a release before 0.19 ends where the terms begin.
+    let mut terms = Writer::new();
+    sent.standing.terms.encode(&mut terms);
+    let taken: Vec<usize> = (0..bytes.len()).filter(|len| Roster::decode(&bytes[..*len]).is_ok()).collect();
+    assert_eq!(taken, [bytes.len() - terms.into_bytes().len()]);
 }

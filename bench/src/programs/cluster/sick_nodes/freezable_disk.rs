@@ -1,13 +1,13 @@
 //! A filesystem in a file, whose writes can be held. It needs root, `mkfs.ext4` and `fsfreeze`.
 
-use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::thread::sleep;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::Result;
+
+use super::system_tools::run;
 
 /// The size of the filesystem in bytes. Its file is sparse.
 const BYTES: u64 = 4 << 30;
@@ -44,10 +44,4 @@ impl Drop for FreezableDisk {
             eprintln!("{error:#}");
         }
     }
-}
-
-fn run(program: &str, arguments: &[&OsStr]) -> Result<()> {
-    let output = Command::new(program).args(arguments).output().with_context(|| format!("cannot run {program}"))?;
-    ensure!(output.status.success(), "{program} failed: {}", String::from_utf8_lossy(&output.stderr).trim());
-    Ok(())
 }
