@@ -37,6 +37,7 @@ const HARMLESS: &[(&str, &str, usize)] = &[
     ("quorum/src/storage/legacy_format_v1.rs", "set_len", 1),
     ("storage/src/segment/active.rs", "set_len", 1),
     // These rename to a free name, or give a finished file its name.
+    ("cluster/src/events/files.rs", "rename", 1),
     ("controller/src/metadata_log/load.rs", "rename", 1),
     ("quorum/src/startup/open.rs", "rename", 1),
     ("storage/src/files.rs", "rename", 2),

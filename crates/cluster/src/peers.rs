@@ -34,6 +34,7 @@ use crate::control::{MetadataControlHandle, QuorumState};
 use crate::membership::accidental_bootstrap_detection::ForeignClusterCalls;
 use crate::membership::fatal_error::ClusterError;
 use crate::membership::quorum_roster_exchange::{QuorumRosterExchange, RosterExchangeContext};
+pub use all_controllers::NoAnswer;
 use broker_lifecycle::leadership_lease::BrokerLease;
 pub use broker_lifecycle::{BrokerLifecycleContext, LeaderLogEnds, LifecycleEnd};
 use clock_comparison::ClockReports;

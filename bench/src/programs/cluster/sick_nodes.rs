@@ -10,7 +10,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+use rustix::process::{Pid, Resource, Rlimit, getgid, getrlimit, prlimit};
 
 use super::nodes::{COUNT, Nodes, leader_of, partitions};
 use super::results::Figures;
@@ -95,8 +95,14 @@ impl Scene {
     }
 
     /// Takes all descriptors from a follower whose log needs a new segment each second.
-    fn shortage(&self) -> Result<Figures> {
+    fn shortage(&mut self) -> Result<Figures> {
         let (sick, topic) = (self.sick, "rolling");
+        // In a container, even root may change only the limits of a process in its own group.
+        let node = self.nodes.node_mut(sick);
+        node.stop()?;
+        node.set_group(getgid().as_raw());
+        node.restart_in_cluster(sick)?;
+        self.nodes.until_complete()?;
         self.nodes.create_with(topic, 1, &[next(sick), sick, next(next(sick))], &[("segment.ms", "1000")])?;
         let process = Pid::from_raw(self.nodes.node(sick).pid()?.try_into()?);
         let is_in_sync = || partitions(&self.healthy[0], topic).is_ok_and(|all| all[0].isr_nodes.len() == COUNT);

@@ -2,6 +2,7 @@
 //!
 //! Both are rare, so each request has a connection of its own.
 
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +20,17 @@ use super::Peers;
 
 /// The longest time for a connection and its request.
 const PATIENCE: Duration = Duration::from_secs(3);
+
+/// The reason in words why another node has given no answer. It is only shown.
+#[derive(Debug)]
+pub struct NoAnswer(pub String);
+
+impl NoAnswer {
+    /// Returns the reason that `cause` displays.
+    pub fn because(cause: impl Display) -> NoAnswer {
+        NoAnswer(cause.to_string())
+    }
+}
 
 impl Peers {
     /// Returns the registrations of the voters on other nodes. A node without a controller doesn't know who votes, and
@@ -52,19 +64,20 @@ impl Peers {
     /// Sends a request that only Ottla has to `controller`.
     ///
     /// # Errors
-    /// The reason in words why there is no response.
+    /// The controller can't be reached, or doesn't respond in time.
     pub async fn call_controller<'q, Q: Request + Message<'q>>(
         &self,
         controller: &RegisterControllerRecord,
         request: &Q,
-    ) -> Result<ResponseFrame, String> {
+    ) -> Result<ResponseFrame, NoAnswer> {
         let named = controller.end_points.iter().find(|endpoint| endpoint.listener == self.0.listener);
-        let Endpoint { host, port, .. } = named.or(controller.end_points.first()).ok_or("it has no listener")?;
+        let Endpoint { host, port, .. } =
+            named.or(controller.end_points.first()).ok_or(NoAnswer::because("it has no listener"))?;
         let address = Address { host: host.to_string(), port: *port };
         let call = async {
-            let connection = Connection::open(&address, &self.0.connect).await.map_err(|error| error.to_string())?;
-            connection.call_unlisted(request).await.map_err(|error| error.to_string())
+            let connection = Connection::open(&address, &self.0.connect).await.map_err(NoAnswer::because)?;
+            connection.call_unlisted(request).await.map_err(NoAnswer::because)
         };
-        timeout(PATIENCE, call).await.map_err(|_| format!("no answer from {address} within {PATIENCE:?}"))?
+        timeout(PATIENCE, call).await.map_err(|_| NoAnswer(format!("no answer from {address} within {PATIENCE:?}")))?
     }
 }

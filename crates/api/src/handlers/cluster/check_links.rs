@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cluster::peers::NoAnswer;
 use net::Outbox;
 use net::outgoing::{ConnectError, Connection};
 use partitions::broker_connections::BrokerConnectOptions;
@@ -21,7 +22,7 @@ pub fn handle(call: &Call<'_>, request: CheckLinksRequest, _outbox: &mut Outbox)
     let (responder, mut attempts) = (call.responder(), JoinSet::new());
     for broker in call.view.image().brokers().filter(|one| !one.fenced && one.id != call.node.config.node_id) {
         let (route, id) = (call.node.partitions.to_brokers.clone(), broker.id);
-        attempts.spawn(async move { reach(&route, id, patience).await.err().map(|reason| (id, reason)) });
+        attempts.spawn(async move { reach(&route, id, patience).await.err().map(|reason| (id, reason.0)) });
     }
     HandlerResult::later(async move {
         let mut failures: Vec<(BrokerId, String)> = attempts.join_all().await.into_iter().flatten().collect();
@@ -33,11 +34,11 @@ pub fn handle(call: &Call<'_>, request: CheckLinksRequest, _outbox: &mut Outbox)
     })
 }
 
-async fn reach(route: &BrokerConnectOptions, broker: BrokerId, patience: Duration) -> Result<(), String> {
-    let address = route.address(broker).ok_or("it has no listener for brokers")?;
+async fn reach(route: &BrokerConnectOptions, broker: BrokerId, patience: Duration) -> Result<(), NoAnswer> {
+    let address = route.address(broker).ok_or(NoAnswer::because("it has no listener for brokers"))?;
     match timeout(patience, Connection::open(&address, &route.link.connect)).await {
-        Ok(Err(ConnectError::NobodyListens { .. })) => Err(format!("nobody listens at {address}")),
-        Ok(opened) => opened.map(drop).map_err(|error| error.to_string()),
-        Err(_) => Err(format!("no answer from {address} within {patience:?}")),
+        Ok(Err(ConnectError::NobodyListens { .. })) => Err(NoAnswer(format!("nobody listens at {address}"))),
+        Ok(opened) => opened.map(drop).map_err(NoAnswer::because),
+        Err(_) => Err(NoAnswer(format!("no answer from {address} within {patience:?}"))),
     }
 }

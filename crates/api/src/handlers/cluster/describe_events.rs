@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use access::{Operation, Resource};
 use cluster::events::{TimedEvent, wire_form};
+use cluster::peers::NoAnswer;
 use metadata::events::{Event, kind};
 use metadata::features::EVENTS_AND_STALLS;
 use metadata::records::RegisterControllerRecord;
@@ -56,7 +57,7 @@ pub fn handle(call: &Call<'_>, request: DescribeEventsRequest<'_>, _outbox: &mut
         let own = query.select(own.events.iter().map(|event| &**event), own.kept_since_ms.unwrap_or(-1));
         let mut found = vec![(node.config.node_id, Ok(own))];
         for (id, task) in asked {
-            found.push((id, task.await.unwrap_or_else(|error| Err(error.to_string()))));
+            found.push((id, task.await.unwrap_or_else(|error| Err(NoAnswer::because(error)))));
         }
         move |outbox: &mut Outbox| {
             let nodes = found.iter().map(|(id, found)| describe(*id, found)).collect();
@@ -65,14 +66,14 @@ pub fn handle(call: &Call<'_>, request: DescribeEventsRequest<'_>, _outbox: &mut
     })
 }
 
-fn describe(node: BrokerId, found: &Result<FoundEvents, String>) -> NodeEvents<'_> {
+fn describe(node: BrokerId, found: &Result<FoundEvents, NoAnswer>) -> NodeEvents<'_> {
     let unknown = NodeEvents { node_id: node.0, kept_since: -1, ..Default::default() };
     match found {
         Ok(FoundEvents { events, has_more, kept_since }) => {
             let events = events.iter().map(wire_form::described).collect();
             NodeEvents { events, has_more: *has_more, kept_since: *kept_since, ..unknown }
         }
-        Err(reason) => NodeEvents { error_message: Some(reason), ..unknown },
+        Err(NoAnswer(reason)) => NodeEvents { error_message: Some(reason), ..unknown },
     }
 }
 
@@ -104,17 +105,17 @@ impl EventQuery {
     }
 
     /// Returns the matching events of `controller`, or the reason why they are unknown.
-    async fn at_controller(&self, node: &Node, controller: &RegisterControllerRecord) -> Result<FoundEvents, String> {
+    async fn at_controller(&self, node: &Node, controller: &RegisterControllerRecord) -> Result<FoundEvents, NoAnswer> {
         if !node.view().image().has_controller_of_level(controller.controller_id, EVENTS_AND_STALLS) {
-            return Err("it is one of Apache Kafka or of an earlier release of Ottla".to_owned());
+            return Err(NoAnswer::because("it is one of Apache Kafka or of an earlier release of Ottla"));
         }
         // The controller doesn't know which events the client may see.
         let max_events = i32::try_from(self.max_events + 1).ok().filter(|_| self.is_of_node).unwrap_or(i32::MAX);
         let (since, until, topic) = (self.since, self.until, self.topic.as_deref());
         let request = DescribeEventsRequest { since, until, topic, max_events };
         let frame = node.cluster.peers.call_controller(controller, &request).await?;
-        let response = frame.read::<DescribeEventsResponse<'_>>().map_err(|error| error.to_string())?;
-        let own = response.nodes.iter().next().ok_or_else(|| response.error_code.message().to_owned())?;
+        let response = frame.read::<DescribeEventsResponse<'_>>().map_err(NoAnswer::because)?;
+        let own = response.nodes.iter().next().ok_or_else(|| NoAnswer::because(response.error_code.message()))?;
         let events: Vec<TimedEvent> = own.events.iter().map(|event| wire_form::event(&event)).collect();
         Ok(self.select(events.iter(), own.kept_since))
     }
