@@ -72,13 +72,14 @@ impl FailureDetector {
         self.suspects_silent && unanswered >= SILENT && (unanswered >= SILENT_AMONG_MANY || !self.are_many_quiet(image))
     }
 
-    /// Returns whether several brokers have fallen silent, and more than a third of those in service.
+    /// Returns whether several brokers have fallen silent or wait for their disks, and more than a third of those in
+    /// service. A disk that blocks an event loop silences its node, or keeps this one from hearing.
     fn are_many_quiet(&self, image: &Image) -> bool {
         let serving = || image.brokers().filter(|broker| !broker.fenced);
         let is_quiet = |id| {
             matches!(self.nodes.get(&id), Some(NodeLiveness::Silent | NodeLiveness::Trusted { unanswered: QUIET.. }))
         };
-        let quiet = serving().filter(|broker| is_quiet(broker.id)).count();
+        let quiet = serving().filter(|broker| is_quiet(broker.id) || self.stalled.has_reported(broker.id)).count();
         quiet > 1 && 3 * quiet > serving().count()
     }
 
@@ -139,5 +140,33 @@ impl FailureDetector {
         let known = self.nodes.iter().filter_map(|(id, contact)| Some((image.broker(*id)?, contact)));
         let serving = known.filter(|(broker, _)| !broker.fenced && broker.is_self_healing());
         serving.filter(|(broker, contact)| is_suspect(broker, contact)).map(|(broker, _)| broker.id).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metadata::LogEnd;
+    use metadata::records::RegisterBrokerRecord;
+    use record::Uuid;
+
+    use super::*;
+    use crate::failure_detection::stalls::{StallLevel, StallReport};
+
+    #[test]
+    fn a_silent_node_gets_more_time_while_the_disk_of_another_one_is_slow() {
+        let broker = |id| RegisterBrokerRecord { broker_id: BrokerId(id), fenced: false, ..Default::default() }.into();
+        let image = Image::restore(Uuid::ZERO, LogEnd::START, &[1, 2, 3].map(broker)).unwrap();
+        let (silent, now) = (BrokerId(2), Duration::ZERO);
+        for (slow, expected) in [(2, SILENT), (1, SILENT_AMONG_MANY)] {
+            let mut detector = FailureDetector::new(true);
+            let report = StallReport { broker: BrokerId(slow), level: StallLevel::Slow, has_lease: true };
+            detector.stalled.reported(report, &image, now);
+            detector.probed(silent, ProbeResult::Answered, &image, now);
+            let probes = (1..=SILENT_AMONG_MANY).find(|_| {
+                detector.probed(silent, ProbeResult::Unanswered, &image, now);
+                detector.nodes[&silent] == NodeLiveness::Silent
+            });
+            assert_eq!(probes, Some(expected), "the disk of node {slow} is slow");
+        }
     }
 }

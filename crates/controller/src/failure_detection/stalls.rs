@@ -76,6 +76,11 @@ impl StalledBrokers {
         self.0.retain(|_, stalled| now < stalled.at + HOLDS_FOR);
     }
 
+    /// Returns whether a disk of `broker` is slow or worse.
+    pub(crate) fn has_reported(&self, broker: BrokerId) -> bool {
+        self.0.contains_key(&broker)
+    }
+
     /// Returns whether `broker` gets no lease, so that others can take over from it.
     pub(crate) fn steps_aside(&self, broker: BrokerId) -> bool {
         self.0.get(&broker).is_some_and(|stalled| stalled.steps_aside)
