@@ -82,7 +82,8 @@ fn all_named_voters_vote_and_are_reached_by_their_names() {
     let ports = [(); 5].map(|()| unused_port());
     let names: Vec<String> = ports.iter().map(|port| format!("localhost:{port}")).collect();
     let voters: Vec<String> = (1..).zip(&names).map(|(id, name)| format!("{id}@{name}")).collect();
-    let id = |at: usize| vec!["--set".to_owned(), format!("node.id={}", at + 1)];
+    let logs_connections = "--log-level=info,ottla_net::outgoing=debug";
+    let id = |at: usize| vec!["--set".to_owned(), format!("node.id={}", at + 1), logs_connections.to_owned()];
     let nodes = start_with(&format!("controller.quorum.voters={}", voters.join(",")), &ports, id);
     until(&nodes[0], &["cluster", "quorum"], |quorum| {
         quorum["replicas"].as_array().unwrap().iter().filter(|replica| replica["role"] == "voter").count() == 5

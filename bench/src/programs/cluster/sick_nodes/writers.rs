@@ -47,9 +47,10 @@ pub fn during<const N: usize, T>(
 
 /// Writes one record at a time until `is_over`, and returns the times of the acknowledgements.
 fn produce(healthy: &[String], topic: &str, is_over: &AtomicBool) -> Vec<Instant> {
-    let request = framed(PRODUCE, 1, &produce_request(topic, 0, batch(&random(100), 100)));
     let (mut times, mut leader) = (Vec::new(), None);
     while !is_over.load(Relaxed) {
+        // A new batch each time, because the times of records decide when a segment ends.
+        let request = framed(PRODUCE, 1, &produce_request(topic, 0, batch(&random(100), 100)));
         leader = leader.or_else(|| Connection::try_to(&leader_of(healthy, topic, 0)?).ok());
         leader = leader.and_then(|mut connection| is_acknowledged(&mut connection, &request).then_some(connection));
         times.extend(leader.is_some().then(Instant::now));
