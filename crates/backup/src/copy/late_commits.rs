@@ -1,6 +1,7 @@
 //! Notices transactions that were committed while a run read the ends of the partitions.
 //!
-//! Those ends are not read at one instant, so such a transaction may have further records beyond them.
+//! A run reads the ends of its partitions one after the other, so a transaction that commits meanwhile may have records
+//! beyond some of these ends.
 
 use std::collections::HashSet;
 

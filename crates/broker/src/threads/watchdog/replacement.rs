@@ -1,7 +1,6 @@
-//! Finds out whether other nodes have taken over partitions of this one without its knowing, and sends their clients
-//! away.
+//! Finds the partitions that other nodes have taken over from this one unnoticed, and sends their clients away.
 //!
-//! That can happen only while the node has no lease. It then asks the followers in sync for their leader epochs:
+//! A node can be replaced only while it has no lease. Without one, it asks its followers in sync for their epochs:
 //!
 //! | a follower in sync | the partition |
 //! |---|---|

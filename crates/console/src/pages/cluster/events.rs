@@ -64,7 +64,7 @@ struct EventRow {
 struct UnknownEventsNode {
     /// The id of the node.
     node: i32,
-    /// The reason.
+    /// The reason why the node has not told its events.
     problem: Problem,
 }
 

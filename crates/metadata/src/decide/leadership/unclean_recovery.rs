@@ -42,8 +42,8 @@ pub struct RecoverPartitions {
     pub logs: ReplicaLogs,
     /// The fenced brokers that send heartbeats, and so will describe their logs soon. The controller fills this in.
     pub starting: Vec<BrokerId>,
-    /// The replicas of each partition that were in sync when the absent ones were last in service. The controller fills
-    /// this in.
+    /// The replicas of each partition that were in sync when the absent ones were last in service.
+    /// The controller derives them from the heartbeats of the absent replicas.
     pub in_sync_at_outage: BTreeMap<(TopicId, PartitionIndex), Vec<BrokerId>>,
     /// The elections whose leaders have turned out to lack records of the reporting broker.
     pub refuted: Vec<RefutedElection>,
