@@ -8,8 +8,10 @@ use std::os::fd::{AsFd as _, BorrowedFd};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
 
 use crate::clock::coarse_monotonic_ms;
+use crate::descriptor_wait;
 use crate::filesystem_types::{DirEntry, FileTimes, OpenMode};
 use crate::fresh_write::FreshWrite;
 use crate::last_writes::{self, LastCachedWrite};
@@ -70,10 +72,17 @@ impl Disk {
     /// `NotFound`, `AlreadyExists` (for [`OpenMode::CreateNew`] and [`OpenMode::CreatePrivate`]), and any other error
     /// of the system.
     pub fn open(&self, path: &Path, how: OpenMode) -> io::Result<File> {
-        match &self.0 {
-            DiskBackend::Real => os_filesystem::open(path, how, self.1).map(|file| File::new(FileBackend::Real(file))),
-            DiskBackend::Sim(disk) => disk.open(path, how).map(|file| File::new(FileBackend::Sim(file))),
-        }
+        let opened = self.with_descriptor(|| match &self.0 {
+            DiskBackend::Real => os_filesystem::open(path, how, self.1).map(FileBackend::Real),
+            DiskBackend::Sim(disk) => disk.open(path, how).map(FileBackend::Sim),
+        });
+        opened.map(File::new)
+    }
+
+    fn with_descriptor<T>(&self, call: impl Fn() -> io::Result<T>) -> io::Result<T> {
+        // A simulated shortage lasts for a number of calls, not for a time.
+        let pause = if matches!(self.0, DiskBackend::Real) { descriptor_wait::PAUSE } else { Duration::ZERO };
+        descriptor_wait::with_descriptor(pause, call)
     }
 
     /// Opens an existing file for reads past the page cache (`O_DIRECT`). [`crate::DirectFile`] makes them.
@@ -106,10 +115,10 @@ impl Disk {
 
     /// Returns the entries of a directory, sorted by name.
     pub fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {
-        let mut entries = match &self.0 {
-            DiskBackend::Real => os_filesystem::read_dir(path)?,
-            DiskBackend::Sim(disk) => disk.read_dir(path)?,
-        };
+        let mut entries = self.with_descriptor(|| match &self.0 {
+            DiskBackend::Real => os_filesystem::read_dir(path),
+            DiskBackend::Sim(disk) => disk.read_dir(path),
+        })?;
         // The order of a real directory depends on the filesystem. Recovery relies on ascending names.
         entries.sort_unstable();
         Ok(entries)
@@ -177,10 +186,10 @@ impl Disk {
 
     /// Makes changes of the names in a directory durable: of those that were created, renamed or removed.
     pub fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        match &self.0 {
+        self.with_descriptor(|| match &self.0 {
             DiskBackend::Real => os_filesystem::sync_dir(path),
             DiskBackend::Sim(disk) => disk.sync_dir(path),
-        }
+        })
     }
 
     /// Opens the filesystem that holds the directory `path`, so that [`Filesystem::sync`] can make all later writes to

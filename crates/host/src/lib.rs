@@ -17,6 +17,7 @@
 extern crate testkit;
 
 mod clock;
+mod descriptor_wait;
 mod direct_io;
 mod disk;
 mod file_slice;
@@ -36,6 +37,7 @@ mod thread_priority;
 mod yielding;
 
 pub use clock::{Clock, ClockDoubt, ClockNote, ClusterTime, SimClock, coarse_monotonic_ms};
+pub use descriptor_wait::{awaiting_descriptors, is_descriptor_awaited, is_out_of_descriptors};
 pub use direct_io::DirectFile;
 pub use disk::{DirLock, Disk, File, Filesystem, PageCacheMissCounter};
 pub use file_slice::FileSlice;

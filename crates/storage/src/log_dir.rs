@@ -315,15 +315,20 @@ impl LogDir {
         }
     }
 
-    /// Returns `result` unchanged: the result of a sync, or of a change that must not stop halfway. Every error fails
-    /// the log directory, even a full disk: a sync that finds no room has lost what was written. The only exception is
-    /// a lack of descriptors.
+    /// Returns `result` unchanged: the result of a sync. Every error fails the log directory, even a full disk: a sync
+    /// that finds no room has lost what was written. The only exception is a lack of descriptors.
     pub(crate) fn watch_sync<T>(&self, result: io::Result<T>) -> io::Result<T> {
         result.inspect_err(|error| {
             if !is_out_of_descriptors(error) {
                 self.fail(error);
             }
         })
+    }
+
+    /// Runs `change`, which leaves memory and files different if it stops halfway. So it waits for descriptors, and
+    /// every error fails the log directory.
+    pub(crate) fn change_whole<T>(&self, change: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+        host::awaiting_descriptors(change).inspect_err(|error| self.fail(error))
     }
 
     /// Fails the log directory because of `error`: nothing is written to it from now on.

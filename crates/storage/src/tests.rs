@@ -2,6 +2,7 @@
 
 mod bulk_operations;
 mod compaction;
+mod descriptor_shortage;
 mod disk_call_counts;
 mod faults;
 mod file_descriptors;

@@ -50,14 +50,14 @@ pub(crate) fn replace(
     // Files are opened by name on first use. Readers of the old segments must not get the new files.
     replaced.iter().try_for_each(|segment| segment.pin_files())?;
     // The first sync decides. A crash before it may leave the old segments; after it, the next start finishes the swap.
-    let renamed = rename(dir, files.dir(), base_offset, CLEANED, SWAP)
-        .and_then(|()| dir.disk().sync_dir(files.dir()))
-        .and_then(|()| set_aside())
-        .and_then(|()| remove(dir, files.dir(), merged))
-        .and_then(|()| rename(dir, files.dir(), base_offset, SWAP, ""))
-        .and_then(|()| dir.disk().sync_dir(files.dir()));
-    // A swap that stops halfway leaves files that don't match the list, so even a full disk fails the directory.
-    dir.watch_sync(renamed)?;
+    dir.change_whole(|| {
+        rename(dir, files.dir(), base_offset, CLEANED, SWAP)?;
+        dir.disk().sync_dir(files.dir())?;
+        set_aside()?;
+        remove(dir, files.dir(), merged)?;
+        rename(dir, files.dir(), base_offset, SWAP, "")?;
+        dir.disk().sync_dir(files.dir())
+    })?;
     // The list changes last, because the new segment opens its files under their final names.
     shared.segments.rcu(|list| {
         // Only a roll may change the list meanwhile. It adds a segment at the end.

@@ -3,6 +3,8 @@
 
 use std::io;
 
+pub(crate) use host::is_out_of_descriptors;
+
 /// Returns whether `error` means that the disk or a quota is full. Where a sync reports this, it has lost data, and the
 /// log directory fails all the same.
 pub(crate) fn is_storage_full(error: &io::Error) -> bool {
@@ -15,11 +17,4 @@ pub(crate) fn is_unreadable(error: &io::Error) -> bool {
     const EBADMSG: i32 = 74;
     const EUCLEAN: i32 = 117;
     error.kind() == io::ErrorKind::UnexpectedEof || matches!(error.raw_os_error(), Some(EIO | EBADMSG | EUCLEAN))
-}
-
-/// Returns whether `error` means that the process or the system has as many files open as allowed.
-pub(crate) fn is_out_of_descriptors(error: &io::Error) -> bool {
-    const ENFILE: i32 = 23;
-    const EMFILE: i32 = 24;
-    matches!(error.raw_os_error(), Some(ENFILE | EMFILE))
 }

@@ -115,7 +115,8 @@ impl Log {
         self.dir.watch(AppendTimes::truncate_file(self.dir.disk(), &self.path(), cut.end.offset, Durable::Yes))?;
         let had_damage = !self.shared.segments.load().all()[cut.index].damage().is_empty();
         let segment = cut.end.segment;
-        let retired = self.cut(cut, keep).and_then(|retired| {
+        let retired = Arc::clone(&self.dir).change_whole(|| {
+            let retired = self.cut(cut, keep)?;
             // Durable before the next append. Otherwise a power failure could mix removed batches with new ones.
             self.make_cut_durable()?;
             if had_damage && self.damage().iter().all(|damage| damage.segment != segment) {
@@ -123,8 +124,7 @@ impl Log {
             }
             Ok(retired)
         });
-        // A truncation that stops halfway leaves memory and files different, so even a full disk fails the directory.
-        Ok(self.dir.watch_sync(retired)?)
+        Ok(retired?)
     }
 
     /// Gives the segment with the number `index` files of its own, while a full disk can still refuse the truncation.
@@ -174,8 +174,7 @@ impl Log {
         keep: Option<&TruncatedBatchesDir>,
     ) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
-        let restarted = self.restart_at(offset, keep);
-        Ok(self.dir.watch_sync(restarted)?)
+        Ok(Arc::clone(&self.dir).change_whole(|| self.restart_at(offset, keep))?)
     }
 
     /// Removes the list of a segment's damage. Otherwise the next start would look for it in the batches that come now.
@@ -191,14 +190,10 @@ impl Log {
             return self.dir.watch_sync(Err(error));
         }
         // The removed batches were never published or acknowledged, so it does no harm if a crash brings them back.
-        let undone = self.locate(end).and_then(|cut| self.cut(cut, None)).and_then(|retired| {
+        Arc::clone(&self.dir).change_whole(|| {
+            let retired = self.cut(self.locate(end)?, None)?;
             retired.iter().try_for_each(|path| delete_file(self.dir.disk(), DirKind::Log, path, &Reason::Unfinished))
-        });
-        if let Err(halfway) = undone {
-            // The state in memory no longer matches the files.
-            self.dir.fail(&halfway);
-            return Err(halfway);
-        }
+        })?;
         match self.shorten() {
             // The next append overwrites the bytes after the end.
             Err(refused) if is_storage_full(&refused) || is_out_of_descriptors(&refused) => {}

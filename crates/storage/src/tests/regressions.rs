@@ -1,14 +1,13 @@
 //! Tests of fixed bugs. Each of them once lost, hid or kept records.
 
 use std::path::Path;
-use std::sync::Arc;
 
 use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, OpenMode, SimDisk};
 use record::{BatchBuilder, Compression, Offset, Timestamp, Uuid};
 
 use super::support::*;
-use crate::{AppendOutcome, LastShutdown, Log, LogConfig, LogDir};
+use crate::{AppendOutcome, LastShutdown, Log, LogConfig};
 
 fn at(times: &[i64]) -> Vec<Vec<u8>> {
     times.iter().map(|time| batch(Compression::None, &[*time, *time], 40)).collect()
@@ -138,49 +137,6 @@ fn a_batch_inside_a_torn_record_is_no_batch_of_the_log() {
         let log = open(&sim, config.clone(), LastShutdown::PowerFailure);
         assert_eq!((log.reader().end().offset, log.damage()), (Offset(4), vec![]), "zeros: {zeros}");
     }
-}
-
-fn without_descriptors(files_max: usize, nth: u64, times: u64) -> Option<(SimDisk, Log, Vec<Vec<u8>>)> {
-    let sim = SimDisk::new();
-    let disk = Disk::sim(sim.clone());
-    disk.create_dir_all(Path::new("/data")).unwrap();
-    let dir = Arc::new(LogDir::new(disk, "/data".into()).with_open_files_max(files_max));
-    let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
-    append(&mut log, &[sequenced(5, 0, 0, 20)]);
-    let turn: Vec<_> = (0..6).map(|index| sequenced(5, 0, 20 + index * 10, 10)).collect();
-    sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoDescriptors).after(nth).times(times));
-    let refused = try_append(&mut log, &turn).is_err();
-    (refused && !dir.failed()).then_some((sim, log, turn))
-}
-
-/// An append that runs out of descriptors halfway is undone, and its batches can be sent again. They were once
-/// acknowledged as duplicates then, without being in the log.
-#[test]
-fn a_turn_without_descriptors_is_undone_and_can_be_repeated() {
-    let mut taken_back = 0;
-    for (files_max, nth, times) in [1, 2, 3, 4096]
-        .into_iter()
-        .flat_map(|max| (0..12).flat_map(move |nth| [1, 2, 100].map(|times| (max, nth, times))))
-    {
-        let Some((sim, mut log, turn)) = without_descriptors(files_max, nth, times) else { continue };
-        while Disk::sim(sim.clone()).open(Path::new("/nothing"), OpenMode::Read).unwrap_err().raw_os_error() == Some(24)
-        {
-        }
-        taken_back += 1;
-        for bytes in &turn {
-            let outcome = try_append(&mut log, std::slice::from_ref(bytes)).unwrap().remove(0);
-            let (AppendOutcome::Appended { base_offset } | AppendOutcome::Duplicate { base_offset, .. }) = outcome
-            else {
-                panic!("max {files_max}, call {nth}, {times} times: {outcome:?}");
-            };
-            let bases: Vec<_> = read_all(&log.reader()).unwrap().iter().map(|batch| batch.base).collect();
-            assert!(
-                bases.contains(&base_offset.0),
-                "max {files_max}, call {nth}, {times} times: {base_offset} of {bases:?}"
-            );
-        }
-    }
-    assert!(taken_back > 0);
 }
 
 /// A flipped bit in the last offset of a batch hides no other batch. It once hid all batches up to the next index

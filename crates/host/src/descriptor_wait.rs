@@ -1,0 +1,59 @@
+//! Lets a change that must not stop halfway wait for file descriptors, while the process or the system has none left.
+
+use std::cell::Cell;
+use std::io;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::time::Duration;
+
+use rustix::io::Errno;
+
+/// The time between two attempts to get a descriptor.
+pub(crate) const PAUSE: Duration = Duration::from_millis(20);
+/// The number of attempts, ten minutes' worth. The waiting thread may itself hold the descriptors that are lacking.
+const ATTEMPTS_MAX: u32 = 30_000;
+
+/// The number of threads that wait now.
+static WAITING: AtomicUsize = AtomicUsize::new(0);
+
+thread_local! {
+    /// `true` while this thread is in [`awaiting_descriptors`].
+    static MAY_WAIT: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs `change`. Where it opens, lists or syncs through a [`crate::Disk`], a lack of descriptors blocks the thread
+/// like a disk that hangs, and is an error only after ten minutes.
+pub fn awaiting_descriptors<T>(change: impl FnOnce() -> T) -> T {
+    let outer = MAY_WAIT.replace(true);
+    let result = change();
+    MAY_WAIT.set(outer);
+    result
+}
+
+/// Returns whether any thread waits for a descriptor now.
+pub fn is_descriptor_awaited() -> bool {
+    WAITING.load(Relaxed) > 0
+}
+
+/// Returns whether `error` means that the process or the system has as many files open as allowed.
+pub fn is_out_of_descriptors(error: &io::Error) -> bool {
+    matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
+}
+
+/// Makes `call`, which needs a descriptor. If this thread may wait for one, it repeats the call after each `pause`.
+#[expect(clippy::disallowed_methods, reason = "no event tells that a descriptor is free")]
+pub(crate) fn with_descriptor<T>(pause: Duration, call: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    let is_lacking = |result: &io::Result<T>| result.as_ref().is_err_and(is_out_of_descriptors);
+    let first = call();
+    if !is_lacking(&first) || !MAY_WAIT.get() {
+        return first;
+    }
+    tracing::warn!("no file descriptor is left, and a write waits for one; check the limit of open files");
+    WAITING.fetch_add(1, Relaxed);
+    let mut attempts = (0..ATTEMPTS_MAX).map(|_| {
+        std::thread::sleep(pause);
+        call()
+    });
+    let last = attempts.find(|result| !is_lacking(result)).unwrap_or(first);
+    WAITING.fetch_sub(1, Relaxed);
+    last
+}
