@@ -219,6 +219,9 @@ impl Drop for KafkaNode {
             let log = fs::read_to_string(self.home.path().join("log")).unwrap_or_default();
             let last: Vec<&str> = log.lines().rev().take(40).collect();
             eprintln!("--- log of Apache Kafka's node, the last line first:\n{}\n---", last.join("\n"));
+            let is_trouble = |line: &&str| line.contains("ERROR") || line.contains("Exception");
+            let troubles: Vec<&str> = log.lines().rev().filter(is_trouble).take(8).collect();
+            eprintln!("--- its errors, the last one first:\n{}\n---", troubles.join("\n"));
             self.home.disable_cleanup(keeps());
         }
     }

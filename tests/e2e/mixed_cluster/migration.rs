@@ -155,7 +155,9 @@ impl Clients {
     /// Waits until all replicas are in sync and each client has done more work.
     #[track_caller]
     fn go_on(&self, nodes: &Nodes) {
-        self.topics().into_iter().for_each(|topic| nodes.until_in_sync(topic));
+        for topic in self.topics() {
+            nodes.until_in_sync(topic);
+        }
         self.load.await_progress();
         self.transactions.1.await_progress();
         self.rows.1.await_progress();
