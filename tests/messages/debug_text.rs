@@ -29,15 +29,16 @@ pub fn ours(value: &impl Debug) -> String {
 
 /// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits them: newer
 /// fields of Kafka, and extensions of Ottla.
-const OUR_FIELDS: [&str; 17] = [
+const OUR_FIELDS: [&str; 18] = [
     ", log_epoch: -1",
     ", continued_broker_epoch: -1",
     ", include_status: false",
+    ", is_final: false",
     ", last_own_api_key: 0",
     ", status: NodeStatus { node_id: -1, is_starting: false, active_controller_id: -1, metadata_age_ms: 0, voters: [], \
      cordoned_brokers: [], former_brokers: [], offline_replicas: 0, overridden_settings: [], \
      exempts_adding_replicas: false, clock_jump_ms: 0, clock_ahead_ms: 0, losses: [], quorum_epoch: 0, \
-     hung_log_dirs: [], listener_mistakes: [], topic_count: 0, stalled_disks: [] }",
+     hung_log_dirs: [], listener_mistakes: [], topic_count: 0, stalled_disks: [], stray_logs: 0 }",
     ", clock_ms: -9223372036854775808",
     ", majority_clock_ms: -9223372036854775808, later_clock_ms: -9223372036854775808",
     ", ack_when_committed: true",

@@ -1,9 +1,10 @@
 //! Chooses the lane in which a request is served, so that no client waits for another one's disk or search (ADR 22).
 //!
-//! A connection stays on its common event loop, except for three kinds of requests, which move it to a side loop:
+//! A connection stays on its common event loop, except for four kinds of requests, which move it to a side loop:
 //! - Fetch requests of a console's users, which may read a whole topic as fast as the node can send it.
 //! - Produce requests of a bulk producer, while the node also has small producers.
 //! - Requests that would use a log in a slow log directory (`slow_dirs`).
+//! - Reports of stalled disks, which a controller must hear while its own disk stalls.
 
 mod slow_dirs;
 
@@ -62,8 +63,11 @@ pub(crate) fn choose(node: &Node, view: &View, connection: &Connection, rate: &P
     }
     let used = api.map_or(LogsUsed::None, LogsUsed::by);
     // The way from the background to another side loop leads over a common loop, which may have to start that one.
-    if used == LogsUsed::None || connection.lane == Lane::BACKGROUND {
+    if connection.lane == Lane::BACKGROUND {
         return Lane::COMMON;
+    }
+    if used == LogsUsed::None {
+        return if api == Some(ApiKey::REPORT_STALL) { Lane::NEVER_BLOCKED } else { Lane::COMMON };
     }
     let is_any_slow = node.partitions.log_dirs.all().iter().any(|dir| dir.is_slow());
     let slow = is_any_slow.then(|| beside_slow_dir(node, view, rate, used, frame)).flatten();
@@ -76,8 +80,8 @@ pub(crate) fn choose(node: &Node, view: &View, connection: &Connection, rate: &P
 /// Returns the lane in which a connection waits for its next request, after one in `lane` that was no Produce request.
 #[inline]
 pub(crate) fn after_response(lane: Lane) -> Lane {
-    // A search goes on fetching. But the next heartbeat of a member must not wait on a side loop for other writes.
-    if lane == Lane::BACKGROUND { lane } else { Lane::COMMON }
+    // Searches and reports go on. But the next heartbeat of a member must not wait on a side loop for other writes.
+    if lane == Lane::BACKGROUND || lane == Lane::NEVER_BLOCKED { lane } else { Lane::COMMON }
 }
 
 /// Returns the traffic that a request belongs to while a log directory is slow; `None` if it uses no log there.

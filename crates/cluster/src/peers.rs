@@ -13,6 +13,7 @@ mod metadata_fetcher;
 mod quorum_health;
 mod raft_transport;
 pub mod replica_reports;
+mod stall_reports;
 mod thread;
 
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -45,6 +46,7 @@ pub use metadata_fetcher::MetadataFetcher;
 pub use raft_transport::PROTOCOL_VERSION;
 use raft_transport::RaftTransport;
 pub use replica_reports::{IsrChange, IsrChangeResults, IsrUpdateContext, ReplicaDirs};
+pub use stall_reports::StallReporter;
 
 /// The largest response that another node may send, in bytes.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;

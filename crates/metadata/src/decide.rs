@@ -112,6 +112,8 @@ pub enum MetadataOp {
     RegisterController(RegisterControllerRecord),
     /// Removes the registration of a controller.
     UnregisterController(UnregisterController),
+    /// Keeps a removed controller from joining again with the directory that has this id.
+    ShutOutController(record::Uuid),
     /// Permits a broker that has caught up to lead partitions.
     UnfenceBroker(UnfenceBroker),
     /// Fences a broker that has stopped or no longer sends heartbeats, so that it leads no partitions.
@@ -178,6 +180,8 @@ pub enum Reply {
     RegisterController,
     /// `true` if the controller was registered until now, `false` if there was no such registration.
     UnregisterController(bool),
+    /// Confirms that no node can join with the directory.
+    ShutOutController,
     /// Confirms that the broker is no longer fenced.
     UnfenceBroker,
     /// Confirms that the broker is fenced.
@@ -235,6 +239,7 @@ pub fn decide(
         MetadataOp::RegisterBroker(i) => Ok(brokers::register(image, defaults, i)?.map(Reply::RegisterBroker)),
         MetadataOp::RegisterController(i) => Ok(controllers::register(image, i).map(|()| Reply::RegisterController)),
         MetadataOp::UnregisterController(i) => Ok(controllers::unregister(image, i)?.map(Reply::UnregisterController)),
+        MetadataOp::ShutOutController(i) => Ok(controllers::shut_out(*i).map(|()| Reply::ShutOutController)),
         MetadataOp::UnfenceBroker(i) => {
             brokers::unfence(image, defaults, i).map(|decision| decision.map(|()| Reply::UnfenceBroker))
         }

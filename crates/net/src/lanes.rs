@@ -24,6 +24,8 @@ impl Lane {
     /// The lane whose event loops have a low priority. Threads inherit that, so a turn in this lane must start none,
     /// and its connections may move only to [`Lane::COMMON`].
     pub const BACKGROUND: Lane = Lane(u32::MAX);
+    /// The lane for requests that never block. A [`crate::Disconnector`] spares the connections that have moved here.
+    pub const NEVER_BLOCKED: Lane = Lane(u32::MAX - 1);
 }
 
 /// A handle by which other threads send messages to an event loop, read its counters, and join its thread.

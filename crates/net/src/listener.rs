@@ -23,11 +23,10 @@ use tokio::time::Instant;
 use crate::admission::connection_counts::{AcceptedConnection, ConnectionCounter};
 use crate::listener::congestion_control::CongestionControl;
 use crate::listener::event_loop_choice::EventLoopBalancer;
-use crate::socket::accepted::AcceptedSocket;
 use crate::{ConnectionLimits, Service};
 
 /// The number of connections that the kernel keeps until they are accepted.
-const BACKLOG: i32 = 1024;
+pub(crate) const BACKLOG: i32 = 1024;
 /// The pause after a failed accept. The usual cause, too few file descriptors, lasts a while, and retries would keep a
 /// core busy.
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
@@ -231,7 +230,7 @@ impl Acceptor {
             });
             return;
         }
-        permit.bind(AcceptedSocket::of(&stream, peer));
+        permit.bind(&stream);
         let (listener, tls) = (self.index, self.tls.clone());
         let connection = AcceptedConnection { stream, peer, listener, tls, permit, local_user: None };
         self.placement.borrow_mut().place(connection);

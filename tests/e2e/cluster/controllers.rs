@@ -3,9 +3,9 @@
 
 use serde_json::json;
 
-use super::{broker_ids, until};
+use super::{broker_ids, cluster_of, ended, until};
 use crate::cli::ottla;
-use crate::harness::{Broker, ottla_binary};
+use crate::harness::{Broker, ottla_binary, serve};
 use crate::tools::{output_of, run};
 
 /// The options of a node that is only a controller.
@@ -72,4 +72,18 @@ fn logs_wait_while_their_node_is_only_a_controller() {
     node.set_options(Vec::new());
     node.start_again();
     assert_eq!(output_of(&mut ottla(&node, &["consume", "kept"]), b""), b"a\nb\n");
+}
+
+#[test]
+fn a_removed_controller_joins_again_only_with_an_empty_directory() {
+    let nodes = cluster_of(2);
+    let options = [&CONTROLLER[..], &["--join", nodes[0].bootstrap(), "--set", "node.id=3"]].concat();
+    let mut controller = Broker::own(&options);
+    assert_eventually!(ended(&nodes[0], &["cluster", "--check"]).0 == Some(0), "the controller has no vote");
+    assert!(controller.stop().success());
+    assert_eventually!(ended(&nodes[0], &["cluster", "remove", "3"]).0 == Some(0), "the node is not removed");
+    let again = run(serve(&controller.data_dir(), &options).env("NO_COLOR", "1"), b"");
+    let said = String::from_utf8_lossy(&again.stderr);
+    assert!(!again.status.success() && said.contains("this node was removed"), "{said}");
+    let _new = Broker::own(&options);
 }

@@ -1,7 +1,7 @@
 //! Tests of nodes that run but can't do all their work, and of what probes, metrics and logs say about them.
 
 use kafka_protocol::messages::MetadataRequest;
-use rustix::process::Signal;
+use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 
 use super::failure_detection::ENDLESS_SESSION;
 use super::network::{Network, NetworkFault, address};
@@ -161,12 +161,61 @@ fn a_leader_whose_disk_hangs_steps_aside_and_frees_its_producers() {
     nodes.assert_equal_logs(&topic);
 }
 
+/// The writes block the only common event loop of each node, so no new connection reaches the active controller.
+#[test(needs_tools)]
+fn nobody_steps_aside_while_all_disks_hang() {
+    require_strace();
+    let nodes = Nodes::start_with(3, &[&ENDLESS_SESSION[..], &["--set", "num.network.threads=1"]].concat());
+    let topics = [[1, 2, 3], [2, 3, 1], [3, 1, 2]].map(|replicas| {
+        let topic = unique("all");
+        Connection::open(nodes.node(replicas[0])).create_topic_on(&topic, &replicas, &[]);
+        nodes.ottla(&["produce", &topic], "before\n");
+        (replicas[0], topic)
+    });
+    let held = topics.each_ref().map(|(id, topic)| (Connection::open(nodes.node(*id)), hang(nodes.node(*id), topic)));
+    let send = |((mut producer, tracer), (_, topic)): ((Connection, Tracer), &(i32, String))| {
+        producer.send(&framed(PRODUCE, 1, &produce_request(topic, 0, one_record()))).unwrap();
+        (producer, tracer)
+    };
+    let held: Vec<_> = held.into_iter().zip(&topics).map(send).collect();
+    (1..=3).for_each(|id| assert_logged(nodes.node(id), &[&format!("of node {id} hangs")]));
+    held.into_iter().for_each(|(_, tracer)| drop(tracer.finish()));
+
+    topics.iter().for_each(|(_, topic)| drop(nodes.ottla(&["produce", topic], "after\n")));
+    let events = nodes.ottla(&["events"], "");
+    assert!(!events.contains("a disk of node") && !events.contains("now leads"), "{events}");
+}
+
+#[test]
+fn a_leader_without_descriptors_steps_aside_and_returns_when_it_has_some() {
+    let nodes = Nodes::start_with(3, &ENDLESS_SESSION);
+    let topic = unique("short");
+    let mut producer = Connection::open(nodes.node(2));
+    producer.create_topic_on(&topic, &[2, 3, 1], &[("segment.bytes", "1048576")]);
+    let large = || batch::encode(Identity::NONE, &[Record::of("x".repeat(600_000))]);
+    assert_eq!(producer.produce(&topic, 0, large()), Ok(0));
+    let pid = Pid::from_raw(nodes.node(2).pid().try_into().unwrap());
+    let before = prlimit(pid, Resource::Nofile, Rlimit { current: Some(0), ..getrlimit(Resource::Nofile) }).unwrap();
+    // The batch needs a new segment.
+    producer.send(&framed(PRODUCE, 1, &produce_request(&topic, 0, large()))).unwrap();
+    assert_logged(nodes.node(2), &["of node 2 stalls", "no file descriptor left"]);
+    assert_logged(nodes.node(1), &["node 3 now leads", &topic]);
+
+    prlimit(pid, Resource::Nofile, before).unwrap();
+    nodes.ottla(&["produce", &topic], &"x".repeat(600_000));
+    nodes.until_in_sync(&topic);
+    nodes.assert_equal_logs(&topic);
+}
+
 /// Starts three nodes in `network`, and returns them with a topic that has one record and is led by node 3.
 fn start_in(network: &Network) -> (Nodes, String) {
     let place = |id: i32| {
         let place = BrokerPlacement { network: Some(network.process(id)), ..BrokerPlacement::default() };
         let listeners = format!("listeners=PLAINTEXT://{}:9092", address(id as usize));
-        (place, ["--cluster", "--set", &listeners].map(str::to_owned).into())
+        (
+            place,
+            ["--cluster", "--set", &listeners, "--set", &format!("broker.rack=rack-{id}")].map(str::to_owned).into(),
+        )
     };
     let (nodes, topic) = (Nodes::start_at(3, place), unique("cut"));
     Connection::open(nodes.node(3)).create_topic_on(&topic, &[3, 1, 2], &[]);
@@ -185,8 +234,12 @@ fn a_leader_that_is_cut_off_sends_its_clients_away_and_keeps_its_only_replicas()
         let ((nodes, topic), alone) = (start_in(network), unique("alone"));
         let node = nodes.node(3);
         Connection::open(node).create_topic_on(&alone, &[3], &[]);
+        let followed = unique("followed");
+        Connection::open(nodes.node(1)).create_topic_on(&followed, &[1, 2, 3], &[]);
+        assert_eventually!(fetch_error(node, &followed) == "None", "the follower serves nobody");
         network.cut(3, NetworkFault::Alone);
         assert_eventually!(fetch_error(node, &topic) == "NotLeaderOrFollower", "the consumer stays");
+        assert_eventually!(fetch_error(node, &followed) == "NotLeaderOrFollower", "the follower's consumer stays");
         assert_eq!([&topic, &alone].map(|name| Nodes::partitions_at(node, name)[0].leader), [-1, 3]);
         let mut asker = Connection::open(node);
         asker.call(12, &MetadataRequest::default());

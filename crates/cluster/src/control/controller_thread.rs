@@ -132,7 +132,7 @@ impl ControllerThread {
             let _guard =
                 ThreadExitFlagGuard { metrics: Arc::clone(&driver.metrics), flag: |metrics| &metrics.control_ended };
             let (waiting, next_ticket, has_more, has_failed) = (HashMap::new(), 0, false, false);
-            ControllerLoop {
+            let controller = ControllerLoop {
                 driver,
                 hosting,
                 waiting,
@@ -142,8 +142,9 @@ impl ControllerThread {
                 balancer,
                 has_more,
                 has_failed,
-            }
-            .run(&received);
+            };
+            // A write to the metadata log that fails ends the controller.
+            host::awaiting_descriptors(|| controller.run(&received));
         })?;
         Ok((control, ControllerThread { orders, thread }))
     }
@@ -308,7 +309,7 @@ impl ControllerLoop {
             }
             ControllerCommand::Delivery(report) => self.report(report),
             ControllerCommand::Probed(node, probe) => self.driver.controller.probed(node, probe, now),
-            ControllerCommand::Stalled(report) => self.driver.controller.stalled(report, now),
+            ControllerCommand::Stalled(report) => self.driver.controller.stalled(report),
             ControllerCommand::Greeted => self.driver.controller.quorum_mut().send_heartbeats(),
             ControllerCommand::Met(roster) => self.driver.controller.quorum_mut().meet(&roster),
             ControllerCommand::Resign => self.resign(),

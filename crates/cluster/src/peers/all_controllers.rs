@@ -1,19 +1,14 @@
-//! Requests to controllers whether they are active or not: reports of stalled disks, and questions for events.
-//!
-//! Both are rare, so each request has a connection of its own.
+//! Requests to controllers whether they are active or not. They are rare, so each has a connection of its own.
 
 use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
-use controller::StallReport;
-use metadata::features::EVENTS_AND_STALLS;
 use metadata::records::RegisterControllerRecord;
 use metadata::{Endpoint, Image};
 use net::outgoing::{Address, Connection, ResponseFrame};
 use record::BrokerId;
 use tokio::time::timeout;
-use wire::messages::report_stall::ReportStallRequest;
 use wire::{Message, Request};
 
 use super::Peers;
@@ -43,24 +38,6 @@ impl Peers {
         listening.filter(|known| known.controller_id != self.0.node && may_vote(known.controller_id)).cloned().collect()
     }
 
-    /// Sends `report` on the disk with `path` to all controllers that take it. Doesn't wait, and does nothing on a node
-    /// without other nodes.
-    pub fn report_stall(&self, report: StallReport, path: &str, image: &Image) {
-        let Some(running) = self.0.running.get() else { return };
-        self.control().stalled(report);
-        let StallReport { broker, level, has_lease } = report;
-        for controller in self.other_controllers(image) {
-            if image.has_controller_of_level(controller.controller_id, EVENTS_AND_STALLS) {
-                let (peers, path) = (self.clone(), path.to_owned());
-                running.runtime.spawn(async move {
-                    let request =
-                        ReportStallRequest { broker_id: broker.0, level: level as i8, has_lease, path: &path };
-                    drop(peers.call_controller(&controller, &request).await);
-                });
-            }
-        }
-    }
-
     /// Sends a request that only Ottla has to `controller`.
     ///
     /// # Errors
@@ -70,14 +47,17 @@ impl Peers {
         controller: &RegisterControllerRecord,
         request: &Q,
     ) -> Result<ResponseFrame, NoAnswer> {
-        let named = controller.end_points.iter().find(|endpoint| endpoint.listener == self.0.listener);
-        let Endpoint { host, port, .. } =
-            named.or(controller.end_points.first()).ok_or(NoAnswer::because("it has no listener"))?;
-        let address = Address { host: host.to_string(), port: *port };
+        let address = self.address_of(controller).ok_or(NoAnswer::because("it has no listener"))?;
         let call = async {
             let connection = Connection::open(&address, &self.0.connect).await.map_err(NoAnswer::because)?;
             connection.call_unlisted(request).await.map_err(NoAnswer::because)
         };
         timeout(PATIENCE, call).await.map_err(|_| NoAnswer(format!("no answer from {address} within {PATIENCE:?}")))?
+    }
+
+    pub(super) fn address_of(&self, controller: &RegisterControllerRecord) -> Option<Address> {
+        let named = controller.end_points.iter().find(|endpoint| endpoint.listener == self.0.listener);
+        let Endpoint { host, port, .. } = named.or(controller.end_points.first())?;
+        Some(Address { host: host.to_string(), port: *port })
     }
 }

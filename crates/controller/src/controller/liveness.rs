@@ -37,7 +37,7 @@ impl Controller {
         }
         // Missed ticks aren't made up for: a burst of them would end the election timeout at once.
         self.next_tick = now.monotonic + TICK;
-        self.detector.stalled.expire(now.monotonic);
+        self.detector.stalled.tick();
         self.tick();
         true
     }
@@ -73,8 +73,8 @@ impl Controller {
     }
 
     /// Takes a broker's report that one of its disks stalls. [`Controller::work`] must follow.
-    pub fn stalled(&mut self, report: StallReport, now: CurrentTime) {
-        self.detector.stalled.reported(report, &self.quorum.image(), now.monotonic);
+    pub fn stalled(&mut self, report: StallReport) {
+        self.detector.stalled.reported(report, &self.quorum.image());
     }
 
     /// Tells the upkeep which brokers are in service.

@@ -12,7 +12,7 @@ use metadata::{Broker, Image};
 use record::BrokerId;
 
 use super::probe::ProbeResult;
-use super::stalls::StalledBrokers;
+use super::stalls::{StalledBrokers, are_many};
 
 /// The number of unanswered probes in a row from which on a node is not known to run.
 const DOUBT: u32 = 2;
@@ -72,15 +72,13 @@ impl FailureDetector {
         self.suspects_silent && unanswered >= SILENT && (unanswered >= SILENT_AMONG_MANY || !self.are_many_quiet(image))
     }
 
-    /// Returns whether several brokers have fallen silent or wait for their disks, and more than a third of those in
-    /// service. A disk that blocks an event loop silences its node, or keeps this one from hearing.
+    /// Returns whether many brokers have fallen silent or wait for their disks. A disk that blocks an event loop
+    /// silences its node, or keeps this one from hearing.
     fn are_many_quiet(&self, image: &Image) -> bool {
-        let serving = || image.brokers().filter(|broker| !broker.fenced);
         let is_quiet = |id| {
             matches!(self.nodes.get(&id), Some(NodeLiveness::Silent | NodeLiveness::Trusted { unanswered: QUIET.. }))
         };
-        let quiet = serving().filter(|broker| is_quiet(broker.id) || self.stalled.has_reported(broker.id)).count();
-        quiet > 1 && 3 * quiet > serving().count()
+        are_many(image, |id| is_quiet(id) || self.stalled.has_reported(id))
     }
 
     /// Takes another sign of life than the answer to a probe: a heartbeat, or a message of the quorum. If it comes from
@@ -160,7 +158,7 @@ mod tests {
         for (slow, expected) in [(2, SILENT), (1, SILENT_AMONG_MANY)] {
             let mut detector = FailureDetector::new(true);
             let report = StallReport { broker: BrokerId(slow), level: StallLevel::Slow, has_lease: true };
-            detector.stalled.reported(report, &image, now);
+            detector.stalled.reported(report, &image);
             detector.probed(silent, ProbeResult::Answered, &image, now);
             let probes = (1..=SILENT_AMONG_MANY).find(|_| {
                 detector.probed(silent, ProbeResult::Unanswered, &image, now);

@@ -4,13 +4,13 @@
 //! if most others do clearly better: where all disks are slow, another leader would be no faster.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use metadata::Image;
 use record::BrokerId;
 
-/// The time for which a report holds. A broker repeats it several times meanwhile.
-const HOLDS_FOR: Duration = Duration::from_secs(3);
+/// The number of the controller's ticks for which a report holds: 3 s. A broker repeats it several times meanwhile.
+/// Ticks are counted, because newer reports wait unread while the controller is stalled itself.
+const HOLDS_FOR: u32 = 30;
 
 /// The state of a disk that doesn't work as it should. The numbers are those of the request ReportStall.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,7 +41,8 @@ pub(crate) struct StalledBrokers(BTreeMap<BrokerId, Stalled>);
 #[derive(Debug, Clone, Copy)]
 struct Stalled {
     report: StallReport,
-    at: Duration,
+    /// The number of ticks since the report has arrived.
+    age: u32,
     steps_aside: bool,
 }
 
@@ -53,27 +54,26 @@ impl StallLevel {
 }
 
 impl StalledBrokers {
-    /// Takes a report that has arrived at the time `now`.
-    pub(crate) fn reported(&mut self, report: StallReport, image: &Image, now: Duration) {
+    /// Takes a report.
+    pub(crate) fn reported(&mut self, report: StallReport, image: &Image) {
         if image.broker(report.broker).is_some() {
             // Once aside it stays so, or its leaderships would swing with the disks of the others.
             let stands_out = self.steps_aside(report.broker) || !self.are_many_alike(report, image);
             let steps_aside = report.level >= StallLevel::Stalling && stands_out;
-            self.0.insert(report.broker, Stalled { report, at: now, steps_aside });
+            self.0.insert(report.broker, Stalled { report, age: 0, steps_aside });
         }
     }
 
-    /// Returns whether several brokers are almost as bad as that of `report`, and over a third of those in service.
+    /// Returns whether many brokers are almost as bad as that of `report`.
     fn are_many_alike(&self, report: StallReport, image: &Image) -> bool {
-        let serving = || image.brokers().filter(|broker| !broker.fenced);
         let is_alike = |id| self.0.get(&id).is_some_and(|other| other.report.level as i8 + 1 >= report.level as i8);
-        let alike = serving().filter(|broker| broker.id == report.broker || is_alike(broker.id)).count();
-        alike > 1 && 3 * alike > serving().count()
+        are_many(image, |id| id == report.broker || is_alike(id))
     }
 
-    /// Forgets the reports that their brokers have not repeated.
-    pub(crate) fn expire(&mut self, now: Duration) {
-        self.0.retain(|_, stalled| now < stalled.at + HOLDS_FOR);
+    /// Takes a tick, and forgets the reports that their brokers have not repeated.
+    pub(crate) fn tick(&mut self) {
+        self.0.values_mut().for_each(|stalled| stalled.age += 1);
+        self.0.retain(|_, stalled| stalled.age < HOLDS_FOR);
     }
 
     /// Returns whether a disk of `broker` is slow or worse.
@@ -90,6 +90,13 @@ impl StalledBrokers {
     pub(crate) fn replaceable(&self) -> Vec<BrokerId> {
         self.0.iter().filter(|(_, one)| one.steps_aside && !one.report.has_lease).map(|(id, _)| *id).collect()
     }
+}
+
+/// Returns whether several brokers in service are affected, and more than a third of them.
+pub(super) fn are_many(image: &Image, is_affected: impl Fn(BrokerId) -> bool) -> bool {
+    let serving = || image.brokers().filter(|broker| !broker.fenced);
+    let affected = serving().filter(|broker| is_affected(broker.id)).count();
+    affected > 1 && 3 * affected > serving().count()
 }
 
 #[cfg(test)]
@@ -120,10 +127,10 @@ mod tests {
         ] {
             let mut stalled = StalledBrokers::default();
             for &(id, level) in reports {
-                stalled.reported(StallReport { broker: BrokerId(id), level, has_lease: false }, &image, Duration::ZERO);
+                stalled.reported(StallReport { broker: BrokerId(id), level, has_lease: false }, &image);
             }
             assert_eq!(stalled.replaceable().iter().map(|id| id.0).collect::<Vec<_>>(), expected, "{reports:?}");
-            stalled.expire(HOLDS_FOR);
+            (0..HOLDS_FOR).for_each(|_| stalled.tick());
             assert_eq!(stalled.replaceable(), []);
         }
     }
@@ -132,7 +139,7 @@ mod tests {
     fn nobody_takes_over_from_a_broker_with_a_lease() {
         let (mut stalled, broker) = (StalledBrokers::default(), BrokerId(1));
         let report = StallReport { broker, level: Hung, has_lease: true };
-        stalled.reported(report, &three_brokers(), Duration::ZERO);
+        stalled.reported(report, &three_brokers());
         assert!(stalled.steps_aside(broker) && stalled.replaceable().is_empty());
     }
 }

@@ -72,7 +72,7 @@ pub struct HighestSchemaIdRecord {
     pub schema_id: i32,
 }
 
-/// The log directories of a broker that was removed after it had stopped. No node may join with one of them.
+/// The data directories of a node that was removed after it had stopped. No node may join with one of them.
 #[derive(Debug, Clone, PartialEq, Eq, Message)]
 pub struct RemovedLogDirsRecord {
     /// The `directory.id` of each directory. Those of earlier records stay removed.

@@ -175,12 +175,19 @@ impl ConnectionCounts {
 
 impl ConnectionPermit {
     /// Names the socket of the connection, so that [`ConnectionCounter::disconnect_all`] ends it.
-    pub fn bind(&mut self, socket: AcceptedSocket) {
-        self.connections.counts().sockets.insert(socket);
-        self.socket = Some(socket);
+    pub fn bind(&mut self, stream: &TcpStream) {
+        self.socket = AcceptedSocket::of(stream);
+        self.connections.counts().sockets.extend(self.socket);
     }
 
-    /// Returns the socket of the connection; `None` for a connection from this process.
+    /// Undoes [`ConnectionPermit::bind`].
+    pub fn unbind(&mut self) {
+        if let Some(socket) = self.socket.take() {
+            self.connections.counts().sockets.remove(&socket);
+        }
+    }
+
+    /// Returns the socket that is bound.
     pub fn socket(&self) -> Option<AcceptedSocket> {
         self.socket
     }
@@ -207,11 +214,8 @@ impl ConnectionPermit {
 
 impl Drop for ConnectionPermit {
     fn drop(&mut self) {
-        let mut counts = self.connections.counts();
-        counts.remove(self.ip, self.listener);
-        if let Some(socket) = &self.socket {
-            counts.sockets.remove(socket);
-        }
+        self.unbind();
+        self.connections.counts().remove(self.ip, self.listener);
     }
 }
 

@@ -54,6 +54,9 @@ impl<T: Send + 'static> MovingConnection<T> {
         };
         let inbox = Arc::clone(seat.as_ref().map_or(&home, Seat::inbox));
         self.placement = Placement { lane, home: Some(home), _seat: seat };
+        if lane == Lane::NEVER_BLOCKED {
+            self.permit.unbind();
+        }
         inbox.post(|messages| {
             messages.moved_sockets.extend(self.permit.socket());
             messages.moved.push(Box::new(self));

@@ -7,10 +7,8 @@ use std::sync::{Arc, Weak};
 
 use crate::admission::connection_counts::ConnectionCounter;
 use crate::lanes::SideLoops;
+use crate::listener::BACKLOG;
 use crate::loop_inbox::EventLoopInbox;
-
-/// The largest number of connections that one call takes from the backlog of a listener.
-const BACKLOG_MAX: usize = 1024;
 
 /// A handle with which any thread ends connections that listeners have accepted.
 #[derive(Debug)]
@@ -24,7 +22,7 @@ pub struct Disconnector {
 }
 
 impl Disconnector {
-    /// Ends all connections.
+    /// Ends all connections but those of [`crate::Lane::NEVER_BLOCKED`].
     pub fn end_all(&self) {
         self.connections.disconnect_all();
     }
@@ -35,7 +33,9 @@ impl Disconnector {
         let blocked: Vec<bool> = self.common.iter().chain(&side).map(|inbox| inbox.turn_away_if_blocked()).collect();
         if let Some(listeners) = self.listeners.upgrade().filter(|_| blocked[0]) {
             // The sockets don't block, so an empty backlog is an error.
-            listeners.iter().flat_map(|one| one.incoming().take(BACKLOG_MAX).map_while(Result::ok)).for_each(drop);
+            for listener in listeners.iter() {
+                listener.incoming().take(BACKLOG as usize).map_while(Result::ok).for_each(drop);
+            }
         }
     }
 }

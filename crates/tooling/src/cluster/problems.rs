@@ -13,6 +13,8 @@ use crate::formatting::plural;
 
 /// The number of metadata records that a node may lack before `ottla cluster` warns.
 const LAG_MAX: i64 = 1000;
+/// The remedy for writes that wait. They also do if the node has no file descriptor left.
+const OF_DISK: &str = "check the disk and the limit of open files; other replicas in sync take over by themselves";
 
 /// Returns the problems of `nodes`. `voters` is the number of controllers, 0 if unknown.
 pub fn of_nodes(nodes: &[NodeSummary], voters: usize) -> Vec<Finding> {
@@ -70,14 +72,21 @@ fn state(node: &NodeSummary) -> Option<Finding> {
     Some(Finding::warning(Node(id), text, remedy))
 }
 
-/// Returns the problems that a node reports of its disks and its listeners.
+/// Returns the problems that a node reports of its disks, its logs and its listeners.
 pub fn of_status(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let id = status.node;
     let hung = status.hung_log_dirs.iter().map(move |path| {
         let text = format!("the disk of node {id} with {path} hangs");
-        Finding::outage(Node(id), text, "check the disk; other replicas in sync take over by themselves")
+        Finding::outage(Node(id), text, OF_DISK)
     });
-    hung.chain(status.listener_mistakes.iter().map(move |mistake| {
+    let strays = (status.stray_logs > 0).then(|| {
+        let logs = plural(status.stray_logs as u64, "log");
+        let text = format!("node {id} has started with {logs} of topics that the cluster doesn't have");
+        let remedy = "the node's log names them, and `ottla doctor` there shows how to restore them; move away those \
+                      that nobody needs, and restart the node";
+        Finding::warning(Node(id), text, remedy)
+    });
+    hung.chain(strays).chain(status.listener_mistakes.iter().map(move |mistake| {
         Finding::warning(
             Node(id),
             format!("node {id} runs with {mistake}"),
@@ -93,7 +102,7 @@ pub fn of_stalled_disks(answers: &NodeStatuses) -> Vec<Finding> {
     let stalled = reported.filter(|disk| !disk.is_only_slow && !is_named(disk.node));
     let finding = |(id, path): (BrokerId, &String)| {
         let text = format!("the disk of node {id} with {path} stalls");
-        Finding::warning(Node(id), text, "check the disk; other replicas in sync take over by themselves")
+        Finding::warning(Node(id), text, OF_DISK)
     };
     BTreeMap::from_iter(stalled.map(|disk| (disk.node, &disk.path))).into_iter().map(finding).collect()
 }

@@ -122,6 +122,9 @@ pub struct NodeStatus<'a> {
     /// The disks of this node and of other brokers on which writes have waited lately.
     #[kafka(tag = 7)]
     pub stalled_disks: Array<'a, StatusStall<'a>>,
+    /// The number of logs that the node has found at its start, and whose topics the cluster metadata lacks.
+    #[kafka(tag = 8)]
+    pub stray_logs: i32,
 }
 
 /// The worst disk of a broker.

@@ -14,6 +14,9 @@ pub struct RemoveRaftVoterRequest<'a> {
     pub voter_id: i32,
     /// The id of the log directory in which the voter has its metadata log.
     pub voter_directory_id: Uuid,
+    /// An extension of Ottla: `true` if no node may join with that directory again.
+    #[kafka(tag = 20000)]
+    pub is_final: bool,
 }
 
 /// The result of removing a voter from the metadata quorum.

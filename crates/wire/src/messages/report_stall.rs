@@ -9,7 +9,7 @@ use crate::{ErrorCode, Message};
 pub struct ReportStallRequest<'a> {
     /// The id of the broker.
     pub broker_id: i32,
-    /// The state of the disk: 1 if it is slow, 2 if it stalls, and 3 if it hangs.
+    /// The state of the disk: 0 if it works well, 1 if it is slow, 2 if it stalls, and 3 if it hangs.
     pub level: i8,
     /// `true` if the broker may still acknowledge records without its followers.
     pub has_lease: bool,

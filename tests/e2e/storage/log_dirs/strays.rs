@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::{assert_filled, filled, other, partitions_in, two};
 use crate::admin::topic_recreation::delete_topic;
+use crate::cluster::ended;
 use crate::harness::{Broker, ottla_binary};
 use crate::raw::Connection;
 use crate::tools::{output_of, run};
@@ -59,6 +60,9 @@ fn an_older_metadata_log_deletes_nothing_and_every_log_can_be_restored() {
         let output = broker.stderr()[reported..].to_owned();
         assert!(output.contains("these logs belong to no partition") && output.contains(&late), "{output}");
         assert_eq!((strays(&other(&broker), &late).len(), partitions_in(&other(&broker), &late).len()), (2, 0));
+        let (code, said) = ended(&broker, &["cluster", "--check"]);
+        assert!(code == Some(1) && said.contains("node 1 has started with 2 logs of topics that"), "{said}");
+        assert_eventually!(ended(&broker, &["events"]).1.contains("keeps logs that it doesn't serve"), "no event");
         assert!(broker.stop().success());
     }
     // A newer backup is found and restored: the strays become partitions again.
@@ -67,6 +71,7 @@ fn an_older_metadata_log_deletes_nothing_and_every_log_can_be_restored() {
     broker.start_again();
     assert_filled(&mut Connection::open(&broker), &late, &[0, 1, 2, 3]);
     assert_eq!(strays(&other(&broker), &late), Vec::<String>::new());
+    assert!(!ended(&broker, &["cluster", "--check"]).1.contains("has started with"));
     assert!(broker.stop().success());
 
     // No newer backup exists: the operator follows the advice of `ottla doctor`.

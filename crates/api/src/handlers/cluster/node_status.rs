@@ -1,6 +1,8 @@
 //! The status that only a node itself can report to operators: its contact with the quorum, its replicas that are
 //! offline, its lost records, its clock, its settings that are not in force, and the features that are off.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use cluster::peers::QuorumHealth;
 use config::OverriddenConfigValue;
 use host::{ClockDoubt, absolute};
@@ -123,6 +125,7 @@ pub fn status<'s>(
         losses: losses.iter().map(loss).collect(),
         quorum_epoch: health.state.status.epoch.0,
         topic_count: i32::try_from(view.image().topics().len()).unwrap_or(i32::MAX),
+        stray_logs: i32::try_from(node.metrics.stray_logs.load(Relaxed)).unwrap_or(i32::MAX),
         ..NodeStatus::default()
     }
 }

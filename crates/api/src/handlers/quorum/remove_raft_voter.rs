@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cluster::control::ControllerCommandError;
-use metadata::Voter;
+use metadata::{MetadataOp, Voter};
 use net::Outbox;
 use quorum::{MemberId, MembershipChange};
 use wire::ErrorCode;
@@ -33,9 +33,10 @@ pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mu
         Ok(voter.member.clone())
     });
     let is_registered = call.view.image().broker(record::BrokerId(request.voter_id)).is_some();
+    let is_final = request.is_final;
     HandlerResult::later(async move {
         let refused = match voter {
-            Ok(voter) => remove(&node, voter, is_registered).await.err().map(|error| voter_changes::failed(&error)),
+            Ok(voter) => remove(&node, voter, is_registered, is_final).await.err().as_ref().map(voter_changes::failed),
             Err(refused) => Some(refused),
         };
         move |outbox: &mut Outbox| {
@@ -46,10 +47,15 @@ pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mu
     })
 }
 
-async fn remove(node: &Node, voter: Voter, is_registered: bool) -> Result<(), ControllerCommandError> {
-    let change = match is_registered {
-        true => MembershipChange::Demote(Voter { kraft_versions: voter_changes::FOLLOWS, ..voter }),
-        false => MembershipChange::Remove(MemberId::from(&voter)),
-    };
-    node.cluster.control.change_members(change).await
+async fn remove(node: &Node, voter: Voter, is_registered: bool, is_final: bool) -> Result<(), ControllerCommandError> {
+    let control = &node.cluster.control;
+    if is_registered {
+        let follower = Voter { kraft_versions: voter_changes::FOLLOWS, ..voter };
+        return control.change_members(MembershipChange::Demote(follower)).await;
+    }
+    control.change_members(MembershipChange::Remove(MemberId::from(&voter))).await?;
+    if is_final {
+        control.ask(MetadataOp::ShutOutController(voter.directory)).await?;
+    }
+    Ok(())
 }

@@ -19,6 +19,7 @@ pub fn handle(call: &Call<'_>, request: ReportStallRequest<'_>, outbox: &mut Out
             call.node.cluster.stalled_disks.note(disk, call.node.clock.monotonic());
             ErrorCode::NONE
         }
+        None if request.level == 0 => ErrorCode::NONE,
         None => ErrorCode::INVALID_REQUEST,
     };
     call.respond(outbox, &ReportStallResponse { error_code });

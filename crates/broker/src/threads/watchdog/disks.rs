@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use api::node::Node;
+use cluster::peers::StallReporter;
 use cluster::stalled_disks::StalledDisk;
 use controller::{StallLevel, StallReport};
 use metadata::events::{Event, kind};
@@ -19,6 +20,7 @@ const METADATA_PATIENCE: Duration = Duration::from_secs(3);
 pub async fn watch(node: &Node) {
     let dirs = node.partitions.log_dirs.all();
     let (mut of_dirs, mut of_metadata) = (vec![StallHistory::default(); dirs.len()], StallHistory::default());
+    let mut reporter = StallReporter::new(node.cluster.peers.clone());
     loop {
         sleep(SAMPLE_INTERVAL).await;
         for (dir, history) in dirs.iter().zip(&mut of_dirs) {
@@ -28,12 +30,14 @@ pub async fn watch(node: &Node) {
         sample(node, &mut of_metadata, ("the metadata log in", &node.config.metadata_dir), is_waiting);
         let of_disks = of_dirs.iter().zip(dirs.iter().map(|dir| dir.path()));
         let of_disks = of_disks.chain([(&of_metadata, node.config.metadata_dir.as_path())]);
-        if let Some((level, path)) = of_disks.filter_map(|(history, path)| Some((history.level()?, path))).max() {
+        let worst = of_disks.filter_map(|(history, path)| Some((history.level()?, path))).max();
+        let stall = worst.map(|(level, path)| {
             let (broker, has_lease) = (node.config.node_id, node.cluster.peers.lease().is_held(&node.clock));
             let path = path.display().to_string();
-            node.cluster.peers.report_stall(StallReport { broker, level, has_lease }, &path, node.view().image());
-            node.cluster.stalled_disks.note(StalledDisk { broker, path, level }, node.clock.monotonic());
-        }
+            node.cluster.stalled_disks.note(StalledDisk { broker, path: path.clone(), level }, node.clock.monotonic());
+            (StallReport { broker, level, has_lease }, path)
+        });
+        reporter.report(&stall, node.view().image());
     }
 }
 
@@ -43,7 +47,10 @@ fn sample(node: &Node, history: &mut StallHistory, (name, path): (&str, &Path), 
     history.add(is_waiting);
     let event = |state: &str| {
         let text = format!("{name} {} of node {} {state}", path.display(), node.config.node_id);
-        let cause = format!("writes have waited for {} s of the last {WINDOW_SECONDS} s", history.waited_seconds());
+        let mut cause = format!("writes have waited for {} s of the last {WINDOW_SECONDS} s", history.waited_seconds());
+        if host::is_descriptor_awaited() {
+            cause += ", because the node has no file descriptor left";
+        }
         Event::new(kind::DISK, text, cause)
     };
     match history.level() {

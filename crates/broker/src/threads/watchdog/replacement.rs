@@ -8,6 +8,8 @@
 //! | refuses connections, so its process has ended | is served |
 //! | knows a later leader epoch | has another leader |
 //! | doesn't answer | may have another leader, on the other side of a divided network |
+//!
+//! Consumers also read from the followers in their rack. So a node with a rack asks its leaders in the same way.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -31,24 +33,25 @@ use wire::messages::offset_for_leader_epoch::{
 
 /// The pause before each round of questions.
 const PAUSE: Duration = Duration::from_millis(500);
-/// The time in which a follower must answer.
+/// The time in which a node must answer.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// The number of rounds in a row without an answer after which a follower counts as cut off.
+/// The number of rounds in a row without an answer after which a node counts as cut off.
 const SILENT_ROUNDS: u32 = 2;
 /// The time for which a write must have waited for its connection to count as held by the disk.
 const HELD: Duration = Duration::from_secs(2);
 
-/// The partitions that a follower is asked for: the index and the leader epoch of each, by topic.
+/// The partitions that a node is asked for: the index and the leader epoch of each, by topic.
 type Question = BTreeMap<Arc<str>, Vec<(i32, i32)>>;
 
-/// The partitions for which a follower knows a later leader epoch; `None` if it hasn't answered.
+/// The partitions for which a node knows a later leader epoch; `None` if it hasn't answered.
 type Answer = Option<HashSet<(String, i32)>>;
 
-/// A partition that this node leads as far as it knows, beside other replicas in sync.
-struct LedPartition {
+/// A partition for which this node may have clients.
+struct ServedPartition {
     topic: Arc<str>,
     partition: Arc<Partition>,
-    followers: Vec<BrokerId>,
+    /// The nodes to ask: the followers in sync, or the leader.
+    witnesses: Vec<BrokerId>,
 }
 
 /// The facts that this node has learned since it lost its lease.
@@ -61,7 +64,7 @@ struct Inquiry {
     has_disconnected: bool,
 }
 
-/// Asks the followers whenever the node has no lease, for ever.
+/// Asks the other replicas whenever this node has no lease, for ever.
 pub async fn watch(node: &Node, clients: &Disconnector) {
     let lease = node.cluster.peers.lease();
     loop {
@@ -80,14 +83,14 @@ impl Inquiry {
     async fn run(&mut self, node: &Node, clients: &Disconnector) {
         loop {
             sleep(PAUSE).await;
-            let led = led_partitions(&node.view());
-            let answers = ask_all(&node.partitions.to_brokers, &led).await;
+            let served = served_partitions(&node.view(), node.config.node_id);
+            let answers = ask_all(&node.partitions.to_brokers, &served).await;
             let rounds = |id: &BrokerId| self.silent_rounds.get(id).map_or(1, |before| before + 1);
             let silent = answers.iter().filter(|(_, answer)| answer.is_none());
             self.silent_rounds = silent.map(|(id, _)| (*id, rounds(id))).collect();
             let mut events: BTreeMap<String, Event> = BTreeMap::new();
             let (mut given_up, mut is_held) = (Vec::new(), false);
-            for one in led {
+            for one in served {
                 let Some(cause) = self.cause(&one, &answers) else { continue };
                 if !one.partition.may_be_replaced() {
                     let text = format!("node {} sends away the clients of", node.config.node_id);
@@ -112,14 +115,14 @@ impl Inquiry {
     }
 
     /// Returns the reason why another node may lead a partition; `None` if none can.
-    fn cause(&self, led: &LedPartition, answers: &HashMap<BrokerId, Answer>) -> Option<String> {
-        let key = (led.topic.to_string(), led.partition.index().0);
+    fn cause(&self, served: &ServedPartition, answers: &HashMap<BrokerId, Answer>) -> Option<String> {
+        let key = (served.topic.to_string(), served.partition.index().0);
         let knows_later = |id: &&BrokerId| answers[*id].as_ref().is_some_and(|later| later.contains(&key));
-        if let Some(id) = led.followers.iter().find(knows_later) {
+        if let Some(id) = served.witnesses.iter().find(knows_later) {
             return Some(format!("node {id} knows of a later leader"));
         }
         let is_cut_off = |id: &&BrokerId| self.silent_rounds.get(*id).is_some_and(|rounds| *rounds >= SILENT_ROUNDS);
-        let id = led.followers.iter().find(is_cut_off)?;
+        let id = served.witnesses.iter().find(is_cut_off)?;
         Some(format!("it reaches neither an active controller nor node {id}, so another node may lead"))
     }
 
@@ -134,38 +137,47 @@ impl Inquiry {
     }
 }
 
-fn led_partitions(view: &View) -> Vec<LedPartition> {
-    let mut led = Vec::new();
+fn served_partitions(view: &View, own: BrokerId) -> Vec<ServedPartition> {
+    let has_rack = view.image().broker(own).is_some_and(|broker| broker.rack.is_some());
+    let mut served = Vec::new();
     for hosted in view.topics() {
         let Some(topic) = view.image().topic_by_id(hosted.id) else { continue };
-        for partition in hosted.open_partitions().filter(|partition| partition.is_led_here()) {
-            let in_sync = partition.followers().into_iter().filter(|follower| follower.is_in_sync);
-            let followers = in_sync.map(|follower| follower.follower).collect();
-            led.push(LedPartition { topic: Arc::clone(&topic.name), partition: Arc::clone(partition), followers });
+        for partition in hosted.open_partitions() {
+            let leader = topic.partition(partition.index()).and_then(|known| known.leader);
+            let witnesses = if partition.is_led_here() {
+                let in_sync = partition.followers().into_iter().filter(|follower| follower.is_in_sync);
+                in_sync.map(|follower| follower.follower).collect()
+            } else {
+                leader.filter(|id| has_rack && *id != own).into_iter().collect()
+            };
+            served.push(ServedPartition {
+                topic: Arc::clone(&topic.name),
+                partition: Arc::clone(partition),
+                witnesses,
+            });
         }
     }
-    led
+    served
 }
 
-async fn ask_all(route: &BrokerConnectOptions, led: &[LedPartition]) -> HashMap<BrokerId, Answer> {
+async fn ask_all(route: &BrokerConnectOptions, served: &[ServedPartition]) -> HashMap<BrokerId, Answer> {
     let mut questions: HashMap<BrokerId, Question> = HashMap::new();
-    for LedPartition { topic, partition, followers } in led {
-        for follower in followers {
-            let of_topic = questions.entry(*follower).or_default().entry(Arc::clone(topic)).or_default();
+    for ServedPartition { topic, partition, witnesses } in served {
+        for witness in witnesses {
+            let of_topic = questions.entry(*witness).or_default().entry(Arc::clone(topic)).or_default();
             of_topic.push((partition.index().0, partition.leader_epoch().0));
         }
     }
     let mut tasks = JoinSet::new();
-    for (follower, question) in questions {
+    for (witness, question) in questions {
         let route = route.clone();
-        tasks
-            .spawn(async move { (follower, timeout(PATIENCE, ask(&route, follower, &question)).await.ok().flatten()) });
+        tasks.spawn(async move { (witness, timeout(PATIENCE, ask(&route, witness, &question)).await.ok().flatten()) });
     }
     tasks.join_all().await.into_iter().collect()
 }
 
-async fn ask(route: &BrokerConnectOptions, follower: BrokerId, question: &Question) -> Answer {
-    let connection = match Connection::open(&route.address(follower)?, &route.link.connect).await {
+async fn ask(route: &BrokerConnectOptions, witness: BrokerId, question: &Question) -> Answer {
+    let connection = match Connection::open(&route.address(witness)?, &route.link.connect).await {
         Err(ConnectError::NobodyListens { .. }) => return Some(HashSet::new()),
         opened => opened.ok()?,
     };

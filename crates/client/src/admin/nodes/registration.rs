@@ -49,7 +49,21 @@ impl Admin {
     /// # Errors
     /// The quorum refused the change, or nobody responded.
     pub async fn remove_voter(&self, id: BrokerId, directory: Uuid) -> Result<(), RequestError> {
-        let request = RemoveRaftVoterRequest { cluster_id: None, voter_id: id.0, voter_directory_id: directory };
+        self.take_vote(id, directory, false).await
+    }
+
+    /// Removes a stopped node that is only a controller, like [`Admin::remove_voter`]. A cluster of Ottla then refuses
+    /// a node that returns with `directory`.
+    ///
+    /// # Errors
+    /// The quorum refused the change, or nobody responded.
+    pub async fn remove_controller(&self, id: BrokerId, directory: Uuid) -> Result<(), RequestError> {
+        self.take_vote(id, directory, true).await
+    }
+
+    async fn take_vote(&self, id: BrokerId, directory: Uuid, is_final: bool) -> Result<(), RequestError> {
+        let request =
+            RemoveRaftVoterRequest { cluster_id: None, voter_id: id.0, voter_directory_id: directory, is_final };
         let frame = self.client.call_any(&request).await?;
         let response = frame.read::<RemoveRaftVoterResponse<'_>>()?;
         if response.error_code == ErrorCode::VOTER_NOT_FOUND {

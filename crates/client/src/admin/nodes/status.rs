@@ -64,6 +64,8 @@ pub struct NodeStatus {
     pub topic_count: usize,
     /// The disks on which writes have waited lately. A node with a controller also knows those of other brokers.
     pub stalled_disks: Vec<StalledDisk>,
+    /// The number of logs that the node has found at its start, and whose topics the cluster metadata lacks.
+    pub stray_logs: usize,
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -159,6 +161,7 @@ impl NodeStatus {
             quorum_epoch: status.quorum_epoch,
             hung_log_dirs: status.hung_log_dirs.iter().map(str::to_owned).collect(),
             listener_mistakes: status.listener_mistakes.iter().map(str::to_owned).collect(),
+            stray_logs: usize::try_from(status.stray_logs).unwrap_or(0),
             topic_count: usize::try_from(status.topic_count).unwrap_or(0),
             stalled_disks: status.stalled_disks.iter().map(stalled).collect(),
         }

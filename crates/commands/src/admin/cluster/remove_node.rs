@@ -43,7 +43,7 @@ pub async fn run(
         // The node is only a controller.
         (None, Some(_)) if !answers.is_silent(id) => return Err(running()),
         (None, Some(voter)) => {
-            admin.remove_voter(id, voter.directory).await?;
+            admin.remove_controller(id, voter.directory).await?;
             return removed(id, output);
         }
         (None, None) => {

@@ -1,10 +1,12 @@
 //! Decides on the registrations of controllers (KIP-919), which tell other nodes their listeners and features. The
 //! quorum itself doesn't need them.
 
-use record::BrokerId;
+use record::{BrokerId, Uuid};
 
 use crate::decide::decision::ControllerDecision;
-use crate::records::{RegisterControllerRecord, UnregisterBrokerRecord, UnregisterControllerRecord};
+use crate::records::{
+    RegisterControllerRecord, RemovedLogDirsRecord, UnregisterBrokerRecord, UnregisterControllerRecord,
+};
 use crate::{Image, Refusal, metadata_version};
 
 /// A request to remove the registration of a controller that has left the cluster.
@@ -41,6 +43,11 @@ pub(crate) fn unregister(image: &Image, intent: &UnregisterController) -> Result
     let records =
         if is_known { vec![UnregisterControllerRecord { controller_id: intent.id }.into()] } else { Vec::new() };
     Ok(ControllerDecision { records, reply: is_known })
+}
+
+/// Keeps a removed controller from joining again with its `directory`.
+pub(crate) fn shut_out(directory: Uuid) -> ControllerDecision<()> {
+    ControllerDecision { records: vec![RemovedLogDirsRecord { log_dirs: vec![directory] }.into()], reply: () }
 }
 
 #[cfg(test)]
