@@ -67,7 +67,9 @@ pub(crate) fn choose(node: &Node, view: &View, connection: &Connection, rate: &P
         return Lane::COMMON;
     }
     if used == LogsUsed::None {
-        return if api == Some(ApiKey::REPORT_STALL) { Lane::NEVER_BLOCKED } else { Lane::COMMON };
+        let renews_login = matches!(api, Some(ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE));
+        let reports = api == Some(ApiKey::REPORT_STALL) || renews_login && connection.lane == Lane::NEVER_BLOCKED;
+        return if reports { Lane::NEVER_BLOCKED } else { Lane::COMMON };
     }
     let is_any_slow = node.partitions.log_dirs.all().iter().any(|dir| dir.is_slow());
     let slow = is_any_slow.then(|| beside_slow_dir(node, view, rate, used, frame)).flatten();

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 use std::io;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use rustix::io::Errno;
@@ -14,6 +14,8 @@ const ATTEMPTS_MAX: u32 = 30_000;
 
 /// The number of threads that wait now.
 static WAITING: AtomicUsize = AtomicUsize::new(0);
+/// `true` once the process is stopping.
+static HAS_GIVEN_UP: AtomicBool = AtomicBool::new(false);
 
 thread_local! {
     /// `true` while this thread is in [`awaiting_descriptors`].
@@ -23,10 +25,24 @@ thread_local! {
 /// Runs `change`. Where it opens, lists or syncs through a [`crate::Disk`], a lack of descriptors blocks the thread
 /// like a disk that hangs, and is an error only after ten minutes.
 pub fn awaiting_descriptors<T>(change: impl FnOnce() -> T) -> T {
-    let outer = MAY_WAIT.replace(true);
-    let result = change();
+    with_permission(true, change)
+}
+
+/// Runs `attempt`, in which a lack of descriptors is an error at once, for a caller that can free some.
+pub fn without_awaiting_descriptors<T>(attempt: impl FnOnce() -> T) -> T {
+    with_permission(false, attempt)
+}
+
+fn with_permission<T>(may_wait: bool, work: impl FnOnce() -> T) -> T {
+    let outer = MAY_WAIT.replace(may_wait);
+    let result = work();
     MAY_WAIT.set(outer);
     result
+}
+
+/// Ends all present and future waits of the process with their errors, so that it can stop.
+pub fn give_up_awaiting_descriptors() {
+    HAS_GIVEN_UP.store(true, Relaxed);
 }
 
 /// Returns whether any thread waits for a descriptor now.
@@ -49,7 +65,7 @@ pub(crate) fn with_descriptor<T>(pause: Duration, call: impl Fn() -> io::Result<
     }
     tracing::warn!("no file descriptor is left, and a write waits for one; check the limit of open files");
     WAITING.fetch_add(1, Relaxed);
-    let mut attempts = (0..ATTEMPTS_MAX).map(|_| {
+    let mut attempts = (0..ATTEMPTS_MAX).take_while(|_| !HAS_GIVEN_UP.load(Relaxed)).map(|_| {
         std::thread::sleep(pause);
         call()
     });

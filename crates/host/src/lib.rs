@@ -37,7 +37,10 @@ mod thread_priority;
 mod yielding;
 
 pub use clock::{Clock, ClockDoubt, ClockNote, ClusterTime, SimClock, coarse_monotonic_ms};
-pub use descriptor_wait::{awaiting_descriptors, is_descriptor_awaited, is_out_of_descriptors};
+pub use descriptor_wait::{
+    awaiting_descriptors, give_up_awaiting_descriptors, is_descriptor_awaited, is_out_of_descriptors,
+    without_awaiting_descriptors,
+};
 pub use direct_io::DirectFile;
 pub use disk::{DirLock, Disk, File, Filesystem, PageCacheMissCounter};
 pub use file_slice::FileSlice;

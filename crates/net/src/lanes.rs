@@ -98,7 +98,7 @@ impl SideLoops {
         if let Some(chosen) = emptiest.filter(|one| one.connections() == 0 || of_lane().count() >= *loops_per_lane) {
             return Ok(chosen.seat());
         }
-        let handle = match start(lane, format!("side-{}", loops.len()), self) {
+        let handle = match start(lane, name_of_next(lane, loops), self) {
             Ok(handle) => handle,
             Err(error) => return emptiest.map(SideLoop::seat).ok_or(error),
         };
@@ -122,6 +122,14 @@ impl SideLoops {
     fn lock(&self) -> MutexGuard<'_, Option<RunningSideLoops>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Returns the name of the thread for another loop of `lane`. Loops that never block are counted apart, because they
+/// run in every cluster, while each `side-N` tells of a slow disk, a bulk producer or a search.
+fn name_of_next(lane: Lane, loops: &[SideLoop]) -> String {
+    let never_blocks = |lane| lane == Lane::NEVER_BLOCKED;
+    let earlier = loops.iter().filter(|one| never_blocks(one.lane) == never_blocks(lane)).count();
+    format!("{}-{earlier}", if never_blocks(lane) { "reports" } else { "side" })
 }
 
 impl fmt::Debug for SideLoops {

@@ -86,4 +86,7 @@ fn a_removed_controller_joins_again_only_with_an_empty_directory() {
     let said = String::from_utf8_lossy(&again.stderr);
     assert!(!again.status.success() && said.contains("this node was removed"), "{said}");
     let _new = Broker::own(&options);
+    let events = || ended(&nodes[0], &["events"]).1;
+    assert_eventually!(events().matches("node 3 has registered as a controller").count() == 2, "{}", events());
+    assert!(events().contains("node 3 is removed"), "{}", events());
 }

@@ -127,6 +127,19 @@ fn the_check_finds_an_advertised_port_at_which_nobody_listens() {
     assert!(code == Some(1) && said.contains(&format!("can't be reached at {advertised}")), "{said}");
 }
 
+#[test]
+fn the_check_and_the_events_name_a_node_that_lacks_their_listener() {
+    let (inner, outer) = (unused_address(), unused_address());
+    let listeners = format!("listeners=PLAINTEXT://{inner},OUTER://{outer}");
+    let protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUTER:PLAINTEXT";
+    let _first = Broker::own(&["--set", &listeners, "--set", protocols]);
+    let _second = Broker::own(&["--join", &inner]);
+    let (code, said) = ended(&Broker::at(outer.clone()), &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains("node 2 has no listener with the name of this one"), "{said}");
+    let (code, said) = ended(&Broker::at(outer), &["events"]);
+    assert!(code != Some(0) && said.contains("the events of node 2 are unknown"), "{said}");
+}
+
 /// librdkafka gives up on a broker that lists no Metadata.
 #[test]
 fn a_node_that_waits_to_join_lists_its_apis_to_clients() {

@@ -1,6 +1,8 @@
 //! Tests of the broker's log: its levels change while the broker runs, as with
 //! `kafka-configs.sh --entity-type broker-loggers`, its lines can be JSON, and invalid connections cannot fill it.
 
+use std::io::Write;
+use std::process::Stdio;
 use std::time::Instant;
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -9,7 +11,7 @@ use kafka_protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRe
 use kafka_protocol::protocol::StrBytes;
 use serde_json::Value;
 
-use crate::harness::Broker;
+use crate::harness::{Broker, PATIENCE, lines_of, serve, unused_address};
 use crate::raw::{Connection, error_name};
 
 const BROKER_LOGGER: i8 = 8;
@@ -162,4 +164,23 @@ fn a_mistyped_level_is_reported_and_silences_nothing() {
     let broker = Broker::own(&["--log-level", "warning", "--set", "num.partitons=3"]);
     awaited_line(&broker, "`warning` is not a log level");
     awaited_line(&broker, "num.partitons");
+}
+
+#[test]
+fn a_node_serves_while_nobody_reads_its_stderr_and_writes_the_lines_later() {
+    let (home, address) = (tempfile::tempdir().unwrap(), unused_address());
+    let (unread, stderr) = std::io::pipe().unwrap();
+    let mut filler = stderr.try_clone().unwrap();
+    // More than a pipe holds.
+    std::thread::spawn(move || filler.write_all(&vec![b'\n'; 1 << 17]));
+    let mut node = serve(&home.path().join("data"), &["--listen", &address]);
+    let mut node = node.stdout(Stdio::piped()).stderr(stderr).spawn().unwrap();
+    let ready = lines_of(node.stdout.take().unwrap()).recv_timeout(PATIENCE);
+    let created = ready.map(|_| Connection::open(&Broker::at(address)).create_topic("unlogged", 1));
+    let lines = lines_of(unread);
+    let is_logged = created.is_ok()
+        && std::iter::from_fn(|| lines.recv_timeout(PATIENCE).ok()).any(|line| line.contains("unlogged"));
+    node.kill().unwrap();
+    node.wait().unwrap();
+    assert!(created.is_ok() && is_logged, "{created:?}");
 }

@@ -186,6 +186,45 @@ fn nobody_steps_aside_while_all_disks_hang() {
     assert!(!events.contains("a disk of node") && !events.contains("now leads"), "{events}");
 }
 
+/// Lets `node` open no further file or connection. Returns the function that ends this.
+fn take_descriptors(node: &Broker) -> impl FnOnce() + use<> {
+    let pid = Pid::from_raw(node.pid().try_into().unwrap());
+    let before = prlimit(pid, Resource::Nofile, Rlimit { current: Some(0), ..getrlimit(Resource::Nofile) }).unwrap();
+    move || assert!(prlimit(pid, Resource::Nofile, before).is_ok())
+}
+
+#[test]
+fn a_topic_that_is_deleted_while_a_replica_has_no_descriptors_can_be_undeleted() {
+    let nodes = Nodes::start_with(2, &ENDLESS_SESSION);
+    let (topic, mut connection) = (unique("kept"), Connection::open(nodes.node(2)));
+    connection.create_topic_on(&topic, &[2], &[]);
+    nodes.ottla(&["produce", &topic], "kept\n");
+    let give_back = take_descriptors(nodes.node(2));
+    let node = nodes.node(1);
+    std::thread::scope(|scope| {
+        scope.spawn(|| ended(node, &["topic", "delete", &topic]));
+        assert_logged(nodes.node(2), &["no file descriptor is left"]);
+        give_back();
+    });
+    assert_eventually!(ended(node, &["topic", "undelete", &topic]).0 == Some(0), "the log was not kept");
+    assert_eq!(nodes.ottla(&["consume", &topic], ""), "kept\n");
+}
+
+#[test]
+fn a_node_that_waits_for_descriptors_stops_on_a_signal() {
+    let mut node = Broker::own(&[]);
+    let mut producer = Connection::open(&node);
+    producer.create_topic_on("short", &[1], &[("segment.bytes", "1048576")]);
+    let large = || batch::encode(Identity::NONE, &[Record::of("x".repeat(600_000))]);
+    assert_eq!(producer.produce("short", 0, large()), Ok(0));
+    let _never = take_descriptors(&node);
+    producer.send(&framed(PRODUCE, 1, &produce_request("short", 0, large()))).unwrap();
+    assert_logged(&node, &["no file descriptor is left"]);
+    node.stop();
+    node.start_again();
+    assert_eq!(Connection::open(&node).produce("short", 0, large()), Ok(1));
+}
+
 #[test]
 fn a_leader_without_descriptors_steps_aside_and_returns_when_it_has_some() {
     let nodes = Nodes::start_with(3, &ENDLESS_SESSION);
@@ -194,14 +233,14 @@ fn a_leader_without_descriptors_steps_aside_and_returns_when_it_has_some() {
     producer.create_topic_on(&topic, &[2, 3, 1], &[("segment.bytes", "1048576")]);
     let large = || batch::encode(Identity::NONE, &[Record::of("x".repeat(600_000))]);
     assert_eq!(producer.produce(&topic, 0, large()), Ok(0));
-    let pid = Pid::from_raw(nodes.node(2).pid().try_into().unwrap());
-    let before = prlimit(pid, Resource::Nofile, Rlimit { current: Some(0), ..getrlimit(Resource::Nofile) }).unwrap();
+    let give_back = take_descriptors(nodes.node(2));
     // The batch needs a new segment.
     producer.send(&framed(PRODUCE, 1, &produce_request(&topic, 0, large()))).unwrap();
     assert_logged(nodes.node(2), &["of node 2 stalls", "no file descriptor left"]);
     assert_logged(nodes.node(1), &["node 3 now leads", &topic]);
+    assert!(producer.frame().is_none(), "the producer is sent away");
 
-    prlimit(pid, Resource::Nofile, before).unwrap();
+    give_back();
     nodes.ottla(&["produce", &topic], &"x".repeat(600_000));
     nodes.until_in_sync(&topic);
     nodes.assert_equal_logs(&topic);

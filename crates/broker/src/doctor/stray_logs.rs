@@ -1,6 +1,6 @@
 //! Lists stray logs, whose topics are missing from the cluster metadata, with advice how to restore them.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use config::Config;
 use host::Disk;
@@ -17,7 +17,14 @@ pub fn examine(disk: &Disk, config: &Config) -> Vec<DoctorFinding> {
     // An unreadable directory has a finding from `data_dirs.rs` already.
     let strays_of = |dir| strays(dir).into_iter().map(move |stray| (dir, stray));
     let strays: Vec<(&LogDir, LeftoverPartitionDir)> = dirs.iter().flat_map(strays_of).collect();
-    let mut findings: Vec<_> = strays.iter().take(SHOWN_MAX).map(|(dir, stray)| finding(&dirs, dir, stray)).collect();
+    let partitions = |topic: &str| {
+        let of_topic = strays.iter().filter(|(_, stray)| stray.topic() == topic);
+        of_topic.filter_map(|(_, stray)| stray.log_name().rsplit_once('-')?.1.parse::<u64>().ok()).max().unwrap_or(0)
+            + 1
+    };
+    let shown = strays.iter().take(SHOWN_MAX);
+    let mut findings: Vec<_> =
+        shown.map(|(dir, stray)| finding(&dirs, dir, stray, partitions(stray.topic()))).collect();
     if strays.len() > SHOWN_MAX {
         let text = format!("there are {} more stray logs", strays.len() - SHOWN_MAX);
         findings.push(DoctorFinding::warn(
@@ -34,7 +41,8 @@ fn strays(dir: &LogDir) -> Vec<LeftoverPartitionDir> {
     leftovers.into_iter().filter(|leftover| leftover.kind == LeftoverPartitionDirKind::Stray).collect()
 }
 
-fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverPartitionDir) -> DoctorFinding {
+/// Returns the finding for `stray`, whose topic had at least this number of `partitions`.
+fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverPartitionDir, partitions: u64) -> DoctorFinding {
     let (log, path) = (stray.log_name(), dir.path().join(&stray.name));
     let bytes = dir.leftover_bytes(stray).unwrap_or(0);
     let text = format!(
@@ -42,27 +50,30 @@ fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverPartitionDir) -> Docto
         path.display()
     );
     let existing = dirs.iter().find(|dir| dir.has(log).unwrap_or(false)).map(|dir| dir.path().join(log));
-    DoctorFinding::warn("strays", text, advice(stray, &path, &dir.path().join(log), existing))
+    let advice = match existing {
+        Some(existing) => replacement(&path, dir.path(), log, &existing),
+        None => format!(
+            "if you have a backup of cluster-metadata/ with the topic, restore the backup, and the next start restores the log. \
+             Otherwise create the topic as it was, with its configs, the same nodes for each partition, and at least \
+             {partitions} partitions (`ottla topic create {} --partitions {partitions}`), and run this command again. If you \
+             do not need the log, delete its directory",
+            stray.topic()
+        ),
+    };
+    DoctorFinding::warn("strays", text, advice)
 }
 
-/// Returns the advice how to restore the stray log at `path`, whose topic is missing from the cluster metadata, as the
-/// log at `place`. `existing` is the path of the present log of the same name, if the topic was created again.
-fn advice(stray: &LeftoverPartitionDir, path: &Path, place: &Path, existing: Option<PathBuf>) -> String {
-    let Some(existing) = existing else {
-        let partition = stray.log_name().rsplit_once('-').map_or("0", |(_, partition)| partition);
-        let partitions = partition.parse::<u64>().unwrap_or(0) + 1;
-        return format!(
-            "if you have a backup of cluster-metadata/ with the topic, restore the backup, and the next start restores the log. \
-             Otherwise create the topic with at least {partitions} partitions (`ottla topic create {} --partitions {partitions}`) \
-             and run this command again. If you do not need the log, delete its directory",
-            stray.topic()
-        );
-    };
+/// Returns the steps that make the stray at `path` the `log` in `dir`, instead of the `existing` one of a topic that was
+/// created again. A node that runs meanwhile would lead with its empty log. Without the mark of a clean stop, the next
+/// leader is chosen by a comparison of the logs, and gets an epoch above theirs.
+fn replacement(path: &Path, dir: &Path, log: &str, existing: &Path) -> String {
     format!(
-        "stop the broker, then: mv {existing} {existing}.replaced && mv {path} {place} && rm {place}/partition.metadata*",
-        existing = quoted(&existing),
+        "stop all nodes, and start none before each has had these steps: mv {existing} {existing}.replaced && \
+         mv {path} {place} && rm -f {place}/partition.metadata* {mark}",
+        existing = quoted(existing),
         path = quoted(path),
-        place = quoted(place),
+        place = quoted(&dir.join(log)),
+        mark = quoted(&dir.join(".kafka_cleanshutdown")),
     )
 }
 

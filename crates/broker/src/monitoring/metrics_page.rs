@@ -250,7 +250,7 @@ const LOOP_COUNTERS: [LoopCounter; 13] = [
 
 fn loops(text: &mut PrometheusText, observers: &LoopObservers) {
     let common = observers.common().iter().cloned().enumerate().map(|(index, one)| (index.to_string(), one));
-    let side = observers.side().into_iter().enumerate().map(|(index, one)| (format!("side-{index}"), one));
+    let side = observers.side().into_iter().map(|one| (one.name().to_owned(), one));
     let loops: Vec<(String, EventLoopObserver)> = common.chain(side).collect();
     text.metric("ottla_loop_connections", Gauge, "Number of open connections.");
     loops.iter().for_each(|(name, one)| text.series(&[("loop", name)], one.stats().connections()));

@@ -182,7 +182,8 @@ impl MetadataApplier {
             }
         }
         // Before the new logs open: a topic that was created again uses the directory names of the deleted one.
-        self.hosting.retire(&view, &image, self.clock.monotonic());
+        // Nothing would repeat it, so that a log would be neither kept for an undelete nor removed.
+        host::awaiting_descriptors(|| self.hosting.retire(&view, &image, self.clock.monotonic()));
         let opened = self.hosting.open(&view, &image);
         let next = view.next(Arc::clone(&image), opened);
         self.integrity.after_opening(&next);

@@ -82,7 +82,8 @@ impl Admin {
         patience: Duration,
     ) -> Result<ClusterEvents, RequestError> {
         let mut tasks = JoinSet::new();
-        for RegisteredBroker { broker, is_fenced } in self.describe_node().await?.brokers {
+        let described = self.describe_node().await?;
+        for RegisteredBroker { broker, is_fenced } in described.brokers {
             let after = if is_fenced { patience.min(FENCED_PATIENCE) } else { patience };
             let (admin, filter) = (self.clone(), filter.clone());
             tasks.spawn(async move {
@@ -92,6 +93,8 @@ impl Admin {
             });
         }
         let mut results: Vec<NodeResult> = tasks.join_all().await.into_iter().flatten().collect();
+        let unlisted = described.status.into_iter().flat_map(|status| status.unlisted_brokers);
+        results.extend(unlisted.map(|node| (node, without_listener())));
         // Each broker tells the events of the nodes that are only controllers. One success is enough.
         results.sort_by_key(|(node, result)| (*node, result.is_err()));
         results.dedup_by_key(|(node, _)| *node);
@@ -124,6 +127,13 @@ impl Admin {
         Refusal::check(response.error_code, || SUBJECT.to_owned())?;
         Ok(response.nodes.iter().map(|node| (BrokerId(node.node_id), of_node(&node, request.since))).collect())
     }
+}
+
+/// Returns the refusal for a node that the client can't ask.
+fn without_listener() -> Result<ClusterEvents, RequestError> {
+    let message = Some("the node has no listener with the name of the one that this client uses");
+    Refusal::check_with(ErrorCode::LISTENER_NOT_FOUND, message, || SUBJECT.to_owned())?;
+    Ok(ClusterEvents::default())
 }
 
 fn of_node(described: &NodeEvents<'_>, since: i64) -> Result<ClusterEvents, RequestError> {

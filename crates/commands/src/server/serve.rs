@@ -273,6 +273,7 @@ pub async fn run(
         Some(error) => tracing::error!(%error, "stopping, because this node can't serve in its cluster any longer"),
         None => tracing::info!("stopping; a second signal stops at once"),
     }
+    host::give_up_awaiting_descriptors();
     let stopped = tokio::task::spawn_blocking(|| {
         drop(console);
         node.shutdown();

@@ -55,6 +55,7 @@ pub fn cause(image: &Image, intent: &MetadataOp) -> String {
             }
             Some(_) => format!("node {} has started after a crash or an incomplete stop", start.id),
         },
+        MetadataOp::RegisterController(start) => format!("node {} has started", start.controller_id),
         MetadataOp::UnfenceBroker(broker) => format!("node {} has opened its logs and sends heartbeats", broker.id),
         MetadataOp::FenceBroker(broker) => format!("node {} has stopped", broker.id),
         MetadataOp::ShutDownBroker(broker) => format!("node {} is stopping", broker.id),
@@ -86,7 +87,11 @@ impl Changes {
             }
             Record::Partition(new) => {
                 if let Some(topic) = image.topic_by_id(new.topic_id) {
-                    self.event(kind::TOPIC, "added partitions").add(&topic.name, Some(new.partition_id.0));
+                    let event = match topic.partition(new.partition_id) {
+                        None => self.event(kind::TOPIC, "added partitions"),
+                        Some(_) => self.event(kind::LEADER, "the metadata is older than the logs of"),
+                    };
+                    event.add(&topic.name, Some(new.partition_id.0));
                 }
             }
             Record::PartitionChange(change) => self.add_partition(image, change),
@@ -94,6 +99,9 @@ impl Changes {
             Record::RegisterBroker(broker) => {
                 let addresses = broker.end_points.iter().map(|one| format!("{}:{}", short(&one.host), one.port));
                 self.add_node(broker.broker_id, &format!("has registered at {}", Vec::from_iter(addresses).join(", ")));
+            }
+            Record::RegisterController(node) if node.has_no_broker() => {
+                self.add_node(node.controller_id, "has registered as a controller without partitions");
             }
             Record::UnregisterBroker(broker) => self.add_node(broker.broker_id, "is removed"),
             Record::BrokerRegistrationChange(change) => match change.fenced {

@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::sync::Arc;
+use std::thread::Thread;
 use std::time::Duration;
 
 use tokio::runtime::RuntimeMetrics;
@@ -33,6 +34,7 @@ impl LoopObservers {
 /// An observer of one event loop, for other threads. It may outlive the event loop.
 #[derive(Clone, Debug)]
 pub struct EventLoopObserver {
+    thread: Thread,
     inbox: Arc<EventLoopInbox>,
     metrics: RuntimeMetrics,
     stats: Arc<EventLoopStats>,
@@ -40,8 +42,18 @@ pub struct EventLoopObserver {
 
 impl EventLoopObserver {
     pub(crate) fn of(handle: &EventLoopHandle) -> EventLoopObserver {
-        let EventLoopHandle { inbox, metrics, stats, .. } = handle;
-        EventLoopObserver { inbox: Arc::clone(inbox), metrics: metrics.clone(), stats: Arc::clone(stats) }
+        let EventLoopHandle { inbox, metrics, stats, thread } = handle;
+        EventLoopObserver {
+            thread: thread.thread().clone(),
+            inbox: Arc::clone(inbox),
+            metrics: metrics.clone(),
+            stats: Arc::clone(stats),
+        }
+    }
+
+    /// Returns the name of the event loop's thread.
+    pub fn name(&self) -> &str {
+        self.thread.name().unwrap_or_default()
     }
 
     /// Returns the counters of the event loop.

@@ -2,9 +2,11 @@
 
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
-use std::net::{Shutdown, TcpStream};
+use std::net::TcpStream;
 use std::num::NonZeroU32;
-use std::os::fd::{AsRawFd as _, BorrowedFd, RawFd};
+use std::os::fd::{AsFd, AsRawFd as _, BorrowedFd, RawFd};
+
+use rustix::net::{Shutdown, shutdown};
 
 /// The identity of a socket that an event loop owns. It is small, because each idle connection holds several copies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -20,21 +22,20 @@ impl AcceptedSocket {
         Some(AcceptedSocket { descriptor: stream.as_raw_fd(), inode: inode_of(stream)? })
     }
 
-    /// Tells the peer that the connection has ended. Does nothing if the owner has closed the socket.
+    /// Tells the peer that the connection has ended. Does nothing if the owner has closed the socket. Works also while
+    /// the process has no descriptor left.
     #[allow(unsafe_code)]
     pub fn shut_down(self) {
-        // SAFETY: the descriptor is only duplicated, which fails if it is closed. If its number was given to another
-        // file meanwhile, the duplicate has another inode or is no socket, and is closed unused.
-        let duplicate = unsafe { BorrowedFd::borrow_raw(self.descriptor) }.try_clone_to_owned();
-        if let Ok(stream) = duplicate.map(TcpStream::from)
-            && inode_of(&stream) == Some(self.inode)
-        {
+        // SAFETY: nothing is read, written or closed. If the number was given to another file, that has another inode.
+        // If this happens between the two calls, another connection ends, which its peer must expect at any time.
+        let socket = unsafe { BorrowedFd::borrow_raw(self.descriptor) };
+        if inode_of(socket) == Some(self.inode) {
             // Fails if the connection has ended already.
-            let _ = stream.shutdown(Shutdown::Both);
+            let _ = shutdown(socket, Shutdown::Both);
         }
     }
 }
 
-fn inode_of(stream: &TcpStream) -> Option<NonZeroU32> {
-    NonZeroU32::new(u32::try_from(rustix::fs::fstat(stream).ok()?.st_ino).ok()?)
+fn inode_of(socket: impl AsFd) -> Option<NonZeroU32> {
+    NonZeroU32::new(u32::try_from(rustix::fs::fstat(socket).ok()?.st_ino).ok()?)
 }

@@ -42,7 +42,14 @@ impl Quorum {
             self.awaited.note(theirs.standing.applied);
         }
         match self.address_of(MemberId::from(&theirs.own)) {
-            Some(known) if is_same_place(known, &theirs.own) => self.contacts.notice(MemberId::from(&theirs.own)),
+            Some(known) if is_same_place(known, &theirs.own) => {
+                // The address that has changed may be the one at which the quorum reaches the member.
+                let has_changed = !theirs.own.endpoints.is_empty() && known.endpoints != theirs.own.endpoints;
+                if has_changed && !theirs.standing.is_settled && self.engine.raft.state == StateRole::Leader {
+                    self.contacts.relocate(Arc::new(theirs.own.clone()));
+                }
+                self.contacts.notice(MemberId::from(&theirs.own));
+            }
             // Only a starting process may claim a new address. One that was in the quorum before has been displaced.
             Some(_) if !theirs.standing.is_settled => self.consider(&theirs.own, theirs.has_vacated),
             _ => {}

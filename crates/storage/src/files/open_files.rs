@@ -142,7 +142,7 @@ impl OpenFiles {
     /// Opens the file `path`. If the process has no descriptor left, closes some files of this log directory and tries
     /// once more.
     fn open(&self, path: &Path, how: OpenMode) -> io::Result<File> {
-        match self.disk.open(path, how) {
+        match host::without_awaiting_descriptors(|| self.disk.open(path, how)) {
             Err(error) if is_out_of_descriptors(&error) => {
                 let some = (self.count() / 8).max(8);
                 let closed = self.close_down_to(&mut self.lock(), self.count().saturating_sub(some));

@@ -94,9 +94,12 @@ impl ClusterOverview {
         let voters = quorum.into_iter().flat_map(|quorum| &quorum.voters);
         let controllers: Vec<_> = voters.map(|voter| (voter.id, voter.address.as_ref())).collect();
         let not_in_force = IneffectiveSetting::all(&survey.answers);
+        let unlisted = status.map_or(&[][..], |status| &status.unlisted_brokers);
         let problems = match &outage {
             // No other remedy works before the quorum is back.
             Some(outage) => vec![outage.clone()],
+            // Such a broker looks absent, and its partitions seem to have no leader.
+            None if !unlisted.is_empty() => unlisted.iter().copied().map(problems::of_unlisted_broker).collect(),
             None => {
                 // First, because a stalled disk explains why its node is out of service.
                 let mut problems = problems::of_stalled_disks(&survey.answers);

@@ -72,6 +72,13 @@ fn state(node: &NodeSummary) -> Option<Finding> {
     Some(Finding::warning(Node(id), text, remedy))
 }
 
+/// Returns the problem of a broker in service that lacks the listener at which the cluster was asked.
+pub fn of_unlisted_broker(id: BrokerId) -> Finding {
+    let text = format!("node {id} has no listener with the name of this one, so clients here can't use its partitions");
+    let remedy = "give the listener the same name on all nodes; to see other problems, ask at another listener";
+    Finding::outage(Node(id), text, remedy)
+}
+
 /// Returns the problems that a node reports of its disks, its logs and its listeners.
 pub fn of_status(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let id = status.node;

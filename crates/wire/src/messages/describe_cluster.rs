@@ -125,6 +125,9 @@ pub struct NodeStatus<'a> {
     /// The number of logs that the node has found at its start, and whose topics the cluster metadata lacks.
     #[kafka(tag = 8)]
     pub stray_logs: i32,
+    /// The ids of the brokers in service that have no listener with the name of the one that got the request.
+    #[kafka(tag = 9)]
+    pub unlisted_brokers: Array<'a, i32>,
 }
 
 /// The worst disk of a broker.

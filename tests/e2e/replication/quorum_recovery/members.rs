@@ -10,8 +10,9 @@ use serde_json::json;
 
 use super::voters;
 use crate::cluster::{shown, until};
-use crate::harness::{Broker, BrokerPlacement, NEEDS_OPERATOR, PATIENCE, lines_of, serve, unused_address};
+use crate::harness::{Broker, BrokerPlacement, NEEDS_OPERATOR, PATIENCE, lines_of, serve, unique, unused_address};
 use crate::operations::http::{address_in, get};
+use crate::raw::Connection;
 use crate::replication::{Nodes, options, signal};
 use crate::tools::{output_of, run};
 
@@ -98,6 +99,65 @@ fn nodes_move_to_other_addresses_alone_and_all_at_once() {
     }
     thread::scope(|scope| nodes.0.iter_mut().for_each(|node| drop(scope.spawn(|| node.start_again()))));
     assert_whole(&nodes, &topic);
+}
+
+#[test]
+fn a_node_returns_when_its_advertised_port_for_other_nodes_is_corrected() {
+    let mut nodes = Nodes::start(3);
+    let topic = nodes.create("typo", &[]);
+    nodes.ottla(&["produce", &topic], "kept\n");
+    let (own, outer, wrong) = (nodes.node(3).bootstrap().to_owned(), unused_address(), unused_address());
+    let advertising = |address: &str| {
+        let listeners = format!("listeners=PLAINTEXT://{own},OUTER://{outer}");
+        let advertised = format!("advertised.listeners=PLAINTEXT://{address},OUTER://{outer}");
+        let protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUTER:PLAINTEXT";
+        options_with(&["--set", &listeners, "--set", &advertised, "--set", protocols])
+    };
+    let is_stored = |nodes: &Nodes, address: &str| shown(nodes.node(1), &["cluster"]).to_string().contains(address);
+    assert!(nodes.node_mut(3).stop().success());
+    nodes.node_mut(3).set_options(advertising(&own));
+    nodes.node_mut(3).start_again();
+    assert_whole(&nodes, &topic);
+
+    assert!(nodes.node_mut(3).stop().success());
+    let mut mistaken = serve(&nodes.node(3).data_dir(), &advertising(&wrong));
+    let mut mistaken = mistaken.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    assert_eventually!(nodes.node(1).stderr().contains(&wrong) || is_stored(&nodes, &wrong), "the port is unknown");
+    mistaken.kill().unwrap();
+    mistaken.wait().unwrap();
+    nodes.node_mut(3).start_again();
+    assert_whole(&nodes, &topic);
+}
+
+#[test]
+fn leader_epochs_rise_above_those_in_the_logs_after_all_nodes_got_older_metadata() {
+    let mut nodes = Nodes::start(3);
+    let topic = unique("older");
+    Connection::open(nodes.node(1)).create_topic_on(&topic, &[1, 2, 3], &[]);
+    let paths = |node: &Broker| {
+        ["cluster-metadata", "__cluster_metadata-0"].map(|name| (node.data_dir().join(name), node.home().join(name)))
+    };
+    nodes.until_in_sync(&topic);
+    nodes.0.iter_mut().for_each(Broker::kill);
+    nodes.0.iter().flat_map(paths).for_each(|(metadata, backup)| copy(&metadata, &backup));
+    nodes.start_together(None);
+    for _ in 0..3 {
+        nodes.until_in_sync(&topic);
+        let leader = nodes.partitions(&topic)[0].leader;
+        assert!(nodes.node_mut(leader).stop().success());
+        nodes.node_mut(leader).start_again_there();
+    }
+    nodes.ottla(&["produce", &topic], "kept\n");
+    nodes.0.iter_mut().for_each(Broker::kill);
+    for (metadata, backup) in nodes.0.iter().flat_map(paths) {
+        std::fs::remove_dir_all(&metadata).unwrap();
+        std::fs::rename(backup, metadata).unwrap();
+    }
+    nodes.start_together(None);
+    assert_whole(&nodes, &topic);
+    assert!(nodes.ottla(&["events"], "").contains("the metadata is older than the logs of"));
+    nodes.ottla(&["produce", &topic], "later\n");
+    nodes.assert_equal_logs(&topic);
 }
 
 #[test]

@@ -86,7 +86,7 @@ fn an_older_metadata_log_deletes_nothing_and_every_log_can_be_restored() {
     Connection::open(&broker).create_topic(&late, 4);
     assert!(broker.stop().success());
     for output in advice(&broker) {
-        let commands = output.strip_prefix("stop the broker, then: ").unwrap_or_else(|| panic!("{output}"));
+        let commands = output.split_once("these steps: ").unwrap_or_else(|| panic!("{output}")).1;
         output_of(Command::new("sh").args(["-c", commands]), b"");
     }
     broker.start_again();

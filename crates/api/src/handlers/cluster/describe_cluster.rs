@@ -94,7 +94,10 @@ fn respond_with_status(
     let stalled = node.cluster.stalled_disks.at(node.clock.monotonic());
     let stalls =
         stalled.iter().map(|one| StatusStall { broker_id: one.broker.0, path: &one.path, level: one.level as i8 });
+    let cluster = ListenerClusterView::new(call.view, node, call.connection.listener);
+    let unlisted = call.view.image().brokers().filter(|broker| !broker.fenced && cluster.alive(broker.id).is_none());
     let status = NodeStatus {
+        unlisted_brokers: unlisted.map(|broker| broker.id.0).collect(),
         stalled_disks: stalls.collect(),
         hung_log_dirs: hung.iter().map(String::as_str).collect(),
         listener_mistakes: mistakes.iter().map(String::as_str).collect(),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use cluster::control::ControllerCommandError;
+use metadata::events::{Event, kind};
 use metadata::{MetadataOp, Voter};
 use net::Outbox;
 use quorum::{MemberId, MembershipChange};
@@ -34,11 +35,16 @@ pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mu
     });
     let is_registered = call.view.image().broker(record::BrokerId(request.voter_id)).is_some();
     let is_final = request.is_final;
+    let text = format!("node {} {}", request.voter_id, if is_final { "is removed" } else { "has lost its vote" });
+    let event = Event { user: Some(call.user()), ..Event::new(kind::NODE, text, "a request") };
     HandlerResult::later(async move {
         let refused = match voter {
             Ok(voter) => remove(&node, voter, is_registered, is_final).await.err().as_ref().map(voter_changes::failed),
             Err(refused) => Some(refused),
         };
+        if refused.is_none() {
+            node.cluster.events.info(event);
+        }
         move |outbox: &mut Outbox| {
             let error_code = refused.as_ref().map_or(ErrorCode::NONE, |(code, _)| *code);
             let error_message = refused.as_ref().map(|(_, text)| &**text);

@@ -26,7 +26,9 @@ pub async fn watch(node: &Node) {
         for (dir, history) in dirs.iter().zip(&mut of_dirs) {
             sample(node, history, ("the log directory", dir.path()), dir.present_wait() >= SAMPLE_INTERVAL);
         }
-        let is_waiting = node.cluster.control.present_wait() >= METADATA_PATIENCE;
+        // A wait for descriptors that no log directory shows keeps new metadata from taking effect.
+        let is_unseen = host::is_descriptor_awaited() && dirs.iter().all(|dir| dir.present_wait().is_zero());
+        let is_waiting = is_unseen || node.cluster.control.present_wait() >= METADATA_PATIENCE;
         sample(node, &mut of_metadata, ("the metadata log in", &node.config.metadata_dir), is_waiting);
         let of_disks = of_dirs.iter().zip(dirs.iter().map(|dir| dir.path()));
         let of_disks = of_disks.chain([(&of_metadata, node.config.metadata_dir.as_path())]);

@@ -66,6 +66,8 @@ pub struct NodeStatus {
     pub stalled_disks: Vec<StalledDisk>,
     /// The number of logs that the node has found at its start, and whose topics the cluster metadata lacks.
     pub stray_logs: usize,
+    /// The brokers in service that this client can't see, because they lack a listener with the name of its own.
+    pub unlisted_brokers: Vec<BrokerId>,
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -151,6 +153,7 @@ impl NodeStatus {
             voters: status.voters.iter().map(voter).collect(),
             silent_voters: silent.map(|voter| BrokerId(voter.node_id)).collect(),
             cordoned: status.cordoned_brokers.iter().map(BrokerId).collect(),
+            unlisted_brokers: status.unlisted_brokers.iter().map(BrokerId).collect(),
             former_brokers: status.former_brokers.iter().map(BrokerId).collect(),
             offline_replicas: usize::try_from(status.offline_replicas).unwrap_or(0),
             overridden: status.overridden_settings.iter().map(setting).collect(),

@@ -20,11 +20,19 @@ const PRODUCER_ID_STEP: i64 = 1_000_000_000;
 /// has in sync may have fallen behind since, so none counts as complete, and leaders are elected by comparing all logs.
 pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     let defaults = TopicReplicationDefaults::default();
-    let rules = PartitionChangeRules::new(image, &defaults);
+    let stale = partitions(image).filter(|_| !planted::is(Bug::RecoveryKeepsEpochs));
+    after_missed_decisions(image, &PartitionChangeRules::new(image, &defaults), stale)
+}
+
+/// Returns the records of [`after_lost_quorum`] for the `stale` partitions alone.
+pub(super) fn after_missed_decisions<'a>(
+    image: &Image,
+    rules: &PartitionChangeRules<'_>,
+    stale: impl Iterator<Item = PartitionRef<'a>>,
+) -> Vec<Record> {
     let next_producer_id = ProducerId(image.next_producer_id().0.saturating_add(PRODUCER_ID_STEP));
     let producer_ids = ProducerIdsRecord { broker_id: BrokerId::NONE, broker_epoch: -1, next_producer_id };
-    let stale = partitions(image).filter(|_| !planted::is(Bug::RecoveryKeepsEpochs));
-    stale.map(|known| corrected(&rules, known).into()).chain([producer_ids.into()]).collect()
+    stale.map(|known| corrected(rules, known).into()).chain([producer_ids.into()]).collect()
 }
 
 fn corrected(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>) -> PartitionRecord {

@@ -67,7 +67,7 @@ impl ReplicaLog {
         self.rank() > other.rank() && (continues || has_committed_others)
     }
 
-    fn last_epoch(&self) -> LeaderEpoch {
+    pub(super) fn last_epoch(&self) -> LeaderEpoch {
         self.epochs.first().map_or(LeaderEpoch::NONE, |range| range.epoch)
     }
 

@@ -26,6 +26,7 @@ use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 use super::partition_change::{
     ElectedLeader, PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults,
 };
+use super::quorum_loss_recovery::after_missed_decisions;
 use super::replica_log_comparison::ReplicaLog;
 use crate::decide::decision::ControllerDecision;
 use crate::records::{DoubtfulElection, PartitionChangeRecord};
@@ -102,26 +103,36 @@ impl RecoverPartitions {
     pub const LOGS_MAX: usize = 2000;
 }
 
-/// Elects a leader for each partition whose logs allow it. The other partitions stay as they are.
+/// Elects a leader for each partition whose logs allow it. A partition whose logs are newer than the metadata gets a
+/// later epoch first, in which its logs are described again. The other partitions stay as they are.
 pub(crate) fn decide(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &RecoverPartitions,
 ) -> ControllerDecision<()> {
     let rules = PartitionChangeRules::new(image, defaults);
-    let recover = |((topic_id, index), logs): (&(TopicId, PartitionIndex), &Vec<ReplicaLog>)| {
+    let comparisons = intent.logs.iter().filter_map(|((topic_id, index), logs)| {
         let topic = image.topic_by_id(*topic_id)?;
         let known = PartitionRef { topic, index: *index, partition: topic.partition(*index)? };
         let mut comparison = ReplicaLogComparison::new(&rules, known, logs)?;
         comparison.in_sync_at_outage = intent.in_sync_at_outage.get(&(*topic_id, *index)).map_or(&[], Vec::as_slice);
+        Some(comparison)
+    });
+    let (stale, current): (Vec<_>, Vec<_>) = comparisons.partition(ReplicaLogComparison::has_unknown_epoch);
+    let recover = |comparison: &ReplicaLogComparison<'_>| {
         // Even an unclean election waits for brokers that are starting, whose logs may be better.
-        let accepts_loss = rules.permits_unclean_election(topic) && !comparison.lacks_any(&intent.starting);
+        let accepts_loss =
+            rules.permits_unclean_election(comparison.known.topic) && !comparison.lacks_any(&intent.starting);
         comparison.elect(&intent.starting, accepts_loss)
     };
     let refuted: BTreeSet<_> = intent.refuted.iter().filter(|election| election.is_news(image)).collect();
     // First, so that a new doubtful election of the same partition replaces the old one.
-    let changes = refuted.into_iter().map(RefutedElection::record).chain(intent.logs.iter().filter_map(recover));
-    ControllerDecision { records: changes.map(Record::from).collect(), reply: () }
+    let changes = refuted.into_iter().map(RefutedElection::record).chain(current.iter().filter_map(recover));
+    let mut records: Vec<Record> = changes.map(Record::from).collect();
+    if !stale.is_empty() {
+        records.extend(after_missed_decisions(image, &rules, stale.iter().map(|comparison| comparison.known)));
+    }
+    ControllerDecision { records, reply: () }
 }
 
 /// Returns the change that elects the best of the live replicas, without waiting for absent ones; `None` if there is
@@ -162,6 +173,13 @@ impl<'a> ReplicaLogComparison<'a> {
         let live = partition.replicas.iter().filter(|id| rules.can_lead(**id, partition.directory(**id)));
         let logs = live.filter_map(|id| logs.iter().filter(is_current).find(|log| log.broker == *id)).collect();
         Some(ReplicaLogComparison { rules, known, logs, in_sync_at_outage: &[] })
+    }
+
+    /// Returns whether a log has records of a leader that the metadata doesn't know, as after a restore from an older
+    /// backup. Followers can't copy such records in an earlier epoch.
+    fn has_unknown_epoch(&self) -> bool {
+        let is_newer = |log: &&ReplicaLog| log.last_epoch() > self.known.partition.leader_epoch;
+        self.logs.iter().any(is_newer) && !planted::is(Bug::RecoveryKeepsEpochs)
     }
 
     fn elect(&self, starting: &[BrokerId], accepts_loss: bool) -> Option<PartitionChangeRecord> {
