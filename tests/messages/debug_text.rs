@@ -38,7 +38,8 @@ const OUR_FIELDS: [&str; 18] = [
     ", status: NodeStatus { node_id: -1, is_starting: false, active_controller_id: -1, metadata_age_ms: 0, voters: [], \
      cordoned_brokers: [], former_brokers: [], offline_replicas: 0, overridden_settings: [], \
      exempts_adding_replicas: false, clock_jump_ms: 0, clock_ahead_ms: 0, losses: [], quorum_epoch: 0, \
-     hung_log_dirs: [], listener_mistakes: [], topic_count: 0, stalled_disks: [], stray_logs: 0 }",
+     hung_log_dirs: [], listener_mistakes: [], topic_count: 0, stalled_disks: [], stray_logs: 0, \
+     unlisted_brokers: [] }",
     ", clock_ms: -9223372036854775808",
     ", majority_clock_ms: -9223372036854775808, later_clock_ms: -9223372036854775808",
     ", ack_when_committed: true",

@@ -149,7 +149,9 @@ enum Command {
 /// Runs the command that the arguments of the process name. Returns its exit code.
 pub fn main() -> ExitCode {
     let Cli { global, command } = Cli::parse();
-    match run(&global, command) {
+    let result = run(&global, command);
+    logging::await_last_lines();
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => failure.report(),
     }

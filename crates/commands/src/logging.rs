@@ -12,6 +12,7 @@ use tracing_subscriber::{EnvFilter, fmt, reload};
 
 use crate::command_error::CommandError;
 use line_queue::LineQueue;
+pub use line_queue::await_last_lines;
 
 /// The format of the log lines on stderr.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]

@@ -693,7 +693,7 @@ impl HostedLogs {
                         topic = &*topic.name,
                         partition,
                         %error,
-                        "the log of a deleted or moved partition cannot be renamed; the next start removes it"
+                        "the log of a deleted or moved partition cannot be renamed; the next start deals with it"
                     );
                 }
             }

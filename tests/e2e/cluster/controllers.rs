@@ -81,12 +81,13 @@ fn a_removed_controller_joins_again_only_with_an_empty_directory() {
     let mut controller = Broker::own(&options);
     assert_eventually!(ended(&nodes[0], &["cluster", "--check"]).0 == Some(0), "the controller has no vote");
     assert!(controller.stop().success());
+    let events = || ended(&nodes[0], &["events"]).1;
+    assert_eventually!(events().contains("node 3, which is only a controller, doesn't answer"), "{}", events());
     assert_eventually!(ended(&nodes[0], &["cluster", "remove", "3"]).0 == Some(0), "the node is not removed");
     let again = run(serve(&controller.data_dir(), &options).env("NO_COLOR", "1"), b"");
     let said = String::from_utf8_lossy(&again.stderr);
     assert!(!again.status.success() && said.contains("this node was removed"), "{said}");
     let _new = Broker::own(&options);
-    let events = || ended(&nodes[0], &["events"]).1;
     assert_eventually!(events().matches("node 3 has registered as a controller").count() == 2, "{}", events());
     assert!(events().contains("node 3 is removed"), "{}", events());
 }

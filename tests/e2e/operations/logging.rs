@@ -9,9 +9,10 @@ use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 use kafka_protocol::protocol::StrBytes;
+use rustix::process::{Signal, kill_process};
 use serde_json::Value;
 
-use crate::harness::{Broker, PATIENCE, lines_of, serve, unused_address};
+use crate::harness::{Broker, PATIENCE, lines_of, pid_of, serve, unused_address};
 use crate::raw::{Connection, error_name};
 
 const BROKER_LOGGER: i8 = 8;
@@ -176,7 +177,9 @@ fn a_node_serves_while_nobody_reads_its_stderr_and_writes_the_lines_later() {
     let mut node = serve(&home.path().join("data"), &["--listen", &address]);
     let mut node = node.stdout(Stdio::piped()).stderr(stderr).spawn().unwrap();
     let ready = lines_of(node.stdout.take().unwrap()).recv_timeout(PATIENCE);
-    let created = ready.map(|_| Connection::open(&Broker::at(address)).create_topic("unlogged", 1));
+    let created = ready.map(|_| Connection::open(&Broker::at(address.clone())).create_topic("unlogged", 1));
+    kill_process(pid_of(&node), Signal::TERM).unwrap();
+    assert_eventually!(Connection::try_to(&address).is_err(), "the node doesn't stop");
     let lines = lines_of(unread);
     let is_logged = created.is_ok()
         && std::iter::from_fn(|| lines.recv_timeout(PATIENCE).ok()).any(|line| line.contains("unlogged"));

@@ -72,7 +72,7 @@ structs! {
     add_raft_voter::Listener<'static> { name, host, port }
     add_raft_voter::AddRaftVoterResponse<'static> { throttle_time_ms, error_code, error_message }
 
-    remove_raft_voter::RemoveRaftVoterRequest<'static> { cluster_id, voter_id, voter_directory_id, is_final }
+    remove_raft_voter::RemoveRaftVoterRequest<'static> { cluster_id, voter_id, voter_directory_id; is_final = false }
     remove_raft_voter::RemoveRaftVoterResponse<'static> { throttle_time_ms, error_code, error_message }
 
     update_raft_voter::UpdateRaftVoterRequest<'static> {

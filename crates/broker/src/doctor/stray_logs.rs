@@ -51,29 +51,41 @@ fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverPartitionDir, partitio
     );
     let existing = dirs.iter().find(|dir| dir.has(log).unwrap_or(false)).map(|dir| dir.path().join(log));
     let advice = match existing {
-        Some(existing) => replacement(&path, dir.path(), log, &existing),
-        None => format!(
-            "if you have a backup of cluster-metadata/ with the topic, restore the backup, and the next start restores the log. \
-             Otherwise create the topic as it was, with its configs, the same nodes for each partition, and at least \
-             {partitions} partitions (`ottla topic create {} --partitions {partitions}`), and run this command again. If you \
-             do not need the log, delete its directory",
-            stray.topic()
-        ),
+        Some(existing) => replacement(dir.disk(), &path, &dir.path().join(log), &existing),
+        None => creation(stray.topic(), partitions),
     };
     DoctorFinding::warn("strays", text, advice)
 }
 
-/// Returns the steps that make the stray at `path` the `log` in `dir`, instead of the `existing` one of a topic that was
-/// created again. A node that runs meanwhile would lead with its empty log. Without the mark of a clean stop, the next
-/// leader is chosen by a comparison of the logs, and gets an epoch above theirs.
-fn replacement(path: &Path, dir: &Path, log: &str, existing: &Path) -> String {
+/// Returns the advice for a stray whose partition doesn't exist.
+fn creation(topic: &str, partitions: u64) -> String {
     format!(
-        "stop all nodes, and start none before each has had these steps: mv {existing} {existing}.replaced && \
+        "if you have a backup of cluster-metadata/ with the topic, restore the backup, and the next start restores the \
+         log. Otherwise stop the topic's clients, and create it as it was, with its configs, the same nodes for each \
+         partition, and at least {partitions} partitions (`ottla topic create {topic} --partitions {partitions}`, or \
+         `ottla topic alter` if a client has created it anew). Then run this command again. If you do not need the \
+         log, delete its directory"
+    )
+}
+
+/// Returns the steps that move the stray at `path` to `place`, instead of the `existing` log of a topic that was
+/// created again. A node that runs meanwhile would lead with the new log. Without the mark of a clean stop, the next
+/// leader is chosen by a comparison of the logs, and gets an epoch above theirs.
+fn replacement(disk: &Disk, path: &Path, place: &Path, existing: &Path) -> String {
+    let files = disk.read_dir(existing).unwrap_or_default().into_iter();
+    let segments = files.map(|file| existing.join(file.name)).filter(|file| file.extension() == Some("log".as_ref()));
+    let warning = match segments.filter_map(|segment| disk.metadata_len(&segment).ok()).sum::<u64>() {
+        0 => String::new(),
+        bytes => format!("the new log has {bytes} bytes of records, which will leave the topic: copy them first; "),
+    };
+    format!(
+        "{warning}make sure that the topic has its former configs, and note that its groups begin anew. Stop its clients \
+         and all nodes, and start none before each has had these steps: mv {existing} {existing}.replaced && \
          mv {path} {place} && rm -f {place}/partition.metadata* {mark}",
+        mark = quoted(&place.with_file_name(".kafka_cleanshutdown")),
         existing = quoted(existing),
         path = quoted(path),
-        place = quoted(&dir.join(log)),
-        mark = quoted(&dir.join(".kafka_cleanshutdown")),
+        place = quoted(place),
     )
 }
 

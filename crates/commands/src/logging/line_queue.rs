@@ -4,13 +4,25 @@
 //! A thread that logs waits a short time for its line. So while stderr works, a crash loses no line.
 
 use std::io::{self, Write};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 /// The time that a thread waits for its line. After that, no thread waits until all lines are written.
 const PATIENCE: Duration = Duration::from_millis(500);
+/// The time that a process waits for its lines before it ends.
+const LAST_PATIENCE: Duration = Duration::from_secs(10);
 /// The size in bytes of the waiting lines from which on further ones are dropped.
 const WAITING_BYTES_MAX: usize = 1 << 20;
+
+/// The queue of this process, if it has one.
+static STARTED: OnceLock<Arc<LineQueue>> = OnceLock::new();
+
+/// Waits a limited time until the lines that were logged are written. The process calls this before it ends.
+pub fn await_last_lines() {
+    if let Some(queue) = STARTED.get() {
+        drop(queue.has_written.wait_timeout_while(queue.lock(), LAST_PATIENCE, |state| state.written < state.added));
+    }
+}
 
 /// The lines on their way to stderr. Each write takes one line.
 #[derive(Default)]
@@ -34,7 +46,7 @@ struct QueueState {
 impl LineQueue {
     /// Starts the thread `stderr`, which runs until the process ends.
     pub fn start() -> io::Result<Arc<LineQueue>> {
-        let queue = Arc::new(LineQueue::default());
+        let queue = Arc::clone(STARTED.get_or_init(Arc::default));
         let shared = Arc::clone(&queue);
         std::thread::Builder::new().name("stderr".to_owned()).spawn(move || {
             loop {

@@ -93,6 +93,7 @@ pub async fn run(args: RunArgs, log_levels: LogLevels) -> Result<(), CommandErro
         // The exit code stays that of the command.
         tracing::error!("{error}");
     }
+    crate::logging::await_last_lines();
     std::process::exit(code?)
 }
 

@@ -39,7 +39,7 @@ impl<'i> KeptTopics<'i> {
     pub fn keep(&self, dir: &LogDir, logs: Vec<(Uuid, io::Result<KeptLog>)>) -> HashSet<PathBuf> {
         let report = |error: &io::Error| {
             tracing::error!(dir = %dir.path().display(), %error,
-                "the logs of a deleted topic cannot be kept, so this broker can't undelete them");
+                "the logs of a deleted topic cannot be noted as kept, so this broker may be unable to undelete them");
         };
         let (mut topics, mut paths) = (BTreeMap::new(), HashSet::new());
         for (id, log) in logs {

@@ -161,6 +161,29 @@ fn leader_epochs_rise_above_those_in_the_logs_after_all_nodes_got_older_metadata
 }
 
 #[test]
+fn an_only_replica_can_be_copied_after_its_node_got_older_metadata() {
+    let mut nodes = Nodes::start(1);
+    let topic = unique("older");
+    nodes.connection().create_topic(&topic, 1);
+    let (metadata, backup) = (nodes.node(1).data_dir().join("cluster-metadata"), nodes.node(1).home().join("backup"));
+    for round in 0..4 {
+        assert!(nodes.node_mut(1).stop().success());
+        if round == 0 {
+            copy(&metadata, &backup);
+        } else if round == 3 {
+            std::fs::remove_dir_all(&metadata).unwrap();
+            std::fs::rename(&backup, &metadata).unwrap();
+        }
+        nodes.node_mut(1).start_again_there();
+        nodes.ottla(&["produce", &topic], "kept\n");
+    }
+    nodes.join();
+    nodes.ottla(&["topic", "replicas", "2", &topic], "");
+    nodes.until_in_sync(&topic);
+    nodes.assert_equal_logs(&topic);
+}
+
+#[test]
 fn a_backup_from_before_a_move_returns_to_its_address() {
     let mut nodes = Nodes::start(3);
     let topic = nodes.create("moved", &[]);

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{assert_filled, filled, other, partitions_in, two};
+use super::{assert_filled, batch_of, filled, other, partitions_in, two};
 use crate::admin::topic_recreation::delete_topic;
 use crate::cluster::ended;
 use crate::harness::{Broker, ottla_binary};
@@ -84,7 +84,10 @@ fn an_older_metadata_log_deletes_nothing_and_every_log_can_be_restored() {
         "{output:?}"
     );
     Connection::open(&broker).create_topic(&late, 4);
+    assert_eq!(Connection::open(&broker).produce(&late, 1, batch_of("new")), Ok(0));
     assert!(broker.stop().success());
+    let warnings = advice(&broker).into_iter().map(|advice| advice.contains("which will leave the topic"));
+    assert_eq!(warnings.filter(|has_one| *has_one).count(), 1);
     for output in advice(&broker) {
         let commands = output.split_once("these steps: ").unwrap_or_else(|| panic!("{output}")).1;
         output_of(Command::new("sh").args(["-c", commands]), b"");

@@ -121,6 +121,7 @@ fn unknown_files_outlive_the_recovery_the_move_and_the_deletion_of_their_partiti
     let mut connection = Connection::open(&broker);
     assert_eq!(alter(&mut connection, &other(&broker), &topic, 0), "None");
     assert_eventually!(finished_moves(&broker) == 1, "{}", broker.stderr());
+    assert_eventually!(connection.fetch(&topic, 0, 0, 1).error == "None", "the moved log is not served");
     assert_filled(&mut connection, &topic, &[0, 1, 2, 3]);
     delete_topic(&mut connection, &topic);
     for _ in 0..2 {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use api::node::Node;
 use host::ClockDoubt;
 use metadata::events::{Event, kind};
+use record::BrokerId;
 use tokio::time::sleep;
 
 /// The time between two looks.
@@ -20,6 +21,8 @@ enum Condition {
     WrongClock,
     LostSession,
     StrayLogs,
+    /// A voter that is no broker doesn't answer this node's active controller. A broker would be fenced.
+    SilentController(BrokerId),
 }
 
 /// Looks for changes of the conditions, for ever.
@@ -30,7 +33,8 @@ pub async fn watch(node: &Node) {
         node.cluster.events.correct_clock(clock_error_ms(node).unwrap_or(0));
         let now = present(node);
         for condition in now.symmetric_difference(&before) {
-            node.cluster.events.keep(condition.event(node, now.contains(condition)));
+            let event = condition.event(node, now.contains(condition));
+            event.into_iter().for_each(|event| node.cluster.events.keep(event));
         }
         before = now;
     }
@@ -45,6 +49,9 @@ fn present(node: &Node) -> BTreeSet<Condition> {
     present.extend(clock_error_ms(node).map(|_| Condition::WrongClock));
     present.extend((node.metrics.stray_logs.load(Relaxed) > 0).then_some(Condition::StrayLogs));
     present.extend(node.cluster.peers.has_lost_session(node.clock.monotonic()).then_some(Condition::LostSession));
+    let (view, silent) = (node.view(), node.cluster.peers.quorum_health(node.clock.monotonic()).silent_voters);
+    let controllers = silent.into_iter().filter(|id| view.image().is_only_controller(*id));
+    present.extend(controllers.map(Condition::SilentController));
     present
 }
 
@@ -57,15 +64,15 @@ fn clock_error_ms(node: &Node) -> Option<i64> {
 }
 
 impl Condition {
-    /// Returns the event that the condition has begun, or else that it has ended.
-    fn event(self, node: &Node, has_begun: bool) -> Event {
+    /// Returns the event that the condition has begun, or else that it has ended; `None` if its end proves nothing.
+    fn event(self, node: &Node, has_begun: bool) -> Option<Event> {
         let (id, dirs) = (node.config.node_id, node.partitions.log_dirs.all());
         let of_dir = |index: usize, state: &str, cause: &str| {
             let text = format!("the log directory {} of node {id} {state}", dirs[index].path().display());
             Event::new(kind::DISK, text, cause)
         };
         let of_node = |state: &str, cause: &str| Event::new(kind::NODE, format!("node {id} {state}"), cause);
-        match (self, has_begun) {
+        Some(match (self, has_begun) {
             (Condition::Full(index), true) => of_dir(index, "refuses records", "its disk is full"),
             (Condition::Full(index), false) => of_dir(index, "takes records again", "its disk has room"),
             (Condition::Failed(index), _) => of_dir(index, "has failed", "an I/O error, which the node's log names"),
@@ -79,6 +86,12 @@ impl Condition {
             ),
             (Condition::LostSession, true) => of_node("has lost its session", "it reaches no active controller"),
             (Condition::LostSession, false) => of_node("has a session again", "it reaches the active controller"),
-        }
+            (Condition::SilentController(silent), true) => {
+                let text = format!("node {silent}, which is only a controller, doesn't answer");
+                Event::new(kind::NODE, text, "it has stopped, crashed, is frozen or is cut off")
+            }
+            // The voter may have been removed, or this node's controller is no longer the active one.
+            (Condition::SilentController(_), false) => return None,
+        })
     }
 }

@@ -10,7 +10,7 @@ use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::elections::RestartedBrokerLogState;
 use crate::decide::leadership::partition_change;
 use crate::decide::leadership::partition_change::{PartitionChangeRules, TopicReplicationDefaults};
-use crate::decide::leadership::{elections, eligible_leaders};
+use crate::decide::leadership::{elections, eligible_leaders, quorum_loss_recovery};
 use crate::features::METADATA_VERSION;
 use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, RemovedLogDirsRecord,
@@ -131,6 +131,12 @@ pub(crate) fn register(
             let mut records = eligible_leaders::with_second_broker(image, defaults, &record);
             records.push(Record::RegisterBroker(record));
             let rules = PartitionChangeRules::new(image, defaults);
+            if image
+                .broker(intent.id)
+                .is_some_and(|known| intent.previous_epoch.max(intent.continued_epoch) > known.epoch)
+            {
+                records.extend(quorum_loss_recovery::after_missed_registration(image, &rules, intent.id));
+            }
             let restart = image.broker(intent.id).map(|known| restart(known, intent));
             // A broker that was never registered has no records to lose.
             let restart =

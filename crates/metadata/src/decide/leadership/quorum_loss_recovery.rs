@@ -1,4 +1,4 @@
-//! Corrects the cluster metadata of a controller that continues alone, and may have missed decisions of the lost ones.
+//! Corrects cluster metadata that has missed decisions: that of a controller which continues alone, or an older backup.
 
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, ProducerId};
@@ -22,6 +22,18 @@ pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     let defaults = TopicReplicationDefaults::default();
     let stale = partitions(image).filter(|_| !planted::is(Bug::RecoveryKeepsEpochs));
     after_missed_decisions(image, &PartitionChangeRules::new(image, &defaults), stale)
+}
+
+/// Returns the records for a `broker` that has had a registration which `image` lacks. Nobody compares the logs of its
+/// only replicas, so their epochs skip ahead at once.
+pub(crate) fn after_missed_registration(
+    image: &Image,
+    rules: &PartitionChangeRules<'_>,
+    broker: BrokerId,
+) -> Vec<Record> {
+    let is_stale =
+        |known: &PartitionRef<'_>| *known.partition.replicas == [broker] && !planted::is(Bug::RecoveryKeepsEpochs);
+    after_missed_decisions(image, rules, partitions(image).filter(is_stale))
 }
 
 /// Returns the records of [`after_lost_quorum`] for the `stale` partitions alone.
