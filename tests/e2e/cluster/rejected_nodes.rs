@@ -6,7 +6,7 @@ use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
 
 use super::{cluster_of, ended};
 use crate::harness::{Broker, PATIENCE, lines_of, serve, unused_address};
-use crate::raw::Connection;
+use crate::raw::{Connection, framed};
 use crate::tools::run;
 
 /// Returns the command that starts a node on an empty directory, which must end by itself.
@@ -140,7 +140,25 @@ fn the_check_and_the_events_name_a_node_that_lacks_their_listener() {
     assert!(code != Some(0) && said.contains("the events of node 2 are unknown"), "{said}");
 }
 
-/// librdkafka gives up on a broker that lists no Metadata.
+/// librdkafka may fail the requests of its application if the connection closes, so it must not get as far as those.
+#[test]
+fn a_node_that_waits_to_join_answers_nothing_to_librdkafka() {
+    let (home, own, first) = (tempfile::tempdir().unwrap(), unused_address(), unused_address());
+    let mut command = serve(&home.path().join("data"), &["--listen", &own, "--join", &first]);
+    let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let connect = || testkit::wait_for_ok(|| Connection::try_to(&own).map_err(|error| error.to_string()));
+    let (mut held, mut later) = (connect(), connect());
+    let request = ApiVersionsRequest::default().with_client_software_name("librdkafka".into());
+    held.send(&framed(3, 1, &request.with_client_software_version("2.12.1".into()))).unwrap();
+    // One event loop reads both connections, in the order in which their requests have come.
+    later.call(0, &ApiVersionsRequest::default());
+    later.call(0, &ApiVersionsRequest::default());
+    child.kill().unwrap();
+    child.wait().unwrap();
+    assert!(held.frame().is_none());
+}
+
+/// Some clients give up on a broker that lists no Metadata.
 #[test]
 fn a_node_that_waits_to_join_lists_its_apis_to_clients() {
     let (home, own) = (tempfile::tempdir().unwrap(), unused_address());

@@ -1,7 +1,7 @@
 //! Answers other nodes while this one belongs to no cluster yet.
 //!
 //! Nodes that start together with empty directories ask each other for their state, and agree on the one that founds
-//! the cluster. Clients that connect meanwhile get no answer but that to ApiVersions. Their connections close when the
+//! the cluster. Clients that connect meanwhile get at most the answer to ApiVersions. Their connections close when the
 //! node has a cluster, and they connect again.
 
 use std::future::pending;
@@ -130,7 +130,7 @@ impl Service for AwaitingClusterService {
             }
             let logins = self.logins.at(session.listener);
             let ended = match (ApiKey(header.api_key), logins) {
-                (ApiVersionsRequest::API_KEY, _) => {
+                (ApiVersionsRequest::API_KEY, _) if !is_from_librdkafka(&header, body.clone()) => {
                     list_versions(&header, outbox);
                     None
                 }
@@ -208,6 +208,15 @@ fn begin_login(
     let names = logins.names();
     Responder::new(header).respond(outbox, &SaslHandshakeResponse { error_code, mechanisms: Array::Slice(&names) });
     (!has_begun).then(|| RequestHandlingResult::Close("the listener lacks the mechanism of another node".into()))
+}
+
+/// Returns whether an ApiVersions request comes from librdkafka or one of its bindings. After a response, it would send
+/// the requests of its application, and may fail them instead of repeating them when the connection closes.
+fn is_from_librdkafka(header: &RequestHeader<'_>, body: Reader<'_>) -> bool {
+    let is_its_name = |name: &str| name.contains("rdkafka") || name.starts_with("confluent-kafka");
+    ApiVersionsRequest::VERSIONS.contains(header.api_version)
+        && wire::decode_request::<ApiVersionsRequest<'_>>(body, header.api_version)
+            .is_ok_and(|request| is_its_name(&request.client_software_name.to_str()))
 }
 
 /// Responds to ApiVersions. Other nodes get only that API, so that they send no request which would wait. Clients get
