@@ -86,7 +86,8 @@ impl<'a> BatchHeaderScan<'a> {
     /// Returns the segment's batch that holds `offset`, or the next one if none does.
     ///
     /// The disk may have changed the last offset in a header, so that several batches seem to hold `offset`. Then the
-    /// last of them is returned, because a wrong header must not hide the batches behind it.
+    /// last of them is returned, because a wrong header must not hide the batches behind it. Nor does an invalid one,
+    /// if its length is intact.
     pub(crate) fn find(mut self, offset: Offset) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
         let mut claims: Option<LocatedBatch> = None;
         loop {
@@ -99,8 +100,30 @@ impl<'a> BatchHeaderScan<'a> {
                 Ok(Some(_)) => {}
                 Ok(None) => return Ok(claims),
                 Err(BatchHeaderScanError::NoBatch { .. }) if claims.is_some() => return Ok(claims),
+                Err(BatchHeaderScanError::NoBatch { position }) => self.skip_invalid_batch(position, offset)?,
                 Err(error) => return Err(error),
             }
+        }
+    }
+
+    /// Moves the scan behind the batch with an invalid header at `position`, if its length leads to a batch that begins
+    /// at or below `offset`. Fails otherwise: the invalid batch may be the one that holds `offset`.
+    fn skip_invalid_batch(&mut self, position: u32, offset: Offset) -> Result<(), BatchHeaderScanError> {
+        let (left, no_batch) = ((self.end - position) as usize, Err(BatchHeaderScanError::NoBatch { position }));
+        if left < HEADER_LEN {
+            return no_batch;
+        }
+        let invalid = BatchHeader::decode(self.header_bytes()?);
+        if !(HEADER_LEN..left).contains(&invalid.total_len())
+            || !(self.min_offset..offset).contains(&invalid.base_offset)
+        {
+            return no_batch;
+        }
+        (self.position, self.min_offset) = (position + invalid.total_len() as u32, invalid.base_offset + 1);
+        match self.header() {
+            Ok(next) if next.base_offset <= offset => Ok(()),
+            Ok(_) | Err(BatchHeaderScanError::NoBatch { .. }) => no_batch,
+            Err(error) => Err(error),
         }
     }
 

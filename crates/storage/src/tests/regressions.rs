@@ -139,26 +139,30 @@ fn a_batch_inside_a_torn_record_is_no_batch_of_the_log() {
     }
 }
 
-/// A flipped bit in the last offset of a batch hides no other batch. It once hid all batches up to the next index
-/// entry.
+/// A flipped bit in the header of a batch, behind its length, hides no other batch. One in the last offset or in the
+/// magic byte once hid all batches up to the next index entry.
 #[test]
-fn a_last_offset_that_the_disk_changed_hides_no_other_batch() {
-    const LAST_OFFSET_DELTA_AT: u64 = 23;
+fn a_header_that_the_disk_changed_hides_no_other_batch() {
     let config = LogConfig { segment_bytes: 1 << 20, ..LogConfig::default() };
     let sim = SimDisk::new();
     let mut log = create(&sim, config);
     let batches = at(&[1; 6]);
     append(&mut log, &batches);
     let wanted = expected(&batches, 0);
-    let second = wanted[0].bytes.len() as u64;
+    let second = wanted[0].bytes.len();
     let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], OpenMode::ReadWrite).unwrap();
-    file.write_all_at(&[0, 0, 0, 65], second + LAST_OFFSET_DELTA_AT).unwrap();
     let reader = log.reader();
-    for (offset, batch) in (0..12).map(|offset| (offset, offset as usize / 2)).filter(|(_, batch)| *batch != 1) {
-        let slice = read_batch(&reader, Offset(offset)).unwrap().unwrap();
-        let mut bytes = Vec::new();
-        slice.read_into(&mut bytes).unwrap();
-        assert_eq!(bytes, wanted[batch].bytes, "offset {offset}");
+    for (byte, bit) in (12..record::HEADER_LEN).flat_map(|byte| (0..8).map(move |bit| (byte, bit))) {
+        let (position, intact) = ((second + byte) as u64, wanted[1].bytes[byte]);
+        file.write_all_at(&[intact ^ 1 << bit], position).unwrap();
+        for (offset, batch) in (0..12).map(|offset| (offset, offset as usize / 2)).filter(|(_, batch)| *batch != 1) {
+            let context = format!("bit {bit} of byte {byte}, offset {offset}");
+            let slice = read_batch(&reader, Offset(offset)).unwrap_or_else(|error| panic!("{context}: {error}"));
+            let mut bytes = Vec::new();
+            slice.unwrap().read_into(&mut bytes).unwrap();
+            assert_eq!(bytes, wanted[batch].bytes, "{context}");
+        }
+        file.write_all_at(&[intact], position).unwrap();
     }
 }
 
