@@ -39,7 +39,7 @@ const OUR_FIELDS: [&str; 18] = [
      cordoned_brokers: [], former_brokers: [], offline_replicas: 0, overridden_settings: [], \
      exempts_adding_replicas: false, clock_jump_ms: 0, clock_ahead_ms: 0, losses: [], quorum_epoch: 0, \
      hung_log_dirs: [], listener_mistakes: [], topic_count: 0, stalled_disks: [], stray_logs: 0, \
-     unlisted_brokers: [] }",
+     unlisted_brokers: [], observing_controllers: [], quarantines: 0 }",
     ", clock_ms: -9223372036854775808",
     ", majority_clock_ms: -9223372036854775808, later_clock_ms: -9223372036854775808",
     ", ack_when_committed: true",

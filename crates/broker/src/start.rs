@@ -366,7 +366,7 @@ fn wait_until_in_service(
                 return Ok("as a controller without partitions, each decision is on disk".to_owned());
             }
             node.cluster.peers.in_service(incarnation, images.clone()).await;
-            until_directories_are_known(node, images).await;
+            until_replicas_are_known(node, images).await;
             Ok(durability)
         };
         tokio::select! {
@@ -396,13 +396,13 @@ async fn warn_while_unheard(node: &Node) -> Infallible {
     }
 }
 
-/// Waits until the controllers know in which log directories the replicas of this node are. After a directory got
-/// another id, its partitions have no leader before.
-async fn until_directories_are_known(node: &Node, mut images: watch::Receiver<Arc<Image>>) {
+/// Waits until the controllers know in which log directories the replicas of this node are, and the leader epochs in
+/// their logs. After a directory got another id, its partitions have no leader before.
+async fn until_replicas_are_known(node: &Node, mut images: watch::Receiver<Arc<Image>>) {
     let replicas =
         ReplicaDirs { dirs: Arc::clone(&node.partitions.log_dirs), published: Arc::clone(&node.partitions.published) };
-    let known =
-        async { while !replicas.unreported(node.config.node_id).is_empty() && images.changed().await.is_ok() {} };
+    let has_news = || !replicas.unreported(node.config.node_id).is_empty() || node.view().leads_in_outdated_epoch();
+    let known = async { while has_news() && images.changed().await.is_ok() {} };
     // Clients of other partitions must not wait for a report that the controllers refuse.
     let _ = tokio::time::timeout(DIRECTORIES_MAX, known).await;
 }

@@ -1,14 +1,15 @@
 //! Changes the cluster metadata, and opens, closes and deletes the logs of this node to match it.
 //!
 //! Two threads do that, and [`MetadataControlHandle`] sends them orders. The thread `controller` decides and commits
-//! ([`ControllerDriver`]). The thread `hosting` puts each new state of the metadata in force on this node, and only
-//! then answers. So a client that gets the reply to a CreateTopics request can use the topic at once.
+//! ([`ControllerDriver`]). The thread `hosting` puts each new state of the metadata in force on this node, and an answer
+//! waits for that. So a client that gets the reply to a CreateTopics request can use the topic at once.
 
 mod controller_inbox;
 mod controller_thread;
 mod error;
 mod hosting_inbox;
 mod quorum_watch;
+mod reply;
 mod requester;
 
 use std::ops::Range;
@@ -25,17 +26,24 @@ use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopic
 use metadata::{MetadataOp, Reply};
 use partitions::hosting::FinishedFutureLog;
 use record::BrokerId;
-use tokio::sync::{Semaphore, oneshot, watch};
+use tokio::sync::{Semaphore, watch};
 use wire::ErrorCode;
 
 use controller_inbox::ControllerCommand;
 pub use controller_inbox::RaftDeliveryReport;
 pub use controller_thread::{ControllerDriver, ControllerThread, QuorumState};
 pub use error::ControllerCommandError;
-use error::ControllerReply;
 pub use hosting_inbox::{MetadataApplierInbox, MetadataApplierOrders, MetadataApplierReceiver};
 pub use quorum_watch::QuorumWatch;
+use reply::ControllerReply;
 pub use requester::{on_behalf_of, present_user};
+
+/// The time-out of a client's request that has none of its own: the default of `request.timeout.ms`.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The shortest time-out of a client's request. Some clients send 0 or a few seconds, and Apache Kafka lets a change
+/// that it has begun take longer.
+const TIMEOUT_MIN: Duration = Duration::from_secs(10);
 
 /// A handle that sends orders to the threads which change the cluster metadata and host its partitions. A clone sends
 /// to the same threads.
@@ -50,6 +58,8 @@ pub struct MetadataControlHandle {
     hosting: MetadataApplierInbox,
     /// The time on the coarse clock at which the controller began its present work; `u64::MAX` while it has none.
     working_since_ms: Arc<AtomicU64>,
+    /// The time within which a client's request gets an answer.
+    timeout: Duration,
 }
 
 impl MetadataControlHandle {
@@ -59,7 +69,22 @@ impl MetadataControlHandle {
         let (client_places, (_, probe_targets)) = (Arc::new(Semaphore::new(1)), watch::channel(Vec::new()));
         let (_, balancer) = watch::channel(None);
         let working_since_ms = Arc::new(AtomicU64::new(u64::MAX));
-        MetadataControlHandle { to_controller: None, client_places, probe_targets, balancer, hosting, working_since_ms }
+        let (to_controller, timeout) = (None, DEFAULT_TIMEOUT);
+        MetadataControlHandle {
+            to_controller,
+            client_places,
+            probe_targets,
+            balancer,
+            hosting,
+            working_since_ms,
+            timeout,
+        }
+    }
+
+    /// Returns a handle for a client's request with the time-out `timeout_ms`.
+    pub fn within(&self, timeout_ms: i32) -> MetadataControlHandle {
+        let timeout = Duration::from_millis(timeout_ms.try_into().unwrap_or(0)).max(TIMEOUT_MIN);
+        MetadataControlHandle { timeout, ..self.clone() }
     }
 
     /// Returns the time that this node's controller has spent on its present piece of work, which may wait for a disk.
@@ -263,7 +288,7 @@ impl MetadataControlHandle {
         order: impl FnOnce(ControllerReply) -> ControllerCommand,
     ) -> Result<ControllerResponse, ControllerCommandError> {
         let to_controller = self.to_controller.as_ref().ok_or(ControllerCommandError::NotController)?;
-        let (answered, answer) = oneshot::channel();
+        let (answered, answer) = reply::channel();
         let order = order(answered);
         let is_of_client = matches!(&order, ControllerCommand::Request { request, .. } if request.is_of_client());
         // Held until the answer comes, so that clients can't crowd out heartbeats and messages of the quorum.
@@ -276,6 +301,6 @@ impl MetadataControlHandle {
             TrySendError::Full(_) => ControllerCommandError::Busy,
             TrySendError::Disconnected(_) => ControllerCommandError::Stopping,
         })?;
-        answer.await.map_err(|_| ControllerCommandError::Stopping)?
+        if is_of_client { answer.within(self.timeout).await } else { answer.in_force().await }
     }
 }

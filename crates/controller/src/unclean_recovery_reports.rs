@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use metadata::decide::{ReplicaLog, ReplicaLogs};
+use metadata::decide::{ReplicaLog, ReplicaLogs, has_unknown_epoch};
 use metadata::{Image, LogEnd, MetadataOp};
 use record::{BrokerId, PartitionIndex, TopicId};
 
@@ -43,6 +43,10 @@ impl ReportedReplicaLogs {
                 self.prune(image);
                 let reported = std::mem::take(&mut recovery.logs);
                 for (key, logs) in reported {
+                    if has_unknown_epoch(image, key, &logs) {
+                        recovery.logs.insert(key, logs);
+                        continue;
+                    }
                     logs.into_iter().filter(|log| is_awaited(image, key, log)).for_each(|log| self.put(key, log));
                     recovery.logs.extend(self.logs.get(&key).map(|known| (key, known.clone())));
                     recovery.in_sync_at_outage.extend(self.in_sync_at_outage(image, key).map(|isr| (key, isr)));

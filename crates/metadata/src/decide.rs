@@ -30,7 +30,9 @@ pub use leadership::partition_change::TopicReplicationDefaults;
 pub use leadership::quorum_loss_recovery::{after_lost_quorum, has_outlived_a_quorum};
 pub use leadership::replica_log_comparison::{LeaderEpochOffsetRange, ReplicaLog};
 pub use leadership::suspected_brokers::ReplaceSuspectedBrokers;
-pub use leadership::unclean_recovery::{RecoverPartitions, RefutedElection, ReplicaLogs, refuted_elections};
+pub use leadership::unclean_recovery::{
+    RecoverPartitions, RefutedElection, ReplicaLogs, has_unknown_epoch, refuted_elections,
+};
 pub use security::acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
 pub use security::delegation_tokens::{AlterDelegationToken, DelegationTokenChange};
 pub use security::quotas::{

@@ -70,6 +70,8 @@ pub struct Partition {
     topic_id: TopicId,
     /// The leader epoch, and whether this node leads the partition. It changes only while `log` is locked.
     leadership: SharedLeadership,
+    /// The latest leader epoch in the log when it was opened.
+    opened_epoch: LeaderEpoch,
     /// The followers' progress and the high watermark. It is missing as long as the partition has had no other replica.
     replication: OnceLock<Box<ReplicationState>>,
     /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`.
@@ -154,6 +156,7 @@ impl Partition {
             index,
             topic_id,
             leadership: SharedLeadership::default(),
+            opened_epoch: log.latest_epoch(),
             replication: OnceLock::new(),
             exempts_adding: AtomicBool::new(false),
             is_being_added: AtomicBool::new(false),

@@ -128,6 +128,11 @@ impl View {
         self.by_id.values()
     }
 
+    /// Returns whether this node leads any partition in an earlier epoch than its log has.
+    pub fn leads_in_outdated_epoch(&self) -> bool {
+        self.topics().flat_map(|topic| topic.open_partitions()).any(|open| open.leads_in_outdated_epoch())
+    }
+
     /// Returns the number of replicas on this node whose logs could not be opened.
     pub fn offline_replicas(&self) -> usize {
         let partitions = self.topics().flat_map(|topic| &topic.partitions);

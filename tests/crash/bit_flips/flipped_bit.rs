@@ -14,8 +14,10 @@ use crate::load::{Topic, records};
 /// The share of flips that may hit any file which isn't empty: one in this many, on average. All others hit logs.
 const FLIPS_PER_ANY_FILE: u64 = 2;
 /// The share of flips in logs that are aimed at the fields of a batch which no checksum covers: one in this many, on
-/// average.
+/// average. As many are aimed at the fields behind them by which a search tells a batch from other bytes.
 const FLIPS_PER_UNPROTECTED: u64 = 5;
+/// The number of bytes of the magic byte, the checksum, the attributes and the last offset.
+const SEARCHED_LEN: u64 = 11;
 /// The number of bytes at the start of a batch that no checksum covers: base offset, length and leader epoch.
 const UNPROTECTED_LEN: u64 = 16;
 
@@ -48,8 +50,10 @@ impl BitFlip {
             });
             let (batch, end) = batches.iter().zip(ends).find(|(_, end)| at < *end).expect("logs are whole batches");
             let begin = end - batch.len() as u64;
-            if random.below(FLIPS_PER_UNPROTECTED) == 0 {
-                at = begin + random.below(UNPROTECTED_LEN);
+            match random.below(FLIPS_PER_UNPROTECTED) {
+                0 => at = begin + random.below(UNPROTECTED_LEN),
+                1 => at = begin + UNPROTECTED_LEN + random.below(SEARCHED_LEN),
+                _ => {}
             }
             let partition = (0..topic.partitions).find(|partition| {
                 path.parent().is_some_and(|dir| dir.ends_with(format!("{}-{partition}", topic.name)))

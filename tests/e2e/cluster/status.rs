@@ -102,16 +102,43 @@ fn the_description_of_a_topic_warns_without_a_quorum() {
     assert!(said.contains("node 1 has had no contact with an active controller"), "{said}");
 }
 
-/// A killed node without a broker changes no metadata, so its copy stays complete.
-#[test]
-fn a_dead_controller_is_down_and_not_caught_up() {
-    let mut nodes = Nodes::start(2);
+/// Starts `brokers` nodes, and one more that is only a controller.
+fn with_separate_controller(brokers: usize) -> Nodes {
+    let mut nodes = Nodes::start(brokers);
     let controller =
         ["process.roles=controller", "controller.listener.names=CONTROLLER", "listeners=CONTROLLER://127.0.0.1:0"];
     let mut options: Vec<&str> = controller.iter().flat_map(|setting| ["--set", setting]).collect();
     options.extend(["--join", nodes.node(1).bootstrap()]);
     nodes.add(Broker::own(&options));
     until_check_passes(nodes.node(1));
+    nodes
+}
+
+#[test]
+fn a_controller_without_a_vote_is_listed_missed_and_removed() {
+    let mut nodes = with_separate_controller(3);
+    let cluster = until(nodes.node(1), &["cluster"], |cluster| cluster["controllers_only"][0]["id"] == 4);
+    assert_eq!(cluster["controllers_only"][0]["state"], "running");
+    for (command, reason) in [("remove", "node 4 is running"), ("drain", "node 4 is only a controller")] {
+        let (code, said) = ended(nodes.node(1), &["cluster", command, "4"]);
+        assert!(code == Some(1) && said.contains(reason), "{said}");
+    }
+    nodes.ottla(&["cluster", "wait", "4"], "");
+    nodes.node_mut(4).kill();
+    until(nodes.node(1), &["cluster"], |cluster| cluster["down"][0]["id"] == 4);
+    let events = || ended(nodes.node(1), &["events"]).1;
+    assert_eventually!(events().contains("node 4, which is only a controller, doesn't answer"), "{}", events());
+    assert!(events().contains("the events of node 4 are unknown"), "{}", events());
+
+    nodes.ottla(&["cluster", "remove", "4"], "");
+    until_check_passes(nodes.node(1));
+    assert_eq!(shown(nodes.node(1), &["cluster", "quorum"])["replicas"].as_array().unwrap().len(), 3);
+}
+
+/// A killed node without a broker changes no metadata, so its copy stays complete.
+#[test]
+fn a_dead_controller_is_down_and_not_caught_up() {
+    let mut nodes = with_separate_controller(2);
     let (code, said) = ended(nodes.node(1), &["cluster", "remove", "3"]);
     assert!(code == Some(1) && said.contains("node 3 is running"), "{said}");
     nodes.node_mut(3).kill();

@@ -1,13 +1,13 @@
 //! Tests of nodes that run but can't do all their work, and of what probes, metrics and logs say about them.
 
-use kafka_protocol::messages::MetadataRequest;
+use kafka_protocol::messages::{DeleteTopicsRequest, MetadataRequest};
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 
 use super::failure_detection::ENDLESS_SESSION;
 use super::network::{Network, NetworkFault, address};
 use super::{Nodes, are_preferred, signal};
 use crate::batch::{self, Identity, Record};
-use crate::calls::{FETCH, PRODUCE, base_offset, fetch_request, produce_request};
+use crate::calls::{FETCH, PRODUCE, base_offset, fetch_request, produce_request, topic_name};
 use crate::cluster::ended;
 use crate::harness::{Broker, BrokerPlacement, PATIENCE, unique};
 use crate::operations::http::{address_in, get, observed, scrape};
@@ -208,6 +208,21 @@ fn a_topic_that_is_deleted_while_a_replica_has_no_descriptors_can_be_undeleted()
     });
     assert_eventually!(ended(node, &["topic", "undelete", &topic]).0 == Some(0), "the log was not kept");
     assert_eq!(nodes.ottla(&["consume", &topic], ""), "kept\n");
+}
+
+/// The node can't put the deletion in force, but has decided it.
+#[test]
+fn a_controller_without_descriptors_responds_to_a_deletion() {
+    let node = Broker::own(&[]);
+    let mut connection = Connection::open(&node);
+    connection.create_topic_on("gone", &[1], &[]);
+    assert_eq!(connection.produce("gone", 0, one_record()), Ok(0));
+    let give_back = take_descriptors(&node);
+    let request = DeleteTopicsRequest::default().with_topic_names(vec![topic_name("gone")]).with_timeout_ms(2_000);
+    assert_eq!(connection.call(5, &request).responses[0].error_code, 0);
+    assert_logged(&node, &["no file descriptor is left"]);
+    give_back();
+    assert_eventually!(ended(&node, &["topic", "undelete", "gone"]).0 == Some(0), "the log was not kept");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use metrics::prometheus_text::PrometheusText;
 
 /// Adds the state of the quorum, and the numbers of fenced and cordoned brokers in `image`, to `text`.
 pub fn write(text: &mut PrometheusText, health: &QuorumHealth, image: &Image) {
-    let QuorumHealth { state, active, metadata_age, silent_voters } = health;
+    let QuorumHealth { state, active, metadata_age, silent_voters, .. } = health;
     let help = "1 while the node is in contact with an active controller that has a majority, otherwise 0.";
     text.single("ottla_quorum_has_leader", Gauge, help, u8::from(active.is_some()));
     let help = "1 on the node with the active controller while that has a majority, otherwise 0.";

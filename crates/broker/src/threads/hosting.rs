@@ -110,10 +110,7 @@ impl MetadataApplier {
                 deleted.clear();
             }
             // After the image, so that a client can use at once what its answer reports.
-            for (answered, answer) in answers {
-                // Fails when the client has closed its connection.
-                let _ = answered.send(answer);
-            }
+            drop(answers);
             for (finished, done) in copies {
                 self.replace_log(*finished);
                 let _ = done.send(());

@@ -4,7 +4,7 @@ use controller::{ProbeResult, Request, StallReport};
 use quorum::MemberId;
 use record::BrokerId;
 
-use super::error::ControllerReply;
+use super::reply::ControllerReply;
 use super::requester::present_user;
 
 /// An order to the thread `controller`.

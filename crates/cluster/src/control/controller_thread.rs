@@ -24,10 +24,11 @@ use record::BrokerId;
 use security::authentication::ScramUser;
 use tokio::sync::{Semaphore, watch};
 
-use super::MetadataControlHandle;
 use super::controller_inbox::{ControllerCommand, RaftDeliveryReport};
-use super::error::{ControllerCommandError, ControllerReply};
+use super::error::ControllerCommandError;
 use super::hosting_inbox::MetadataApplierInbox;
+use super::reply::{ControllerAnswer, ControllerReply};
+use super::{DEFAULT_TIMEOUT, MetadataControlHandle};
 use crate::events::EventJournal;
 
 /// The largest number of requests of clients that wait for the controller. Beyond it clients get NOT_CONTROLLER and
@@ -126,6 +127,7 @@ impl ControllerThread {
             balancer: balancer.subscribe(),
             hosting: hosting.clone(),
             working_since_ms: Arc::new(AtomicU64::new(u64::MAX)),
+            timeout: DEFAULT_TIMEOUT,
         };
         let working_since_ms = Arc::clone(&control.working_since_ms);
         let thread = thread::Builder::new().name("controller".to_owned()).spawn(move || {
@@ -448,8 +450,7 @@ impl ControllerLoop {
             if needs_hosting(&answer) {
                 answers.push((answered, answer));
             } else {
-                // Fails when the client has closed its connection.
-                let _ = answered.send(answer);
+                drop(answered.send(answer));
             }
         }
         // The image goes first, or the thread `hosting` could send the answers before it is in force.
@@ -459,17 +460,18 @@ impl ControllerLoop {
         self.answer(answers);
     }
 
-    /// Sends answers by way of the thread `hosting`, which first puts the metadata in force on which they are based.
-    fn answer(&self, answers: Vec<(ControllerReply, Result<ControllerResponse, ControllerCommandError>)>) {
+    /// Sends answers that wait until the thread `hosting` has put the metadata in force on which they are based.
+    fn answer(&self, answers: Vec<(ControllerReply, ControllerAnswer)>) {
         if !answers.is_empty() {
-            self.hosting.add(|orders| orders.answers.extend(answers));
+            let holds = answers.into_iter().map(|(answered, answer)| answered.send(answer));
+            self.hosting.add(|orders| orders.answers.extend(holds));
         }
     }
 }
 
 /// Returns whether an answer must wait until its metadata are in force on this node. That takes seconds when many logs
 /// are opened, in which a broker without the response to its heartbeat would send no further one.
-fn needs_hosting(answer: &Result<ControllerResponse, ControllerCommandError>) -> bool {
+fn needs_hosting(answer: &ControllerAnswer) -> bool {
     match answer {
         // Clients of a broker that stops ask this node for the new leaders.
         Ok(ControllerResponse::Heartbeat(reply)) => reply.should_shut_down,

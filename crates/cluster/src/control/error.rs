@@ -1,14 +1,10 @@
-//! The answers of the thread `controller`, and the reasons why it did not carry out an order.
+//! The reasons why the thread `controller` did not carry out an order.
 
-use controller::{ControllerResponse, RequestError};
+use controller::RequestError;
 use metadata::Refusal;
 use partitions::error_codes::{DISK_FULL, refusal_code};
 use partitions::log_dirs::NoDirForNewLogs;
-use tokio::sync::oneshot;
 use wire::ErrorCode;
-
-/// The answer to a request to the controller, on its way to the request's handler.
-pub type ControllerReply = oneshot::Sender<Result<ControllerResponse, ControllerCommandError>>;
 
 /// The reason why the controller did not carry out an order.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -34,6 +30,11 @@ pub enum ControllerCommandError {
     /// The node is stopping and takes no more changes to the cluster metadata.
     #[error("the node is stopping")]
     Stopping,
+    /// The controller has not decided within the time-out of the request. It may still do so.
+    #[error(
+        "the controller has not decided in time, and may still make the change; `ottla cluster` shows what hinders it"
+    )]
+    TimedOut,
 }
 
 impl From<RequestError> for ControllerCommandError {
@@ -62,6 +63,7 @@ impl ControllerCommandError {
         match self {
             ControllerCommandError::Refused(refusal) => refusal_code(refusal),
             ControllerCommandError::Failed(_) | ControllerCommandError::DiskFull => ErrorCode::KAFKA_STORAGE_ERROR,
+            ControllerCommandError::TimedOut => ErrorCode::REQUEST_TIMED_OUT,
             ControllerCommandError::Cordoned => ErrorCode::INVALID_REPLICATION_FACTOR,
             // Kafka's clients retry after this code.
             ControllerCommandError::NotController | ControllerCommandError::Busy | ControllerCommandError::Stopping => {

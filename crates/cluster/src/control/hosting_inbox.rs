@@ -4,12 +4,11 @@
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
-use controller::ControllerResponse;
 use metadata::Image;
 use partitions::hosting::FinishedFutureLog;
 use record::Uuid;
 
-use super::error::{ControllerCommandError, ControllerReply};
+use super::reply::AnswerHold;
 
 /// The orders that wait for the thread `hosting`, merged.
 #[derive(Default)]
@@ -18,8 +17,8 @@ pub struct MetadataApplierOrders {
     pub image: Option<Arc<Image>>,
     /// The ids of deleted topics, as long as the logs of the node are not open.
     pub removed_topics: Vec<Uuid>,
-    /// The answers to send once `image` is in force, each with the way to its receiver.
-    pub answers: Vec<(ControllerReply, Result<ControllerResponse, ControllerCommandError>)>,
+    /// The answers that wait until `image` is in force.
+    pub answers: Vec<AnswerHold>,
     /// `true` to try again to open the partitions that are offline.
     pub opens_offline: bool,
     /// Copies that replace the logs of partitions. The thread sends to the channel when it has finished, also after a

@@ -7,6 +7,7 @@ use std::time::Duration;
 use metadata::records::RegisterControllerRecord;
 use metadata::{Endpoint, Image};
 use net::outgoing::{Address, Connection, ResponseFrame};
+use quorum::QuorumStatus;
 use record::BrokerId;
 use tokio::time::timeout;
 use wire::{Message, Request};
@@ -28,14 +29,15 @@ impl NoAnswer {
 }
 
 impl Peers {
-    /// Returns the registrations of the voters on other nodes. A node without a controller doesn't know who votes, and
-    /// gets all registered controllers.
+    /// Returns the registrations of the other nodes that vote, or that are only controllers and belong to the quorum. A
+    /// node outside the quorum doesn't know its members, and gets all registered controllers.
     pub fn other_controllers(&self, image: &Image) -> Vec<Arc<RegisterControllerRecord>> {
         let quorum = Arc::clone(&self.0.quorum.borrow());
-        let voters = &quorum.status.voters;
-        let may_vote = |id: BrokerId| voters.is_empty() || voters.iter().any(|voter| voter.member.node == id);
+        let QuorumStatus { voters, learners, .. } = &quorum.status;
+        let members = || voters.iter().chain(learners.iter().filter(|one| image.is_only_controller(one.member.node)));
+        let counts = |id: BrokerId| voters.is_empty() || members().any(|one| one.member.node == id);
         let listening = image.controllers().filter(|known| !known.end_points.is_empty());
-        listening.filter(|known| known.controller_id != self.0.node && may_vote(known.controller_id)).cloned().collect()
+        listening.filter(|known| known.controller_id != self.0.node && counts(known.controller_id)).cloned().collect()
     }
 
     /// Sends a request that only Ottla has to `controller`.

@@ -34,6 +34,8 @@ pub struct QuorumHealth {
     pub metadata_age: Duration,
     /// The voters that don't answer the active controller; empty on all other nodes.
     pub silent_voters: Vec<BrokerId>,
+    /// The members without a vote that don't answer the active controller; empty on all other nodes.
+    pub silent_learners: Vec<BrokerId>,
 }
 
 impl LastQuorumContactTimes {
@@ -72,9 +74,13 @@ impl LastQuorumContactTimes {
         let confirmed = if state.is_alone() { Some(now) } else { self.confirmed };
         let is_recent = |at: Option<Duration>| at.is_some_and(|at| now.saturating_sub(at) < SILENCE_MAX);
         let active = leader.filter(|_| is_recent(confirmed));
-        let is_silent = |voter: &BrokerId| *voter != own && !is_recent(self.heard.get(voter).copied());
-        let silent_voters = if active == Some(own) { voters(&state).filter(is_silent).collect() } else { Vec::new() };
-        QuorumHealth { active, metadata_age: now.saturating_sub(confirmed.unwrap_or_default()), silent_voters, state }
+        let is_silent =
+            |node: &BrokerId| active == Some(own) && *node != own && !is_recent(self.heard.get(node).copied());
+        let silent_voters = voters(&state).filter(is_silent).collect();
+        let silent_learners =
+            state.status.learners.iter().map(|learner| learner.member.node).filter(is_silent).collect();
+        let metadata_age = now.saturating_sub(confirmed.unwrap_or_default());
+        QuorumHealth { active, metadata_age, silent_voters, silent_learners, state }
     }
 }
 

@@ -25,19 +25,21 @@ type PartitionKey = (TopicId, PartitionIndex);
 pub struct PossiblyIncompleteReplicas(Arc<Mutex<BTreeSet<PartitionKey>>>);
 
 impl PossiblyIncompleteReplicas {
-    /// Describes the logs that `broker` has in `view` of the partitions without a leader. Returns none while the broker
-    /// is fenced.
-    pub fn leaderless_logs(&self, view: &View, broker: BrokerId) -> ReplicaLogs {
+    /// Describes the logs of `broker` in `view` that the controller needs: those of partitions without a leader, and
+    /// those that are newer than the metadata. Returns none while the broker is fenced.
+    pub fn logs_to_report(&self, view: &View, broker: BrokerId) -> ReplicaLogs {
         let mut logs = ReplicaLogs::new();
         let Some(registered) = view.image().broker(broker).filter(|registered| !registered.fenced) else { return logs };
         for hosted in view.topics() {
             let Some(topic) = view.image().topic_by_id(hosted.id) else { continue };
             for (index, partition) in topic.partitions() {
-                if partition.leader.is_some() || partition.replicas.len() < 2 {
+                let Some(open) = hosted.open_partition(index) else { continue };
+                let is_compared = partition.leader.is_none() && partition.replicas.len() > 1;
+                if !is_compared && !open.leads_in_outdated_epoch() {
                     continue;
                 }
                 let is_intact = !self.lock().contains(&(topic.id, index));
-                let log = hosted.open_partition(index).and_then(|open| open.describe_log(registered, is_intact));
+                let log = open.describe_log(registered, is_intact);
                 // The view is published before its partitions stop following the former leader.
                 let log = log.filter(|log| log.leader_epoch == partition.leader_epoch);
                 logs.extend(log.map(|log| ((topic.id, index), vec![log])));

@@ -81,6 +81,8 @@ impl Log {
         outcomes: &mut AppendOutcomes,
     ) -> Result<(), AppendError> {
         self.dir.check()?;
+        // Metadata from a backup may have an earlier epoch than the log, and followers refuse epochs that fall.
+        let epoch = epoch.max(self.epochs.latest());
         // As a follower, the log may have copied inherited batches since it was opened.
         if self.inherited_end > Offset(0) && epoch > self.epochs.latest() {
             self.producers.forget_below(self.inherited_end);

@@ -27,6 +27,20 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
     of_clock(status).into_iter().chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
 }
 
+/// Returns a note if the node has set aside records of which it can't know whether they were acknowledged. That is usual
+/// after a crash. But replicas that return from snapshots can leave the same files as replicas that have crashed.
+pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
+    let is_known = status.losses.iter().any(|loss| loss.kind == RecordLossKind::Truncated);
+    (status.quarantines > 0 && !is_known).then(|| {
+        format!(
+            "since its start, node {} has moved records that a leader lacks to `quarantine/`, and whether they were \
+             acknowledged is unknown. After a crash, producers were still sending them. If other nodes were put back \
+             to snapshots, read them with `ottla log dump`, and produce again what is missing",
+            status.node
+        )
+    })
+}
+
 fn of_clock(status: &NodeStatus) -> Option<Finding> {
     const EFFECT: &str = "so nothing expires on that node by its age";
     // Rounded to minutes, so that the text stays the same while the nodes compare their clocks again and again.

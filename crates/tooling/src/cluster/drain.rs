@@ -39,7 +39,13 @@ pub enum DrainError {
 /// Returns the registration of the node `id`, which counts as fenced if the node is silent in `answers`.
 pub async fn find_node(id: BrokerId, admin: &Admin, answers: &NodeStatuses) -> Result<RegisteredBroker, DrainError> {
     let known = admin.list_registered_brokers().await?.into_iter().find(|registered| registered.broker.id == id);
-    let mut node = known.ok_or(DrainError::NoSuchNode(id))?;
+    let mut node = known.ok_or_else(|| match answers.0.contains_key(&id) {
+        true => DrainError::Impossible {
+            reason: format!("node {id} is only a controller, and has no partitions"),
+            hint: None,
+        },
+        false => DrainError::NoSuchNode(id),
+    })?;
     // A dead node is fenced only when its session has ended.
     node.is_fenced |= answers.is_silent(id);
     Ok(node)

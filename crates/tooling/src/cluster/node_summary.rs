@@ -62,18 +62,18 @@ impl NodeSummary {
     /// Returns all brokers and controllers of the cluster, sorted by id. `behind` is not set.
     pub fn all(survey: &ClusterStatus, topics: &[Topic]) -> Vec<NodeSummary> {
         let former = survey.description.status.as_ref().map_or(&[][..], |status| &status.former_brokers);
-        let (registered, voters) = (&survey.description.brokers, voters(survey));
+        let (registered, controllers) = (&survey.description.brokers, controllers(survey));
         let node = |one: &RegisteredBroker| match former.contains(&one.broker.id) {
             true => {
-                let voter = voters.iter().find(|voter| voter.id == one.broker.id);
-                NodeSummary::of_controller(voter.unwrap_or(&one.broker).clone(), survey, topics)
+                let controller = controllers.iter().find(|controller| controller.id == one.broker.id);
+                NodeSummary::of_controller(controller.unwrap_or(&one.broker).clone(), survey, topics)
             }
             false => NodeSummary::of_broker(one.broker.clone(), one.is_fenced, survey, topics),
         };
         let mut nodes: Vec<NodeSummary> = registered.iter().map(node).collect();
         let is_broker = |id| registered.iter().any(|one| one.broker.id == id);
-        let controllers = voters.iter().filter(|voter| !is_broker(voter.id));
-        nodes.extend(controllers.map(|voter| NodeSummary::of_controller(voter.clone(), survey, topics)));
+        let others = controllers.iter().filter(|controller| !is_broker(controller.id));
+        nodes.extend(others.map(|controller| NodeSummary::of_controller(controller.clone(), survey, topics)));
         nodes.sort_unstable_by_key(|node| node.broker.id);
         nodes
     }
@@ -112,20 +112,19 @@ impl NodeSummary {
 
     /// Returns a node that only decides. Its listener may be closed to this command, so the word of the active
     /// controller counts if that has given one.
-    fn of_controller(voter: Broker, survey: &ClusterStatus, topics: &[Topic]) -> NodeSummary {
-        let (id, answers) = (voter.id, &survey.answers);
+    fn of_controller(node: Broker, survey: &ClusterStatus, topics: &[Topic]) -> NodeSummary {
+        let (id, answers) = (node.id, &survey.answers);
         let active = working(survey).and_then(|quorum| quorum.leader);
         let state = match active.and_then(|active| answers.status(active)) {
-            Some(status) if status.silent_voters.contains(&id) => NodeState::Down,
+            Some(status) if status.silent_voters.contains(&id) || status.silent_observers.contains(&id) => {
+                NodeState::Down
+            }
             None if active != Some(id) && answers.is_silent(id) => NodeState::Silent,
             _ => NodeState::Running,
         };
-        NodeSummary {
-            has_partitions: false,
-            state,
-            is_cordoned: false,
-            ..NodeSummary::of_broker(voter, false, survey, topics)
-        }
+        let summary = NodeSummary::of_broker(node, false, survey, topics);
+        let role = summary.role.map(|role| if role == "broker" { "observer" } else { role });
+        NodeSummary { has_partitions: false, state, is_cordoned: false, role, ..summary }
     }
 }
 
@@ -137,15 +136,21 @@ pub fn working(survey: &ClusterStatus) -> Option<&Quorum> {
     }
 }
 
-/// Returns the voters whose addresses are known.
-fn voters(survey: &ClusterStatus) -> Vec<Broker> {
+/// Returns the voters whose addresses are known, and the nodes without a vote that are only controllers.
+fn controllers(survey: &ClusterStatus) -> Vec<Broker> {
     let broker = |(id, address)| Broker { id, address, rack: None };
-    match working(survey) {
+    let mut all: Vec<Broker> = match working(survey) {
         Some(quorum) => {
             quorum.voters.iter().filter_map(|one| Some((one.id, one.address.clone()?))).map(broker).collect()
         }
         None => survey.answers.voters().iter().cloned().map(broker).collect(),
-    }
+    };
+    let observing = survey.description.status.iter().flat_map(|status| status.observing_controllers.iter().cloned());
+    // The status may be from just before the node got its vote.
+    let observing: Vec<Broker> =
+        observing.filter(|(id, _)| all.iter().all(|voter| voter.id != *id)).map(broker).collect();
+    all.extend(observing);
+    all
 }
 
 fn role(id: BrokerId, survey: &ClusterStatus) -> Option<&'static str> {

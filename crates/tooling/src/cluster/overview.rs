@@ -39,6 +39,8 @@ pub struct ClusterOverview {
     pub replication: ReplicationSummary,
     /// Everything that is wrong.
     pub problems: Vec<Finding>,
+    /// A sentence for each node that can't know whether records which it has set aside were acknowledged.
+    pub unknown_losses: Vec<String>,
     /// The names of the features that are off, although all running brokers support them.
     pub unused_features: Vec<String>,
     /// The setting with which every node finds the cluster again, even without its data; `None` for a single node, or
@@ -130,6 +132,7 @@ impl ClusterOverview {
             not_in_force,
             replication,
             problems,
+            unknown_losses: survey.answers.statuses().filter_map(data_risks::unknown_loss).collect(),
             unused_features: if outage.is_none() { unused_features(survey, &nodes).await } else { Vec::new() },
             nodes,
             topics,
@@ -151,7 +154,7 @@ impl ClusterOverview {
         self.topics.iter().map(|topic| topic.partitions.len()).sum()
     }
 
-    /// Returns a sentence for each piece of advice that is no problem.
+    /// Returns a sentence for each piece of advice that is no problem, or not known to be one.
     pub fn notes(&self) -> Vec<String> {
         let takers = || self.nodes.iter().filter(|node| node.has_partitions && !node.is_cordoned);
         let advice = self.replication.advice(takers().count(), takers().filter(|node| !node.is_down()).count());
@@ -164,7 +167,7 @@ impl ClusterOverview {
                 self.unused_features.join(" ")
             )
         });
-        advice.into_iter().chain(overridden).chain(features).collect()
+        self.unknown_losses.iter().cloned().chain(advice).chain(overridden).chain(features).collect()
     }
 }
 

@@ -134,15 +134,16 @@ impl NodeStatusPoller {
     }
 
     fn ask_all(&mut self, told: &NodeDescription) {
-        let voters = told.status.as_ref().map_or(&[][..], |status| &status.voters);
+        let controllers =
+            || told.status.iter().flat_map(|status| status.voters.iter().chain(&status.observing_controllers));
         // A node that has become a controller alone may listen at another address than its broker did.
         let former = told.status.as_ref().map_or(&[][..], |status| &status.former_brokers);
-        voters.iter().filter(|(id, _)| former.contains(id)).for_each(|(id, address)| self.ask(*id, address, true));
+        controllers().filter(|(id, _)| former.contains(id)).for_each(|(id, address)| self.ask(*id, address, true));
         for registered in &told.brokers {
             let id = registered.broker.id;
             self.ask(id, &registered.broker.address, !registered.is_fenced);
         }
-        voters.iter().for_each(|(id, address)| self.ask(*id, address, true));
+        controllers().for_each(|(id, address)| self.ask(*id, address, true));
     }
 
     /// Asks a node again and again, unless that is under way.

@@ -128,6 +128,12 @@ pub struct NodeStatus<'a> {
     /// The ids of the brokers in service that have no listener with the name of the one that got the request.
     #[kafka(tag = 9)]
     pub unlisted_brokers: Array<'a, i32>,
+    /// The members of the metadata quorum that are only controllers and have no vote.
+    #[kafka(tag = 10)]
+    pub observing_controllers: Array<'a, StatusVoter<'a>>,
+    /// The number of times since the start that a replica has moved records to quarantine, which its leader lacks.
+    #[kafka(tag = 11)]
+    pub quarantines: i64,
 }
 
 /// The worst disk of a broker.
@@ -167,7 +173,7 @@ pub const ACCEPTED: i8 = 3;
 /// The kind of a loss in which the log of an only replica was put back to an older state.
 pub const ROLLED_BACK: i8 = 4;
 
-/// A voter of the metadata quorum.
+/// A voter of the metadata quorum, or a controller that could become one.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct StatusVoter<'a> {
     /// The id of the voter's node.

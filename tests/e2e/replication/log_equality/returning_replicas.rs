@@ -210,6 +210,7 @@ fn crash_with_unacknowledged_end(does_controller_crash: bool) {
     nodes.until_in_sync(&topic);
     assert!(nodes.node(1).data_dir().join(format!("quarantine/{topic}-0")).exists());
     assert_eventually!(ended(nodes.node(1), &["cluster", "--check"]).0 == Some(0), "the crash is a finding");
+    assert!(nodes.ottla(&["cluster"], "").contains("whether they were acknowledged is unknown"));
     assert_eq!(metric(&controller, "ottla_unclean_leader_elections_total"), "0");
 }
 

@@ -162,12 +162,26 @@ fn leader_epochs_rise_above_those_in_the_logs_after_all_nodes_got_older_metadata
 
 #[test]
 fn an_only_replica_can_be_copied_after_its_node_got_older_metadata() {
+    copy_only_replica_after_older_metadata(|node| assert!(node.stop().success()));
+}
+
+#[test]
+fn an_only_replica_can_be_copied_after_its_crashed_node_got_older_metadata() {
+    copy_only_replica_after_older_metadata(Broker::kill);
+}
+
+/// `end` ends the last process before the metadata is restored.
+fn copy_only_replica_after_older_metadata(end: fn(&mut Broker)) {
     let mut nodes = Nodes::start(1);
     let topic = unique("older");
     nodes.connection().create_topic(&topic, 1);
     let (metadata, backup) = (nodes.node(1).data_dir().join("cluster-metadata"), nodes.node(1).home().join("backup"));
     for round in 0..4 {
-        assert!(nodes.node_mut(1).stop().success());
+        if round == 3 {
+            end(nodes.node_mut(1))
+        } else {
+            assert!(nodes.node_mut(1).stop().success())
+        }
         if round == 0 {
             copy(&metadata, &backup);
         } else if round == 3 {
@@ -177,6 +191,7 @@ fn an_only_replica_can_be_copied_after_its_node_got_older_metadata() {
         nodes.node_mut(1).start_again_there();
         nodes.ottla(&["produce", &topic], "kept\n");
     }
+    assert_eventually!(nodes.ottla(&["events"], "").contains("the metadata is older than the logs of"), "no event");
     nodes.join();
     nodes.ottla(&["topic", "replicas", "2", &topic], "");
     nodes.until_in_sync(&topic);

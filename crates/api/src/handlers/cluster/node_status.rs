@@ -97,7 +97,9 @@ pub fn status<'s>(
             node_id: voter.member.node.0,
             host: endpoint.map_or("", |endpoint| &endpoint.host),
             port: endpoint.map_or(0, |endpoint| endpoint.port),
-            is_silent: health.silent_voters.contains(&voter.member.node),
+            is_silent: [&health.silent_voters, &health.silent_learners]
+                .iter()
+                .any(|ids| ids.contains(&voter.member.node)),
         }
     };
     let setting = |setting: &'s OverriddenConfigValue| OverriddenSetting {
@@ -108,12 +110,14 @@ pub fn status<'s>(
     };
     let cordoned = view.image().brokers().filter(|broker| !view.image().takes_partitions(broker));
     let former = view.image().brokers().filter(|broker| view.image().is_only_controller(broker.id));
+    let observing = health.state.status.learners.iter().filter(|one| view.image().is_only_controller(one.member.node));
     NodeStatus {
         node_id: node.config.node_id.0,
         is_starting: !node.partitions.logs_open.is_open(),
         active_controller_id: health.active.map_or(-1, |active| active.0),
         metadata_age_ms: i64::try_from(health.metadata_age.as_millis()).unwrap_or(i64::MAX),
         voters: health.state.status.voters.iter().map(voter).collect(),
+        observing_controllers: observing.map(voter).collect(),
         cordoned_brokers: cordoned.map(|broker| broker.id.0).collect(),
         former_brokers: former.map(|broker| broker.id.0).collect(),
         offline_replicas: i32::try_from(view.offline_replicas()).unwrap_or(i32::MAX),
@@ -126,6 +130,7 @@ pub fn status<'s>(
         quorum_epoch: health.state.status.epoch.0,
         topic_count: i32::try_from(view.image().topics().len()).unwrap_or(i32::MAX),
         stray_logs: i32::try_from(node.metrics.stray_logs.load(Relaxed)).unwrap_or(i32::MAX),
+        quarantines: i64::try_from(node.metrics.followers.quarantines()).unwrap_or(i64::MAX),
         ..NodeStatus::default()
     }
 }

@@ -1,8 +1,6 @@
 //! UpdateFeatures (key 57), versions 0-2: changes the levels of features (KIP-584). v1 unsafe downgrades and validation
 //! without a change (KIP-778), v2 one error for all features.
 
-use std::sync::Arc;
-
 use cluster::features::SUPPORTED;
 use metadata::decide::{FeatureUpdate, UpdateFeatures, UpgradeType};
 use net::Outbox;
@@ -30,10 +28,10 @@ pub fn handle(call: &Call<'_>, request: UpdateFeaturesRequest<'_>, _outbox: &mut
         node: call.node.config.node_id,
         controllers: quorum.status.voters.iter().map(|voter| voter.member.node).collect(),
     };
-    let (responder, node) = (call.responder(), Arc::clone(call.node));
+    let (responder, control) = (call.responder(), call.node.cluster.control.within(request.timeout_ms));
     HandlerResult::later(async move {
         let names: Vec<String> = update.updates.iter().map(|update| update.name.clone()).collect();
-        let result = node.cluster.control.update_features(update).await;
+        let result = control.update_features(update).await;
         move |outbox: &mut Outbox| {
             let error = result.as_ref().err().map(|error| {
                 let text =

@@ -19,11 +19,10 @@ pub fn handle(call: &Call<'_>, request: AddRaftVoterRequest<'_>, _outbox: &mut O
     let quorum = node.cluster.quorum.state();
     let voter = voter_changes::check_cluster(&node, request.cluster_id)
         .and_then(|()| new_voter(&quorum.status, call.view.image(), &request));
+    let control = node.cluster.control.within(request.timeout_ms);
     HandlerResult::later(async move {
         let refused = match voter {
-            Ok(voter) => node
-                .cluster
-                .control
+            Ok(voter) => control
                 .change_members(MembershipChange::AddVoter(voter))
                 .await
                 .err()

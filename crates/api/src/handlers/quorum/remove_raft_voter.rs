@@ -15,13 +15,15 @@ use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 
 /// Takes the vote of the node. A node that is still registered goes on following the metadata. The active controller
-/// can't leave: it hands over to another voter, to which the client sends the request again.
+/// can't leave: it hands over to another voter, to which the client sends the request again. A final removal, which only
+/// Ottla's client asks for, also takes a member without a vote.
 pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let quorum = node.cluster.quorum.state();
     let voter = voter_changes::check_cluster(&node, request.cluster_id).and_then(|()| {
         let RemoveRaftVoterRequest { voter_id, voter_directory_id, .. } = request;
-        let voter = voter_changes::find(&quorum.status.voters, voter_id, voter_directory_id, call.view.image());
+        let find = |members| voter_changes::find(members, voter_id, voter_directory_id, call.view.image());
+        let voter = find(&quorum.status.voters).or_else(|| find(&quorum.status.learners).filter(|_| request.is_final));
         let Some(voter) = voter else {
             let text = format!("node {voter_id} with the directory {voter_directory_id} is no voter");
             return Err((ErrorCode::VOTER_NOT_FOUND, text));

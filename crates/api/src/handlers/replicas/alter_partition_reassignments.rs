@@ -33,9 +33,9 @@ pub fn handle(call: &Call<'_>, request: AlterPartitionReassignmentsRequest<'_>, 
         }
     };
     let intent = MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor });
-    let (responder, node) = (call.responder(), Arc::clone(call.node));
+    let (responder, control) = (call.responder(), call.node.cluster.control.within(request.timeout_ms));
     HandlerResult::later(async move {
-        let results = match node.cluster.control.ask(intent).await {
+        let results = match control.ask(intent).await {
             Ok(Reply::ReassignReplicas(outcomes)) => Ok(outcomes),
             Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
             Err(error) => Err(KafkaError::new(error.code(), error.to_string())),

@@ -42,9 +42,9 @@ pub fn handle(call: &Call<'_>, request: ElectLeadersRequest<'_>, outbox: &mut Ou
     }
     let partitions = request.topic_partitions.map(|topics| topics.iter().flat_map(|topic| elections(&topic)).collect());
     let elections = ElectLeaders { election_type, partitions, logs: Default::default() };
-    let (responder, node) = (call.responder(), Arc::clone(call.node));
+    let (responder, control) = (call.responder(), call.node.cluster.control.within(request.timeout_ms));
     HandlerResult::later(async move {
-        let results = node.cluster.control.elect_leaders(elections).await;
+        let results = control.elect_leaders(elections).await;
         move |outbox: &mut Outbox| match results {
             Ok(outcomes) => respond(responder, &outcomes, outbox),
             Err(error) => {

@@ -1,7 +1,5 @@
 //! CreatePartitions (key 37), versions 0-3: adds partitions to topics (KIP-195). v2 flexible.
 
-use std::sync::Arc;
-
 use access::{Operation, Resource};
 use metadata::decide::{CreatePartitions, PartitionCountIncrease, PartitionCreationResult};
 use net::Outbox;
@@ -37,10 +35,10 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
         }
     }
     let creation = CreatePartitions { topics, validate_only: request.validate_only };
-    let (responder, node) = (call.responder(), Arc::clone(call.node));
+    let (responder, control) = (call.responder(), call.node.cluster.control.within(request.timeout_ms));
     HandlerResult::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
-        let mut results: Vec<CreatePartitionsOutcome> = match node.cluster.control.create_partitions(creation).await {
+        let mut results: Vec<CreatePartitionsOutcome> = match control.create_partitions(creation).await {
             Ok(results) => results.into_iter().map(CreatePartitionsOutcome::new).collect(),
             Err(error) => {
                 let failed = KafkaError::new(error.code(), error.to_string());

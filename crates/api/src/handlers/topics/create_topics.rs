@@ -48,9 +48,10 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
     let creation = CreateTopics { topics: allowed, ..call.node.topic_creation(request.validate_only) };
     let creation = default_replication_factor::decided_here(creation, &call.node.config, call.view.image());
     let (responder, node) = (call.responder(), Arc::clone(call.node));
+    let control = node.cluster.control.within(request.timeout_ms);
     HandlerResult::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
-        let results = node.cluster.control.create_topics(creation).await;
+        let results = control.create_topics(creation).await;
         move |outbox: &mut Outbox| {
             let view = node.view();
             let layers = ConfigLayers::new(&node.config, view.image());

@@ -39,8 +39,9 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
     let selectors = within_quota(call, selectors, &mut refused);
     let (node, authorization, client) =
         (Arc::clone(call.node), call.authorization().clone(), call.connection.forwarded());
+    let timeout_ms = request.timeout_ms;
     HandlerResult::later(async move {
-        let mut answers: Vec<DeleteTopicOutcome> = match delete(&node, &selectors).await {
+        let mut answers: Vec<DeleteTopicOutcome> = match delete(&node, &selectors, timeout_ms).await {
             Ok(deletions) => deletions.into_iter().map(DeleteTopicOutcome::new).collect(),
             Err(error) => fail_all(selectors, &KafkaError::new(error.code(), error.to_string())),
         };
@@ -55,7 +56,11 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
     })
 }
 
-async fn delete(node: &Node, topics: &[TopicSelector]) -> Result<Vec<TopicDeletionResult>, ControllerCommandError> {
+async fn delete(
+    node: &Node,
+    topics: &[TopicSelector],
+    timeout_ms: i32,
+) -> Result<Vec<TopicDeletionResult>, ControllerCommandError> {
     let view = node.partitions.published.load_full();
     for topic in topics.iter().filter_map(|selector| find(view.image(), selector)) {
         schema_ids::before_deletion(node, &topic.name).await;
@@ -65,10 +70,11 @@ async fn delete(node: &Node, topics: &[TopicSelector]) -> Result<Vec<TopicDeleti
     let default_delay_ms = i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
     let is_clock_in_doubt = node.clock.doubt().is_some();
     let keep = Some(KeepDeleted { now_ms: node.clock.stamp_ms(), is_clock_in_doubt, default_delay_ms });
-    match node.cluster.control.delete_topics(DeleteTopics { topics: topics.to_vec(), keep }).await {
+    let control = node.cluster.control.within(timeout_ms);
+    match control.delete_topics(DeleteTopics { topics: topics.to_vec(), keep }).await {
         // A deletion must work on a full disk, which may have room only for the smaller records.
         Err(ControllerCommandError::DiskFull) => {
-            node.cluster.control.delete_topics(DeleteTopics { topics: topics.to_vec(), keep: None }).await
+            control.delete_topics(DeleteTopics { topics: topics.to_vec(), keep: None }).await
         }
         deletions => deletions,
     }

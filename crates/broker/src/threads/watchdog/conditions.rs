@@ -49,8 +49,9 @@ fn present(node: &Node) -> BTreeSet<Condition> {
     present.extend(clock_error_ms(node).map(|_| Condition::WrongClock));
     present.extend((node.metrics.stray_logs.load(Relaxed) > 0).then_some(Condition::StrayLogs));
     present.extend(node.cluster.peers.has_lost_session(node.clock.monotonic()).then_some(Condition::LostSession));
-    let (view, silent) = (node.view(), node.cluster.peers.quorum_health(node.clock.monotonic()).silent_voters);
-    let controllers = silent.into_iter().filter(|id| view.image().is_only_controller(*id));
+    let (view, health) = (node.view(), node.cluster.peers.quorum_health(node.clock.monotonic()));
+    let silent = health.silent_voters.into_iter().chain(health.silent_learners);
+    let controllers = silent.filter(|id| view.image().is_only_controller(*id));
     present.extend(controllers.map(Condition::SilentController));
     present
 }
@@ -90,7 +91,7 @@ impl Condition {
                 let text = format!("node {silent}, which is only a controller, doesn't answer");
                 Event::new(kind::NODE, text, "it has stopped, crashed, is frozen or is cut off")
             }
-            // The voter may have been removed, or this node's controller is no longer the active one.
+            // The node may have been removed, or this node's controller is no longer the active one.
             (Condition::SilentController(_), false) => return None,
         })
     }

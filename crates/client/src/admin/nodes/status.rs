@@ -68,6 +68,12 @@ pub struct NodeStatus {
     pub stray_logs: usize,
     /// The brokers in service that this client can't see, because they lack a listener with the name of its own.
     pub unlisted_brokers: Vec<BrokerId>,
+    /// The nodes that are only controllers and have no vote, each with the address at which other nodes reach it.
+    pub observing_controllers: Vec<(BrokerId, Address)>,
+    /// Those of them that don't answer the active controller; empty unless the responding node has that controller.
+    pub silent_observers: Vec<BrokerId>,
+    /// The number of times since the start that a replica has moved records to quarantine, which its leader lacks.
+    pub quarantines: u64,
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -139,7 +145,7 @@ impl NodeStatus {
             in_force: setting.in_force.to_owned(),
             command: setting.command.to_owned(),
         };
-        let silent = status.voters.iter().filter(|voter| voter.is_silent);
+        let silent = |voter: describe_cluster::StatusVoter<'_>| voter.is_silent.then_some(BrokerId(voter.node_id));
         let stalled = |stall: describe_cluster::StatusStall<'_>| StalledDisk {
             node: BrokerId(stall.broker_id),
             path: stall.path.to_owned(),
@@ -151,7 +157,9 @@ impl NodeStatus {
             active_controller: (status.active_controller_id >= 0).then_some(BrokerId(status.active_controller_id)),
             metadata_age: Duration::from_millis(u64::try_from(status.metadata_age_ms).unwrap_or(0)),
             voters: status.voters.iter().map(voter).collect(),
-            silent_voters: silent.map(|voter| BrokerId(voter.node_id)).collect(),
+            silent_voters: status.voters.iter().filter_map(silent).collect(),
+            observing_controllers: status.observing_controllers.iter().map(voter).collect(),
+            silent_observers: status.observing_controllers.iter().filter_map(silent).collect(),
             cordoned: status.cordoned_brokers.iter().map(BrokerId).collect(),
             unlisted_brokers: status.unlisted_brokers.iter().map(BrokerId).collect(),
             former_brokers: status.former_brokers.iter().map(BrokerId).collect(),
@@ -165,6 +173,7 @@ impl NodeStatus {
             hung_log_dirs: status.hung_log_dirs.iter().map(str::to_owned).collect(),
             listener_mistakes: status.listener_mistakes.iter().map(str::to_owned).collect(),
             stray_logs: usize::try_from(status.stray_logs).unwrap_or(0),
+            quarantines: u64::try_from(status.quarantines).unwrap_or(0),
             topic_count: usize::try_from(status.topic_count).unwrap_or(0),
             stalled_disks: status.stalled_disks.iter().map(stalled).collect(),
         }

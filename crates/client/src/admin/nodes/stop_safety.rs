@@ -94,9 +94,14 @@ impl Admin {
         let Some(voters) = voters? else { return Ok(vec![StopBlocker::NoQuorum]) };
         let staying: Vec<_> = serving.filter(|broker| Some(broker.id) != node).collect();
         let broken = self.check_links(&staying).await?;
-        let former = described.status.map(|status| status.former_brokers).unwrap_or_default();
-        brokers.retain(|(id, _)| !former.contains(id));
-        let mut blockers = source.health(brokers, voters).await?.blockers(node);
+        let status = described.status.unwrap_or_default();
+        brokers.retain(|(id, _)| !status.former_brokers.contains(id));
+        let mut health = source.health(brokers, voters).await?;
+        // A controller without a vote is a node, too, and nothing depends on it.
+        health
+            .brokers
+            .extend(status.observing_controllers.iter().filter(|(id, _)| Some(*id) == node).map(|(id, _)| (*id, true)));
+        let mut blockers = health.blockers(node);
         blockers.extend((!broken.is_empty()).then_some(StopBlocker::LinksDown(broken)));
         Ok(blockers)
     }

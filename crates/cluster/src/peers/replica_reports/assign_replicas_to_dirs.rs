@@ -20,9 +20,9 @@ const REPLICAS_MAX: usize = 2250;
 const PAUSE: Duration = Duration::from_millis(500);
 
 impl Peers {
-    /// Starts the thread `peers` on a node that decides alone, if a replica could never lead without a report: the
-    /// metadata have a wrong log directory for it, or other brokers whose logs are compared with it. To be called when
-    /// the logs are open.
+    /// Starts the thread `peers` on a node that decides alone, if a replica needs a report: the metadata have a wrong log
+    /// directory for it, an earlier leader epoch than its log, or other brokers whose logs are compared with it. To be
+    /// called when the logs are open.
     ///
     /// # Errors
     /// The operating system refuses the thread.
@@ -32,11 +32,11 @@ impl Peers {
         let replicas = lifecycle.as_ref().map(|lifecycle| lifecycle.replicas.clone());
         // `start` takes this lock, too.
         drop(lifecycle);
-        let has_others = |replicas: &ReplicaDirs| replicas.published.load().image().brokers().nth(1).is_some();
-        match replicas {
-            Some(replicas) if has_others(&replicas) || !replicas.unreported(self.0.node).is_empty() => self.start(),
-            _ => Ok(()),
-        }
+        let Some(replicas) = replicas else { return Ok(()) };
+        let view = replicas.published.load_full();
+        let has_others = view.image().brokers().nth(1).is_some();
+        let is_needed = has_others || view.leads_in_outdated_epoch() || !replicas.unreported(self.0.node).is_empty();
+        if is_needed { self.start() } else { Ok(()) }
     }
 
     /// Reports the log directories of replicas whenever the metadata lack them. `images` has a new version after each

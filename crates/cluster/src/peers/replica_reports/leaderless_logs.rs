@@ -1,5 +1,6 @@
 //! Reports this broker's logs of partitions without a leader to the active controller, which may be this node's own.
-//! Also reports the elections whose leaders have turned out to lack records of this broker.
+//! Also reports logs that are newer than the metadata, and the elections whose leaders have turned out to lack records of
+//! this broker.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +36,7 @@ impl Peers {
             // Before the view is read, so that a change during the report isn't missed.
             images.borrow_and_update();
             let view = published.load_full();
-            let logs = doubts.leaderless_logs(&view, self.0.node);
+            let logs = doubts.logs_to_report(&view, self.0.node);
             let is_compared = self.has_comparing_controller(view.image());
             // A follower that has refuted an election goes on to join the in-sync set, which changes the view.
             let mut refuted = if is_compared { refuted_elections(&view) } else { Vec::new() };

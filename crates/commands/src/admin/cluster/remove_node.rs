@@ -1,6 +1,6 @@
 //! `ottla cluster remove`: removes a node that was stopped for good.
 
-use client::{Admin, BrokerId};
+use client::{Admin, BrokerId, QuorumReplica};
 use serde_json::json;
 use tooling::cluster::node_statuses::NodeStatuses;
 use tooling::formatting::plural;
@@ -38,14 +38,11 @@ pub async fn run(
     let known = admin.list_registered_brokers().await?.into_iter().find(|registered| registered.broker.id == id);
     let quorum = admin.describe_quorum().await?;
     let voter = quorum.voters.iter().find(|voter| voter.id == id);
-    let node = match (known, voter) {
+    let node = match (known, voter.or_else(|| quorum.observers.iter().find(|observer| observer.id == id))) {
         (Some(node), _) => node,
         // The node is only a controller.
-        (None, Some(_)) if !answers.is_silent(id) => return Err(running()),
-        (None, Some(voter)) => {
-            admin.remove_controller(id, voter.directory).await?;
-            return removed(id, output);
-        }
+        (None, Some(_)) if answers.0.contains_key(&id) && !answers.is_silent(id) => return Err(running()),
+        (None, Some(member)) => return remove_controller(member, admin).await.and_then(|()| removed(id, output)),
         (None, None) => {
             return Err(CommandError::of(CommandFailureKind::Existence, format!("the cluster has no node {id}")));
         }
@@ -75,6 +72,16 @@ pub async fn run(
     }
     admin.unregister_broker(id).await?;
     removed(id, output)
+}
+
+async fn remove_controller(member: &QuorumReplica, admin: &Admin) -> Result<(), CommandError> {
+    admin.remove_controller(member.id, member.directory).await?;
+    // Apache Kafka and releases before 0.19 remove only voters, and take any other node for one that has left.
+    if member.address.is_none() && admin.describe_quorum().await?.observers.iter().any(|one| one.id == member.id) {
+        let text = format!("node {} has no vote, and the active controller can't remove such a node", member.id);
+        return Err(CommandError::failed(text).with_hint(Some("upgrade the controllers, and run the command again")));
+    }
+    Ok(())
 }
 
 fn removed(id: BrokerId, output: OutputFormat) -> Result<(), CommandError> {

@@ -24,8 +24,8 @@ pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     after_missed_decisions(image, &PartitionChangeRules::new(image, &defaults), stale)
 }
 
-/// Returns the records for a `broker` that has had a registration which `image` lacks. Nobody compares the logs of its
-/// only replicas, so their epochs skip ahead at once.
+/// Returns the records for a `broker` that has had a registration which `image` lacks. The epochs of its only replicas
+/// skip ahead even if their logs have no later one, because clients may have seen one.
 pub(crate) fn after_missed_registration(
     image: &Image,
     rules: &PartitionChangeRules<'_>,

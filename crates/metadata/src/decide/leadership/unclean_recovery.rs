@@ -111,15 +111,18 @@ pub(crate) fn decide(
     intent: &RecoverPartitions,
 ) -> ControllerDecision<()> {
     let rules = PartitionChangeRules::new(image, defaults);
-    let comparisons = intent.logs.iter().filter_map(|((topic_id, index), logs)| {
-        let topic = image.topic_by_id(*topic_id)?;
-        let known = PartitionRef { topic, index: *index, partition: topic.partition(*index)? };
-        let mut comparison = ReplicaLogComparison::new(&rules, known, logs)?;
-        comparison.in_sync_at_outage = intent.in_sync_at_outage.get(&(*topic_id, *index)).map_or(&[], Vec::as_slice);
+    let known = |(topic_id, index): (TopicId, PartitionIndex)| {
+        let topic = image.topic_by_id(topic_id)?;
+        Some(PartitionRef { topic, index, partition: topic.partition(index)? })
+    };
+    let (stale, current): (Vec<_>, Vec<_>) =
+        intent.logs.iter().partition(|(key, logs)| has_unknown_epoch(image, **key, logs));
+    let comparisons = current.into_iter().filter_map(|(key, logs)| {
+        let mut comparison = ReplicaLogComparison::new(&rules, known(*key)?, logs)?;
+        comparison.in_sync_at_outage = intent.in_sync_at_outage.get(key).map_or(&[], Vec::as_slice);
         Some(comparison)
     });
-    let (stale, current): (Vec<_>, Vec<_>) = comparisons.partition(ReplicaLogComparison::has_unknown_epoch);
-    let recover = |comparison: &ReplicaLogComparison<'_>| {
+    let recover = |comparison: ReplicaLogComparison<'_>| {
         // Even an unclean election waits for brokers that are starting, whose logs may be better.
         let accepts_loss =
             rules.permits_unclean_election(comparison.known.topic) && !comparison.lacks_any(&intent.starting);
@@ -127,12 +130,21 @@ pub(crate) fn decide(
     };
     let refuted: BTreeSet<_> = intent.refuted.iter().filter(|election| election.is_news(image)).collect();
     // First, so that a new doubtful election of the same partition replaces the old one.
-    let changes = refuted.into_iter().map(RefutedElection::record).chain(current.iter().filter_map(recover));
+    let changes = refuted.into_iter().map(RefutedElection::record).chain(comparisons.filter_map(recover));
     let mut records: Vec<Record> = changes.map(Record::from).collect();
     if !stale.is_empty() {
-        records.extend(after_missed_decisions(image, &rules, stale.iter().map(|comparison| comparison.known)));
+        records.extend(after_missed_decisions(image, &rules, stale.into_iter().filter_map(|(key, _)| known(*key))));
     }
     ControllerDecision { records, reply: () }
+}
+
+/// Returns whether one of the `logs` of a partition has records of a leader that the metadata doesn't know, as after a
+/// restore from an older backup. Followers can't copy such records in an earlier epoch.
+pub fn has_unknown_epoch(image: &Image, (topic_id, index): (TopicId, PartitionIndex), logs: &[ReplicaLog]) -> bool {
+    let Some(partition) = image.topic_by_id(topic_id).and_then(|topic| topic.partition(index)) else { return false };
+    let is_newer =
+        |log: &ReplicaLog| partition.replicas.contains(&log.broker) && log.last_epoch() > partition.leader_epoch;
+    logs.iter().any(is_newer) && !planted::is(Bug::RecoveryKeepsEpochs)
 }
 
 /// Returns the change that elects the best of the live replicas, without waiting for absent ones; `None` if there is
@@ -173,13 +185,6 @@ impl<'a> ReplicaLogComparison<'a> {
         let live = partition.replicas.iter().filter(|id| rules.can_lead(**id, partition.directory(**id)));
         let logs = live.filter_map(|id| logs.iter().filter(is_current).find(|log| log.broker == *id)).collect();
         Some(ReplicaLogComparison { rules, known, logs, in_sync_at_outage: &[] })
-    }
-
-    /// Returns whether a log has records of a leader that the metadata doesn't know, as after a restore from an older
-    /// backup. Followers can't copy such records in an earlier epoch.
-    fn has_unknown_epoch(&self) -> bool {
-        let is_newer = |log: &&ReplicaLog| log.last_epoch() > self.known.partition.leader_epoch;
-        self.logs.iter().any(is_newer) && !planted::is(Bug::RecoveryKeepsEpochs)
     }
 
     fn elect(&self, starting: &[BrokerId], accepts_loss: bool) -> Option<PartitionChangeRecord> {
