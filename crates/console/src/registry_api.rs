@@ -23,7 +23,7 @@ use read_only::Permitted;
 pub const METHODS: &[&str] = &["GET", "HEAD", "POST", "PUT", "DELETE"];
 /// The first segments of the relayed paths.
 const ROOTS: [&str; 6] = ["subjects", "schemas", "config", "mode", "compatibility", "contexts"];
-/// The first segment of the paths at which serializers ask for the subject of a topic. After 404 they use the default.
+/// The first segment of the paths at which serializers ask for the subject of a topic. Without one they use the default.
 const ASSOCIATIONS: &str = "associations";
 
 /// Returns whether `path` belongs to the registry's API.
@@ -56,7 +56,11 @@ impl RegistryRequest {
     /// Returns the response of the registry to the request, whose user and body `call` has.
     pub async fn relay(&self, call: &Call) -> Result<Reply, Problem> {
         if root_of(self.uri.path()) == ASSOCIATIONS {
-            return Err(Problem::not_found("This registry has no associations."));
+            // After a 404, the JavaScript serializer asks its other nodes, and fails if the last one is down.
+            return match self.method {
+                Method::GET => Ok(Reply::bytes(200, PREFERRED_TYPE, "[]")),
+                _ => Err(Problem::not_found("This registry has no associations.")),
+            };
         }
         if matches!(self.method, Method::POST | Method::PUT) {
             check_body_type(&call.media_type())?;

@@ -37,16 +37,22 @@ impl Content {
 
     /// Returns the MD5 of the content. Records carry this digest as the GUID, so its definition must never change.
     pub(crate) fn digest(&self) -> Guid {
+        let mut digest = self.digest_of_text();
+        for json in self.metadata.iter().chain(&self.rule_set) {
+            digest.update(json.as_bytes());
+        }
+        Guid(digest.finalize().into())
+    }
+
+    /// Returns the unfinished MD5 of the text and the references.
+    pub(crate) fn digest_of_text(&self) -> Md5 {
         let mut digest = Md5::new_with_prefix(self.text.as_bytes());
         for reference in &self.references {
             digest.update(reference.name.as_bytes());
             digest.update(reference.subject.as_bytes());
             digest.update(reference.version.to_be_bytes());
         }
-        for json in self.metadata.iter().chain(&self.rule_set) {
-            digest.update(json.as_bytes());
-        }
-        Guid(digest.finalize().into())
+        digest
     }
 
     /// Adds the fields of the content to a record or a response, with `text` as the schema.

@@ -27,6 +27,7 @@
 extern crate testkit;
 
 mod annotations;
+mod confluent_guid;
 mod content;
 mod contexts;
 mod guid;

@@ -14,6 +14,7 @@ use schema::Format;
 use serde_json::Value;
 
 use crate::annotations::{stored_form, tidy};
+use crate::confluent_guid::confluent_guid;
 use crate::content::{Content, Reference};
 use crate::guid::Guid;
 use crate::json::{Fields, Object, quote};
@@ -168,6 +169,8 @@ pub(crate) struct VersionValue {
     pub is_deleted: bool,
     /// The GUID, if the record states one.
     pub guid: Option<Guid>,
+    /// The GUID in Confluent's registry, if that is not the digest.
+    pub alias: Option<Guid>,
     /// The fields that must be written again with a soft deletion, including the one with the GUID.
     pub other_fields: Object,
 }
@@ -179,13 +182,16 @@ impl VersionValue {
             Some(name) => Format::from_name(&name).map_or(Cow::Owned(name), |format| format.name().into()),
             None => Format::Avro.name().into(),
         };
+        let (metadata, rule_set) = (fields.take::<Value>("metadata")?, fields.take::<Value>("ruleSet")?);
         let content = Content {
             schema_type,
             text: fields.require("schema")?,
             references: fields.take::<Box<[Reference]>>("references")?.unwrap_or_default(),
-            metadata: fields.take("metadata")?.and_then(annotation),
-            rule_set: fields.take("ruleSet")?.and_then(annotation),
+            metadata: metadata.clone().and_then(annotation),
+            rule_set: rule_set.clone().and_then(annotation),
         };
+        let is_annotated = metadata.is_some() || rule_set.is_some();
+        let alias = is_annotated.then(|| confluent_guid(&content, metadata.as_ref(), rule_set.as_ref()));
         let (id, is_deleted) = (fields.require("id")?, fields.take("deleted")?.unwrap_or(false));
         let guid = ["guid", "md5"].into_iter().find_map(|wanted| {
             let (_, json) = fields.rest().find(|(name, _)| *name == wanted)?;
@@ -193,7 +199,7 @@ impl VersionValue {
         });
         let others = fields.rest().filter(|(name, _)| !matches!(*name, "subject" | "version"));
         let other_fields = others.fold(Object::default(), |object, (name, json)| object.raw(name, json));
-        Ok(VersionValue { id, content, is_deleted, guid, other_fields })
+        Ok(VersionValue { id, content, is_deleted, guid, alias, other_fields })
     }
 }
 

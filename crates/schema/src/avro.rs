@@ -15,6 +15,7 @@
 //! |---|---|
 //! | `types`, `name`, `logical` | the types of a parsed schema |
 //! | `parser`, `printer` | from text to types, and back |
+//! | `defaults` | the check of the defaults in a new schema |
 //! | `compatibility`, `resolution` | the search for incompatibilities, and the rules for one pair of types |
 //! | `decoder`, `encoder` | from Avro's binary encoding to JSON, and back |
 //! | `scalars`, `binary`, `decimal`, `calendar` | the forms of single values |
@@ -25,6 +26,7 @@ mod calendar;
 mod compatibility;
 mod decimal;
 mod decoder;
+mod defaults;
 mod encoder;
 mod fault;
 mod logical;
@@ -40,6 +42,7 @@ mod types;
 use crate::error::{Incompatibility, InvalidSchema, Mismatch};
 use crate::json_text::Order;
 use crate::source::Source;
+use scalars::Origin;
 use types::Types;
 
 /// A valid Avro schema with the types of its references.
@@ -61,6 +64,11 @@ impl AvroSchema {
         printer::print(&self.0, Order::Sorted)
     }
 
+    /// Refuses the schema if a default doesn't fit its field.
+    pub fn check_defaults(&self) -> Result<(), InvalidSchema> {
+        defaults::check(&self.0)
+    }
+
     /// Returns the reasons why this schema can't read all data of `writer`.
     pub fn incompatibilities_with(&self, writer: &AvroSchema) -> Vec<Incompatibility> {
         compatibility::incompatibilities(&self.0, &writer.0)
@@ -71,8 +79,14 @@ impl AvroSchema {
         decoder::decode(&self.0, payload).map_err(|fault| Mismatch::new(fault.to_string()))
     }
 
-    /// Returns the payload for `json`, which has the form of [`AvroSchema::decode`] or Avro's JSON encoding.
+    /// Returns the payload for `json`, which has the form of [`AvroSchema::decode`] or Avro's JSON encoding, but
+    /// no bytes for a logical type.
     pub fn encode(&self, json: &str) -> Result<Vec<u8>, Mismatch> {
-        encoder::encode(&self.0, json).map_err(|fault| Mismatch::new(fault.to_string()))
+        encoder::encode(&self.0, json, Origin::Input).map_err(|fault| Mismatch::new(fault.to_string()))
+    }
+
+    /// Returns the payload like [`AvroSchema::encode`], but takes a string for the bytes of a logical type.
+    pub fn encode_avro_json(&self, json: &str) -> Result<Vec<u8>, Mismatch> {
+        encoder::encode(&self.0, json, Origin::AvroJson).map_err(|fault| Mismatch::new(fault.to_string()))
     }
 }

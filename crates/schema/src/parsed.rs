@@ -101,6 +101,17 @@ impl Schema {
         }
     }
 
+    /// Checks what only a new schema must satisfy, because older registries have stored others.
+    ///
+    /// # Errors
+    /// A default of an Avro schema doesn't fit its field.
+    pub fn check_as_new(&self) -> Result<(), InvalidSchema> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.check_defaults(),
+            Parsed::Protobuf(_) | Parsed::Json(_) => Ok(()),
+        }
+    }
+
     /// Returns the reasons why this schema can't read all data of `writer`. The list is empty if it can.
     pub fn incompatibilities_with(&self, writer: &Schema) -> Vec<Incompatibility> {
         match (&self.0, &writer.0) {
@@ -146,6 +157,18 @@ impl Schema {
             (_, Some(_)) => Err(Mismatch::new("only a Protobuf schema has messages to choose from")),
             (Parsed::Avro(schema), None) => schema.encode(json),
             (Parsed::Json(schema), None) => schema.encode(json),
+        }
+    }
+
+    /// Returns the payload like [`Schema::encode`]. In Avro, a string for a decimal, a UUID or a duration may also have
+    /// its bytes, as in Avro's own JSON.
+    ///
+    /// # Errors
+    /// Those of [`Schema::encode`].
+    pub fn encode_avro_json(&self, json: &str, message: Option<&str>) -> Result<Vec<u8>, Mismatch> {
+        match (&self.0, message) {
+            (Parsed::Avro(schema), None) => schema.encode_avro_json(json),
+            _ => self.encode(json, message),
         }
     }
 }

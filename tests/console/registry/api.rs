@@ -22,7 +22,7 @@ fn schemas_are_registered_found_checked_and_deleted() {
     assert_eq!(http.get("/subjects").ok(), json!([]));
     assert_eq!(http.get("/config").ok(), json!({"compatibilityLevel": "BACKWARD"}));
     assert_eq!(codes(http, "GET", "/schemas/ids/1", Value::Null), (404, 40403));
-    assert_eq!(http.get("/associations/resources/-/orders").status, 404);
+    assert_eq!(http.get("/associations/resources/-/orders").ok(), json!([]));
 
     let subject = "/subjects/shop%2Forder%20%C3%A4";
     let versions = &format!("{subject}/versions");

@@ -194,6 +194,23 @@ fn a_terminal_gets_json_without_an_option() {
 }
 
 #[test]
+fn a_text_is_no_decimal_unless_the_input_is_avros_json() {
+    let site = Site::single();
+    let total =
+        json!({"name": "total", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}});
+    ottla(
+        &site,
+        "schema register t-value -",
+        json!({"type": "record", "name": "Order", "fields": [total]}).to_string(),
+    )
+    .ok();
+    ottla(&site, "produce t --encode", "{\"total\":12.5}\n \t\n{\"total\":\"n/a\"}\n")
+        .says(1, "line 3 was not delivered");
+    ottla(&site, "produce t --encode --avro-json", r#"{"total":"A"}"#).ok();
+    assert_eq!(ottla(&site, "consume t --decode", "").ok(), "{\"total\":12.50}\n{\"total\":0.65}\n");
+}
+
+#[test]
 fn only_json_that_fits_is_produced_and_null_stays_a_tombstone() {
     let site = Site::single();
     ottla(&site, "produce t --encode", "{}").says(4, "t-value");

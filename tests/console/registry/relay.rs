@@ -26,11 +26,12 @@ fn the_port_speaks_as_a_registry() {
     for media_type in ["text/plain", "application/x-www-form-urlencoded", "multipart/form-data; application/json"] {
         assert_eq!(error_of(post(&[("Content-Type", media_type)])), (415, 415));
     }
-    assert_eq!(error_of(post(&[])), (415, 415));
+    assert_eq!(error_of(post(&[("Origin", "https://other.example")])), (403, 40301));
     assert_eq!(http.get("/subjects").ok(), json!([]));
     for media_type in [MEDIA_TYPE, "application/vnd.schemaregistry+json", "Application/JSON; charset=utf-8"] {
         assert_eq!(post(&[("Content-Type", media_type)]).ok()["id"], 1);
     }
+    assert_eq!(post(&[]).ok()["id"], 1);
     assert_eq!(http.get("/subjects?subjectPrefix=a%2F").ok(), json!(["a/b%"]));
     assert_eq!(http.get("/subjects?subjectPrefix=b").ok(), json!([]));
 
@@ -43,7 +44,8 @@ fn the_port_speaks_as_a_registry() {
     assert_eq!(http.send("GET", "/", &[("Accept", "text/html,*/*;q=0.8")], b"").header("Location"), Some("/ui/"));
     assert_eq!(http.send("HEAD", "/schemas/ids/1", &[], b"").status, 200);
 
-    assert_eq!(error_of(http.get("/associations/resources/-/orders?resourceType=topic")), (404, 404));
+    assert_eq!(http.get("/associations/resources/-/orders?resourceType=topic").ok(), json!([]));
+    assert_eq!(error_of(call(&http, "POST", "/associations", json!({}))), (404, 404));
     assert_eq!(error_of(call(&http, "PATCH", "/config", json!({}))), (405, 405));
     assert_eq!(error_of(http.send("GET", "/subjects", &[("Host", "rebound.example")], b"")), (403, 40301));
     assert_eq!(error_of(post(&[("Content-Length", "9000000")])), (413, 413));
@@ -55,7 +57,7 @@ fn the_port_speaks_as_a_registry() {
 fn a_cluster_without_a_registry_says_so_and_leaves_serializers_their_default_subjects() {
     let site = Site::single_with(&["--set", "ottla.registry.enable=false"]);
     assert_eq!(error_of(site.http().get("/subjects")), (501, 501));
-    assert_eq!(site.http().get("/associations/resources/-/orders").status, 404);
+    assert_eq!(site.http().get("/associations/resources/-/orders").ok(), json!([]));
 }
 
 #[test]

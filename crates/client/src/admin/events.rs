@@ -94,7 +94,7 @@ impl Admin {
         }
         let mut results: Vec<NodeResult> = tasks.join_all().await.into_iter().flatten().collect();
         let unlisted = described.status.into_iter().flat_map(|status| status.unlisted_brokers);
-        results.extend(unlisted.map(|node| (node, without_listener())));
+        results.extend(unlisted.map(|node| (node, Err(without_listener().into()))));
         // Each broker tells the events of the nodes that are only controllers. One success is enough.
         results.sort_by_key(|(node, result)| (*node, result.is_err()));
         results.dedup_by_key(|(node, _)| *node);
@@ -130,10 +130,9 @@ impl Admin {
 }
 
 /// Returns the refusal for a node that the client can't ask.
-fn without_listener() -> Result<ClusterEvents, RequestError> {
-    let message = Some("the node has no listener with the name of the one that this client uses");
-    Refusal::check_with(ErrorCode::LISTENER_NOT_FOUND, message, || SUBJECT.to_owned())?;
-    Ok(ClusterEvents::default())
+fn without_listener() -> Refusal {
+    let message = Some("the node has no listener with the name of the one that this client uses".to_owned());
+    Refusal { subject: SUBJECT.to_owned(), code: ErrorCode::LISTENER_NOT_FOUND, message }
 }
 
 fn of_node(described: &NodeEvents<'_>, since: i64) -> Result<ClusterEvents, RequestError> {

@@ -214,6 +214,8 @@ impl LineProducerTask<'_> {
                     let record = ProducerRecord { partition, key, value, headers, ..ProducerRecord::to(topic) };
                     self.send(Ok(record), line.len()).await?
                 }
+                // Only a line that would be refused, because a schema for strings takes white space.
+                Err(_) if line.trim_ascii().is_empty() && self.args.skips_empty_lines() => true,
                 Err(error) => self.send(Err(error), line.len()).await?,
             };
             if !goes_on {

@@ -11,10 +11,10 @@ pub const PREFERRED_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 const TYPES: [&str; 4] =
     [PREFERRED_TYPE, "application/vnd.schemaregistry+json", "application/json", "application/octet-stream"];
 
-/// Refuses a body that is not declared as JSON of the API. A page of another site can send a form, plain text or a body
-/// without a type with no preflight.
+/// Refuses a body that is declared as something else than JSON of the API. Some clients declare nothing. A page of
+/// another site can do so too, with no preflight, but its `Origin` is refused.
 pub fn check_body_type(media_type: &str) -> Result<(), Problem> {
-    match TYPES.contains(&media_type) {
+    match media_type.is_empty() || TYPES.contains(&media_type) {
         true => Ok(()),
         false => {
             Err(Problem::new(415, format!("The header Content-Type must be {PREFERRED_TYPE} or application/json.")))

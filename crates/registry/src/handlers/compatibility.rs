@@ -7,6 +7,7 @@ use super::call::Call;
 use super::parsing;
 use super::policy::Config;
 use super::proposal::{Parsed, Proposal};
+use super::registration::require_valid_as_new;
 use super::search::{Among, Outcome, search};
 use crate::annotations::properties;
 use crate::content::Content;
@@ -32,13 +33,16 @@ pub(super) fn check(call: &Call<'_>, selector: Option<Selector>) -> Result<Respo
                 }
             };
             proposal.require_sound_references(call)?;
-            conflicts_with(call, &config, &proposal.parse(call)?, &mut version.into_iter())?
+            let parsed = proposal.parse(call)?;
+            require_valid_as_new(call, &parsed)?;
+            conflicts_with(call, &config, &parsed, &mut version.into_iter())?
         }
         None => match search(call, &proposal, Among::Live)? {
             Outcome::Found(_) => Vec::new(),
             Outcome::Missing(mut parsed) => {
                 proposal.require_sound_references(call)?;
                 proposal.inherit(call, &mut parsed.content);
+                require_valid_as_new(call, &parsed)?;
                 conflicts(call, &config, &parsed)?
             }
         },

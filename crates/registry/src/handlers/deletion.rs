@@ -53,7 +53,7 @@ pub(super) fn delete_version(call: &Call<'_>, selector: Selector) -> Result<Deci
     let last = last_version(call)?;
     let entry = match selector {
         Selector::Number(number) => call.subjects.version(subject, number).ok_or_else(|| version_not_found(number))?,
-        Selector::Latest if is_permanent => last,
+        Selector::Latest if is_permanent => call.subjects.latest(subject).unwrap_or(last),
         Selector::Latest => call.subjects.latest(subject).ok_or_else(|| subject_not_found(subject))?,
     };
     let (number, version) = (entry.version.number, entry.version);

@@ -97,12 +97,16 @@ pub(super) fn visible_with_id<'a>(call: &Call<'a>, id: i32) -> Result<Entry<'a>,
     first_visible(call, &mut preferred.into_iter().chain(call.subjects.uses(context, id)), &id.to_string())
 }
 
-/// Returns the versions whose schema has `guid`, those of the default context first.
+/// Returns the versions whose schema has `guid`, those of the default context first. Those that have it only
+/// as an alias come last.
 pub(super) fn with_guid<'a>(call: &Call<'a>, guid: Guid) -> impl Iterator<Item = Entry<'a>> + use<'a> {
     let subjects = call.subjects;
     let in_context =
         move |context| subjects.ids_with_digest(context, guid).flat_map(move |id| subjects.uses(context, id));
-    subjects.contexts().flat_map(in_context).filter(move |entry| entry.version.schema.guid == guid)
+    let all = move || subjects.contexts().flat_map(in_context);
+    let by_alias =
+        all().filter(move |entry| entry.version.schema.guid != guid && entry.version.schema.alias == Some(guid));
+    all().filter(move |entry| entry.version.schema.guid == guid).chain(by_alias)
 }
 
 /// Returns one of `versions`, which all have the schema `name`, that the user may see.

@@ -8,7 +8,7 @@ use super::import::import;
 use super::new_version::{add, existing, free_guid, next_number};
 use super::parsing;
 use super::policy::{self, Config, IMPORT};
-use super::proposal::{Parsed, Proposal};
+use super::proposal::{Parsed, Proposal, invalid};
 use super::search::{Among, Comparison, Outcome, search};
 use crate::content::Content;
 use crate::contexts::DEFAULT_CONTEXT;
@@ -50,6 +50,7 @@ fn add_version(call: &Call<'_>, config: &Config, proposal: &Proposal, mut new: P
         return Err(Code::InvalidSchema.because(&message));
     }
     proposal.inherit(call, &mut new.content);
+    require_valid_as_new(call, &new)?;
     let messages = conflicts(call, config, &new)?;
     if !messages.is_empty() {
         return Err(Code::Incompatible.because(&format!(
@@ -72,6 +73,11 @@ fn add_version(call: &Call<'_>, config: &Config, proposal: &Proposal, mut new: P
     let id = next.unwrap_or_else(|| id_by_digest(call, &new.content));
     let added = add(call, number, id, free_guid(call, digest, id, &new.content), &new.content);
     Ok(Decision { new_id: next.map(NewId::Next), ..added })
+}
+
+/// Refuses a schema that only earlier releases and older registries have taken, unless some subject has it already.
+pub(super) fn require_valid_as_new(call: &Call<'_>, new: &Parsed) -> Result<(), Response> {
+    new.schema.check_as_new().or_else(|error| with_content(call, &new.content).map(drop).ok_or_else(|| invalid(error)))
 }
 
 /// Returns an id for a registry that has no next one, because the highest possible id was imported. Nothing says which

@@ -43,7 +43,7 @@ impl Ids {
         from_first.take_while(move |(found, _)| *found == id).map(|(_, name)| name)
     }
 
-    /// Returns the ids of the schemas that have `digest` as their digest or as their GUID.
+    /// Returns the ids of the schemas that have `digest` as their digest, their GUID or their alias.
     pub(super) fn with_digest(&self, digest: Guid) -> impl Iterator<Item = i32> {
         self.digests.range((digest, i32::MIN)..=(digest, i32::MAX)).map(|((_, id), _)| *id)
     }
@@ -51,5 +51,5 @@ impl Ids {
 
 fn digest_keys(schema: &StoredSchema) -> impl Iterator<Item = (Guid, i32)> {
     let other_guid = (schema.guid != schema.digest).then_some(schema.guid);
-    std::iter::once(schema.digest).chain(other_guid).map(|digest| (digest, schema.id))
+    std::iter::once(schema.digest).chain(other_guid).chain(schema.alias).map(|digest| (digest, schema.id))
 }

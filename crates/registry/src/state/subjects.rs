@@ -114,7 +114,7 @@ impl Subjects {
         names.into_iter().flatten().filter_map(|(subject, number)| self.version(subject, *number))
     }
 
-    /// Returns the ids of the schemas that have `digest` as their digest or as their GUID.
+    /// Returns the ids of the schemas that have `digest` as their digest, their GUID or their alias.
     pub(crate) fn ids_with_digest(&self, context: &str, digest: Guid) -> impl Iterator<Item = i32> + use<'_> {
         self.contexts.get(context).into_iter().flat_map(move |ids| ids.with_digest(digest))
     }
@@ -147,7 +147,7 @@ impl Subjects {
     pub(super) fn insert(&mut self, subject: &str, number: i32, value: VersionValue) {
         self.remove(subject, number);
         let context = context_of(subject);
-        let schema = self.share(context, value.id, value.guid, value.content);
+        let schema = self.share(context, value.id, (value.guid, value.alias), value.content);
         let name = self.by_name.get_key_value(subject).map_or_else(|| subject.into(), |(name, _)| Arc::clone(name));
         self.ids_mut(context).insert((Arc::clone(&name), number), &schema);
         self.referrers.extend(reference_pairs(&(Arc::clone(&name), number), &schema.content));
@@ -162,16 +162,22 @@ impl Subjects {
     }
 
     /// Returns the schema that other versions with `id` have, if it is the same one, or else a new one.
-    fn share(&mut self, context: &str, id: i32, guid: Option<Guid>, content: Content) -> Arc<StoredSchema> {
+    fn share(
+        &mut self,
+        context: &str,
+        id: i32,
+        (guid, alias): (Option<Guid>, Option<Guid>),
+        content: Content,
+    ) -> Arc<StoredSchema> {
         let known = self.uses(context, id).next().map(|entry| Arc::clone(&entry.version.schema));
         match known {
             Some(known) if known.content != content => _ = self.ids_mut(context).ambiguous.insert(id),
-            Some(known) if known.guid == guid.unwrap_or(known.digest) => return known,
+            Some(known) if (known.guid, known.alias) == (guid.unwrap_or(known.digest), alias) => return known,
             _ => {}
         }
         let digest = content.digest();
         let guid = guid.unwrap_or(digest);
-        Arc::new(StoredSchema { id, guid, digest, content, canonical_hash: 0.into(), normalized_hash: 0.into() })
+        Arc::new(StoredSchema { id, guid, digest, alias, content, canonical_hash: 0.into(), normalized_hash: 0.into() })
     }
 
     pub(super) fn remove(&mut self, subject: &str, number: i32) {

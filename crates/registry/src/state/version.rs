@@ -13,6 +13,8 @@ pub(crate) struct StoredSchema {
     /// The GUID, which is the digest unless the record states another one.
     pub guid: Guid,
     pub digest: Guid,
+    /// The GUID in Confluent's registry, if that is not the digest. It finds the schema, too.
+    pub alias: Option<Guid>,
     pub content: Content,
     /// A hash of the canonical text, or 0 until a search has parsed the schema.
     pub canonical_hash: AtomicU64,

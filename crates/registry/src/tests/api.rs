@@ -236,6 +236,10 @@ fn deletion_is_soft_first_and_the_id_returns_until_it_is_permanent() {
     assert_eq!(fixture.get("/schemas/ids/1/subjects"), json!([]));
     assert_eq!(fixture.register("s", record("ab")), 2);
     assert_eq!(fixture.get("/subjects/s/versions"), json!([4]));
+    fixture.register("s", record("a"));
+    fixture.delete("/subjects/s/versions/5");
+    fixture.refuses(&[("DELETE /subjects/s/versions/latest?permanent=true", 40407)]);
+    fixture.delete("/subjects/s/versions/5?permanent=true");
 
     fixture.delete("/subjects/s");
     assert_eq!(fixture.delete("/subjects/s/versions/latest?permanent=true"), 4);

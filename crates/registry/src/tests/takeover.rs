@@ -36,6 +36,29 @@ fn records_have_the_bytes_that_other_registries_write() {
     assert!(written[8].starts_with(r#"{"keytype":"CONFIG","subject":"\"ä\n\u001F\uD83D\uDE00","magic":0}"#));
 }
 
+/// The GUID is the one that Confluent's registry 8.3.1 returns for this record.
+#[test]
+fn a_schema_with_metadata_is_found_by_both_its_guids() {
+    let mut fixture = Fixture::default();
+    let text = r#"{"type":"record","name":"Parcel","fields":[{"name":"grams","type":"int"}]}"#;
+    fixture.foreign_version("parcels-value", 1, 1, text, json!({"metadata": {"properties": {"owner": "logistics"}}}));
+    let own = fixture.get("/schemas/ids/1")["guid"].as_str().unwrap().to_owned();
+    for guid in ["e2e3298e-ade1-e214-3ebe-480e7b884ff5", &own] {
+        assert_eq!(fixture.get(&format!("/schemas/guids/{guid}"))["schema"], text);
+    }
+}
+
+#[test]
+fn only_a_stored_schema_may_have_an_invalid_default() {
+    let mut fixture = Fixture::default();
+    let text = r#"{"type":"record","name":"User","fields":[{"name":"mail","type":"string","default":null}]}"#;
+    for request in ["POST /subjects/new/versions", "POST /compatibility/subjects/new/versions/latest"] {
+        assert!(fixture.refused(request, json!({"schema": text}), 42201).contains("the default of the field mail"));
+    }
+    fixture.foreign_version("old", 1, 7, text, json!({}));
+    assert_eq!(["old", "new"].map(|subject| fixture.register(subject, json!({"schema": text}))), [7, 7]);
+}
+
 #[test]
 fn unknown_fields_are_kept_and_unknown_records_ignored() {
     let mut fixture = Fixture::default();

@@ -105,7 +105,13 @@ fn split_offset(text: &str) -> Option<(&str, i64)> {
         return Some((local, 0));
     }
     let (local, offset) = text.split_at(text.rfind(['+', '-'])?);
-    let [hours @ 0..24, minutes @ 0..60] = parse_numbers(&offset[1..], ':', [2, 2])? else { return None };
+    // Besides `+02:00`, Java writes `+0200`, and PostgreSQL `+02`.
+    let (hours, rest) = offset[1..].split_at_checked(2)?;
+    let minutes = if rest.is_empty() { "00" } else { rest.strip_prefix(':').unwrap_or(rest) };
+    let ([hours @ 0..24], [minutes @ 0..60]) = (parse_numbers(hours, ':', [2])?, parse_numbers(minutes, ':', [2])?)
+    else {
+        return None;
+    };
     let seconds = hours * 3600 + minutes * 60;
     Some((local, if offset.starts_with('-') { -seconds } else { seconds }))
 }

@@ -14,17 +14,17 @@ const STEPS_PER_BYTE: usize = 64;
 /// The steps that a branch costs which doesn't fit, for the message that is built.
 const STEPS_PER_FAILURE: usize = 20;
 
-/// Returns the payload for the JSON `text`.
-pub fn encode(types: &Types, text: &str) -> Result<Vec<u8>, Fault> {
+/// Returns the payload for the JSON `text`, which comes from `origin`.
+pub fn encode(types: &Types, text: &str, origin: Origin) -> Result<Vec<u8>, Fault> {
     let json = json_text::parse(text).map_err(|error| Fault::new(error.to_string()))?.root;
     let root = &types[types.root];
     if matches!(root.kind, Kind::Bytes) {
         // Serializers write the bytes of this schema without a length.
-        return scalars::bytes_of(root, &json, Origin::Input);
+        return scalars::bytes_of(root, &json, origin);
     }
     let steps_left = STEPS_BASE + text.len() * STEPS_PER_BYTE;
     let mut encoder = Encoder { types, steps_left, depth: 0, out: Vec::new() };
-    encoder.value(types.root, &json, Origin::Input)?;
+    encoder.value(types.root, &json, origin)?;
     Ok(encoder.out)
 }
 
@@ -131,7 +131,7 @@ impl Encoder<'_> {
     /// Writes `json` as the branch that its wrapper names, or else as the first of the likely branches that it fits.
     fn union(&mut self, union: &Union, json: &Value<'_>, origin: Origin) -> Result<(), Fault> {
         let mut evident_fault = None;
-        if let Some((index, value)) = unwrap(union, json).filter(|_| origin == Origin::Input) {
+        if let Some((index, value)) = unwrap(union, json).filter(|_| origin != Origin::Default) {
             let Some(fault) = self.try_branch(union, index, value, origin)? else { return Ok(()) };
             evident_fault = Some(fault);
         }
@@ -169,12 +169,22 @@ impl Encoder<'_> {
         let branch = |index: usize| &self.types[union.branches[index].id];
         let mut indexes: Vec<usize> = (0..union.branches.len()).collect();
         indexes.retain(|&index| matches!(branch(index).kind, Kind::Null) == (shape == Shape::Null));
+        // `17.0` fits an integer, but any other branch for numbers comes first.
+        let is_fraction = json.as_number().is_some_and(|text| text.contains(['.', 'e', 'E']));
+        let is_last = |index: usize| is_fraction && matches!(branch(index).kind, Kind::Int | Kind::Long);
         // The specification gives a default to the first branch that it fits.
-        if origin == Origin::Input {
+        if origin == Origin::Default {
+            indexes.sort_by_key(|&index| is_last(index));
+        } else {
             // The decoder relies on the first criterion. The others keep as many digits as possible.
             indexes.sort_by_key(|&index| {
                 let kind = &branch(index).kind;
-                (branch(index).shape() != shape, matches!(kind, Kind::Float), matches!(kind, Kind::Double))
+                (
+                    branch(index).shape() != shape,
+                    is_last(index),
+                    matches!(kind, Kind::Float),
+                    matches!(kind, Kind::Double),
+                )
             });
         }
         Ok(indexes)

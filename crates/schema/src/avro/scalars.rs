@@ -1,6 +1,7 @@
 //! Encodes the JSON values of primitive types, enums and fixed types.
 //!
-//! The form of each logical type differs from Avro's own JSON for the underlying type, so both are taken.
+//! The form of each logical type differs from Avro's own JSON for the underlying type. Both are taken for times. But any
+//! short text is bytes in Avro's JSON, so that "n/a" would pass as a decimal: that form counts only if it was asked for.
 
 use super::binary::{write_bytes, write_long};
 use super::decimal::{DIGITS_MAX, Decimal};
@@ -14,6 +15,8 @@ use crate::json_text::{Number, Value};
 pub enum Origin {
     /// The value is part of the text to encode.
     Input,
+    /// The value is part of a text to encode in which a string may have the bytes of a logical type.
+    AvroJson,
     /// The value is part of a default in the schema.
     Default,
 }
@@ -46,7 +49,6 @@ pub fn bytes_of(wanted: &Type, json: &Value<'_>, origin: Origin) -> Result<Vec<u
             .and_then(|decimal| decimal.to_bytes(precision.into(), scale.into()))
             .map(|bytes| sign_extended(bytes, size.unwrap_or(0))),
         (Some(Logical::BigDecimal), Value::Number(Number(text))) => big_decimal_of(text),
-        // "12" is 12 for a person, and the bytes of 12594 in Avro's JSON. A guess could store a wrong amount.
         (Some(Logical::Decimal { .. } | Logical::BigDecimal), Value::String(text))
             if origin == Origin::Input && Decimal::parse(text).is_some() =>
         {
@@ -54,6 +56,7 @@ pub fn bytes_of(wanted: &Type, json: &Value<'_>, origin: Origin) -> Result<Vec<u
         }
         (Some(Logical::Uuid), Value::String(text)) if text.len() == 36 => uuid_of(text),
         (Some(Logical::Duration), Value::Object(members)) if members.len() == DURATION_PARTS.len() => duration_of(json),
+        (Some(_), Value::String(_)) if origin == Origin::Input => None,
         (_, Value::String(text)) => text.chars().map(|character| u8::try_from(character).ok()).collect(),
         _ => None,
     };
@@ -102,7 +105,7 @@ fn expectation(wanted: &Type) -> String {
 
 fn integer_of(wanted: &Type, json: &Value<'_>) -> Option<i64> {
     let number = match (wanted.logical, json) {
-        (_, Value::Number(Number(text))) => text.parse().ok()?,
+        (_, Value::Number(number)) => number.0.parse().ok().or_else(|| number.to_integer()?.try_into().ok())?,
         (Some(Logical::Temporal(temporal)), Value::String(text)) => temporal.parse(text)?,
         _ => return None,
     };

@@ -10,6 +10,8 @@ pub struct Encoder {
     id: i32,
     schema: Schema,
     message: Option<String>,
+    /// `true` if a string may have the bytes of a logical type of Avro.
+    takes_avro_json: bool,
 }
 
 impl Encoder {
@@ -31,7 +33,13 @@ impl Encoder {
                 format!("the schema of `{subject}` is {format}, and only Protobuf has messages to choose from");
             return Err(RegistryError::Invalid(reason));
         }
-        Ok(Encoder { id: found.id, schema: registry.parse(&found.schema).await?, message: message.map(str::to_owned) })
+        let schema = registry.parse(&found.schema).await?;
+        Ok(Encoder { id: found.id, schema, message: message.map(str::to_owned), takes_avro_json: false })
+    }
+
+    /// Returns an encoder that works like [`Schema::encode_avro_json`] if `takes_avro_json` is set.
+    pub fn with_avro_json(self, takes_avro_json: bool) -> Encoder {
+        Encoder { takes_avro_json, ..self }
     }
 
     /// Returns the id of the schema.
@@ -51,7 +59,8 @@ impl Encoder {
     /// name counts only for a Protobuf schema, and only if the encoder has no message of its own.
     pub fn encode_as(&self, json: &str, message: Option<&str>) -> Result<Vec<u8>, Mismatch> {
         let message = self.message.as_deref().or(message.filter(|_| self.schema.format() == Format::Protobuf));
-        let payload = self.schema.encode(json, message)?;
+        let encode = if self.takes_avro_json { Schema::encode_avro_json } else { Schema::encode };
+        let payload = encode(&self.schema, json, message)?;
         let mut bytes = Vec::with_capacity(payload.len() + 5);
         write_prefix(self.id, &mut bytes);
         bytes.extend_from_slice(&payload);

@@ -36,6 +36,9 @@ pub struct EncodingArgs {
     /// Message of a Protobuf schema for keys [default: that of a decoded record, or else the first one]
     #[arg(long, value_name = "NAME", requires = "key_subject")]
     key_message: Option<String>,
+    /// Read a string for an Avro decimal, UUID or duration as its bytes, as Avro's own JSON has them
+    #[arg(long)]
+    avro_json: bool,
 }
 
 /// The encoders for keys and values.
@@ -55,16 +58,17 @@ impl EncodingArgs {
 
     /// Fetches the schemas for the records of `topic`. Sends no request if the options choose none.
     pub async fn encoders(&self, topic: &str, registry: &Registry) -> Result<RecordEncoders, CommandError> {
-        let mut encoders = RecordEncoders { key: None, value: None };
+        let (mut key, mut value) = (None, None);
         if let Some(subject) = &self.key_subject {
-            encoders.key = Some(Encoder::new(registry, subject, self.key_version, self.key_message.as_deref()).await?);
+            key = Some(Encoder::new(registry, subject, self.key_version, self.key_message.as_deref()).await?);
         }
         if self.encodes(Side::Value) {
             let subject = self.value_subject.clone().unwrap_or_else(|| Side::Value.subject(topic));
             let message = self.value_message.as_deref();
-            encoders.value = Some(Encoder::new(registry, &subject, self.value_version, message).await?);
+            value = Some(Encoder::new(registry, &subject, self.value_version, message).await?);
         }
-        Ok(encoders)
+        let [key, value] = [key, value].map(|one| Some(one?.with_avro_json(self.avro_json)));
+        Ok(RecordEncoders { key, value })
     }
 }
 

@@ -106,13 +106,50 @@ fn encoding_takes_other_spellings_and_fills_defaults() {
         (r#"["float","double","long"]"#, "02 000000000000e03f", "0.5"),
         (&events, "02 02", r#"{"b":1}"#),
         (PRICE, "00 04 04ce", "1.23000e1"),
-        (PRICE, "00 04 04ce", r#"{"bytes":"\u0004Î"}"#),
+        (r#""long""#, "22", "17.0"),
+        (r#"["long","double"]"#, "02 0000000000003140", "17.0"),
+        (&logical("long", "timestamp-millis"), "00", r#""1970-01-01T01:30:00+0130""#),
+        (&logical("long", "timestamp-millis"), "00", r#""1970-01-01 02:00:00+02""#),
         (&logical("long", "timestamp-millis"), "e807", r#""1969-12-31 22:30:00.5-01:30""#),
         (&logical("long", "timestamp-millis"), "e807", "500"),
         (&with_default(r#"["null","double","int"]"#, r#""default":0"#), "02 0000000000000000", "{}"),
         (&with_default(PRICE, r#""default":"1""#), "00 02 31", "{}"),
         (&with_default(&record("S", &field("g", "\"int\"")), r#""default":{"g":1,"h":2}"#), "02", "{}"),
     ]);
+}
+
+#[test]
+fn text_is_the_bytes_of_a_logical_type_only_if_that_is_asked_for() {
+    let (uuid, duration) = (fixed(16, r#""uuid""#), fixed(12, r#""duration""#));
+    for (text, json, payload) in [
+        (PRICE, "n/a", "00066e2f61"),
+        (PRICE, "12", "00043132"),
+        (&uuid, "not a valid UUID", "6e6f7420612076616c69642055554944"),
+        (&duration, "three months", "7468726565206d6f6e746873"),
+    ] {
+        let (schema, json) = (parse(text), format!("{json:?}"));
+        assert!(schema.encode(&json).is_err(), "{json}");
+        assert_eq!(schema.encode_avro_json(&json).map(|bytes| hex(&bytes)), Ok(payload.to_owned()));
+    }
+}
+
+#[test]
+fn a_default_must_fit_its_field() {
+    let inner = record("S", &format!(r#"{},{{"name":"h","type":"int","default":1}}"#, field("g", "\"int\"")));
+    for (type_text, valid, invalid) in [
+        (r#""string""#, r#""""#, "null"),
+        (r#""int""#, "0", r#""0""#),
+        (r#""int""#, "-1", "2147483648"),
+        (r#""double""#, r#""NaN""#, "true"),
+        (r#"["int","null"]"#, "null", r#""null""#),
+        (r#"{"type":"array","items":"long"}"#, "[1]", "[1.5]"),
+        (&inner, r#"{"g":1}"#, r#"{"h":1}"#),
+    ] {
+        let check =
+            |default| parse(&record("R", &field("f", &format!(r#"{type_text},"default":{default}"#)))).check_defaults();
+        assert!(check(valid).is_ok(), "{valid}");
+        assert!(check(invalid).unwrap_err().to_string().contains("the default of the field f in R"), "{invalid}");
+    }
 }
 
 #[test]

@@ -143,7 +143,7 @@ impl<'a> Comparison<'a> {
         }
         let Some(payload) = &pair.payload else { return };
         for json in [self.answers.next().unwrap(), &pair.old.decode(payload).unwrap()] {
-            let encoded = pair.old.encode(json).map_or_else(|error| error.reason, |bytes| hex(&bytes));
+            let encoded = pair.old.encode_avro_json(json).map_or_else(|error| error.reason, |bytes| hex(&bytes));
             self.expect(&format!("{encoded} for {json}"), &format!("{} for {json}", hex(payload)), pair);
         }
         self.count("data");
