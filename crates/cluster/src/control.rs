@@ -291,6 +291,7 @@ impl MetadataControlHandle {
         let (answered, answer) = reply::channel();
         let order = order(answered);
         let is_of_client = matches!(&order, ControllerCommand::Request { request, .. } if request.is_of_client());
+        let has_timeout = is_of_client || matches!(order, ControllerCommand::AllocateProducerIds { .. });
         // Held until the answer comes, so that clients can't crowd out heartbeats and messages of the quorum.
         let _place = is_of_client
             .then(|| self.client_places.try_acquire())
@@ -301,6 +302,10 @@ impl MetadataControlHandle {
             TrySendError::Full(_) => ControllerCommandError::Busy,
             TrySendError::Disconnected(_) => ControllerCommandError::Stopping,
         })?;
-        if is_of_client { answer.within(self.timeout).await } else { answer.in_force().await }
+        if has_timeout {
+            answer.within(self.timeout, self.hosting.present_wait()).await
+        } else {
+            answer.in_force().await
+        }
     }
 }

@@ -87,6 +87,8 @@ pub struct Controller {
     next_tick: Duration,
     waiting: RequestQueue,
     reported_logs: ReportedReplicaLogs,
+    /// `true` unless the cluster was founded by this process. Its metadata may then come from a backup.
+    has_past: bool,
     in_flight: Option<UncommittedDecision>,
     unconfirmed: UnconfirmedRequests,
     /// The epoch of the quorum in which this controller became the active one; `None` while it isn't.
@@ -123,6 +125,7 @@ impl Controller {
         now: CurrentTime,
     ) -> Result<Controller, ControllerError> {
         let failed = |source| ControllerError::Log { dir: parent.to_path_buf(), source };
+        let has_past = quorum.image().brokers().next().is_some();
         // A member that isn't the leader may not know yet how much is committed.
         let last = quorum.is_leader().then(|| quorum.image().end());
         let log = MetadataLog::open(disk, parent, last).map_err(failed)?;
@@ -141,6 +144,7 @@ impl Controller {
             next_tick: now.monotonic + TICK,
             waiting: RequestQueue::default(),
             reported_logs: ReportedReplicaLogs::default(),
+            has_past,
             in_flight: None,
             unconfirmed: UnconfirmedRequests::default(),
             active_since: None,
@@ -489,6 +493,9 @@ impl Controller {
                     let image = self.quorum.image();
                     // A leader would otherwise add a suspect to the in-sync replicas again at once.
                     alterations.bar(&image, &self.replicas, &self.detector.to_replace(&image));
+                }
+                if let (MetadataOp::AllocateProducerIds(allocation), true) = (&mut intent, self.has_past) {
+                    allocation.follow_clock(now.unix_ms);
                 }
                 let is_alive = |broker| self.sessions.is_alive(broker, now.monotonic);
                 self.reported_logs.complete(&mut intent, &self.quorum.image(), is_alive);

@@ -206,7 +206,7 @@ impl LogReader {
                 return Ok(LogPosition { offset, segment: segment.base_offset, position });
             }
             let scan = segment.scan_for(offset, segment.bytes_before(end), mode).map_err(BatchHeaderScanError::Io);
-            match scan.and_then(|scan| scan.find(offset)).map_err(|error| segment.scan_error(error)) {
+            match scan.and_then(|scan| scan.find_to_read(offset)).map_err(|error| segment.scan_error(error)) {
                 // Somebody has removed the file. As in Kafka, the next segment takes its place.
                 Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => {}
                 Err(error) => return Err(error),
@@ -336,7 +336,7 @@ fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Res
     let corrupt = |position| Err(ReadError::Corrupt { segment: segment.base_offset, position });
     match scan
         .map_err(BatchHeaderScanError::Io)
-        .and_then(|scan| scan.find(from))
+        .and_then(|scan| scan.find_to_read(from))
         .map_err(|error| segment.scan_error(error))?
     {
         // The offset lay in the damaged bytes. The next batch would hide from the consumer that records are lost.

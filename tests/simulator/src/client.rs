@@ -262,7 +262,7 @@ pub(crate) fn creation(rng: &Rng, name: &str, num_partitions: i32, replication_f
 /// Requests a block of producer ids for a broker.
 fn allocate(rng: &Rng, image: &Image) -> Option<(PendingRequest, MetadataOp)> {
     let broker = any(rng, image.brokers())?;
-    let intent = AllocateProducerIds { broker: broker.id, broker_epoch: broker.epoch };
+    let intent = AllocateProducerIds::new(broker.id, broker.epoch);
     Some((PendingRequest::ProducerIds, MetadataOp::AllocateProducerIds(intent)))
 }
 

@@ -371,7 +371,7 @@ impl ControllerLoop {
     fn producer_ids_intent(&self) -> MetadataOp {
         let broker = self.driver.broker;
         let broker_epoch = self.driver.controller.quorum().image().broker(broker).map_or(0, |broker| broker.epoch);
-        MetadataOp::AllocateProducerIds(AllocateProducerIds { broker, broker_epoch })
+        MetadataOp::AllocateProducerIds(AllocateProducerIds::new(broker, broker_epoch))
     }
 
     fn work(&mut self, decisions_max: usize) {
@@ -475,7 +475,10 @@ fn needs_hosting(answer: &ControllerAnswer) -> bool {
     match answer {
         // Clients of a broker that stops ask this node for the new leaders.
         Ok(ControllerResponse::Heartbeat(reply)) => reply.should_shut_down,
-        Ok(ControllerResponse::Change(Reply::ReportLogDirs) | ControllerResponse::Sizes)
+        Ok(
+            ControllerResponse::Change(Reply::ReportLogDirs | Reply::AllocateProducerIds(_))
+            | ControllerResponse::Sizes,
+        )
         | Err(ControllerCommandError::NotController) => false,
         _ => true,
     }

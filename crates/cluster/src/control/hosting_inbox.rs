@@ -3,6 +3,7 @@
 
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use metadata::Image;
 use partitions::hosting::FinishedFutureLog;
@@ -45,12 +46,20 @@ struct SharedMetadataApplierInbox {
 struct PendingApplierOrders {
     orders: Option<MetadataApplierOrders>,
     is_closed: bool,
+    /// The time on the coarse clock at which the thread took the orders that it is carrying out.
+    busy_since_ms: Option<u64>,
 }
 
 impl MetadataApplierInbox {
     /// Returns the receiving side of the inbox. There must be only one.
     pub fn receiver(&self) -> MetadataApplierReceiver {
         MetadataApplierReceiver(Arc::clone(&self.0))
+    }
+
+    /// Returns the time that the thread has spent on its present orders.
+    pub fn present_wait(&self) -> Duration {
+        let since = self.0.lock().busy_since_ms;
+        Duration::from_millis(since.map_or(0, |since| host::coarse_monotonic_ms().saturating_sub(since)))
     }
 
     /// Adds to the waiting orders. Does nothing if the thread has ended.
@@ -67,8 +76,10 @@ impl MetadataApplierReceiver {
     /// Waits for orders and takes all of them.
     pub fn take(&self) -> MetadataApplierOrders {
         let mut waiting = self.0.lock();
+        waiting.busy_since_ms = None;
         loop {
             if let Some(orders) = waiting.orders.take() {
+                waiting.busy_since_ms = Some(host::coarse_monotonic_ms());
                 return orders;
             }
             waiting = self.0.arrived.wait(waiting).unwrap_or_else(PoisonError::into_inner);

@@ -53,9 +53,11 @@ impl AwaitedAnswer {
     /// Waits like [`AwaitedAnswer::in_force`], but at most for `timeout`. A node whose disk hangs, or that has no file
     /// descriptors, puts no metadata in force. After half of the time, the client gets what was decided all the same,
     /// as from Apache Kafka: it would repeat a request that has timed out, and be told that its topic exists already.
-    pub async fn within(self, timeout: Duration) -> ControllerAnswer {
+    /// That half includes the time for which the node has `stood_still` already, so that the waits of requests behind
+    /// each other don't add up.
+    pub async fn within(self, timeout: Duration, stood_still: Duration) -> ControllerAnswer {
         let began = Instant::now();
-        let _ = timeout_at(began + timeout / 2, self.release).await;
+        let _ = timeout_at(began + (timeout / 2).saturating_sub(stood_still), self.release).await;
         let answer = timeout_at(began + timeout, self.answer).await.map_err(|_| ControllerCommandError::TimedOut)?;
         answer.map_err(|_| ControllerCommandError::Stopping)?
     }

@@ -4,10 +4,10 @@ use access::Operation;
 use schema::Schema;
 
 use super::call::Call;
+use super::new_version::require_valid_as_new;
 use super::parsing;
 use super::policy::Config;
 use super::proposal::{Parsed, Proposal};
-use super::registration::require_valid_as_new;
 use super::search::{Among, Outcome, search};
 use crate::annotations::properties;
 use crate::content::Content;

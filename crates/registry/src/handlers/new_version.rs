@@ -1,18 +1,33 @@
-//! The steps that registering and importing share: the number, the GUID and the record of a new version.
+//! The steps that registering shares with checking and importing: the validity, the number, the GUID and the record of a
+//! new version.
 
 use super::call::{Call, Decision};
+use super::proposal::{Parsed, invalid};
 use crate::content::Content;
 use crate::contexts::DEFAULT_CONTEXT;
 use crate::guid::Guid;
 use crate::json::Object;
 use crate::records::{Key, Record};
 use crate::response::{Code, Response};
-use crate::state::Entry;
+use crate::state::{Entry, StoredSchema};
 
 /// Returns the number after the highest one of the subject, including soft-deleted versions.
 pub(super) fn next_number(call: &Call<'_>) -> Result<i32, Response> {
     let highest = call.subjects.versions(call.subject).next_back().map_or(0, |entry| entry.version.number.max(0));
     highest.checked_add(1).ok_or_else(|| Code::NotPermitted.because("The subject has the highest possible version."))
+}
+
+/// Refuses a schema that only earlier releases and older registries have taken, unless some subject has it already.
+pub(super) fn require_valid_as_new(call: &Call<'_>, new: &Parsed) -> Result<(), Response> {
+    new.schema.check_as_new().or_else(|error| with_content(call, &new.content).map(drop).ok_or_else(|| invalid(error)))
+}
+
+/// Returns the schema with `content` in any subject of the default context, also a soft-deleted one.
+pub(super) fn with_content<'a>(call: &Call<'a>, content: &Content) -> Option<&'a StoredSchema> {
+    let ids = call.subjects.ids_with_digest(DEFAULT_CONTEXT, content.digest());
+    let unambiguous = ids.filter(|id| !call.subjects.is_ambiguous(*id));
+    let mut versions = unambiguous.filter_map(|id| call.subjects.uses(DEFAULT_CONTEXT, id).next());
+    versions.find(|entry| entry.content() == content).map(|entry| &*entry.version.schema)
 }
 
 /// Returns `wanted` unless a schema with other content has that GUID, as one text in two formats would. The schema

@@ -5,10 +5,10 @@ use access::Operation;
 use super::call::{Call, Decision, NewId};
 use super::compatibility::conflicts;
 use super::import::import;
-use super::new_version::{add, existing, free_guid, next_number};
+use super::new_version::{add, existing, free_guid, next_number, require_valid_as_new, with_content};
 use super::parsing;
 use super::policy::{self, Config, IMPORT};
-use super::proposal::{Parsed, Proposal, invalid};
+use super::proposal::{Parsed, Proposal};
 use super::search::{Among, Comparison, Outcome, search};
 use crate::content::Content;
 use crate::contexts::DEFAULT_CONTEXT;
@@ -75,11 +75,6 @@ fn add_version(call: &Call<'_>, config: &Config, proposal: &Proposal, mut new: P
     Ok(Decision { new_id: next.map(NewId::Next), ..added })
 }
 
-/// Refuses a schema that only earlier releases and older registries have taken, unless some subject has it already.
-pub(super) fn require_valid_as_new(call: &Call<'_>, new: &Parsed) -> Result<(), Response> {
-    new.schema.check_as_new().or_else(|error| with_content(call, &new.content).map(drop).ok_or_else(|| invalid(error)))
-}
-
 /// Returns an id for a registry that has no next one, because the highest possible id was imported. Nothing says which
 /// lower ids deleted schemas have had, so the digest picks one of the 2^30 ids that counting never reaches.
 fn id_by_digest(call: &Call<'_>, content: &Content) -> i32 {
@@ -91,14 +86,6 @@ fn id_by_digest(call: &Call<'_>, content: &Content) -> i32 {
     let picked = FIRST | (mixed & i32::MAX);
     let is_free = |id: &i32| call.subjects.uses(DEFAULT_CONTEXT, *id).next().is_none();
     (picked..i32::MAX).chain(FIRST..picked).find(is_free).expect("no registry has room for 2^30 schemas")
-}
-
-/// Returns the schema with `content` in any subject of the default context, also a soft-deleted one.
-fn with_content<'a>(call: &Call<'a>, content: &Content) -> Option<&'a StoredSchema> {
-    let ids = call.subjects.ids_with_digest(DEFAULT_CONTEXT, content.digest());
-    let unambiguous = ids.filter(|id| !call.subjects.is_ambiguous(*id));
-    let mut versions = unambiguous.filter_map(|id| call.subjects.uses(DEFAULT_CONTEXT, id).next());
-    versions.find(|entry| entry.content() == content).map(|entry| &*entry.version.schema)
 }
 
 /// Returns the schema of a soft-deleted version of the subject that differs from `new` only in its layout.

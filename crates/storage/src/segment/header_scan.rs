@@ -83,12 +83,21 @@ impl<'a> BatchHeaderScan<'a> {
         Ok(Some(located))
     }
 
-    /// Returns the segment's batch that holds `offset`, or the next one if none does.
+    /// Returns the segment's batch that holds `offset`, or the next one if none does. Fails at an invalid header.
     ///
     /// The disk may have changed the last offset in a header, so that several batches seem to hold `offset`. Then the
-    /// last of them is returned, because a wrong header must not hide the batches behind it. Nor does an invalid one,
-    /// if its length is intact.
-    pub(crate) fn find(mut self, offset: Offset) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
+    /// last of them is returned, because a wrong header must not hide the batches behind it.
+    pub(crate) fn find(self, offset: Offset) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
+        self.search(offset, false)
+    }
+
+    /// Returns the batch like [`BatchHeaderScan::find`], also if it lies behind invalid headers whose lengths are intact.
+    /// That suits only readers: a log must not be cut behind damage that it doesn't know.
+    pub(crate) fn find_to_read(self, offset: Offset) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
+        self.search(offset, true)
+    }
+
+    fn search(mut self, offset: Offset, skips: bool) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
         let mut claims: Option<LocatedBatch> = None;
         loop {
             match self.next() {
@@ -99,32 +108,28 @@ impl<'a> BatchHeaderScan<'a> {
                 Ok(Some(located)) if located.header.last_offset() >= offset => claims = Some(located),
                 Ok(Some(_)) => {}
                 Ok(None) => return Ok(claims),
+                Err(BatchHeaderScanError::NoBatch { .. }) if skips && self.skip_invalid_batch(offset)? => claims = None,
                 Err(BatchHeaderScanError::NoBatch { .. }) if claims.is_some() => return Ok(claims),
-                Err(BatchHeaderScanError::NoBatch { position }) => self.skip_invalid_batch(position, offset)?,
                 Err(error) => return Err(error),
             }
         }
     }
 
-    /// Moves the scan behind the batch with an invalid header at `position`, if its length leads to a batch that begins
-    /// at or below `offset`. Fails otherwise: the invalid batch may be the one that holds `offset`.
-    fn skip_invalid_batch(&mut self, position: u32, offset: Offset) -> Result<(), BatchHeaderScanError> {
-        let (left, no_batch) = ((self.end - position) as usize, Err(BatchHeaderScanError::NoBatch { position }));
-        if left < HEADER_LEN {
-            return no_batch;
+    /// Moves the scan behind the next batch, whose header is invalid. Returns whether the scan may go on: the length
+    /// must lead to a header that begins at or below `offset`, because the invalid batch may hold `offset` otherwise.
+    fn skip_invalid_batch(&mut self, offset: Offset) -> io::Result<bool> {
+        let left = (self.end - self.position) as usize;
+        if left < 2 * HEADER_LEN {
+            return Ok(false);
         }
         let invalid = BatchHeader::decode(self.header_bytes()?);
-        if !(HEADER_LEN..left).contains(&invalid.total_len())
-            || !(self.min_offset..offset).contains(&invalid.base_offset)
-        {
-            return no_batch;
+        let has_follower = (HEADER_LEN..=left - HEADER_LEN).contains(&invalid.total_len());
+        if !has_follower || !(self.min_offset..offset).contains(&invalid.base_offset) {
+            return Ok(false);
         }
-        (self.position, self.min_offset) = (position + invalid.total_len() as u32, invalid.base_offset + 1);
-        match self.header() {
-            Ok(next) if next.base_offset <= offset => Ok(()),
-            Ok(_) | Err(BatchHeaderScanError::NoBatch { .. }) => no_batch,
-            Err(error) => Err(error),
-        }
+        (self.position, self.min_offset) = (self.position + invalid.total_len() as u32, invalid.base_offset + 1);
+        let next = BatchHeader::decode(self.header_bytes()?);
+        Ok((self.min_offset..=offset).contains(&next.base_offset))
     }
 
     fn skip_damage(&mut self) -> bool {

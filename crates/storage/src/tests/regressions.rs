@@ -164,6 +164,14 @@ fn a_header_that_the_disk_changed_hides_no_other_batch() {
         }
         file.write_all_at(&[intact], position).unwrap();
     }
+    // The magic bytes of two batches in a row.
+    [second, second + wanted[1].bytes.len()]
+        .into_iter()
+        .for_each(|at| file.write_all_at(&[9], at as u64 + 16).unwrap());
+    assert!(read_batch(&reader, Offset(5)).is_err());
+    let mut bytes = Vec::new();
+    read_batch(&reader, Offset(7)).unwrap().unwrap().read_into(&mut bytes).unwrap();
+    assert_eq!(bytes, wanted[3].bytes);
 }
 
 /// A start restores the producers with few reads. It once read the headers of a whole segment from the disk.

@@ -9,6 +9,7 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use super::voters;
+use crate::cli::ottla;
 use crate::cluster::{shown, until};
 use crate::harness::{Broker, BrokerPlacement, NEEDS_OPERATOR, PATIENCE, lines_of, serve, unique, unused_address};
 use crate::operations::http::{address_in, get};
@@ -168,6 +169,23 @@ fn an_only_replica_can_be_copied_after_its_node_got_older_metadata() {
 #[test]
 fn an_only_replica_can_be_copied_after_its_crashed_node_got_older_metadata() {
     copy_only_replica_after_older_metadata(Broker::kill);
+}
+
+/// No epoch shows that the metadata is older. A producer with the id of the first one would send "duplicates".
+#[test]
+fn no_producer_id_is_given_again_after_older_metadata() {
+    let mut node = Broker::own(&[]);
+    Connection::open(&node).create_topic("ids", 1);
+    let (metadata, backup) = (node.data_dir().join("cluster-metadata"), node.home().join("backup"));
+    copy(&metadata, &backup);
+    for value in ["first", "second", "third"] {
+        output_of(&mut ottla(&node, &["produce", "ids"]), value.as_bytes());
+        node.kill();
+        std::fs::remove_dir_all(&metadata).unwrap();
+        copy(&backup, &metadata);
+        node.start_again();
+    }
+    assert_eq!(Connection::open(&node).latest_offset("ids", 0), Ok(3));
 }
 
 /// `end` ends the last process before the metadata is restored.

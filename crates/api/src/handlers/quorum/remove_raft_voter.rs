@@ -28,7 +28,13 @@ pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mu
             let text = format!("node {voter_id} with the directory {voter_directory_id} is no voter");
             return Err((ErrorCode::VOTER_NOT_FOUND, text));
         };
-        if voter.member.node == node.config.node_id && quorum.status.voters.len() > 1 {
+        if voter.member.node == node.config.node_id {
+            if quorum.status.voters.len() == 1 {
+                return Err((
+                    ErrorCode::INVALID_REQUEST,
+                    format!("node {voter_id} is the only voter, so it can't leave"),
+                ));
+            }
             node.cluster.control.resign();
             let text = "the active controller hands over to another one: repeat the request".to_owned();
             return Err((ErrorCode::NOT_CONTROLLER, text));

@@ -17,7 +17,7 @@ pub fn handle(call: &Call<'_>, request: AllocateProducerIdsRequest, _outbox: &mu
     if request.schema_id >= 0 {
         return reserve_schema_ids(call, request.schema_id);
     }
-    let allocation = AllocateProducerIds { broker: BrokerId(request.broker_id), broker_epoch: request.broker_epoch };
+    let allocation = AllocateProducerIds::new(BrokerId(request.broker_id), request.broker_epoch);
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
         let response = match node.cluster.control.ask(MetadataOp::AllocateProducerIds(allocation)).await {

@@ -70,7 +70,7 @@ pub struct NodeStatus {
     pub unlisted_brokers: Vec<BrokerId>,
     /// The nodes that are only controllers and have no vote, each with the address at which other nodes reach it.
     pub observing_controllers: Vec<(BrokerId, Address)>,
-    /// Those of them that don't answer the active controller; empty unless the responding node has that controller.
+    /// The observing controllers that don't answer the active one; empty unless the responding node has that one.
     pub silent_observers: Vec<BrokerId>,
     /// The number of times since the start that a replica has moved records to quarantine, which its leader lacks.
     pub quarantines: u64,

@@ -9,6 +9,8 @@ use crate::{Image, Refusal};
 
 /// The number of producer ids that a broker gets at once.
 pub const PRODUCER_ID_BLOCK_LEN: i32 = 1_000;
+/// The latest time that raises producer ids, in the year 10,889. No wrong clock can use them up.
+const CLOCK_MS_MAX: i64 = 1 << 48;
 
 /// A request of a broker for a block of producer ids.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,6 +19,22 @@ pub struct AllocateProducerIds {
     pub broker: BrokerId,
     /// The epoch that the broker received when it registered. An earlier one is refused.
     pub broker_epoch: i64,
+    /// The lowest id that the block may have. The controller fills this in.
+    pub lowest: ProducerId,
+}
+
+impl AllocateProducerIds {
+    /// Returns the request of the `broker` with this epoch.
+    pub fn new(broker: BrokerId, broker_epoch: i64) -> AllocateProducerIds {
+        AllocateProducerIds { broker, broker_epoch, lowest: ProducerId(0) }
+    }
+
+    /// Lets the block begin above all that were given out before `now_ms`, even if the metadata has forgotten them
+    /// because it comes from a backup. A log takes the records of a producer with a used id for duplicates, and
+    /// acknowledges them without storing them. Each millisecond has a block; the ids stay below 2^53 for centuries.
+    pub fn follow_clock(&mut self, now_ms: i64) {
+        self.lowest = ProducerId(now_ms.clamp(0, CLOCK_MS_MAX) * i64::from(PRODUCER_ID_BLOCK_LEN));
+    }
 }
 
 /// A block of consecutive producer ids that belongs to one broker.
@@ -33,9 +51,9 @@ pub(crate) fn decide(
     intent: &AllocateProducerIds,
 ) -> Result<ControllerDecision<ProducerIdBlock>, Refusal> {
     check_epoch(image, intent.broker, intent.broker_epoch)?;
-    let block = ProducerIdBlock { first: image.next_producer_id(), len: PRODUCER_ID_BLOCK_LEN };
+    let block = ProducerIdBlock { first: image.next_producer_id().max(intent.lowest), len: PRODUCER_ID_BLOCK_LEN };
     let next = block.first.0.checked_add(i64::from(block.len)).ok_or(Refusal::ProducerIdsExhausted)?;
-    let AllocateProducerIds { broker: broker_id, broker_epoch } = *intent;
+    let AllocateProducerIds { broker: broker_id, broker_epoch, .. } = *intent;
     // The broker gets the block only when this is committed, so no later controller gives it out again (KIP-730).
     let record = ProducerIdsRecord { broker_id, broker_epoch, next_producer_id: ProducerId(next) };
     Ok(ControllerDecision { records: vec![record.into()], reply: block })

@@ -24,15 +24,18 @@ pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     after_missed_decisions(image, &PartitionChangeRules::new(image, &defaults), stale)
 }
 
-/// Returns the records for a `broker` that has had a registration which `image` lacks. The epochs of its only replicas
-/// skip ahead even if their logs have no later one, because clients may have seen one.
+/// Returns the records for a `broker` that has had a registration which `image` lacks. The epochs of its partitions skip
+/// ahead even if their logs have no later one, because clients ignore an epoch below one that they have seen. Those
+/// with other replicas do so only once: each further broker would take their leaders away again.
 pub(crate) fn after_missed_registration(
     image: &Image,
     rules: &PartitionChangeRules<'_>,
     broker: BrokerId,
 ) -> Vec<Record> {
-    let is_stale =
-        |known: &PartitionRef<'_>| *known.partition.replicas == [broker] && !planted::is(Bug::RecoveryKeepsEpochs);
+    let is_stale = |PartitionRef { partition, .. }: &PartitionRef<'_>| {
+        let is_due = partition.replicas.len() == 1 || !has_outlived_a_quorum(partition);
+        is_due && partition.replicas.contains(&broker) && !planted::is(Bug::RecoveryKeepsEpochs)
+    };
     after_missed_decisions(image, rules, partitions(image).filter(is_stale))
 }
 

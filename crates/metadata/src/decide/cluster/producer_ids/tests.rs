@@ -4,7 +4,7 @@ use super::*;
 use crate::testing::{after, brokers, committed};
 
 fn allocate(broker: i32, broker_epoch: i64) -> AllocateProducerIds {
-    AllocateProducerIds { broker: BrokerId(broker), broker_epoch }
+    AllocateProducerIds::new(BrokerId(broker), broker_epoch)
 }
 
 #[test]
