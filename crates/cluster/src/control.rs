@@ -23,10 +23,11 @@ use controller::{
     ProbeTarget, Request, SizeReport, StallReport,
 };
 use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, UpdateFeatures};
-use metadata::{MetadataOp, Reply};
+use metadata::{Image, MetadataOp, Reply};
 use partitions::hosting::FinishedFutureLog;
 use record::BrokerId;
 use tokio::sync::{Semaphore, watch};
+use tokio::time::timeout;
 use wire::ErrorCode;
 
 use controller_inbox::ControllerCommand;
@@ -44,6 +45,10 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The shortest time-out of a client's request. Some clients send 0 or a few seconds, and Apache Kafka lets a change
 /// that it has begun take longer.
 const TIMEOUT_MIN: Duration = Duration::from_secs(10);
+
+/// The longest time for which the answer to a node waits until its metadata are in force here. Leaders on other nodes
+/// need their answers to go on without a follower.
+const HOLD_FOR_NODES: Duration = Duration::from_secs(4);
 
 /// A handle that sends orders to the threads which change the cluster metadata and host its partitions. A clone sends
 /// to the same threads.
@@ -90,6 +95,11 @@ impl MetadataControlHandle {
     /// Returns the time that this node's controller has spent on its present piece of work, which may wait for a disk.
     pub fn present_wait(&self) -> Duration {
         Duration::from_millis(host::coarse_monotonic_ms().saturating_sub(self.working_since_ms.load(Ordering::Relaxed)))
+    }
+
+    /// Returns the newest metadata that this node knows to be committed. They may not be in force on it yet.
+    pub fn newest_image(&self) -> Option<Arc<Image>> {
+        self.hosting.newest_image()
     }
 
     /// Returns whether this node has a controller, active or not.
@@ -302,10 +312,14 @@ impl MetadataControlHandle {
             TrySendError::Full(_) => ControllerCommandError::Busy,
             TrySendError::Disconnected(_) => ControllerCommandError::Stopping,
         })?;
-        if has_timeout {
-            answer.within(self.timeout, self.hosting.present_wait()).await
-        } else {
-            answer.in_force().await
+        // A node whose disk hangs, or that has no file descriptors, puts no metadata in force. A client then gets what was
+        // decided all the same, as from Apache Kafka: it would repeat a request that has timed out, and be told that its
+        // topic exists already. The past wait counts, so that those of requests behind each other don't add up.
+        let hold = if is_of_client { self.timeout / 2 } else { HOLD_FOR_NODES };
+        let answer = answer.held_for(hold.saturating_sub(self.hosting.present_wait()));
+        match has_timeout {
+            true => timeout(self.timeout, answer).await.unwrap_or(Err(ControllerCommandError::TimedOut)),
+            false => answer.await,
         }
     }
 }

@@ -50,6 +50,11 @@ pub fn is_descriptor_awaited() -> bool {
     WAITING.load(Relaxed) > 0
 }
 
+/// Returns whether the process can open no further file or connection now. Touches no disk.
+pub fn lacks_descriptors() -> bool {
+    matches!(rustix::io::dup(io::stderr()), Err(Errno::MFILE))
+}
+
 /// Returns whether `error` means that the process or the system has as many files open as allowed.
 pub fn is_out_of_descriptors(error: &io::Error) -> bool {
     matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))

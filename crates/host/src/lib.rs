@@ -39,7 +39,7 @@ mod yielding;
 pub use clock::{Clock, ClockDoubt, ClockNote, ClusterTime, SimClock, coarse_monotonic_ms};
 pub use descriptor_wait::{
     awaiting_descriptors, give_up_awaiting_descriptors, is_descriptor_awaited, is_out_of_descriptors,
-    without_awaiting_descriptors,
+    lacks_descriptors, without_awaiting_descriptors,
 };
 pub use direct_io::DirectFile;
 pub use disk::{DirLock, Disk, File, Filesystem, PageCacheMissCounter};

@@ -8,7 +8,7 @@ use super::network::{Network, NetworkFault, address};
 use super::{Nodes, are_preferred, signal};
 use crate::batch::{self, Identity, Record};
 use crate::calls::{FETCH, PRODUCE, base_offset, fetch_request, produce_request, topic_name};
-use crate::cluster::ended;
+use crate::cluster::{ended, shown};
 use crate::harness::{Broker, BrokerPlacement, PATIENCE, unique};
 use crate::operations::http::{address_in, get, observed, scrape};
 use crate::raw::{Connection, error_name, framed};
@@ -223,6 +223,21 @@ fn a_controller_without_descriptors_responds_to_a_deletion() {
     assert_logged(&node, &["no file descriptor is left"]);
     give_back();
     assert_eventually!(ended(&node, &["topic", "undelete", "gone"]).0 == Some(0), "the log was not kept");
+}
+
+#[test]
+fn an_active_controller_without_descriptors_hands_over() {
+    let nodes = Nodes::start(3);
+    let active = |at: i32| shown(nodes.node(at), &["cluster", "quorum"])["leader"].as_i64().unwrap() as i32;
+    assert_eventually!(ended(nodes.node(1), &["cluster", "wait"]).0 == Some(0), "the quorum has not grown");
+    let (sick, topic) = (active(1), unique("elsewhere"));
+    let other = sick % 3 + 1;
+    let give_back = take_descriptors(nodes.node(sick));
+    assert_logged(nodes.node(sick), &["gives up the role of the active controller"]);
+    assert_eventually!(active(other) != sick, "node {sick} is still the active controller");
+    Connection::open(nodes.node(other)).create_topic_on(&topic, &[other], &[]);
+    give_back();
+    assert_eventually!(ended(nodes.node(other), &["cluster", "--check"]).0 == Some(0), "the node has not recovered");
 }
 
 #[test]

@@ -59,11 +59,17 @@ fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverPartitionDir, partitio
 
 /// Returns the advice for a stray whose partition doesn't exist.
 fn creation(topic: &str, partitions: u64) -> String {
+    // With the default configs, retention would delete what the cluster stores in its own topics.
+    let configs = match topic {
+        "__consumer_offsets" | "__transaction_state" | "_schemas" => " --config cleanup.policy=compact",
+        "__share_group_state" => " --config retention.ms=-1",
+        _ => "",
+    };
     format!(
         "if you have a backup of cluster-metadata/ with the topic, restore the backup, and the next start restores the \
          log. Otherwise stop the topic's clients, and create it as it was, with its configs, the same nodes for each \
-         partition, and at least {partitions} partitions (`ottla topic create {topic} --partitions {partitions}`, or \
-         `ottla topic alter` if a client has created it anew). Then run this command again. If you do not need the \
+         partition, and at least {partitions} partitions (`ottla topic create {topic} --partitions {partitions}{configs}`, \
+         or `ottla topic alter` if a client has created it anew). Then run this command again. If you do not need the \
          log, delete its directory"
     )
 }

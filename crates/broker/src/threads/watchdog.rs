@@ -2,6 +2,7 @@
 //!
 //! The thread touches no file and takes no lock of a log, so no disk can block it.
 
+mod active_controller;
 mod conditions;
 mod disks;
 mod replacement;
@@ -33,6 +34,7 @@ impl WatchdogThread {
                     _ = stopped => {}
                     () = disks::watch(&node) => {}
                     () = conditions::watch(&node) => {}
+                    () = active_controller::watch(&node) => {}
                     () = replacement::watch(&node, &clients) => {}
                 }
             });

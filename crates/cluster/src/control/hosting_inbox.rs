@@ -48,6 +48,8 @@ struct PendingApplierOrders {
     is_closed: bool,
     /// The time on the coarse clock at which the thread took the orders that it is carrying out.
     busy_since_ms: Option<u64>,
+    /// The latest metadata that the thread has taken.
+    taken_image: Option<Arc<Image>>,
 }
 
 impl MetadataApplierInbox {
@@ -60,6 +62,12 @@ impl MetadataApplierInbox {
     pub fn present_wait(&self) -> Duration {
         let since = self.0.lock().busy_since_ms;
         Duration::from_millis(since.map_or(0, |since| host::coarse_monotonic_ms().saturating_sub(since)))
+    }
+
+    /// Returns the newest metadata that were sent to the thread.
+    pub fn newest_image(&self) -> Option<Arc<Image>> {
+        let waiting = self.0.lock();
+        waiting.orders.as_ref().and_then(|orders| orders.image.clone()).or_else(|| waiting.taken_image.clone())
     }
 
     /// Adds to the waiting orders. Does nothing if the thread has ended.
@@ -80,6 +88,7 @@ impl MetadataApplierReceiver {
         loop {
             if let Some(orders) = waiting.orders.take() {
                 waiting.busy_since_ms = Some(host::coarse_monotonic_ms());
+                waiting.taken_image = orders.image.clone().or(waiting.taken_image.take());
                 return orders;
             }
             waiting = self.0.arrived.wait(waiting).unwrap_or_else(PoisonError::into_inner);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use controller::ControllerResponse;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::timeout;
 
 use super::error::ControllerCommandError;
 
@@ -44,21 +44,9 @@ impl ControllerReply {
 }
 
 impl AwaitedAnswer {
-    /// Waits for the answer, and until its metadata are in force on this node.
-    pub async fn in_force(self) -> ControllerAnswer {
-        let _ = self.release.await;
+    /// Waits for the answer, and for at most `hold` until its metadata are in force on this node.
+    pub async fn held_for(self, hold: Duration) -> ControllerAnswer {
+        let _ = timeout(hold, self.release).await;
         self.answer.await.map_err(|_| ControllerCommandError::Stopping)?
-    }
-
-    /// Waits like [`AwaitedAnswer::in_force`], but at most for `timeout`. A node whose disk hangs, or that has no file
-    /// descriptors, puts no metadata in force. After half of the time, the client gets what was decided all the same,
-    /// as from Apache Kafka: it would repeat a request that has timed out, and be told that its topic exists already.
-    /// That half includes the time for which the node has `stood_still` already, so that the waits of requests behind
-    /// each other don't add up.
-    pub async fn within(self, timeout: Duration, stood_still: Duration) -> ControllerAnswer {
-        let began = Instant::now();
-        let _ = timeout_at(began + (timeout / 2).saturating_sub(stood_still), self.release).await;
-        let answer = timeout_at(began + timeout, self.answer).await.map_err(|_| ControllerCommandError::TimedOut)?;
-        answer.map_err(|_| ControllerCommandError::Stopping)?
     }
 }

@@ -5,6 +5,9 @@ use client::{Broker, BrokerId, Quorum, RegisteredBroker, Topic};
 use super::status_poll::{ClusterStatus, QuorumState};
 use crate::follower_lag::FollowerLag;
 
+/// The milliseconds after which a controller that doesn't answer counts as down, by the times of the quorum.
+const UNHEARD_MS: i64 = 5_000;
+
 /// A node with its share of the partitions, its role and its state.
 #[derive(Debug)]
 pub struct NodeSummary {
@@ -119,13 +122,22 @@ impl NodeSummary {
             Some(status) if status.silent_voters.contains(&id) || status.silent_observers.contains(&id) => {
                 NodeState::Down
             }
-            None if active != Some(id) && answers.is_silent(id) => NodeState::Silent,
+            None if active != Some(id) && answers.is_silent(id) => match working(survey) {
+                Some(quorum) if is_unheard(id, quorum) => NodeState::Down,
+                _ => NodeState::Silent,
+            },
             _ => NodeState::Running,
         };
         let summary = NodeSummary::of_broker(node, false, survey, topics);
         let role = summary.role.map(|role| if role == "broker" { "observer" } else { role });
         NodeSummary { has_partitions: false, state, is_cordoned: false, role, ..summary }
     }
+}
+
+/// Returns whether the active controller has not heard for a while that the node `id` has all metadata.
+fn is_unheard(id: BrokerId, quorum: &Quorum) -> bool {
+    let caught_up = |id| quorum.voters.iter().chain(&quorum.observers).find(|one| one.id == id)?.last_caught_up_ms;
+    quorum.leader.and_then(caught_up).is_some_and(|now| caught_up(id).is_none_or(|then| now - then > UNHEARD_MS))
 }
 
 /// Returns the quorum as its active controller has described it; `None` if that hasn't happened.

@@ -32,12 +32,16 @@ pub fn handle(call: &Call<'_>, request: ListDeletedTopicsRequest<'_>, outbox: &m
         return result;
     }
     let now_ms = call.node.clock.expiry_ms();
-    let topics = visible(call, |kept| request.name.is_none_or(|name| *name == *kept.name) && !kept.is_expired(now_ms));
+    // A deletion may have been answered before it is in force on this node.
+    let newest = call.node.cluster.control.newest_image();
+    let image = newest.as_deref().unwrap_or(call.view.image());
+    let topics =
+        visible(call, image, |kept| request.name.is_none_or(|name| *name == *kept.name) && !kept.is_expired(now_ms));
     match support {
         // Topics that were kept before an older node registered are still listed, so that they can be discarded.
         Err(refusal) if topics.is_empty() => refuse(&call.responder(), &refusal_error(&refusal), outbox),
         _ => {
-            let (image, broker) = (call.view.image(), BrokerId(request.replicas_of_broker));
+            let broker = BrokerId(request.replicas_of_broker);
             let topics = topics.iter().map(|kept| listed_with_replicas(kept, image, broker));
             respond(&call.responder(), topics.collect(), outbox);
         }
@@ -47,7 +51,7 @@ pub fn handle(call: &Call<'_>, request: ListDeletedTopicsRequest<'_>, outbox: &m
 
 /// Responds with the partitions whose logs this broker keeps and lacks. A pool thread reads one file for each topic.
 fn report_logs(call: &Call<'_>, ids: &HashSet<TopicId>) -> HandlerResult {
-    let topics = visible(call, |kept| ids.contains(&kept.topic_id));
+    let topics = visible(call, call.view.image(), |kept| ids.contains(&kept.topic_id));
     let ids: Vec<TopicId> = topics.iter().map(|kept| kept.topic_id).collect();
     let copies = TopicCopies::new(Arc::clone(&call.node.partitions.log_dirs), call.node.clock.clone());
     let logs = call.node.pools.blocking_work.run(move || copies.kept_partitions(&ids));
@@ -63,9 +67,9 @@ fn report_logs(call: &Call<'_>, ids: &HashSet<TopicId>) -> HandlerResult {
 }
 
 /// Returns the deleted topics for which `is_wanted` is `true` and that the client may describe.
-fn visible(call: &Call<'_>, is_wanted: impl Fn(&KeptTopicRecord) -> bool) -> Vec<Arc<KeptTopicRecord>> {
+fn visible(call: &Call<'_>, image: &Image, is_wanted: impl Fn(&KeptTopicRecord) -> bool) -> Vec<Arc<KeptTopicRecord>> {
     let authorization = call.authorization();
-    let wanted = call.view.image().deleted_topics().iter().filter(|kept| is_wanted(kept));
+    let wanted = image.deleted_topics().iter().filter(|kept| is_wanted(kept));
     wanted.filter(|kept| authorization.may(Operation::Describe, Resource::topic(&kept.name))).cloned().collect()
 }
 

@@ -50,7 +50,7 @@ fn sample(node: &Node, history: &mut StallHistory, (name, path): (&str, &Path), 
     let event = |state: &str| {
         let text = format!("{name} {} of node {} {state}", path.display(), node.config.node_id);
         let mut cause = format!("writes have waited for {} s of the last {WINDOW_SECONDS} s", history.waited_seconds());
-        if host::is_descriptor_awaited() {
+        if is_waiting && host::is_descriptor_awaited() {
             cause += ", because the node has no file descriptor left";
         }
         Event::new(kind::DISK, text, cause)
