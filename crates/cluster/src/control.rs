@@ -1,8 +1,8 @@
 //! Changes the cluster metadata, and opens, closes and deletes the logs of this node to match it.
 //!
 //! Two threads do that, and [`MetadataControlHandle`] sends them orders. The thread `controller` decides and commits
-//! ([`ControllerDriver`]). The thread `hosting` puts each new state of the metadata in force on this node, and an answer
-//! waits for that. So a client that gets the reply to a CreateTopics request can use the topic at once.
+//! ([`ControllerDriver`]). The thread `hosting` puts each new state of the metadata in force on this node, and an
+//! answer waits for that. So a client that gets the reply to a CreateTopics request can use the topic at once.
 
 mod controller_inbox;
 mod controller_thread;
@@ -312,14 +312,26 @@ impl MetadataControlHandle {
             TrySendError::Full(_) => ControllerCommandError::Busy,
             TrySendError::Disconnected(_) => ControllerCommandError::Stopping,
         })?;
-        // A node whose disk hangs, or that has no file descriptors, puts no metadata in force. A client then gets what was
-        // decided all the same, as from Apache Kafka: it would repeat a request that has timed out, and be told that its
-        // topic exists already. The past wait counts, so that those of requests behind each other don't add up.
-        let hold = if is_of_client { self.timeout / 2 } else { HOLD_FOR_NODES };
-        let answer = answer.held_for(hold.saturating_sub(self.hosting.present_wait()));
+        let answer = answer.held_for(self.hold(is_of_client));
         match has_timeout {
             true => timeout(self.timeout, answer).await.unwrap_or(Err(ControllerCommandError::TimedOut)),
             false => answer.await,
         }
+    }
+
+    /// Returns the longest time for which an answer waits until its metadata are in force here.
+    ///
+    /// A node whose disk hangs, or that has no file descriptors, puts none in force. A client then gets what was
+    /// decided all the same, as from Apache Kafka: it would repeat its request, and be told that its topic exists
+    /// already.
+    fn hold(&self, is_of_client: bool) -> Duration {
+        let longest = match is_of_client {
+            // The controller is about to resign, and other nodes then give up their requests to it.
+            true if host::lacks_descriptors() => Duration::ZERO,
+            true => self.timeout / 2,
+            false => HOLD_FOR_NODES,
+        };
+        // So that the waits of requests behind each other don't add up.
+        longest.saturating_sub(self.hosting.present_wait())
     }
 }

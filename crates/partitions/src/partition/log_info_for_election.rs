@@ -6,8 +6,8 @@ use metadata::decide::{LeaderEpochOffsetRange, ReplicaLog};
 use super::Partition;
 
 impl Partition {
-    /// Returns whether this node leads the partition in an earlier epoch than its log has, because the metadata is older
-    /// than the log.
+    /// Returns whether this node leads the partition in an earlier epoch than its log has, because the metadata is
+    /// older than the log.
     pub fn leads_in_outdated_epoch(&self) -> bool {
         self.is_led_here() && self.opened_epoch > self.leader_epoch()
     }

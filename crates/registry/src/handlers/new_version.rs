@@ -1,5 +1,5 @@
-//! The steps that registering shares with checking and importing: the validity, the number, the GUID and the record of a
-//! new version.
+//! The steps that registering shares with checking and importing: the validity, the number, the GUID and the record of
+//! a new version.
 
 use super::call::{Call, Decision};
 use super::proposal::{Parsed, invalid};

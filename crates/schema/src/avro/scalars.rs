@@ -1,7 +1,8 @@
 //! Encodes the JSON values of primitive types, enums and fixed types.
 //!
-//! The form of each logical type differs from Avro's own JSON for the underlying type. Both are taken for times. But any
-//! short text is bytes in Avro's JSON, so that "n/a" would pass as a decimal: that form counts only if it was asked for.
+//! The form of each logical type differs from Avro's own JSON for the underlying type. Both are taken for times. But
+//! any short text is bytes in Avro's JSON, so that "n/a" would pass as a decimal: that form counts only if it was asked
+//! for.
 
 use super::binary::{write_bytes, write_long};
 use super::decimal::{DIGITS_MAX, Decimal};

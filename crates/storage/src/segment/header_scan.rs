@@ -91,8 +91,8 @@ impl<'a> BatchHeaderScan<'a> {
         self.search(offset, false)
     }
 
-    /// Returns the batch like [`BatchHeaderScan::find`], also if it lies behind invalid headers whose lengths are intact.
-    /// That suits only readers: a log must not be cut behind damage that it doesn't know.
+    /// Returns the batch like [`BatchHeaderScan::find`], also if it lies behind invalid headers whose lengths are
+    /// intact. That suits only readers: a log must not be cut behind damage that it doesn't know.
     pub(crate) fn find_to_read(self, offset: Offset) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
         self.search(offset, true)
     }

@@ -27,8 +27,8 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
     of_clock(status).into_iter().chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
 }
 
-/// Returns a note if the node has set aside records of which it can't know whether they were acknowledged. That is usual
-/// after a crash. But replicas that return from snapshots can leave the same files as replicas that have crashed.
+/// Returns a note if the node has set aside records of which it can't know whether they were acknowledged. That is
+/// usual after a crash. But replicas that return from snapshots can leave the same files as replicas that have crashed.
 pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
     let is_known = status.losses.iter().any(|loss| loss.kind == RecordLossKind::Truncated);
     (status.quarantines > 0 && !is_known).then(|| {

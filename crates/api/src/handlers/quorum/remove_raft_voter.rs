@@ -15,8 +15,8 @@ use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 
 /// Takes the vote of the node. A node that is still registered goes on following the metadata. The active controller
-/// can't leave: it hands over to another voter, to which the client sends the request again. A final removal, which only
-/// Ottla's client asks for, also takes a member without a vote.
+/// can't leave: it hands over to another voter, to which the client sends the request again. A final removal, which
+/// only Ottla's client asks for, also takes a member without a vote.
 pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let quorum = node.cluster.quorum.state();

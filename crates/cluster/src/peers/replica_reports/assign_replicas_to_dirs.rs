@@ -20,9 +20,9 @@ const REPLICAS_MAX: usize = 2250;
 const PAUSE: Duration = Duration::from_millis(500);
 
 impl Peers {
-    /// Starts the thread `peers` on a node that decides alone, if a replica needs a report: the metadata have a wrong log
-    /// directory for it, an earlier leader epoch than its log, or other brokers whose logs are compared with it. To be
-    /// called when the logs are open.
+    /// Starts the thread `peers` on a node that decides alone, if a replica needs a report: the metadata have a wrong
+    /// log directory for it, an earlier leader epoch than its log, or other brokers whose logs are compared with it. To
+    /// be called when the logs are open.
     ///
     /// # Errors
     /// The operating system refuses the thread.

@@ -1,6 +1,6 @@
 //! Reports this broker's logs of partitions without a leader to the active controller, which may be this node's own.
-//! Also reports logs that are newer than the metadata, and the elections whose leaders have turned out to lack records of
-//! this broker.
+//! Also reports logs that are newer than the metadata, and the elections whose leaders have turned out to lack records
+//! of this broker.
 
 use std::sync::Arc;
 use std::time::Duration;

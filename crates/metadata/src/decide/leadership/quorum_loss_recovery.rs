@@ -24,9 +24,9 @@ pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     after_missed_decisions(image, &PartitionChangeRules::new(image, &defaults), stale)
 }
 
-/// Returns the records for a `broker` that has had a registration which `image` lacks. The epochs of its partitions skip
-/// ahead even if their logs have no later one, because clients ignore an epoch below one that they have seen. Those
-/// with other replicas do so only once: each further broker would take their leaders away again.
+/// Returns the records for a `broker` that has had a registration which `image` lacks. The epochs of its partitions
+/// skip ahead even if their logs have no later one, because clients ignore an epoch below one that they have seen.
+/// Those with other replicas do so only once: each further broker would take their leaders away again.
 pub(crate) fn after_missed_registration(
     image: &Image,
     rules: &PartitionChangeRules<'_>,
