@@ -41,7 +41,7 @@ const OUR_FIELDS: [&str; 18] = [
      hung_log_dirs: [], listener_mistakes: [], topic_count: 0, stalled_disks: [], stray_logs: 0, \
      unlisted_brokers: [], observing_controllers: [], quarantines: 0 }",
     ", clock_ms: -9223372036854775808",
-    ", majority_clock_ms: -9223372036854775808, later_clock_ms: -9223372036854775808",
+    ", majority_clock_ms: -9223372036854775808, later_clock_ms: -9223372036854775808, metadata_end_offset: -1",
     ", ack_when_committed: true",
     ", cordoned_log_dirs: None",
     ", transaction_version: 0",

@@ -1,8 +1,10 @@
 //! Lists the APIs that need one operation on the cluster, whatever a request contains. The handlers of other APIs check
 //! the [`ClientAuthorization`](security::authorization::ClientAuthorization) themselves.
 
-use access::{Operation, Resource};
+use access::{Client, Operation, Resource};
 use net::Outbox;
+use wire::messages::node_state::NodeStateRequest;
+use wire::messages::quorum_messages::QuorumMessagesRequest;
 use wire::{Api as _, ApiKey, ErrorCode};
 
 use crate::call::Call;
@@ -85,9 +87,29 @@ pub fn refuses(call: &Call<'_>, outbox: &mut Outbox) -> bool {
     if call.view.authorizer().is_none() && call.node.security.audit.is_none() {
         return false;
     }
+    if brings_first_metadata(call) {
+        return false;
+    }
     let guarded = GUARDED.iter().find(|guarded| guarded.key.0 == call.header.api_key);
     let checked = guarded.map(|guarded| (guarded, call.authorization().check(guarded.operation, Resource::CLUSTER)));
     let Some((guarded, Err(error_code))) = checked else { return false };
     (guarded.refuse)(call, error_code, outbox);
     true
+}
+
+/// Returns whether the request is one by which a starting node gets its metadata, and the ACLs that other members have
+/// told this node allow it. The node's own ACLs are missing or old until then.
+fn brings_first_metadata(call: &Call<'_>) -> bool {
+    let is_of_quorum =
+        [NodeStateRequest::API_KEY, QuorumMessagesRequest::API_KEY].contains(&ApiKey(call.header.api_key));
+    if !is_of_quorum || call.node.partitions.logs_open.is_open() {
+        return false;
+    }
+    let told = call.node.cluster.peers.roster_exchange().map(|exchange| exchange.cluster_acls());
+    let Some((authorizer, acls)) = call.view.authorizer().zip(told.filter(|acls| !acls.is_empty())) else {
+        return false;
+    };
+    let principal = call.connection.principal.borrow();
+    let client = Client { principal: principal.as_str(), host: call.connection.peer.ip().to_canonical() };
+    authorizer.with_acls(acls).decide(&client, Operation::ClusterAction, Resource::CLUSTER).is_allowed()
 }

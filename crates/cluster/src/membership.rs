@@ -3,6 +3,7 @@
 
 pub mod accidental_bootstrap_detection;
 pub mod advertised_addresses;
+pub mod cluster_acls;
 pub mod fatal_error;
 pub mod join_decision;
 pub mod joining_node_ids;

@@ -26,6 +26,8 @@ use host::Clock;
 use metadata::records::RegisterControllerRecord;
 use metadata::{Image, Voter};
 use net::outgoing::{Address, ClientSecurity, ConnectOptions, Links};
+use partitions::leadership_lease::BrokerLease;
+use partitions::metadata_freshness::MetadataFreshness;
 use record::{BrokerId, Uuid};
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
@@ -36,8 +38,7 @@ use crate::membership::accidental_bootstrap_detection::ForeignClusterCalls;
 use crate::membership::fatal_error::ClusterError;
 use crate::membership::quorum_roster_exchange::{QuorumRosterExchange, RosterExchangeContext};
 pub use all_controllers::NoAnswer;
-use broker_lifecycle::leadership_lease::BrokerLease;
-pub use broker_lifecycle::{BrokerLifecycleContext, LeaderLogEnds, LifecycleEnd};
+pub use broker_lifecycle::{BrokerLifecycleContext, LifecycleEnd};
 use clock_comparison::ClockReports;
 pub use forwarding::ForwardedClient;
 use last_quorum_contact::LastQuorumContactTimes;
@@ -97,7 +98,8 @@ struct SharedPeerState {
     /// The time in milliseconds on the monotonic clock from which the broker counts as fenced, unless another heartbeat
     /// is accepted.
     fenced_from: AtomicU64,
-    lease: BrokerLease,
+    lease: Arc<BrokerLease>,
+    freshness: Arc<MetadataFreshness>,
     /// `false` if the operator has chosen a session timeout, which then is the only limit for silence.
     suspects_silent: bool,
     /// The times at which this node has heard from the quorum.
@@ -179,7 +181,8 @@ impl Peers {
             cluster_error: watch::Sender::new(None),
             controllers_apis: watch::Sender::new(Vec::new()),
             fenced_from: AtomicU64::new(u64::MAX),
-            lease: BrokerLease::default(),
+            lease: Arc::default(),
+            freshness: Arc::default(),
             suspects_silent: times.suspects_silent,
             contact: Mutex::default(),
             clocks: ClockReports::default(),
@@ -220,6 +223,7 @@ impl Peers {
             control: Arc::clone(control),
             errors: cluster_error.clone(),
             has_vacated: Default::default(),
+            cluster_acls: Mutex::default(),
         }));
     }
 
@@ -277,8 +281,13 @@ impl Peers {
     }
 
     /// Returns the lease of this node's broker.
-    pub fn lease(&self) -> &BrokerLease {
+    pub fn lease(&self) -> &Arc<BrokerLease> {
         &self.0.lease
+    }
+
+    /// Returns the age of this node's metadata, which heartbeats measure.
+    pub fn freshness(&self) -> &Arc<MetadataFreshness> {
+        &self.0.freshness
     }
 
     /// Waits until the lifecycle of this node's broker has ended: the node stops, or the controllers don't accept the

@@ -15,6 +15,8 @@ mod share_states;
 
 use std::sync::Arc;
 
+use partitions::metadata_freshness::MetadataFreshness;
+
 use crate::background::Background;
 use crate::groups::GroupCoordinators;
 use crate::leader_offsets::LeaderOffsets;
@@ -30,6 +32,7 @@ pub struct ShareGroupOperations {
     states: ShareStateClient,
     leaders: LeaderOffsets,
     background: Arc<Background>,
+    freshness: Arc<MetadataFreshness>,
     work: Arc<WorkByGroup>,
 }
 
@@ -40,12 +43,14 @@ impl ShareGroupOperations {
         groups: &Arc<GroupCoordinators>,
         states: ShareStateClient,
         background: &Arc<Background>,
+        freshness: &Arc<MetadataFreshness>,
     ) -> Arc<ShareGroupOperations> {
         let operations = Arc::new(ShareGroupOperations {
             groups: Arc::clone(groups),
             states,
             leaders: LeaderOffsets { groups: Arc::clone(groups), background: Arc::clone(background) },
             background: Arc::clone(background),
+            freshness: Arc::clone(freshness),
             work: Arc::default(),
         });
         background.runtime().spawn(Arc::clone(&operations).initialize_all());

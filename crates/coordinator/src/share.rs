@@ -65,7 +65,7 @@ impl Shard {
 
     /// Starts the timers of the loaded share groups. Each member gets its full session timeout.
     pub(crate) fn loaded_share(&mut self, step: &mut CoordinatorStep<'_>) {
-        for id in self.share_group_ids(|group| !group.members.is_empty()) {
+        for id in self.share_group_ids(|group| !group.members.is_empty() || !group.topics.is_empty()) {
             let Ok(mut context) = self.share_context(step, &id) else { continue };
             let members: Vec<Arc<str>> = context.group.members.keys().cloned().collect();
             members.iter().for_each(|member| context.extend_session(member));
@@ -90,9 +90,13 @@ impl Shard {
         }
     }
 
-    /// Sets a timer that is due at once for each share group that subscribes to one of the changed topics.
+    /// Sets a timer that is due at once for each share group that subscribes to a changed topic or has offsets in it.
     pub(crate) fn share_topics_changed(&mut self, names: &BTreeSet<Arc<str>>) {
-        for id in self.share_group_ids(|group| group.subscribers.keys().any(|name| names.contains(name))) {
+        let is_affected = |group: &ShareGroup| {
+            let known = group.topics.values().map(|topic| &topic.name);
+            group.subscribers.keys().chain(known).any(|name| names.contains(name))
+        };
+        for id in self.share_group_ids(is_affected) {
             self.timers.set(GroupTimer::Share(ShareTimer::Topics(id)), Duration::ZERO);
         }
     }

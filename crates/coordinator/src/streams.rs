@@ -21,6 +21,7 @@ mod reconcile;
 mod target_assignment;
 #[cfg(test)]
 mod tests;
+mod topology_difference;
 mod validate_member;
 mod validate_request;
 

@@ -7,6 +7,7 @@
 //!   both within the rates of [`replication_throttle`].
 //! - [`hosting`] opens and retires logs to match the cluster metadata, in the directories that [`log_dirs`] chooses.
 //! - [`maintenance`] applies retention, compacts logs and repairs damage.
+//! - [`leadership_lease`] and [`metadata_freshness`] say how far the node can rely on its metadata.
 //! - [`topic_copies`] builds the logs of forks and undeleted topics.
 //! - [`error_codes`] converts errors to Kafka's codes, [`internal_topics`] describes the topics that only brokers
 //!   write, and [`broker_connections`] reaches other brokers.
@@ -19,8 +20,10 @@ pub mod error_codes;
 pub mod fetch;
 pub mod hosting;
 pub mod internal_topics;
+pub mod leadership_lease;
 pub mod log_dirs;
 pub mod maintenance;
+pub mod metadata_freshness;
 pub mod partition;
 pub mod replica_fetcher;
 pub mod replication_throttle;

@@ -80,6 +80,8 @@ pub struct Partition {
     is_being_added: AtomicBool,
     /// `true` while this node leads the partition only as far as its own metadata know.
     may_be_replaced: AtomicBool,
+    /// The time until which the followers have confirmed this leader, in milliseconds on the monotonic clock.
+    confirmed_until_ms: AtomicU64,
     /// The queue of partitions whose in-sync set should change.
     alterations: IsrChangeQueue<Partition>,
     settings: ArcSwap<TopicSettings>,
@@ -161,6 +163,7 @@ impl Partition {
             exempts_adding: AtomicBool::new(false),
             is_being_added: AtomicBool::new(false),
             may_be_replaced: AtomicBool::new(false),
+            confirmed_until_ms: AtomicU64::new(0),
             alterations,
             is_being_restored: AtomicBool::new(settings.topic.is_being_restored),
             settings: ArcSwap::new(settings),
@@ -218,6 +221,17 @@ impl Partition {
         }
     }
 
+    /// Returns whether a leader without a lease can rule out a successor at `now`, on the monotonic clock: it has the
+    /// only replica, or its followers have just said that they know none.
+    pub fn is_confirmed_leader(&self, now: Duration) -> bool {
+        now < Duration::from_millis(self.confirmed_until_ms.load(Ordering::Relaxed)) || self.followers().is_empty()
+    }
+
+    /// Sets the time on the monotonic clock until which [`Partition::is_confirmed_leader`] returns `true`.
+    pub fn confirm_leader(&self, until: Duration) {
+        self.confirmed_until_ms.store(until.as_millis() as u64, Ordering::Relaxed);
+    }
+
     /// Checks that this node leads the partition, in the leader epoch that a client knows (KIP-320). An epoch of -1
     /// matches every other.
     ///
@@ -247,6 +261,11 @@ impl Partition {
     /// Returns the policies of the topic's `cleanup.policy`.
     pub fn cleanup(&self) -> CleanupPolicy {
         self.settings.load().topic.cleanup
+    }
+
+    /// Returns whether the topic allows dead letters (`errors.deadletterqueue.group.enable`).
+    pub fn takes_dead_letters(&self) -> bool {
+        self.settings.load().topic.takes_dead_letters
     }
 
     /// Returns the topic's rules for a batch that is produced at `now`, such as the largest size and the allowed

@@ -8,7 +8,9 @@ use coordinator_runtime::background::Background;
 use coordinator_runtime::share_state::ShareStateClient;
 use host::Clock;
 use net::BlockingPool;
+use partitions::leadership_lease::BrokerLease;
 use partitions::log_dirs::LogDirs;
+use partitions::metadata_freshness::MetadataFreshness;
 use partitions::view::View;
 use record::Timestamp;
 use share::Now;
@@ -24,6 +26,10 @@ pub struct QueuesContext {
     pub clock: Clock,
     /// The latest view of the cluster.
     pub published: Arc<ArcSwap<View>>,
+    /// The lease, without which another node may have taken over a partition.
+    pub lease: Arc<BrokerLease>,
+    /// The age of the metadata, whose configs decide where a group begins.
+    pub freshness: Arc<MetadataFreshness>,
     /// The log directories, which tell whether an append may have to wait for a disk.
     pub log_dirs: Arc<LogDirs>,
     /// The threads that read batch headers which the page cache lacks.

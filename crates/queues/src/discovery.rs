@@ -1,8 +1,8 @@
 //! Loads the share partitions of groups without workers, so that they have metrics after a restart or a change of the
 //! leader. An autoscaler would never start a worker otherwise.
 //!
-//! Only group coordinators know which groups read a partition. So this node asks all brokers, as a tool would: once
-//! for each set of partitions that it leads, and only if somebody scrapes its metrics.
+//! Only group coordinators know which groups read a partition. So this node asks all brokers, as a tool would, and
+//! only if somebody scrapes its metrics: when it leads other partitions, and from time to time for new groups.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Weak};
@@ -23,6 +23,8 @@ use crate::table::SharePartitionTable;
 
 /// The shortest time between two searches.
 const PAUSE: Duration = Duration::from_secs(1);
+/// The time after which a search is repeated. Nobody tells a leader that a group without workers has got a partition.
+const REPEAT_AFTER: Duration = Duration::from_secs(10);
 /// The number of groups whose partitions one request asks for.
 const GROUPS_MAX: usize = 100;
 
@@ -34,14 +36,15 @@ pub fn start(table: &Arc<SharePartitionTable>) -> Arc<Notify> {
 }
 
 async fn run(table: Weak<SharePartitionTable>, scraped: Arc<Notify>) {
-    let (hasher, mut searched) = (RandomState::new(), None);
+    let (hasher, mut searched, mut due) = (RandomState::new(), None, Duration::ZERO);
     loop {
         scraped.notified().await;
         let Some(table) = table.upgrade() else { return };
         let view = table.context.published.load_full();
         let led = Some(hash_of_leaderships(&view, &hasher));
-        if led != searched && search(&table, &view).await {
-            searched = led;
+        let now = table.context.clock.monotonic();
+        if (led != searched || now >= due) && search(&table, &view).await {
+            (searched, due) = (led, now + REPEAT_AFTER);
         }
         drop((table, view));
         tokio::time::sleep(PAUSE).await;

@@ -19,9 +19,9 @@ use crate::table::PartitionId;
 /// The time for which a request waits for a share coordinator, even beyond its `MaxWaitMs`. franz-go abandons a fetch
 /// five seconds after that.
 const PATIENCE: Duration = Duration::from_secs(4);
-/// The time between two attempts of a fetch that has found records, but fewer than its `min_bytes`. Such a fetch takes
-/// no calls, because it would keep them from fetches that want the records.
-const GATHER_INTERVAL: Duration = Duration::from_millis(10);
+/// The time between two attempts of a fetch that polls. Such a fetch takes no calls, because it would keep them from
+/// fetches that can use the records.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The limits of a fetch, for all its partitions together.
 #[derive(Clone, Copy, Debug)]
@@ -71,8 +71,8 @@ enum Attempt {
     Complete(Vec<FetchedPartition>),
     /// The fetch waits for a call or a deadline.
     Parked,
-    /// The partitions have records, but fewer bytes than the fetch waits for.
-    Gathering,
+    /// The partitions have fewer bytes than the fetch waits for, or this node doesn't know whether it still leads one.
+    Polling,
     /// The next attempt follows once the other tasks of the event loop have run.
     Interrupted,
     /// The partition at this position in the session must be read from the disk.
@@ -85,6 +85,7 @@ struct Findings {
     with_records: Vec<FetchedPartition>,
     has_failure: bool,
     is_loading: bool,
+    is_unconfirmed: bool,
     is_interrupted: bool,
     cold: Option<(usize, ColdListing)>,
 }
@@ -175,7 +176,7 @@ impl SessionRequest {
                     .await;
                     continue;
                 }
-                Attempt::Gathering => Timer::after(GATHER_INTERVAL).await,
+                Attempt::Polling => Timer::after(POLL_INTERVAL).await,
                 Attempt::Interrupted => tokio::task::yield_now().await,
                 Attempt::NeedsDisk(position, listing) => {
                     let lookups = &self.sessions.partitions.context.disk_lookups;
@@ -201,12 +202,12 @@ impl SessionRequest {
         let may_wait = timers.for_records.is_some();
         if may_wait && lacks_bytes(&state, limits.min_bytes) {
             self.session.stop_listening(&state);
-            return Ok(Attempt::Gathering);
+            return Ok(Attempt::Polling);
         }
         self.session.signal.listen();
         let found = self.try_partitions(&mut state, limits, from_disk);
         // Even a fetch that doesn't wait for records waits until it is known whether there are any.
-        let is_undecided = found.is_loading || found.is_interrupted || found.cold.is_some();
+        let is_undecided = found.is_loading || found.is_unconfirmed || found.is_interrupted || found.cold.is_some();
         let goes_on = may_wait || (is_undecided && timers.for_coordinator.is_some());
         if !goes_on || found.has_failure || !found.with_records.is_empty() {
             return Ok(Attempt::Complete(listed_partitions(&mut state, found.with_records)));
@@ -217,6 +218,10 @@ impl SessionRequest {
                 Attempt::NeedsDisk(position, listing)
             }
             None if found.is_interrupted => Attempt::Interrupted,
+            None if found.is_unconfirmed => {
+                self.session.stop_listening(&state);
+                Attempt::Polling
+            }
             None => Attempt::Parked,
         })
     }
@@ -244,6 +249,7 @@ impl SessionRequest {
                 }
                 PartitionAttempt::Nothing => {}
                 PartitionAttempt::Loading => found.is_loading = true,
+                PartitionAttempt::Unconfirmed => found.is_unconfirmed = true,
                 PartitionAttempt::Interrupted => found.is_interrupted = true,
                 // Records of later partitions would end the fetch, and a backlog on disk would never get its turn.
                 PartitionAttempt::NeedsDisk(cold) if left.is_first => {

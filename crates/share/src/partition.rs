@@ -23,6 +23,7 @@ mod selection;
 mod stored_state;
 mod write_progress;
 
+use std::ops::Range;
 use std::time::Duration;
 
 use coordinator::share_state::{DeliveryState, StateBatch};
@@ -92,7 +93,7 @@ pub struct StateWrite {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GivenUpRange {
     /// The offsets of the records.
-    pub offsets: std::ops::Range<Offset>,
+    pub offsets: Range<Offset>,
     /// The number of times that each record was delivered.
     pub delivery_count: i16,
     /// The reason why the records were given up.
@@ -160,20 +161,28 @@ impl SharePartition {
         }
     }
 
-    /// Finishes the records below `log_start`, which retention has removed. Those that are given up stay until their
-    /// dead letters are written.
+    /// Finishes the records below `log_start`, which retention has removed. Those that may get dead letters stay: the
+    /// ones that are given up, and the ones that members hold and can still reject.
     pub fn follow_log_start(&mut self, log_start: Offset) {
         if log_start <= self.log_start {
             return;
         }
         self.log_start = log_start;
         if self.first_undone() < log_start {
-            let removed = self.runs.take(self.start()..log_start);
-            let given_up = removed.into_iter().filter(|run| matches!(run.state, RunState::GivenUp(_)));
-            given_up.for_each(|run| self.runs.insert(run));
+            self.finish_removed(self.start()..log_start);
             self.end = self.end.max(log_start);
-            self.writes.note_whole_state();
         }
+    }
+
+    /// Finishes the records at `offsets`, which the log no longer has, unless they may get dead letters.
+    fn finish_removed(&mut self, offsets: Range<Offset>) {
+        for run in self.runs.take(offsets) {
+            let is_waiting = matches!(run.state, RunState::Available | RunState::BackingOff { .. });
+            if !is_waiting && self.settings.dead_letters.is_some() {
+                self.runs.insert(run);
+            }
+        }
+        self.writes.note_whole_state();
     }
 
     /// Handles records whose delivery has ended without a result: they wait for the next one, or are given up.
@@ -186,10 +195,14 @@ impl SharePartition {
         self.writes.note(&run.offsets, DeliveryState::Available, run.delivery_count);
         let wait = self.settings.backoff_after(run.delivery_count);
         let until = now.saturating_add(wait);
+        let removed = run.offsets.start..run.offsets.end.min(self.log_start);
         self.runs.insert(Run {
             state: if wait.is_zero() { RunState::Available } else { RunState::BackingOff { until } },
             ..run
         });
+        if !removed.is_empty() {
+            self.finish_removed(removed);
+        }
     }
 
     fn give_up(&mut self, run: Run, cause: GiveUpCause) {

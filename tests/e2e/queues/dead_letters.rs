@@ -4,6 +4,7 @@ use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsRe
 use kafka_protocol::messages::{DeleteGroupsRequest, FindCoordinatorRequest, GroupId, IncrementalAlterConfigsRequest};
 
 use crate::batch::{self, Identity, Record};
+use crate::cli::ottla;
 use crate::codecs;
 use crate::groups::member::text;
 use crate::harness::Broker;
@@ -13,6 +14,7 @@ use crate::support::share_calls::{
     AcknowledgedRange, LAST_EPOCH, SHARE, SessionPartition, ShareMember, has_group_configs, set_group_configs,
     start_offset, topic_metadata,
 };
+use crate::tools::output_of;
 
 const GROUP: &str = "workers";
 const LETTERS: &str = "dlq.jobs";
@@ -26,10 +28,10 @@ const CONFIGS: [(&str, &str); 3] = [
 const REJECT: i8 = 3;
 const GZIP: u8 = 1;
 /// Kafka's numbers for the resources that have configs.
-const TOPIC_RESOURCE: i8 = 2;
+pub const TOPIC_RESOURCE: i8 = 2;
 const BROKER_RESOURCE: i8 = 4;
 
-fn set(connection: &mut Connection, (kind, name): (i8, &str), key: &str, value: &str) {
+pub fn set(connection: &mut Connection, (kind, name): (i8, &str), key: &str, value: &str) {
     let config = AlterableConfig::default().with_name(text(key)).with_value(Some(text(value)));
     let resource = AlterConfigsResource::default().with_resource_type(kind).with_resource_name(text(name));
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource.with_configs(vec![config])]);
@@ -155,4 +157,49 @@ fn letters_and_state_reach_other_nodes_and_a_record_that_is_too_large_holds_up_n
     for index in 0..4 {
         assert_eq!(start_offset(coordinator, GROUP, &topic, index), Ok(-1));
     }
+}
+
+/// Has node 1 lead the topic `jobs` with one batch of `jobs`, and rejects them. Returns their letters at node 2.
+fn letters_at_other_node(nodes: &Nodes, jobs: &[Record]) -> Vec<Record> {
+    let (first, second) = (&mut Connection::open(nodes.node(1)), &mut Connection::open(nodes.node(2)));
+    first.create_topic_on("jobs", &[1], &[]);
+    let configs = [("errors.deadletterqueue.group.enable", "true"), ("max.message.bytes", "10000")];
+    second.create_topic_on(LETTERS, &[2], &configs);
+    set_group_configs(first, GROUP, &CONFIGS);
+    first.produce("jobs", 0, batch::encode(Identity::NONE, jobs)).unwrap();
+    // Asked at node 2, which needs the controller of node 1 to create the internal topic.
+    let (coordinator, count) = (&mut Connection::open(nodes.node(coordinator(second))), jobs.len() as i64);
+    subscribe(coordinator, "jobs", 1);
+    reject(nodes.node(1), "jobs", 0, (0, count - 1));
+    testkit::wait_until("the records are archived", || start_offset(coordinator, GROUP, "jobs", 0) == Ok(count));
+    letters(second, count)
+}
+
+#[test]
+fn a_letter_that_its_leader_refuses_loses_its_copy_and_the_others_are_written_once() {
+    let nodes = Nodes::start_with(2, &[&FEW_SHARDS[..], &["--set", "max.decompressed.message.bytes=20000"]].concat());
+    let letters = letters_at_other_node(&nodes, &[5, 50_000, 5000].map(|len| Record::of("x".repeat(len))));
+    let sizes: Vec<_> = letters.iter().map(|letter| letter.value.as_ref().map(Vec::len)).collect();
+    assert_eq!(sizes, [Some(5), None, Some(5000)]);
+}
+
+/// The test and the nodes are the same user, who may neither create internal topics nor write letters as a client.
+#[test]
+fn a_node_with_cluster_action_joins_creates_internal_topics_and_writes_letters() {
+    let authorizer = ["--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"];
+    let options = [&FEW_SHARDS[..], &authorizer].concat();
+    let mut first = Broker::own(&[&options[..], &["--set", "super.users=User:ANONYMOUS"]].concat());
+    for right in ["cluster-action --cluster", "all --topic jobs", "all --group workers", "create,read --topic dlq.jobs"]
+    {
+        let command = format!("acl add --user ANONYMOUS --do {right}");
+        output_of(&mut ottla(&first, &command.split(' ').collect::<Vec<_>>()), b"");
+    }
+    first.stop();
+    first.set_options(options.iter().map(ToString::to_string).collect());
+    first.start_again_there();
+    let second = Broker::own(&[&options[..], &["--join", first.bootstrap()]].concat());
+    let (nodes, job) = (Nodes::of(vec![first, second]), [Record::of("job")]);
+    assert_eq!(letters_at_other_node(&nodes, &job).len(), 1);
+    let of_client = Connection::open(nodes.node(2)).produce(LETTERS, 0, batch::encode(Identity::NONE, &job));
+    assert_eq!(of_client, Err("TopicAuthorizationFailed".to_owned()));
 }

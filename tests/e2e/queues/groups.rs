@@ -124,6 +124,8 @@ fn a_new_group_starts_where_the_topic_ended_when_it_joined() {
     assert_eq!(group.join("a", &["jobs", "later"]), Ok(vec![0, 1]));
     produce(&mut group.connection, "jobs", 0, 5);
     assert_eq!((group.starts(None), group.lag("jobs", 0)), (Ok(vec![3, 0]), 5));
+    let explained = String::from_utf8(output_of(&mut ottla(&broker, &["group", "explain", "workers"]), b"")).unwrap();
+    assert!(explained.contains("of topic jobs can be assigned"), "{explained}");
 
     // No heartbeat comes between the creation of these partitions and their first records.
     group.connection.create_topic("later", 1);
@@ -138,8 +140,6 @@ fn a_new_group_starts_where_the_topic_ended_when_it_joined() {
     group.join("a", &["jobs", "later"]).unwrap();
     group.await_partitions("a", 4);
     assert_eq!(group.starts(None), Ok(vec![3, 0, 0, 0]));
-    let explained = String::from_utf8(output_of(&mut ottla(&broker, &["group", "explain", "workers"]), b"")).unwrap();
-    assert!(explained.contains("of topic jobs can be assigned"), "{explained}");
 }
 
 #[test(long)]

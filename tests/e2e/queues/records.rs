@@ -511,3 +511,30 @@ fn a_new_leader_continues_and_the_old_one_sends_workers_there() {
     });
     assert_eq!(ranges, [(1, 2, 1), (5, 5, 1)]);
 }
+
+#[test]
+fn the_lag_counts_neither_deleted_jobs_nor_finished_ones_twice() {
+    let broker = Broker::own(&ONE_SHARD);
+    let jobs = Jobs::create(&broker);
+    jobs.create_group(&broker, 0);
+    jobs.produce(&broker, &[10]);
+    let mut worker = jobs.worker(&broker);
+    assert_eq!(worker.await_records(), [(0, 9, 1)]);
+    worker.close(&[(0, 1, RELEASE), (2, 5, ACCEPT), (6, 9, RELEASE)]);
+    Connection::open(&broker).delete_records(2, &jobs.topic, 0, 4).unwrap();
+    let shown = String::from_utf8(output_of(&mut ottla(&broker, &["group", "lag", &jobs.group]), b"")).unwrap();
+    assert!(shown.contains(", 4 behind"), "{shown}");
+}
+
+#[test]
+fn the_metrics_find_a_new_queue_without_workers_and_its_added_partition() {
+    let (broker, http) = start(&["offsets.topic.num.partitions=1"]);
+    let jobs = Jobs::create(&broker);
+    assert_eq!(metric(&http, &jobs, "waiting_records"), None);
+    jobs.create_group(&broker, 0);
+    assert_eventually!(metric(&http, &jobs, "waiting_records") == Some(0.0), "the queue is not found");
+    output_of(&mut ottla(&broker, &["topic", "alter", &jobs.topic, "--partitions", "2"]), b"");
+    Connection::open(&broker).produce(&jobs.topic, 1, batch::encode(Identity::NONE, &[Record::of("job")])).unwrap();
+    let labels = [("group", &*jobs.group), ("topic", &jobs.topic), ("partition", "1")];
+    assert_eventually!(scrape(&http).value("ottla_share_waiting_records", &labels) == Some(1.0), "the job is unseen");
+}

@@ -100,6 +100,11 @@ impl Network {
         }
     }
 
+    /// Drops what the node `from` sends to the port 9092 of the node `to`, until [`Network::heal`].
+    pub fn cut_calls(&self, from: usize, to: usize) {
+        run(&format!("nft add rule {CHAIN} ip saddr {} ip daddr {} tcp dport 9092 drop", address(from), address(to)));
+    }
+
     /// Delays all packets from and to the node `id`, also those of clients.
     pub fn slow_down(&self, id: i32) -> SlowLink {
         run(&format!("ip link add slow{id} type veth peer name relay{id}"));

@@ -44,7 +44,8 @@ structs! {
     }
     broker_heartbeat::BrokerHeartbeatResponse {
         throttle_time_ms, error_code, is_caught_up, is_fenced, should_shut_down;
-        majority_clock_ms = broker_heartbeat::NO_TIME, later_clock_ms = broker_heartbeat::NO_TIME
+        majority_clock_ms = broker_heartbeat::NO_TIME, later_clock_ms = broker_heartbeat::NO_TIME,
+        metadata_end_offset = -1
     }
 
     allocate_producer_ids::AllocateProducerIdsRequest { broker_id, broker_epoch; schema_id = -1 }
@@ -231,7 +232,7 @@ structs! {
     node_state::NodeStateRequest<'static> { protocol_version, cluster_id, node_id, directory_id, roster }
     node_state::NodeStateResponse<'static> {
         error_code, error_message, min_protocol_version, max_protocol_version, node_id, directory_id, cluster_id,
-        founder_directory_id, active_controller_id, controllers, roster,
+        founder_directory_id, active_controller_id, controllers, roster, cluster_acls,
     }
     node_state::Controller<'static> { node_id, directory_id, listeners }
 

@@ -71,6 +71,7 @@ pub fn compact(view: &View, appender: &FollowerAppender, rng: &Rng) -> bool {
         clock: appender.clock().clone(),
         rng: rng.clone(),
         metrics: Arc::clone(&appender.metrics),
+        freshness: Arc::default(),
         throttle: Throttle::default(),
         stop: StopSignal::default(),
         threads: Mutex::default(),

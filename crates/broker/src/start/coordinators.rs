@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use api::thread_pools::ThreadPools;
 use arc_swap::ArcSwap;
+use cluster::peers::Peers;
 use config::Config;
 use coordinator_runtime::Coordinators;
 use coordinator_runtime::background::BackgroundThread;
@@ -49,6 +50,7 @@ pub fn start_coordinators(
     published: &Arc<ArcSwap<View>>,
     metrics: &Arc<Metrics>,
     (trash, log_dirs): (&Trash, &Arc<LogDirs>),
+    peers: &Peers,
     parts: CoordinatorParts<'_>,
 ) -> Result<StartedCoordinators, StartError> {
     // A pool of its own, because a load takes long and must not delay other blocking work.
@@ -91,9 +93,9 @@ pub fn start_coordinators(
         background: background_thread,
         loads,
     };
-    let share_groups = ShareGroupOperations::start(&groups, share_state_client.clone(), &background);
+    let share_groups = ShareGroupOperations::start(&groups, share_state_client.clone(), &background, peers.freshness());
     let handles = Coordinators { groups, transactions, share_state, share_state_client, share_groups, background };
-    let queues = create_queues(config, published, &metrics.clock, log_dirs, parts.pools, &handles);
+    let queues = create_queues(config, published, &metrics.clock, log_dirs, parts.pools, &handles, peers);
     Ok(StartedCoordinators { handles, queues, threads })
 }
 
@@ -105,6 +107,7 @@ fn create_queues(
     log_dirs: &Arc<LogDirs>,
     pools: &ThreadPools,
     coordinators: &Coordinators,
+    peers: &Peers,
 ) -> Queues {
     let dead_letters = DeadLetterWriter::new(DeadLetterContext {
         published: Arc::clone(published),
@@ -117,6 +120,8 @@ fn create_queues(
         settings: config.queues.clone(),
         clock: clock.clone(),
         published: Arc::clone(published),
+        lease: Arc::clone(peers.lease()),
+        freshness: Arc::clone(peers.freshness()),
         log_dirs: Arc::clone(log_dirs),
         disk_lookups: pools.disk_lookups.clone(),
         state: coordinators.share_state_client.clone(),

@@ -113,11 +113,11 @@ pub fn start_threads(
         (RegisterBroker { previous_epoch, continued_epoch, ..registration }, integrity.doubts());
     let replicas = ReplicaDirs { dirs: Arc::clone(&log_dirs), published: Arc::clone(&published) };
     let signals: Vec<_> = log_dirs.all().iter().map(|_| signal_channel()).collect();
-    let coordinators = start_coordinators(config, &published, metrics, (trash, &log_dirs), parts.coordinators)?;
     let (state, quorum) = watch::channel(Arc::default());
     let listener = config.listeners.get(listener_for_nodes(config)).map(|listener| listener.name.clone());
     let connecting = PeerConnectOptions { protection, listener: listener.unwrap_or_default() };
     let peers = Peers::new(config.node_id, joined.cluster, connecting, &config.cluster.times, quorum.clone());
+    let coordinators = start_coordinators(config, &published, metrics, (trash, &log_dirs), &peers, parts.coordinators)?;
     let (logs_open, inbox) = (Arc::new(LogsLoadedFlag::default()), MetadataApplierInbox::default());
     let (images, image_receiver) = watch::channel(Arc::default());
     let applier = MetadataApplier {

@@ -7,9 +7,10 @@
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use access::Acl;
 use config::Config;
 use host::Disk;
 use metadata::Voter;
@@ -55,6 +56,7 @@ pub struct QuorumRosterExchange {
     pub(crate) errors: watch::Sender<Option<ClusterError>>,
     /// `true` if no process with this node's identity listens at the address that the node had before.
     pub(crate) has_vacated: AtomicBool,
+    pub(crate) cluster_acls: Mutex<Vec<Arc<Acl>>>,
 }
 
 impl RosterExchangeContext {
@@ -76,6 +78,11 @@ impl QuorumRosterExchange {
     pub fn roster(&self) -> Roster {
         let roster = Roster::of(&self.quorum.borrow().status, self.own.clone(), self.origin.directory);
         Roster { has_vacated: self.has_vacated.load(Ordering::Relaxed), ..roster }
+    }
+
+    /// Returns the ACLs on the cluster that this node has last got from a member that it called.
+    pub fn cluster_acls(&self) -> Vec<Arc<Acl>> {
+        self.cluster_acls.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Acts on the roster of another node of the cluster. Returns whether this node may go on.
@@ -151,7 +158,13 @@ impl QuorumRosterExchange {
     /// Acts on an answer. Returns whether this node may go on.
     fn take(&self, answer: &QuorumRosterAnswer) -> bool {
         match answer {
-            QuorumRosterAnswer::Roster(theirs) => self.meet(theirs),
+            QuorumRosterAnswer::Roster(theirs, acls) => {
+                // A member that is starting itself sends none.
+                if !acls.is_empty() {
+                    self.cluster_acls.lock().unwrap_or_else(PoisonError::into_inner).clone_from(acls);
+                }
+                self.meet(theirs)
+            }
             QuorumRosterAnswer::Sketch(theirs) => self.judge(theirs),
             QuorumRosterAnswer::OtherCluster | QuorumRosterAnswer::Vacant | QuorumRosterAnswer::Unknown => true,
         }

@@ -1,5 +1,8 @@
 //! Asks another node for its roster: the members of the quorum, as it knows them.
 
+use std::sync::Arc;
+
+use access::Acl;
 use metadata::{Voter, VoterEndpoint};
 use net::outgoing::{Address, CallError, ConnectError, ConnectOptions, Connection};
 use quorum::{MemberSyncState, Roster};
@@ -7,14 +10,15 @@ use record::{BrokerId, Uuid};
 use wire::messages::broker_registration::Listener;
 use wire::messages::node_state::{Controller, NodeStateRequest, NodeStateResponse};
 
+use super::cluster_acls;
 use super::join_decision::PROTOCOL_VERSIONS;
 use super::peer_addresses::addresses;
 
 /// The result of asking an address for a roster.
 #[derive(Debug, Clone)]
 pub enum QuorumRosterAnswer {
-    /// A node of the same cluster has sent its roster.
-    Roster(Box<Roster>),
+    /// A node of the same cluster has sent its roster, and the ACLs on the cluster as far as it knows them.
+    Roster(Box<Roster>, Vec<Arc<Acl>>),
     /// A node of the same cluster runs an older release, which tells only its voters. The incomplete roster serves
     /// only to judge whether this node is outdated.
     Sketch(Box<Roster>),
@@ -32,7 +36,7 @@ impl QuorumRosterAnswer {
         match Roster::decode(response.roster) {
             _ if !response.error_code.is_none() => QuorumRosterAnswer::Unknown,
             _ if response.cluster_id != cluster => QuorumRosterAnswer::OtherCluster,
-            Ok(roster) => QuorumRosterAnswer::Roster(Box::new(roster)),
+            Ok(roster) => QuorumRosterAnswer::Roster(Box::new(roster), cluster_acls::decode(&response.cluster_acls)),
             Err(_) => QuorumRosterAnswer::Sketch(Box::new(sketch(response, address, own))),
         }
     }
@@ -40,7 +44,7 @@ impl QuorumRosterAnswer {
     /// Returns the roster, if a node of the same cluster has answered.
     pub fn roster(&self) -> Option<&Roster> {
         match self {
-            QuorumRosterAnswer::Roster(roster) | QuorumRosterAnswer::Sketch(roster) => Some(roster),
+            QuorumRosterAnswer::Roster(roster, _) | QuorumRosterAnswer::Sketch(roster) => Some(roster),
             QuorumRosterAnswer::OtherCluster | QuorumRosterAnswer::Vacant | QuorumRosterAnswer::Unknown => None,
         }
     }

@@ -4,10 +4,8 @@
 mod controlled_shutdown;
 mod controller_registration;
 pub mod heartbeats;
-pub mod leadership_lease;
 mod registration_fields;
 pub mod task_dependencies;
 pub mod voter_address_update;
 
-pub use leadership_lease::LeaderLogEnds;
 pub use task_dependencies::{BrokerLifecycleContext, LifecycleEnd};

@@ -138,6 +138,10 @@ impl ShareGroupOperations {
         let Ok(shard) = self.groups.shard_of_group(&work.group) else { return Ok(()) };
         let Some(lookups) = self.lookups(&shard, &work.group) else { return Ok(()) };
         let (found, mut error) = self.leaders.starts(&lookups, patience).await;
+        // The ends count only for `latest`, and a change of `share.auto.offset.reset` may be on its way to this node.
+        if !found.is_empty() {
+            self.freshness.catch_up(self.groups.context().clock.monotonic()).await;
+        }
         shard.check_writable()?;
         let begun = shard.run(Uuid::ZERO, |state, step| state.begin_share_initialization(step, &work.group, found))?;
         // Committed first: the next coordinator must know the partitions, and must use a higher state epoch.

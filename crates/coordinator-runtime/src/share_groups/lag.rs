@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::records::Partitions;
+use coordinator::share_state::{SharePartitionKey, StateBatch};
 use record::{LeaderEpoch, Offset, TopicId};
 use wire::{ErrorCode, KafkaError};
 
@@ -21,7 +22,7 @@ pub struct SharePartitionOffsets {
     pub start: Option<Offset>,
     /// The latest leader epoch that the share coordinator has stored.
     pub leader_epoch: LeaderEpoch,
-    /// The number of offsets from the start to the high watermark that the group has not finished; `None` if unknown.
+    /// The number of offsets in the log, up to the high watermark, that the group has not finished; `None` if unknown.
     pub lag: Option<i64>,
 }
 
@@ -41,7 +42,7 @@ impl ShareGroupOperations {
             match call.await {
                 Ok(summary) => {
                     if let Some(start) = summary.start.filter(|_| summary.delivery_complete_count >= 0) {
-                        finished.insert(id, start.0.saturating_add(summary.delivery_complete_count.into()));
+                        finished.insert(id, (start, summary.delivery_complete_count));
                     }
                     let (start, leader_epoch) = (summary.start, summary.leader_epoch);
                     described.insert(id, Ok(SharePartitionOffsets { start, leader_epoch, lag: None }));
@@ -52,14 +53,37 @@ impl ShareGroupOperations {
                 Err(error) => drop(described.insert(id, Err(error))),
             }
         }
-        for (id, end) in self.leaders.latest(finished.keys().copied().collect(), LEADER_TIMEOUT).await {
-            match (described.get_mut(&id), end) {
-                // An operator may have set the start beyond the end.
-                (Some(Ok(offsets)), Ok(end)) => offsets.lag = Some(end.0.saturating_sub(finished[&id]).max(0)),
-                (Some(result), Err(code)) => *result = Err(code.into()),
+        let ids: Vec<_> = finished.keys().copied().collect();
+        let (log_starts, ends) =
+            tokio::join!(self.leaders.earliest(ids.clone(), LEADER_TIMEOUT), self.leaders.latest(ids, LEADER_TIMEOUT));
+        for (id, progress) in finished {
+            let lag = async { self.lag(&key_of(&group, id), progress, ends[&id]?, log_starts[&id]?).await }.await;
+            match (described.get_mut(&id), lag) {
+                (Some(Ok(offsets)), Ok(lag)) => offsets.lag = Some(lag),
+                (Some(result), Err(error)) => *result = Err(error),
                 _ => {}
             }
         }
         described
+    }
+
+    /// Returns the number of unfinished offsets from `log_start` to `end`, for a share partition with `finished`
+    /// offsets from its `start` on. The stored start follows the log only when the leader has loaded the state.
+    async fn lag(
+        &self,
+        key: &SharePartitionKey,
+        (mut start, mut finished): (Offset, i32),
+        end: Offset,
+        log_start: Offset,
+    ) -> Result<i64, KafkaError> {
+        if start < log_start && finished > 0 {
+            let mut stored = self.states.read(key, LeaderEpoch::NONE).await?;
+            start = stored.start.unwrap_or(start);
+            stored.batches.retain(|batch| batch.last >= log_start);
+            stored.batches.iter_mut().for_each(|batch| batch.first = batch.first.max(log_start));
+            finished = StateBatch::finished_count(&stored.batches);
+        }
+        // An operator may have set the start beyond the end.
+        Ok((end - start.max(log_start)).saturating_sub(finished.into()).max(0))
     }
 }

@@ -99,7 +99,8 @@ pub struct ShareTopic {
     pub initialized: BTreeSet<i32>,
     /// `true` if an operator has asked to delete the states, and the share coordinator may still have some.
     pub is_deleting: bool,
-    /// The group's first subscription to the topic; `None` if there was none, or if Apache Kafka wrote the record.
+    /// The group's first subscription to the topic, or an earlier reset of its offsets; `None` if there was neither, or
+    /// if Apache Kafka wrote the record.
     pub first_subscription: Option<FirstSubscription>,
 }
 

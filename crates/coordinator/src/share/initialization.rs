@@ -17,6 +17,7 @@ use record::{Offset, Timestamp, TopicId};
 use wire::ErrorCode;
 
 use super::group_mutation_context::ShareGroupContext;
+use super::subscribed_topics::partition_count;
 use crate::group_history::GroupEvent;
 use crate::groups::group_configs::GroupConfigs;
 use crate::groups::share_group::{ShareGroup, StartOffsets};
@@ -59,7 +60,7 @@ pub struct InitializationResult {
 }
 
 impl ShareGroup {
-    /// Returns the initializing partitions for which a member has subscribed, in topics that exist.
+    /// Returns the initializing partitions of the existing topics that the group has begun with.
     pub(super) fn pending<'g>(
         &'g self,
         image: &'g Image,
@@ -73,8 +74,11 @@ impl ShareGroup {
     fn start_of(&self, image: &Image, partition: (TopicId, i32), first: FirstSubscription) -> Option<Option<Offset>> {
         let reset = GroupConfigs::of(image, &self.id).text("share.auto.offset.reset");
         let takes_over = self.source_of(image, partition).is_some();
-        if takes_over || reset.is_some_and(|reset| !reset.eq_ignore_ascii_case("latest")) {
+        if takes_over {
             Some(None)
+        } else if reset.is_some_and(|reset| !reset.eq_ignore_ascii_case("latest")) {
+            // Without a start offset, the jobs of an added partition would not count before a worker fetches there.
+            Some((1..=partition.1).contains(&first.partition_count).then_some(Offset(0)))
         } else if partition.1 >= first.partition_count {
             Some(Some(self.first_new_offset(image, partition)))
         } else {
@@ -141,13 +145,19 @@ impl ShareGroupContext<'_, '_> {
     /// Marks the partitions in `result` as initialized and assigns them. `event` returns the entry of the group's
     /// history for a topic's name and its number of partitions in `result`.
     pub(super) fn store_result(&mut self, result: &InitializationResult, event: fn(Arc<str>, usize) -> GroupEvent) {
-        let mut events = Vec::new();
+        let (mut events, image, timestamp) = (Vec::new(), self.step.image, self.step.now.wall);
         self.change_topics(|topics| {
             for (id, partitions) in &result.initialized {
                 // The topic may have been deleted meanwhile.
                 let Some(topic) = topics.get_mut(id) else { continue };
                 topic.initializing.retain(|partition| !partitions.contains(partition));
                 topic.initialized.extend(partitions);
+                // A group that a reset creates begins with the topic now, and gets all jobs of later partitions.
+                if topic.first_subscription.is_none() && topic.initializing.is_empty() {
+                    let count = image.topic_by_id(*id).map(|topic| partition_count(topic));
+                    topic.first_subscription =
+                        count.map(|partition_count| FirstSubscription { timestamp, partition_count });
+                }
                 events.push(event(Arc::clone(&topic.name), partitions.len()));
             }
         });

@@ -1,4 +1,4 @@
-//! Notices new partitions of the topics that a share group subscribes to, and raises the group epoch.
+//! Notices new partitions of the topics that a share group subscribes to or has offsets in, and raises the group epoch.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -34,16 +34,39 @@ impl ShareGroup {
         })
     }
 
-    fn has_all_partitions(&self, topic: &Topic) -> bool {
-        self.topics.get(&topic.id).map_or(topic.partitions.is_empty(), |known| {
-            let count = known.initializing.len() + known.initialized.len();
-            known.first_subscription.is_some() && count >= topic.partitions.len()
-        })
+    /// Returns the partitions of `topic` that the group needs a state for and doesn't know yet. Without a subscriber
+    /// these are only the added ones, whose jobs must count in the lag and the metrics.
+    fn new_partitions(&self, topic: &Topic) -> Vec<i32> {
+        let known = self.topics.get(&topic.id);
+        let first = if self.is_subscribed_to(&topic.name) { Some(0) } else { known.and_then(first_added_partition) };
+        let is_new = |index: &i32| {
+            known.is_none_or(|known| !known.initializing.contains(index) && !known.initialized.contains(index))
+        };
+        first.map(|first| (first..partition_count(topic)).filter(is_new).collect()).unwrap_or_default()
+    }
+
+    /// Returns whether the group's record lacks partitions of `topic`, or the subscription to it.
+    fn is_behind(&self, topic: &Topic) -> bool {
+        let lacks_subscription = self.topics.get(&topic.id).is_some_and(|known| known.first_subscription.is_none());
+        (lacks_subscription && self.is_subscribed_to(&topic.name)) || !self.new_partitions(topic).is_empty()
     }
 }
 
+/// Returns the number of partitions of `topic`.
+pub(super) fn partition_count(topic: &Topic) -> i32 {
+    i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)
+}
+
+/// Returns the index from which partitions were added after a group began with a topic; `None` if it has not begun.
+fn first_added_partition(known: &ShareTopic) -> Option<i32> {
+    // Kafka stores no count, nor did a reset before 0.19.
+    let after_last =
+        known.initialized.last().filter(|_| known.initializing.is_empty()).map(|last| last.saturating_add(1));
+    known.first_subscription.map(|first| first.partition_count).or(after_last)
+}
+
 impl ShareGroupContext<'_, '_> {
-    /// Marks the partitions of subscribed topics that the group doesn't know yet as initializing. `first_subscribed`
+    /// Marks the partitions of the group's topics that it doesn't know yet as initializing. `first_subscribed`
     /// has the names that no member subscribed to before this step.
     pub(super) fn add_new_partitions(&mut self, first_subscribed: &BTreeSet<Arc<str>>) {
         let (image, now) = (self.step.image, self.step.now);
@@ -52,27 +75,30 @@ impl ShareGroupContext<'_, '_> {
             self.change_topics(|_| ());
         }
         let subscribed = self.group.subscribers.keys().filter_map(|name| image.topic(name));
-        let changed: Vec<&Arc<Topic>> = subscribed.filter(|topic| !self.group.has_all_partitions(topic)).collect();
+        let known = self.group.topics.keys().filter_map(|id| image.topic_by_id(*id));
+        let all = subscribed.chain(known.filter(|topic| !self.group.is_subscribed_to(&topic.name)));
+        let changed: Vec<&Arc<Topic>> = all.filter(|topic| self.group.is_behind(topic)).collect();
         if changed.is_empty() {
             return;
         }
         let hold_until = now.monotonic + HEARTBEAT_HOLD_MAX;
         let mut topics = self.group.topics.clone();
         for topic in changed {
-            let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
-            let known = topics.entry(topic.id).or_default();
-            if known.first_subscription.is_none() {
-                let partition_count = if first_subscribed.contains(&topic.name) {
+            let (known, is_first) = (topics.entry(topic.id).or_default(), first_subscribed.contains(&topic.name));
+            // A reset may have left out some partitions. For those, `latest` means this join.
+            if known.first_subscription.is_none() || (is_first && known.initializing.is_empty()) {
+                let present = if is_first {
                     self.group.volatile.unconfirmed_until.insert(topic.id, hold_until);
-                    count
+                    partition_count(topic)
                 } else {
                     // The subscription is older than the other partitions, or than the whole topic.
                     known.initializing.iter().chain(&known.initialized).max().map_or(0, |last| last.saturating_add(1))
                 };
+                let partition_count = first_added_partition(known).unwrap_or(present);
                 known.first_subscription = Some(FirstSubscription { timestamp: now.wall, partition_count });
             }
             known.name = Arc::clone(&topic.name);
-            known.initializing.extend((0..count).filter(|partition| !known.initialized.contains(partition)));
+            known.initializing.extend(self.group.new_partitions(topic));
             // The initialization replaces the states that a failed deletion has left.
             known.is_deleting = false;
         }

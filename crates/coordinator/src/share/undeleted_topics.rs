@@ -18,10 +18,11 @@ pub(super) fn follow_undeletes(topics: &mut ShareTopics, image: &Image, now: Tim
             let count = undeleted.origin.as_ref().map_or(0, |origin| origin.partitions.len());
             let partition_count = i32::try_from(count).unwrap_or(i32::MAX);
             // A group that an operator has given its offsets has no state in the other partitions.
-            let (initializing, first) = match old.first_subscription {
-                Some(first) => ((0..partition_count).collect(), first),
-                None => (old.initialized.clone(), FirstSubscription { timestamp: now, partition_count }),
+            let initializing = match old.first_subscription {
+                Some(_) => &old.initialized | &old.initializing,
+                None => old.initialized.clone(),
             };
+            let first = old.first_subscription.unwrap_or(FirstSubscription { timestamp: now, partition_count });
             let name = Arc::clone(&undeleted.name);
             let new = ShareTopic { name, initializing, first_subscription: Some(first), ..ShareTopic::default() };
             if !new.initializing.is_empty() {

@@ -7,6 +7,7 @@ use metadata::Image;
 use wire::messages::streams_group_heartbeat::StreamsGroupHeartbeatRequest;
 
 use super::error::StreamsGroupError;
+use super::topology_difference;
 use crate::groups::consumer_member::{JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH};
 use crate::groups::streams_group::{StreamsGroup, StreamsMember};
 use crate::groups::streams_topology::ConfiguredTopology;
@@ -134,7 +135,10 @@ impl StreamsGroup {
             // The member gets the status STALE_TOPOLOGY.
             (Some(known), Some(sent)) if sent.epoch < known.epoch => Ok(None),
             (Some(known), Some(sent)) if sent.epoch == known.epoch && sent.sorted() == known.sorted() => Ok(None),
-            _ => Err(StreamsGroupError::InvalidRequest("Topology updates are not supported yet.".to_owned())),
+            (Some(known), Some(sent)) => Err(StreamsGroupError::InvalidRequest(format!(
+                "Topology updates are not supported yet. The member's topology differs from the group's: {}.",
+                topology_difference::describe(known, &sent)
+            ))),
         }
     }
 }

@@ -20,6 +20,7 @@ use record::{BrokerId, Timestamp};
 use storage::{CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, DirtyLogRange};
 
 use super::stop_signal::StopSignal;
+use crate::metadata_freshness::MetadataFreshness;
 use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::view::View;
@@ -36,6 +37,8 @@ pub struct Cleaner {
     pub broker: BrokerId,
     /// The latest view of the cluster, with the open partitions.
     pub published: Arc<ArcSwap<View>>,
+    /// The age of the metadata, whose configs decide which records are deleted.
+    pub freshness: Arc<MetadataFreshness>,
     /// The clock by which records are old enough.
     pub clock: Clock,
     /// The source of the secrets with which keys are hashed.
@@ -56,6 +59,8 @@ const THREADS_MAX: usize = 8;
 const BUFFER_BYTES_MIN: u32 = 64 << 10;
 /// The shortest time between two searches for a dirty log. Apache Kafka allows 0, which would keep a core busy.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
+/// The time after which the cleaner checks again whether the node has caught up with the controller.
+const METADATA_WAIT: Duration = Duration::from_secs(1);
 
 impl CleanerThreads {
     /// Starts the threads of the log cleaner; none if `log.cleaner.enable` is `false`.
@@ -120,7 +125,9 @@ impl Cleaner {
                 tracing::warn!(%error, "the log cleaner has fewer threads than log.cleaner.threads demands");
             }
             pause = Duration::ZERO;
-            if index >= settings.threads || !self.clean_dirtiest(&settings, &mut postponed) {
+            if !self.freshness.allows_deletion(self.clock.monotonic()) {
+                pause = METADATA_WAIT;
+            } else if index >= settings.threads || !self.clean_dirtiest(&settings, &mut postponed) {
                 postponed.clear();
                 pause = settings.backoff.max(BACKOFF_MIN);
             }

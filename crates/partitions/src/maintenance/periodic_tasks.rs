@@ -26,6 +26,7 @@ use storage::{LogDir, StagedLog};
 
 use crate::hosting::LogsLoadedFlag;
 use crate::log_dirs::{Trash, store_clock_note};
+use crate::metadata_freshness::MetadataFreshness;
 use crate::partition::{Partition, RetentionError};
 use crate::view::{HostedTopic, View};
 use clock_jumps::ClockJumpDetector;
@@ -54,6 +55,8 @@ pub struct PeriodicTasks {
     pub open_offline: Arc<SharedTaskDeadline>,
     /// The latest view of the cluster, with the open partitions.
     pub published: Arc<ArcSwap<View>>,
+    /// The age of the metadata, whose configs decide which records are deleted.
+    pub freshness: Arc<MetadataFreshness>,
     /// The files of deleted logs and segments, which this thread removes when they are due.
     pub trash: Trash,
     /// The flag that is set once the logs of the node are open.
@@ -106,7 +109,11 @@ impl PeriodicTasks {
                 schedule.catch_up(PeriodicTaskKind::Retention, self.clock.monotonic());
             }
             while let Some(task) = schedule.take_due(self.clock.monotonic()) {
-                self.perform(task, &mut jumps);
+                if task == PeriodicTaskKind::Retention && self.awaits_metadata() {
+                    schedule.postpone(task, self.clock.monotonic());
+                } else {
+                    self.perform(task, &mut jumps);
+                }
             }
             let wait = schedule.next_due().saturating_sub(self.clock.monotonic());
             match signals.recv_timeout(wait) {
@@ -143,6 +150,11 @@ impl PeriodicTasks {
                 }
             }
         }
+    }
+
+    /// Returns whether retention must wait, because it may have been raised. A disk that is short of room can't wait.
+    fn awaits_metadata(&self) -> bool {
+        !self.freshness.allows_deletion(self.clock.monotonic()) && !self.dir.is_short_of_room().unwrap_or(false)
     }
 
     /// Returns whether nothing may expire by the clock. A disk that is short of room can't wait for the proof that the

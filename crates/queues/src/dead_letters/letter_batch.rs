@@ -25,6 +25,8 @@ pub(super) struct LetterFormat {
     pub source: (Arc<str>, PartitionIndex),
     /// The largest size of a batch, in bytes.
     pub bytes_max: usize,
+    /// The largest number of letters in a batch.
+    pub letters_max: usize,
     /// The compression that the topic demands; `None` if it takes any.
     pub codec: Option<Compression>,
     /// `true` if the topic is compacted, and so takes only records with a key.
@@ -37,6 +39,8 @@ pub(super) struct BuiltBatch {
     pub bytes: Option<Vec<u8>>,
     /// The first offset that still needs a letter; `None` if this is the last batch.
     pub next: Option<Offset>,
+    /// The number of letters in the batch.
+    pub count: usize,
     /// The number of letters whose record was too large to be copied.
     pub too_large: usize,
 }
@@ -53,7 +57,7 @@ pub(super) fn build_batch(
         source::visit(&letters.source, &letters.ranges, from, letters.copies_records, |offset, range, found| {
             batch.add(offset, range, found)
         })?;
-    Ok(BuiltBatch { too_large: batch.too_large, bytes: batch.build(), next })
+    Ok(BuiltBatch { count: batch.count(), too_large: batch.too_large, bytes: batch.build(), next })
 }
 
 /// A batch of dead letters that is being built.
@@ -92,7 +96,7 @@ impl<'f> LetterBatch<'f> {
         let value = self.format.needs_keys.then_some(&[][..]);
         let letter = Letter { key: letter.key.or(key), value: letter.value.or(value), ..letter };
         let fits = self.builder.len() + letter.bytes_max() <= BATCH_BYTES.min(self.format.bytes_max);
-        if self.single.is_some() || (!fits && self.builder.record_count() > 0) {
+        if self.single.is_some() || self.count() >= self.format.letters_max || (!fits && self.count() > 0) {
             return false;
         }
         if fits {
@@ -112,6 +116,10 @@ impl<'f> LetterBatch<'f> {
                 .append_to(&mut self.builder, self.now);
         }
         true
+    }
+
+    fn count(&self) -> usize {
+        self.builder.record_count() as usize + usize::from(self.single.is_some())
     }
 
     /// Returns the bytes of the batch; `None` if it has no letter.

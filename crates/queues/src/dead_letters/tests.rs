@@ -52,7 +52,7 @@ fn batch(codec: Compression, values: &[&[u8]]) -> Vec<u8> {
 
 fn format(bytes_max: usize) -> LetterFormat {
     let source = ("jobs".into(), PartitionIndex(0));
-    LetterFormat { group: "g".into(), source, bytes_max, codec: None, needs_keys: false }
+    LetterFormat { group: "g".into(), source, bytes_max, letters_max: usize::MAX, codec: None, needs_keys: false }
 }
 
 /// Returns the letters for the offsets 0 to `last`.

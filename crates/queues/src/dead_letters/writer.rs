@@ -14,7 +14,7 @@ use partitions::broker_connections::BrokerConnections;
 use partitions::error_codes::{append_failure, invalid_batch};
 use partitions::partition::{AckCondition, Partition};
 use partitions::view::View;
-use record::{BrokerId, Timestamp};
+use record::{BrokerId, Offset, Timestamp};
 use storage::AppendOutcomes;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -30,8 +30,6 @@ const WRITE_MAX: Duration = Duration::from_secs(10);
 const CALLS_MAX: usize = 16;
 /// The time for which the log gets no second warning about the dead letters of a group.
 const WARNING_PAUSE: Duration = Duration::from_secs(60);
-/// The size in bytes below which a batch is not made smaller when a leader refuses it as too large.
-const BATCH_BYTES_MIN: usize = 128;
 
 /// The parts of the node that the writer of dead letters uses.
 pub struct DeadLetterContext<'c> {
@@ -86,10 +84,11 @@ impl DeadLetterWriter {
     /// deleted, unreadable or too large for the topic gets a letter without a copy. A control batch gets none.
     ///
     /// # Errors
-    /// Some or all of the letters may be missing. The reason is logged, and the caller tries again later.
-    pub async fn write(&self, letters: DeadLetters) -> Result<(), DeadLetterError> {
+    /// The first offset whose letter is not confirmed. The reason is logged, and the caller goes on there later.
+    pub async fn write(&self, letters: DeadLetters) -> Result<(), Offset> {
+        let Some(mut next) = letters.ranges.first().map(|range| range.first) else { return Ok(()) };
         let letters = Arc::new(letters);
-        let written = self.write_all(&letters).await;
+        let written = self.write_from(&letters, &mut next).await;
         if let Err(error) = &written
             && letters.source.is_served()
             && self.may_warn(&letters.key.group)
@@ -97,35 +96,40 @@ impl DeadLetterWriter {
             let (group, topic) = (&*letters.key.group, &*letters.topic);
             tracing::warn!(group, topic, %error, "dead letters cannot be written; their records wait until they can");
         }
-        written
+        written.map_err(|_| next)
     }
 
-    async fn write_all(&self, letters: &Arc<DeadLetters>) -> Result<(), DeadLetterError> {
+    /// Writes the letters from the offset `next` on, which follows the confirmed batches.
+    async fn write_from(&self, letters: &Arc<DeadLetters>, next: &mut Offset) -> Result<(), DeadLetterError> {
         let destination = self.destination(letters).await?;
         // The records are in the topic already. A letter of each would be delivered, and come back here for ever.
         if destination.topic.id == letters.key.topic {
             return Ok(());
         }
-        let mut format = self.format(letters, &destination)?;
+        let usual = self.format(letters, &destination)?;
         let _place = self.calls.acquire().await.expect("the semaphore is never closed");
-        let mut next = letters.ranges.first().map(|range| range.first);
-        while let Some(from) = next {
+        let mut format = usual.clone();
+        loop {
+            let from = *next;
             let (of, with, now) = (Arc::clone(letters), format.clone(), Timestamp(self.clock.stamp_ms()));
             let built = self.pool.run(move || build_batch(&of, &with, from, now)).await;
             let built = built.map_err(|_| DeadLetterError::OutOfService)??;
-            let Some(bytes) = built.bytes else { break };
+            let Some(bytes) = built.bytes else { return Ok(()) };
             let size = bytes.len().min(format.bytes_max);
             match self.produce(&destination, bytes).await {
-                // The leader has a lower limit than this node knows.
-                Err(error) if is_too_large(&error) && size > BATCH_BYTES_MIN => format.bytes_max = size * 3 / 4,
+                // The leader has a limit that this node doesn't know. Only a letter that it refuses alone is compressed,
+                // and then loses its copy.
+                Err(error) if is_too_large(&error) && built.count > 1 => format.letters_max = built.count / 2,
+                Err(error) if is_too_large(&error) && built.too_large == 0 => format.bytes_max = size.saturating_sub(1),
                 produced => {
                     produced.map_err(DeadLetterError::Produce)?;
                     self.report_too_large(letters, built.too_large);
-                    next = built.next;
+                    let Some(offset) = built.next else { return Ok(()) };
+                    *next = offset;
+                    format = LetterFormat { letters_max: format.letters_max.saturating_mul(2), ..usual.clone() };
                 }
             }
         }
-        Ok(())
     }
 
     /// Returns the partition for the letters. Creates its topic if that is missing and the settings allow it.
@@ -162,6 +166,7 @@ impl DeadLetterWriter {
             group: Arc::clone(&letters.key.group),
             source: (Arc::clone(&source.name), letters.key.partition),
             bytes_max: config.max_message_bytes as usize,
+            letters_max: usize::MAX,
             codec: config.encoding().map(|encoding| encoding.compression),
             needs_keys: config.cleanup.compacts,
         })
@@ -206,6 +211,7 @@ fn append(partition: &Arc<Partition>, batch: &[u8], now: Timestamp) -> Result<Ac
     partition.append(&[batch], now, &mut AppendOutcomes::new()).map_err(|error| append_failure(&error))
 }
 
+/// Returns whether a leader has refused a batch for its size. INVALID_RECORD is the code for the decompressed size.
 fn is_too_large(error: &KafkaError) -> bool {
-    matches!(error.code, ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE)
+    matches!(error.code, ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE | ErrorCode::INVALID_RECORD)
 }

@@ -12,7 +12,7 @@ use partitions::error_codes::read_failure;
 use record::Offset;
 use share::{AcquireLimits, Acquired, LogBatch, LogExcerpt, Now, SharePartition};
 use storage::{BatchListing, LogPosition, LogReader, ReadError, ReadMode, ReadOptions};
-use wire::KafkaError;
+use wire::{ErrorCode, KafkaError};
 
 use super::HostedSharePartition;
 use super::state::HostedState;
@@ -47,6 +47,8 @@ pub enum PartitionAttempt {
     Nothing,
     /// The stored state is being read. The share partition calls the fetch afterwards.
     Loading,
+    /// Another node may have taken over, and finished the records. Nobody calls the fetch when that is ruled out.
+    Unconfirmed,
     /// The attempt has passed many offsets without records, and the next one goes on.
     Interrupted,
     NeedsDisk(ColdListing),
@@ -83,6 +85,10 @@ impl HostedSharePartition {
             fetcher.take_call();
             let attempt = match (&state.closed, &mut state.records) {
                 (Some(error), _) => return PartitionAttempt::Failed(error.clone()),
+                _ if self.partition.may_be_replaced() => {
+                    PartitionAttempt::Failed(ErrorCode::NOT_LEADER_OR_FOLLOWER.into())
+                }
+                _ if !self.still_leads() => PartitionAttempt::Unconfirmed,
                 (None, Some(records)) if fetcher.is_admitted() => {
                     self.acquire_from(records, &mut state.last_sent, member, limits, from_disk)
                 }
@@ -108,6 +114,12 @@ impl HostedSharePartition {
                 _ => u64::MAX,
             }
         })
+    }
+
+    /// Returns whether no other node can have served the group, as it may after a pause of this one.
+    fn still_leads(&self) -> bool {
+        let clock = &self.context.clock;
+        self.context.lease.is_held(clock) || self.partition.is_confirmed_leader(clock.monotonic())
     }
 
     fn acquire_from(

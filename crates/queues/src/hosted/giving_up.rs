@@ -10,7 +10,7 @@ use super::HostedSharePartition;
 use super::state_writes::PendingAcknowledgements;
 use crate::dead_letters::{DeadLetterCause, DeadLetters, DeadRange};
 
-/// The largest number of dead letters in one call. After a failure all of them are written again.
+/// The largest number of dead letters in one call.
 const LETTERS_MAX: i64 = 500;
 /// The pause after dead letters could not be written, for example because their topic is missing.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -18,27 +18,29 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 impl HostedSharePartition {
     /// Writes the next dead letters. Their records stay unfinished until that has succeeded.
     pub(super) async fn write_dead_letters(self: Arc<Self>) {
-        if let Some((letters, given_up, stored)) = self.next_dead_letters()
+        if let Some((letters, mut given_up, stored)) = self.next_dead_letters()
             // A leader that was replaced without knowing it must not write letters for records that others still get.
             && poll_fn(|cx| stored.poll_stored(cx)).await.is_ok()
         {
             // The writer passes over records that are in the topic for dead letters already.
             let has_letters = letters.topic != self.topic_name;
-            match self.context.dead_letters.write(letters).await {
-                Ok(()) => self.update(|state| {
-                    if let Some(records) = state.records_of(stored.generation) {
-                        match has_letters {
-                            true => records.dead_letters_written(&given_up),
-                            false => records.archive_given_up(&given_up),
-                        }
-                    }
-                    self.call_fetcher(state);
-                }),
-                // The writer has logged the reason. This may last for long, and the group may be deleted meanwhile.
-                Err(_) => {
-                    self.update(|state| state.wants_read = true);
-                    tokio::time::sleep(RETRY_PAUSE).await;
+            let written = self.context.dead_letters.write(letters).await;
+            if let Err(unwritten) = written {
+                given_up.retain(|range| range.offsets.start < unwritten);
+                given_up.iter_mut().for_each(|range| range.offsets.end = range.offsets.end.min(unwritten));
+            }
+            self.update(|state| {
+                match state.records_of(stored.generation) {
+                    Some(records) if has_letters => records.dead_letters_written(&given_up),
+                    Some(records) => records.archive_given_up(&given_up),
+                    None => {}
                 }
+                // The writer has logged the reason. A failure may last for long, and the group may be deleted meanwhile.
+                state.wants_read |= written.is_err();
+                self.call_fetcher(state);
+            });
+            if written.is_err() {
+                tokio::time::sleep(RETRY_PAUSE).await;
             }
         }
         self.update(|state| state.running.dead_letters = false);

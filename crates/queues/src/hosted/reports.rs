@@ -80,7 +80,7 @@ impl HostedSharePartition {
                 oldest_age: Some(Duration::ZERO),
                 totals: records.totals,
             };
-            Some((report, records.first_undone(), end))
+            Some((report, records.first_undone().max(self.partition.log_start_offset()), end))
         })
     }
 

@@ -68,14 +68,16 @@ impl HostedSharePartition {
 
     /// Returns the offset at which the group begins, by `share.auto.offset.reset`.
     async fn first_offset(&self) -> Result<Offset, KafkaError> {
-        let latest = || self.partition.latest_offset(ReadUpperBound::HighWatermark);
+        // Before the wait, so that the group gets the records that arrive during it.
+        let latest = self.partition.latest_offset(ReadUpperBound::HighWatermark);
+        self.context.freshness.catch_up(self.context.clock.monotonic()).await;
         match self.present_settings().offset_reset {
             OffsetReset::Earliest => Ok(self.partition.log_start_offset()),
-            OffsetReset::Latest => Ok(latest()?),
+            OffsetReset::Latest => Ok(latest?),
             OffsetReset::ByDuration(age) => {
                 let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
                 let since = Timestamp(self.context.clock.now_ms().saturating_sub(age_ms).max(0));
-                let (reader, latest) = (self.partition.reader().clone(), latest()?);
+                let (reader, latest) = (self.partition.reader().clone(), latest?);
                 let found = self.context.disk_lookups.run(move || reader.offset_for_timestamp(since, latest)).await;
                 let found = found.map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?.map_err(|error| read_failure(&error))?;
                 Ok(found.map_or(latest, |(offset, _)| offset))

@@ -25,12 +25,14 @@ impl SharePartition {
     ) -> Result<StateVersion, AcknowledgeError> {
         let floor = self.start().max(self.log_start);
         self.check(member, acknowledgements, floor)?;
-        let mut only_renews = true;
+        self.check_removed(member, acknowledgements)?;
+        let (start, mut only_renews) = (self.start(), true);
         acknowledgements.for_each_run(|offsets, kind| {
             only_renews &= kind == AcknowledgeType::Renew;
-            if *offsets.end() >= floor {
-                for run in self.runs.take(floor.max(*offsets.start())..*offsets.end() + 1) {
-                    self.apply(run, kind, now);
+            if *offsets.end() >= start {
+                for run in self.runs.take(start.max(*offsets.start())..*offsets.end() + 1) {
+                    // Below the log start offset, the checks let records of others pass.
+                    if run.is_held_by(member) { self.apply(run, kind, now) } else { self.runs.insert(run) }
                 }
             }
         });
@@ -101,6 +103,19 @@ impl SharePartition {
         }
         let is_refused = acknowledgements.renews() && !self.settings.allows_renewal && checked > floor;
         if is_refused { Err(AcknowledgeError::RenewalDisabled) } else { Ok(()) }
+    }
+
+    /// Refuses the rejection of records below the log start offset whose locks have ended. Its confirmation would
+    /// promise dead letters that nobody writes.
+    fn check_removed(&self, member: &str, acknowledgements: Acknowledgements<'_, '_>) -> Result<(), AcknowledgeError> {
+        let mut is_held = true;
+        if self.settings.dead_letters.is_some() {
+            acknowledgements.for_each_run(|offsets, kind| {
+                let removed = Offset(0).max(*offsets.start())..self.log_start.min(*offsets.end() + 1);
+                is_held &= kind != AcknowledgeType::Reject || removed.is_empty() || self.holds(member, removed);
+            });
+        }
+        if is_held { Ok(()) } else { Err(AcknowledgeError::NotHeld) }
     }
 
     fn holds(&self, member: &str, offsets: Range<Offset>) -> bool {

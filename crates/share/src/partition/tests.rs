@@ -152,6 +152,19 @@ fn retention_finishes_records_without_an_error() {
 }
 
 #[test]
+fn a_rejection_after_retention_gets_a_letter_or_an_error() {
+    let mut queue = TestQueue::new(with_dead_letters(), &[10, 10]);
+    queue.fetch("a", 10);
+    queue.records.follow_log_start(Offset(15));
+    assert!(queue.acknowledge("b", &[(0, 9, &[ACCEPT])]).is_ok());
+    assert!(queue.acknowledge("a", &[(0, 1, &[REJECT]), (2, 9, &[RELEASE])]).is_ok());
+    assert!(queue.acknowledge("a", &[(2, 2, &[REJECT])]).is_err());
+    let given_up: Vec<_> = queue.records.given_up(100).into_iter().map(|range| range.offsets).collect();
+    assert_eq!(given_up, [Offset(0)..Offset(2)]);
+    assert_eq!(queue.fetch("a", 10), [(15, 19, 1)]);
+}
+
+#[test]
 fn the_start_advances_on_load_and_holes_are_available() {
     let batch = |first, last, state| StateBatch { first: Offset(first), last: Offset(last), state, delivery_count: 2 };
     let stored = [

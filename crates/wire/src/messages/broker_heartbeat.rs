@@ -63,4 +63,7 @@ pub struct BrokerHeartbeatResponse {
     /// Ottla. It differs from `majority_clock_ms`, the earlier one, only if the number of nodes is even.
     #[kafka(tag = 20001, default = NO_TIME)]
     pub later_clock_ms: i64,
+    /// The offset after the last committed change of the metadata; an extension of Ottla. Other controllers send -1.
+    #[kafka(tag = 20002, default = -1)]
+    pub metadata_end_offset: i64,
 }

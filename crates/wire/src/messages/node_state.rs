@@ -7,6 +7,7 @@
 use record::Uuid;
 
 use crate::messages::broker_registration::Listener;
+use crate::messages::create_acls::AclCreation;
 use crate::{Array, ErrorCode, Message};
 
 /// A request of a starting node for the state of another node.
@@ -60,6 +61,9 @@ pub struct NodeStateResponse<'a> {
     /// of another cluster, and from older releases.
     #[kafka(tag = 0)]
     pub roster: &'a [u8],
+    /// The ACLs on the cluster, by which a member without metadata knows who may send it some.
+    #[kafka(tag = 1)]
+    pub cluster_acls: Array<'a, AclCreation<'a>>,
 }
 
 /// A controller of the cluster, with its addresses.

@@ -51,6 +51,7 @@ pub fn handle(call: &Call<'_>, request: BrokerHeartbeatRequest<'_>, outbox: &mut
                     should_shut_down: reply.should_shut_down,
                     majority_clock_ms,
                     later_clock_ms,
+                    metadata_end_offset: node.cluster.quorum.state().status.high_watermark.0,
                     ..Default::default()
                 }
             }

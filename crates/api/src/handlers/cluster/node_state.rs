@@ -1,6 +1,7 @@
 //! NodeState (key 20003), version 0: the cluster of this node, for nodes that look for one. Only Ottla has this API.
 
 use cluster::membership::accidental_bootstrap_detection::ForeignClusterCall;
+use cluster::membership::cluster_acls;
 use cluster::membership::join_decision::PROTOCOL_VERSIONS;
 use cluster::peers::is_client_id;
 use metadata::Voter;
@@ -59,6 +60,7 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbo
         active_controller_id: quorum.status.leader.unwrap_or_default().0,
         controllers: controllers(&quorum),
         roster: &roster,
+        cluster_acls: cluster_acls::encode(call.view.image()),
         ..Default::default()
     };
     call.respond(outbox, &response);

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
+use cluster::peers::is_client_id;
 use cluster::{default_replication_factor, peers};
 use config::describe::{ConfigLayers, DescribedConfig};
 use metadata::decide::{CreateTopics, CreatedTopic, NewTopic, ReplicaAssignment, TopicCreationResult};
@@ -12,6 +13,7 @@ use partitions::error_codes::refusal_error;
 use partitions::internal_topics::is_internal;
 use record::{BrokerId, PartitionIndex, Uuid};
 use security::authorization::ClientAuthorization;
+use security::listeners::audience::ListenerAudience;
 use security::quotas::ControllerMutationQuota;
 use wire::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
@@ -31,8 +33,9 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
     let authorization = call.authorization();
     let topics = request.topics.iter().map(|topic| new_topic(call.node, &topic));
     let mutations = mutations(call, &request);
+    let is_of_node = is_of_node(call);
     let check = |topic: &NewTopic| {
-        if authorization.check_topic_or_cluster(Operation::Create, &topic.name).is_err() {
+        if !is_of_node && authorization.check_topic_or_cluster(Operation::Create, &topic.name).is_err() {
             return Err(KafkaError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Authorization failed."));
         }
         // After the authorization, so that only partitions that may be created use up the quota (KIP-599).
@@ -70,6 +73,16 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
             respond(responder, &answers, outbox);
         }
     })
+}
+
+/// Returns whether another broker needs the topics, as internal ones or for a client whose rights it has checked. The
+/// controller's own broker needs no right for that. ClusterAction gives the sender nothing new here: at this listener it
+/// could send Envelope as any user.
+fn is_of_node(call: &Call<'_>) -> bool {
+    !call.is_forwarded
+        && is_client_id(call.client_id)
+        && call.node.cluster.peer_admission.audience(call.connection.listener) != ListenerAudience::Clients
+        && call.authorization().may(Operation::ClusterAction, Resource::CLUSTER)
 }
 
 /// Prepares to count the partitions of the request. Nodes send it too, for topics that their clients need but don't

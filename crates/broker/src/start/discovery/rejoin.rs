@@ -121,7 +121,10 @@ impl ReturningNode<'_> {
                 }
             }
             match calls.join_next().await {
-                Some(Ok((address, Some(QuorumRosterAnswer::Roster(theirs) | QuorumRosterAnswer::Sketch(theirs))))) => {
+                Some(Ok((
+                    address,
+                    Some(QuorumRosterAnswer::Roster(theirs, _) | QuorumRosterAnswer::Sketch(theirs)),
+                ))) => {
                     due = quorum_roster_request::worth_asking(self.own, &theirs, listener);
                     answers.rosters.push((address, *theirs));
                 }

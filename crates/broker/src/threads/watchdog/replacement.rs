@@ -9,6 +9,8 @@
 //! | knows a later leader epoch | has another leader |
 //! | doesn't answer | may have another leader, on the other side of a divided network |
 //!
+//! A queue must not deliver what a successor has finished, so it waits until all these followers have answered.
+//!
 //! Consumers also read from the followers in their rack. So a node with a rack asks its leaders in the same way.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -84,14 +86,20 @@ impl Inquiry {
         loop {
             sleep(PAUSE).await;
             let served = served_partitions(&node.view(), node.config.node_id);
+            let asked_at = node.clock.monotonic();
             let answers = ask_all(&node.partitions.to_brokers, &served).await;
+            // A confirmation lasts until the next round has ended, if that takes about as long as this one.
+            let confirmed_until = asked_at + 2 * (PAUSE + PATIENCE.min(node.clock.monotonic() - asked_at));
             let rounds = |id: &BrokerId| self.silent_rounds.get(id).map_or(1, |before| before + 1);
             let silent = answers.iter().filter(|(_, answer)| answer.is_none());
             self.silent_rounds = silent.map(|(id, _)| (*id, rounds(id))).collect();
             let mut events: BTreeMap<String, Event> = BTreeMap::new();
             let (mut given_up, mut is_held) = (Vec::new(), false);
             for one in served {
-                let Some(cause) = self.cause(&one, &answers) else { continue };
+                let cause = self.cause(&one, &answers);
+                let is_confirmed = cause.is_none() && one.witnesses.iter().all(|id| answers[id].is_some());
+                one.partition.confirm_leader(if is_confirmed { confirmed_until } else { Duration::ZERO });
+                let Some(cause) = cause else { continue };
                 if !one.partition.may_be_replaced() {
                     let text = format!("node {} sends away the clients of", node.config.node_id);
                     let event = events.entry(cause).or_insert_with_key(|cause| Event::new(kind::LEADER, text, cause));

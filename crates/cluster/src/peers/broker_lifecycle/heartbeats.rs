@@ -9,6 +9,7 @@ use metadata::decide::{BrokerEpoch, RegisterBroker, ReportLogDirs};
 use metadata::{Image, LogEnd, MetadataOp, Reply};
 use net::outgoing::Connection;
 use observer::{BrokerLifecycleAction, BrokerLifecycleResponse, BrokerLifecycleStateMachine, Registration};
+use record::Offset;
 use tokio::time::{Instant, sleep, timeout_at};
 use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
@@ -28,6 +29,8 @@ struct HeartbeatResult {
     answer: BrokerLifecycleResponse,
     /// `true` if the broker is in service, and its metadata show all leaderships that it has lost.
     renews_lease: bool,
+    /// The end of the controller's metadata, or -1 if it tells none; `None` if the heartbeat has failed.
+    metadata_end: Option<Offset>,
     /// The connection over which the answer came; `None` if the controller is that of this node.
     connection: Option<Arc<Connection>>,
 }
@@ -58,17 +61,17 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
     let (mut active, mut connection) = (peers.0.active.subscribe(), None);
     // The endless lease of a single node ends here: from now on only heartbeats give one.
     peers.0.lease.end();
+    peers.0.freshness.confirm(Duration::ZERO, now);
+    // The time of the oldest heartbeat whose end of the metadata this node has not applied yet, and that end.
+    let mut awaited: Option<(Duration, Offset)> = None;
     // Newer metadata are worth a heartbeat at once if the latest one gave no lease for lack of them.
     let mut is_behind = false;
     let mut in_sync = InSyncCount::default();
     loop {
-        let image = Arc::clone(&lifecycle.images.borrow_and_update());
-        manager.applied(&image);
-        // After a crash, the controller must know that this broker may have committed records with fewer replicas.
-        if in_sync.has_fallen(&image) {
-            manager.hurry(lifecycle.clock.monotonic());
+        let applied = tell_of_image(&mut manager, &mut lifecycle, &mut in_sync);
+        if let Some((sent_at, _)) = awaited.take_if(|(_, end)| applied >= *end) {
+            peers.0.freshness.confirm(sent_at, lifecycle.clock.monotonic());
         }
-        drop(image);
         tell_of_dirs(&mut manager, &mut lifecycle);
         peers.0.fenced_from.store(manager.fenced_from().as_millis() as u64, Ordering::Relaxed);
         let now = lifecycle.clock.monotonic();
@@ -81,14 +84,8 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
                 // Before the heartbeat, so that a change of the controller during it still ends the lease.
                 active.mark_unchanged();
                 let beat = beat(peers, &lifecycle, heartbeat).await;
-                let (interval, lease) = interval_and_lease(peers, &lifecycle);
-                manager.set_heartbeat_interval(interval);
-                if beat.renews_lease {
-                    // From before the request: the controller counts from its arrival, so the lease ends first.
-                    peers.0.lease.renew(now + lease)
-                } else {
-                    peers.0.lease.end()
-                }
+                renew_lease(peers, &lifecycle, &mut manager, beat.renews_lease.then_some(now));
+                awaited = awaited.or(beat.metadata_end.map(|end| (now, end)));
                 is_behind = !beat.renews_lease
                     && matches!(beat.answer, BrokerLifecycleResponse::Heartbeat { is_fenced: false, .. });
                 connection = beat.connection;
@@ -102,6 +99,10 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
                     Ok(()) = lifecycle.logs_open.changed() => false,
                     Ok(()) = stopping.changed() => false,
                     Ok(()) = active.changed() => true,
+                    () = peers.0.freshness.wanted() => {
+                        manager.hurry(now);
+                        false
+                    }
                     () = closed(connection.as_deref()) => true,
                 };
                 // A controller that sees its own connection closed may replace this broker at once.
@@ -114,6 +115,37 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
             }
         };
         manager.received(answer, lifecycle.clock.monotonic());
+    }
+}
+
+/// Passes the newest metadata of this node to `manager`, and returns their end.
+fn tell_of_image(
+    manager: &mut BrokerLifecycleStateMachine,
+    lifecycle: &mut BrokerLifecycleContext,
+    in_sync: &mut InSyncCount,
+) -> Offset {
+    let image = Arc::clone(&lifecycle.images.borrow_and_update());
+    manager.applied(&image);
+    // After a crash, the controller must know that this broker may have committed records with fewer replicas.
+    if in_sync.has_fallen(&image) {
+        manager.hurry(lifecycle.clock.monotonic());
+    }
+    image.end().offset
+}
+
+/// Renews the lease by a heartbeat that was `sent_at` this time, or ends it for `None`. Sets the interval to match.
+fn renew_lease(
+    peers: &Peers,
+    lifecycle: &BrokerLifecycleContext,
+    manager: &mut BrokerLifecycleStateMachine,
+    sent_at: Option<Duration>,
+) {
+    let (interval, lease) = interval_and_lease(peers, lifecycle);
+    manager.set_heartbeat_interval(interval);
+    match sent_at {
+        // The controller counts from the arrival of the request, so the lease ends first.
+        Some(sent_at) => peers.0.lease.renew(sent_at + lease),
+        None => peers.0.lease.end(),
     }
 }
 
@@ -192,11 +224,19 @@ async fn beat(peers: &Peers, lifecycle: &BrokerLifecycleContext, heartbeat: obse
         true => (Some(beat_here(peers, lifecycle, heartbeat).await), None),
         false => beat_there(peers, lifecycle, heartbeat).await.unzip(),
     };
-    let Some(BrokerHeartbeatResponse { error_code, is_caught_up, is_fenced, should_shut_down, .. }) = response else {
-        return HeartbeatResult { answer: BrokerLifecycleResponse::Nothing, renews_lease: false, connection };
+    let Some(response) = response else {
+        let answer = BrokerLifecycleResponse::Nothing;
+        return HeartbeatResult { answer, renews_lease: false, metadata_end: None, connection };
     };
+    let BrokerHeartbeatResponse { error_code, is_caught_up, is_fenced, should_shut_down, .. } = response;
+    let metadata_end = error_code.is_none().then_some(Offset(response.metadata_end_offset));
     let answer = BrokerLifecycleResponse::Heartbeat { epoch, error_code: error_code.0, is_fenced, should_shut_down };
-    HeartbeatResult { answer, renews_lease: error_code.is_none() && is_caught_up && !is_fenced, connection }
+    HeartbeatResult {
+        answer,
+        renews_lease: error_code.is_none() && is_caught_up && !is_fenced,
+        metadata_end,
+        connection,
+    }
 }
 
 /// Sends a heartbeat to the controller of this node.
@@ -225,7 +265,14 @@ async fn beat_here(
         Ok(HeartbeatReply { is_caught_up, is_fenced, should_shut_down }) => {
             let image = Arc::clone(&images.borrow());
             peers.compare_clocks(registration.id, clock.believed_ms(), clock, &image);
-            BrokerHeartbeatResponse { is_caught_up, is_fenced, should_shut_down, ..Default::default() }
+            let metadata_end_offset = peers.0.quorum.borrow().status.high_watermark.0;
+            BrokerHeartbeatResponse {
+                is_caught_up,
+                is_fenced,
+                should_shut_down,
+                metadata_end_offset,
+                ..Default::default()
+            }
         }
         Err(error) => BrokerHeartbeatResponse { error_code: error.code(), ..Default::default() },
     }

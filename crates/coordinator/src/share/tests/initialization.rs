@@ -92,13 +92,35 @@ fn the_leader_resolves_other_strategies() {
 fn a_group_from_kafka_keeps_its_states() {
     let mut fixture = Fixture::new(&[("t", 2)]);
     fixture.join("a", &["t"]);
+    forget_subscriptions(&mut fixture);
+    fixture.topic("t", 3);
+    fixture.fail_over();
+    let id = fixture.id("t");
+    assert_eq!(fixture.begin(END).starts, [((id, 2), Some(Offset(0)))].into());
+}
+
+#[test]
+fn a_group_without_members_gets_added_partitions_from_their_beginning() {
+    for (reset, is_from_kafka) in [("latest", false), ("earliest", false), ("latest", true)] {
+        let mut fixture = Fixture::new(&[("t", 1)]);
+        fixture.config("share.auto.offset.reset", reset);
+        let altered = fixture.alter("t", 0).unwrap();
+        fixture.step(|shard, step| shard.finish_share_offsets_change(step, "g", &stored(&altered)));
+        fixture.topic("t", 3);
+        if is_from_kafka {
+            forget_subscriptions(&mut fixture);
+            fixture.fail_over();
+        }
+        fixture.pass(Duration::ZERO);
+        assert_eq!(fixture.initialize(), [0, 0], "{reset}, from Kafka: {is_from_kafka}");
+    }
+}
+
+/// Removes from the log what Kafka doesn't store.
+fn forget_subscriptions(fixture: &mut Fixture) {
     for record in &mut fixture.log {
         if let Record::Share(ShareRecord { part: ShareGroupPart::StatePartitionMetadata(Some(topics)), .. }) = record {
             topics.values_mut().for_each(|topic| topic.first_subscription = None);
         }
     }
-    fixture.topic("t", 3);
-    fixture.fail_over();
-    let id = fixture.id("t");
-    assert_eq!(fixture.begin(END).starts, [((id, 2), Some(Offset(0)))].into());
 }

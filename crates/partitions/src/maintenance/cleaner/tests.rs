@@ -47,6 +47,7 @@ fn the_first_search_compacts_sealed_segments_that_were_not_durable() {
         metrics: Metrics::new(clock.clone()),
         clock,
         rng: Rng::seeded(1),
+        freshness: Arc::default(),
         throttle: Throttle::default(),
         stop: StopSignal::default(),
         threads: Mutex::default(),

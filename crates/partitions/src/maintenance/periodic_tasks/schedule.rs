@@ -86,6 +86,11 @@ impl TaskSchedule {
         self.0.iter_mut().filter(|entry| entry.task == task && entry.has_run).for_each(|entry| entry.due = now);
     }
 
+    /// Makes the periodic task `task`, which could not run at `now`, due again in a second.
+    pub fn postpone(&mut self, task: PeriodicTaskKind, now: Duration) {
+        self.run_now(task, now + CHECK_INTERVAL);
+    }
+
     /// Makes the periodic task `task` due at `now`, before its interval is over.
     pub fn run_now(&mut self, task: PeriodicTaskKind, now: Duration) {
         self.0.iter_mut().filter(|entry| entry.task == task).for_each(|entry| entry.due = now);

@@ -141,7 +141,8 @@ impl History {
         let Modelled::Held(member, _) = self.model[first].0 else { unreachable!() };
         let holds = |(state, _): &&(Modelled, i16)| matches!(state, Modelled::Held(holder, _) if *holder == member);
         let held_len = self.model[first..].iter().take_while(holds).count();
-        let len = if self.below(8) == 0 { held_len + 1 } else { held_len.min(1 + self.below(10)) };
+        let exceeds = self.below(8) == 0 && first + held_len >= self.log_start;
+        let len = if exceeds { held_len + 1 } else { held_len.min(1 + self.below(10)) };
         let types: Vec<i8> =
             (0..len).map(|_| [GAP, ACCEPT, ACCEPT, ACCEPT, RELEASE, RELEASE, REJECT, RENEW][self.below(8)]).collect();
         let result = self.queue.acknowledge(member, &[(first as i64, (first + len - 1) as i64, &types)]);
@@ -166,6 +167,7 @@ impl History {
         let count = self.model[offset].1;
         self.model[offset].0 = match count >= self.settings.delivery_count_limit {
             true => self.given_up(),
+            false if offset < self.log_start => Modelled::Finished,
             false => Modelled::Waiting(self.queue.now + self.settings.backoff * (1 << (count - 1))),
         };
     }
@@ -211,7 +213,10 @@ impl History {
 
     fn apply_log_start(&mut self) {
         self.queue.records.follow_log_start(Offset(self.log_start as i64));
-        let expired = self.model[..self.log_start].iter_mut().filter(|(state, _)| *state != Modelled::GivenUp);
+        let has_letters = self.settings.dead_letters.is_some();
+        let stays =
+            |state: &Modelled| *state == Modelled::GivenUp || has_letters && matches!(state, Modelled::Held(..));
+        let expired = self.model[..self.log_start].iter_mut().filter(|(state, _)| !stays(state));
         expired.for_each(|(state, _)| *state = Modelled::Finished);
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use access::{Operation, Resource};
+use cluster::peers::is_client_id;
 use partitions::internal_topics::is_internal;
 use partitions::view::{HostedTopic, View};
 use record::{Attributes, Compression, PartitionIndex, ProduceRules, Timestamp};
@@ -75,7 +76,7 @@ pub fn request<'f>(
         },
     );
     for data in request.topic_data.iter() {
-        let topic = transaction.clone().and_then(|()| find_topic(context, &data, version));
+        let topic = transaction.clone().and_then(|()| find_topic(context, &data, header));
         let topic = topic.and_then(|topic| check_acks(request.acks).map(|()| topic));
         let topic = topic.and_then(|topic| check_writable(topic, header.client_id, &context.authorization));
         let partitions = SmallVec::with_capacity(data.partition_data.len());
@@ -191,19 +192,31 @@ fn check_writable<'v>(
 
 /// Returns the topic of which the client sends records. The client must be allowed to write to it.
 fn find_topic<'v>(
-    ProduceValidationContext { view, authorization, .. }: &ProduceValidationContext<'v>,
+    context: &ProduceValidationContext<'v>,
     data: &TopicProduceData<'_>,
-    version: i16,
+    header: &RequestHeader<'_>,
 ) -> Result<&'v HostedTopic, KafkaError> {
-    if version >= TOPIC_IDS_FROM {
+    let ProduceValidationContext { view, authorization, .. } = context;
+    if header.api_version >= TOPIC_IDS_FROM {
         // ACLs name topics, so an id has to be resolved first.
         let topic = view.topic_by_id(data.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
-        authorization.check(Operation::Write, Resource::topic(&topic.name))?;
+        if view.authorizer().is_some() && !is_write_of_node(context, header, topic) {
+            authorization.check(Operation::Write, Resource::topic(&topic.name))?;
+        }
         return Ok(topic);
     }
     // Before the lookup, so that the error doesn't tell a denied client whether the topic exists.
     authorization.check(Operation::Write, Resource::topic(data.name))?;
     view.topic(data.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into())
+}
+
+/// Returns whether another node writes dead letters or its audit log. It would need no right if it led the partition.
+fn is_write_of_node(context: &ProduceValidationContext<'_>, header: &RequestHeader<'_>, topic: &HostedTopic) -> bool {
+    // Without a replica here, the node gets NOT_LEADER_OR_FOLLOWER.
+    let takes_letters = || topic.open_partitions().all(|partition| partition.takes_dead_letters());
+    header.client_id.and_then(Text::as_str).is_some_and(is_client_id)
+        && (context.node.config.audit.topic.as_deref() == Some(&*topic.name) || takes_letters())
+        && context.authorization.may(Operation::ClusterAction, Resource::CLUSTER)
 }
 
 #[cfg(test)]

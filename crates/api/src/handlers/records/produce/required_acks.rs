@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use cluster::peers::LeaderLogEnds;
 use metadata::Image;
+use partitions::leadership_lease::LeaderLogEnds;
 use partitions::partition::{AckCondition, Partition};
 use record::Offset;
 use wire::{ErrorCode, KafkaError};

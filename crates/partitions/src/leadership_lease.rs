@@ -69,14 +69,14 @@ impl BrokerLease {
     }
 
     /// Lets the lease last until this time on the monotonic clock.
-    pub(in crate::peers) fn renew(&self, until: Duration) {
+    pub fn renew(&self, until: Duration) {
         self.until_ms.store(until.as_millis() as u64, Relaxed);
         *self.unconfirmed() = HashMap::new();
         self.renewals.notify_waiters();
     }
 
     /// Ends the lease now.
-    pub(in crate::peers) fn end(&self) {
+    pub fn end(&self) {
         self.until_ms.store(0, Relaxed);
     }
 
