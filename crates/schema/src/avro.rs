@@ -64,6 +64,11 @@ impl AvroSchema {
         printer::print(&self.0, Order::Sorted)
     }
 
+    /// Returns the text with the types of references written out; `None` if that text would be nested too deeply.
+    pub fn resolved(&self, order: Order) -> Option<String> {
+        printer::print_resolved(&self.0, order)
+    }
+
     /// Refuses the schema if a default doesn't fit its field.
     pub fn check_defaults(&self) -> Result<(), InvalidSchema> {
         defaults::check(&self.0)

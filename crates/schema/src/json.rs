@@ -29,6 +29,7 @@ mod validator;
 use crate::error::{Incompatibility, InvalidSchema, Mismatch};
 use crate::json_text::{self, Options, Order, VALUES_MAX};
 use crate::limits::DECODED_BYTES_MAX;
+use crate::policy::Policy;
 use crate::source::Source;
 use budget::Budget;
 use compiler::Compiler;
@@ -83,7 +84,12 @@ impl JsonSchema {
 
     /// Returns the reasons why a value that is valid for `writer` may be invalid for this schema.
     pub fn incompatibilities_with(&self, writer: &JsonSchema) -> Vec<Incompatibility> {
-        compatibility::check(&self.model, &writer.model, Budget::new(COMPARISON_STEPS))
+        self.incompatibilities_under(Policy::Strict, writer)
+    }
+
+    /// Returns the incompatibilities with `writer` that `policy` doesn't allow.
+    pub fn incompatibilities_under(&self, policy: Policy, writer: &JsonSchema) -> Vec<Incompatibility> {
+        compatibility::check(&self.model, &writer.model, policy, Budget::new(COMPARISON_STEPS))
     }
 
     /// Validates `payload`, and returns it without white space.

@@ -8,6 +8,7 @@
 //! | `parsed` | [`Schema`], a schema of any format |
 //! | `avro/`, `protobuf/`, `json/` | the three formats |
 //! | `json_text/` | JSON that keeps the order of properties and all digits |
+//! | `policy` | the choice between strict and lenient rules for JSON Schema |
 //! | `framing` | the bytes or the header by which a record names its schema |
 //! | `error`, `limits` | the refusals and the limits that all formats share |
 
@@ -22,6 +23,7 @@ mod json;
 mod json_text;
 mod limits;
 mod parsed;
+mod policy;
 mod protobuf;
 mod source;
 
@@ -29,6 +31,7 @@ pub use error::{Incompatibility, InvalidSchema, Mismatch};
 pub use framing::{Framed, KEY_HEADER, SchemaId, VALUE_HEADER, write_prefix};
 pub use limits::{DECODED_BYTES_MAX, REFERENCES_MAX, SCHEMA_BYTES_MAX, TOTAL_BYTES_MAX};
 pub use parsed::{Format, Schema};
+pub use policy::Policy;
 pub use source::Source;
 
 #[cfg(test)]

@@ -4,7 +4,9 @@ use crate::avro::AvroSchema;
 use crate::error::{Incompatibility, InvalidSchema, Mismatch};
 use crate::framing::Framed;
 use crate::json::JsonSchema;
+use crate::json_text::Order;
 use crate::limits::{REFERENCES_MAX, SCHEMA_BYTES_MAX, TOTAL_BYTES_MAX};
+use crate::policy::Policy;
 use crate::protobuf::ProtobufSchema;
 use crate::source::Source;
 
@@ -93,6 +95,17 @@ impl Schema {
         of_any_format!(self.0, schema => schema.normalized())
     }
 
+    /// Returns the canonical text of an Avro schema with the types of its references written out. Returns `None` for
+    /// the other formats, and for a text that would be nested too deeply.
+    pub fn resolved(&self) -> Option<String> {
+        if let Parsed::Avro(schema) = &self.0 { schema.resolved(Order::Written) } else { None }
+    }
+
+    /// Returns [`Schema::resolved`] in normalized form. Schemas that are equal for Java have the same text.
+    pub fn resolved_and_normalized(&self) -> Option<String> {
+        if let Parsed::Avro(schema) = &self.0 { schema.resolved(Order::Sorted) } else { None }
+    }
+
     /// Returns the file descriptor of a Protobuf schema in base64; `None` for the other formats.
     pub fn serialized(&self) -> Option<String> {
         match &self.0 {
@@ -123,6 +136,14 @@ impl Schema {
                 rule: "FORMAT_CHANGED",
                 reason: format!("the reader is {} and the writer {}", self.format().name(), writer.format().name()),
             }],
+        }
+    }
+
+    /// Returns the incompatibilities with `writer` that `policy` doesn't allow.
+    pub fn incompatibilities_under(&self, policy: Policy, writer: &Schema) -> Vec<Incompatibility> {
+        match (&self.0, &writer.0) {
+            (Parsed::Json(reader), Parsed::Json(writer)) => reader.incompatibilities_under(policy, writer),
+            _ => self.incompatibilities_with(writer),
         }
     }
 

@@ -9,7 +9,17 @@ use crate::json_text::{self, DEPTH_MAX, Member, Number, Order, Value, write_stri
 /// Returns the text of `types` on one line. It defines each named type at its first use, except those of references.
 /// `order` applies to custom properties, to the objects in properties and defaults, and to aliases.
 pub fn print(types: &Types, order: Order) -> String {
-    let is_known = (0..types.all.len()).map(|id| id < types.referenced_count).collect();
+    print_after(types, types.referenced_count, order)
+}
+
+/// Returns the text that also defines the types of references; `None` if that text is too deep to be parsed.
+pub fn print_resolved(types: &Types, order: Order) -> Option<String> {
+    Some(print_after(types, 0, order)).filter(|text| types.referenced_count == 0 || json_text::parse(text).is_ok())
+}
+
+/// Returns the text for a reader that knows the first `known_count` types.
+fn print_after(types: &Types, known_count: usize, order: Order) -> String {
+    let is_known = (0..types.all.len()).map(|id| id < known_count).collect();
     let mut printer = Printer { types, order, is_known, depth: 0, out: String::new() };
     printer.any_type(types.root, "");
     printer.out
@@ -31,7 +41,7 @@ struct Printer<'a> {
 
 impl Printer<'_> {
     fn any_type(&mut self, id: TypeId, namespace: &str) {
-        // Only `is_within_depth` gets this far, and the text so far is already too deep for that function.
+        // The text so far is already too deep to be parsed, which each caller that can get this far checks.
         if self.depth > DEPTH_MAX {
             return;
         }

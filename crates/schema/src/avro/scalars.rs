@@ -31,6 +31,11 @@ pub fn write(wanted: &Type, json: &Value<'_>, origin: Origin, out: &mut Vec<u8>)
         (Kind::Int | Kind::Long, _) => write_long(integer_of(wanted, json).ok_or_else(wrong)?, out),
         (Kind::Float, _) => out.extend(real_of::<f32>(json).ok_or_else(wrong)?.to_le_bytes()),
         (Kind::Double, _) => out.extend(real_of::<f64>(json).ok_or_else(wrong)?.to_le_bytes()),
+        (Kind::String, Value::String(text))
+            if origin == Origin::Input && wanted.is_uuid_text() && uuid_of(text).is_none() =>
+        {
+            return Err(unexpected("a UUID", json, origin));
+        }
         (Kind::String, Value::String(text)) => write_bytes(text.as_bytes(), out),
         (Kind::Bytes, _) => write_bytes(&bytes_of(wanted, json, origin)?, out),
         (Kind::Fixed(_), _) => out.extend(bytes_of(wanted, json, origin)?),
@@ -143,7 +148,7 @@ fn uuid_of(text: &str) -> Option<Vec<u8>> {
         _ => byte.is_ascii_hexdigit(),
     };
     let number = u128::from_str_radix(&text.replace('-', ""), 16).ok()?;
-    text.bytes().enumerate().all(is_in_place).then(|| number.to_be_bytes().to_vec())
+    (text.len() == 36 && text.bytes().enumerate().all(is_in_place)).then(|| number.to_be_bytes().to_vec())
 }
 
 fn duration_of(json: &Value<'_>) -> Option<Vec<u8>> {

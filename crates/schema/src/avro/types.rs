@@ -154,6 +154,12 @@ impl Type {
         Type { kind, logical: None, properties: Vec::new() }
     }
 
+    /// Returns whether the type is a string with the logical type `uuid`.
+    pub fn is_uuid_text(&self) -> bool {
+        let found = self.properties.binary_search_by(|property| (*property.name).cmp("logicalType"));
+        matches!(self.kind, Kind::String) && found.is_ok_and(|at| self.properties[at].value.as_str() == Some("uuid"))
+    }
+
     /// Returns the attributes of a record, an enum or a fixed type.
     pub fn named(&self) -> Option<&Named> {
         match &self.kind {

@@ -89,7 +89,8 @@ impl<'a> Compiler<'a> {
     /// Finishes the node of [`Compiler::next_site`].
     pub fn complete(&mut self, mut keywords: Vec<Keyword>) {
         keywords.shrink_to_fit();
-        self.nodes.push(Node::new(keywords));
+        let connect_type = self.next_site().and_then(|site| site.get("connect.type")?.as_str());
+        self.nodes.push(Node { is_connect_bytes: connect_type == Some("bytes"), ..Node::new(keywords) });
     }
 
     /// Returns the model, when no site is left.

@@ -32,12 +32,14 @@ pub struct Node {
     pub kinds: Kinds,
     /// A hash that is the same for identical subschemas.
     pub digest: u64,
+    /// True with the annotation `"connect.type": "bytes"`.
+    pub is_connect_bytes: bool,
 }
 
 impl Node {
     /// Creates a subschema that is not analyzed yet.
     pub fn new(keywords: Vec<Keyword>) -> Node {
-        Node { keywords, kinds: Kinds::ALL, digest: 0 }
+        Node { keywords, kinds: Kinds::ALL, digest: 0, is_connect_bytes: false }
     }
 }
 

@@ -3,11 +3,13 @@ mod generated;
 mod generator;
 mod hostile;
 mod parsing;
+mod usual_changes;
 mod validation;
 
 use serde_json::Value;
 
 use super::JsonSchema;
+use crate::policy::Policy;
 
 const DRAFT_4: &str = "http://json-schema.org/draft-04/schema#";
 const DRAFT_2019: &str = "https://json-schema.org/draft/2019-09/schema";

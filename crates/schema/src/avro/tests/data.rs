@@ -124,6 +124,7 @@ fn text_is_the_bytes_of_a_logical_type_only_if_that_is_asked_for() {
     for (text, json, payload) in [
         (PRICE, "n/a", "00066e2f61"),
         (PRICE, "12", "00043132"),
+        (r#"{"type":"string","z":1,"y":1,"logicalType":"uuid"}"#, "12", "043132"),
         (&uuid, "not a valid UUID", "6e6f7420612076616c69642055554944"),
         (&duration, "three months", "7468726565206d6f6e746873"),
     ] {

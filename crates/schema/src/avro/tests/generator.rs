@@ -291,6 +291,7 @@ impl Generator {
             Kind::Long => write_long(bits >> self.below(64), out),
             Kind::Float => out.extend(if real.is_nan() { f32::NAN } else { real as f32 }.to_le_bytes()),
             Kind::Double => out.extend(real.to_le_bytes()),
+            Kind::String if wanted.is_uuid_text() => write_bytes(b"00112233-4455-6677-8899-aabbccDDEEFF", out),
             Kind::String => write_bytes(self.pick(&["", "X", "NaN", "1970-01-01", "\u{1f}\n\"\\é😀"]).as_bytes(), out),
             Kind::Bytes if wanted.logical == Some(Logical::BigDecimal) => {
                 let mut inner = Vec::new();

@@ -2,40 +2,53 @@
 
 use std::collections::BTreeSet;
 
+use super::overlap::Shape;
 use super::proof::{Case, Claim, Prover};
 use super::view::{Clause, Part};
 use crate::json::budget::Limit;
 use crate::json::model::{ANYTHING, Rule};
+use crate::policy::Policy;
 
 impl<'a> Prover<'a> {
     /// Checks the reader's `anyOf` or `oneOf`, for a writer's value of one kind.
     pub fn check_union(&mut self, case: &mut Case<'a>, union: Clause<'a>) -> Result<(), Limit> {
         let is_exclusive = *union.rule() == Rule::OneOf;
-        for branch in union.parts().filter(|_| !is_exclusive) {
-            if self.schemas.has_identical(&case.writer.parts, branch)? {
+        for branch in union.parts() {
+            if (!is_exclusive && self.schemas.has_identical(&case.writer.parts, branch)?)
+                || self.schemas.is_other_decimal_format(&case.writer, branch)?
+            {
                 return Ok(());
             }
         }
-        let candidates = self.candidates(case, union)?;
-        match *candidates.as_slice() {
-            // Without a choice, a fault inside the branch is reported where it is.
-            [only] => return self.demand(case, case.claim(&[], union.part(only))),
-            [first, second, ..] if is_exclusive => {
+        let siblings = self.siblings(case)?;
+        let mut candidates = self.candidates(case, union, &siblings)?;
+        // Without a choice, a fault inside the branch is reported where it is.
+        if let [only] = *candidates.as_slice() {
+            return self.demand(case, case.claim(&[], union.part(only)));
+        }
+        let branches: Vec<Part> = candidates.iter().map(|index| union.part(*index)).collect();
+        if let Some(position) = self.first_match(case, None, &mut branches.iter().copied())? {
+            let first = candidates.remove(position);
+            if is_exclusive
+                && self.policy == Policy::Strict
+                && let Some(second) = self.second_match(case, union, &candidates, &siblings)?
+            {
                 let reason = format!(
                     "a value of the writer may match both the branches {first} and {second} of the reader's `oneOf`, \
                      which refuses such a value. Use `anyOf` in the reader, or let the branches exclude each other: \
-                     by their types, by a required property with a `const`, or as closed objects with required \
-                     properties"
+                     by their types, by a property with a `const`, or by a required property of their own"
                 );
                 case.refuse("ONE_OF_BRANCHES_OVERLAP", reason);
-                return Ok(());
             }
-            _ => {}
+            return Ok(());
         }
-        for index in candidates {
-            if self.holds(case.claim(&[], union.part(index)))? {
-                return Ok(());
-            }
+        // The author has meant the branch that usual records match, so its faults say more.
+        let mut rest = branches.iter().copied();
+        if is_exclusive
+            && let Some(meant) = self.first_match(case, Some(Shape::Full), &mut rest)?
+            && self.first_match(case, Some(Shape::Full), &mut rest)?.is_none()
+        {
+            return self.demand(case, case.claim(&[], branches[meant]));
         }
         let (keyword, kinds) = (if is_exclusive { "oneOf" } else { "anyOf" }, case.writer.kinds);
         let reason = format!(
@@ -46,9 +59,8 @@ impl<'a> Prover<'a> {
         Ok(())
     }
 
-    /// Returns the indexes of the branches of `union` that the writer's value may match.
-    fn candidates(&mut self, case: &Case<'a>, union: Clause<'a>) -> Result<Vec<usize>, Limit> {
-        // A value that matches one branch of the writer's `oneOf` matches no other one.
+    /// Returns the other branches of each `oneOf` of the writer in which the value has a branch. It matches none.
+    fn siblings(&mut self, case: &Case<'a>) -> Result<BTreeSet<Part>, Limit> {
         let mut excluded = BTreeSet::new();
         for known in case.writer.with_rule(Rule::OneOf) {
             if let Some(chosen) = self.schemas.chosen_branch(&case.writer, known)? {
@@ -56,12 +68,26 @@ impl<'a> Prover<'a> {
                 excluded.extend(known.parts().enumerate().filter(|(index, _)| *index != chosen).map(|(_, part)| part));
             }
         }
+        Ok(excluded)
+    }
+
+    /// Returns the indexes of the branches of `union` that the writer's value may match.
+    fn candidates(
+        &mut self,
+        case: &Case<'a>,
+        union: Clause<'a>,
+        siblings: &BTreeSet<Part>,
+    ) -> Result<Vec<usize>, Limit> {
         self.schemas.budget.spend(union.keyword.schemas.len())?;
         let mut candidates = Vec::new();
         for (index, branch) in union.parts().enumerate() {
-            if self.schemas.node(branch).kinds.overlaps(case.writer.kinds)
-                && !self.schemas.has_identical(&excluded, branch)?
-                && !self.excludes(case, branch)?
+            if !self.schemas.node(branch).kinds.overlaps(case.writer.kinds) {
+                continue;
+            }
+            // The writer's own branch may differ from a sibling only in annotations, as `int32` and `int64` of Connect.
+            if self.policy == Policy::Lenient
+                || self.schemas.has_identical(&case.writer.parts, branch)?
+                || !(self.schemas.has_identical(siblings, branch)? || self.excludes(case, branch)?)
             {
                 candidates.push(index);
             }

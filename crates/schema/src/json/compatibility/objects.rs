@@ -10,13 +10,15 @@ use crate::json::model::{ANYTHING, NOTHING, Properties, Rule};
 use crate::json::path::{self, Step};
 use crate::json::pattern::Pattern;
 use crate::json_text::Value;
+use crate::policy::Policy;
 
 const ADDED_TO_OPEN: Blame = (
     "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
     "only the reader has a schema for this property. The writer's object is open (it lacks \"additionalProperties\": \
      false), so its records may already have the property, with a value that the reader refuses. Close the object in \
      the writer, so that properties can be added. If the writer is registered already, register one closed version \
-     with the compatibility level NONE; or let the reader allow any value for the property",
+     with the compatibility level NONE; or let the reader allow any value for the property; or set the \
+     compatibilityPolicy LENIENT",
 );
 const ADDED_TO_PARTIALLY_OPEN: Blame = (
     "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
@@ -68,7 +70,9 @@ impl<'a> Prover<'a> {
                     (true, false) if rule.index_of(name).is_none() => Some(REMOVED_FROM_PARTIALLY_OPEN),
                     (true, _) => None,
                 };
-                self.demand_at(case, Step::Property(name), (writer.parts.clone(), reader), blame)?;
+                if self.policy == Policy::Strict || !matches!(blame, Some(ADDED_TO_OPEN | REMOVED_FROM_CLOSED)) {
+                    self.demand_at(case, Step::Property(name), (writer.parts.clone(), reader), blame)?;
+                }
             }
         }
         (rule.names.len()..=rule.additional())
@@ -104,7 +108,9 @@ impl<'a> Prover<'a> {
         for choice in choices {
             let writer: Vec<Part> = certain.iter().copied().chain(choice).filter(|part| part.id != ANYTHING).collect();
             let blame = (writer.is_empty() || reader.id == NOTHING).then_some(OTHERS_NARROWED);
-            self.demand_at(case, Step::OtherProperties, (writer, reader), blame)?;
+            if self.policy == Policy::Strict || blame.is_none() {
+                self.demand_at(case, Step::OtherProperties, (writer, reader), blame)?;
+            }
         }
         Ok(())
     }

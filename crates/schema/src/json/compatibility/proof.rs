@@ -13,6 +13,7 @@ use crate::json::kinds::Kinds;
 use crate::json::model::{ANYTHING, Rule};
 use crate::json::path::{self, Step};
 use crate::limits::INCOMPATIBILITIES_MAX;
+use crate::policy::Policy;
 
 /// The largest number of trials within each other. Only trials need the stack.
 const TRIALS_MAX: usize = 48;
@@ -104,6 +105,8 @@ impl Case<'_> {
 pub struct Prover<'a> {
     /// The reader and the writer.
     pub schemas: Schemas<'a>,
+    /// The rules of the comparison.
+    pub policy: Policy,
     /// The claims that are proven or on their way to a proof.
     assumed: HashSet<Claim>,
     /// The claims that running trials have assumed, in their order. A trial that fails withdraws its own.
@@ -116,9 +119,9 @@ pub struct Prover<'a> {
 
 impl<'a> Prover<'a> {
     /// Creates the state for the comparison of `schemas`.
-    pub fn new(schemas: Schemas<'a>) -> Prover<'a> {
+    pub fn new(schemas: Schemas<'a>, policy: Policy) -> Prover<'a> {
         let (assumed, unproven) = (HashSet::new(), HashSet::new());
-        Prover { schemas, assumed, trail: Vec::new(), unproven, trials: 0, places: Vec::new() }
+        Prover { schemas, policy, assumed, trail: Vec::new(), unproven, trials: 0, places: Vec::new() }
     }
 
     /// Returns the reasons why the claim about the whole schemas has no proof.
@@ -213,7 +216,10 @@ impl<'a> Prover<'a> {
             self.trail.push(goal.claim.clone());
         }
         let writer = self.schemas.view(&goal.claim.writer, goal.claim.kinds)?;
-        if writer.kinds == Kinds::NONE || self.schemas.has_identical(&writer.parts, goal.claim.reader)? {
+        if writer.kinds == Kinds::NONE
+            || self.schemas.has_identical(&writer.parts, goal.claim.reader)?
+            || self.schemas.is_other_decimal_format(&writer, goal.claim.reader)?
+        {
             return Ok(Vec::new());
         }
         let mut case = Case { writer, goal, next: Vec::new(), faults: Vec::new() };
@@ -290,6 +296,7 @@ impl<'a> Prover<'a> {
             Rule::AnyOf | Rule::OneOf => self.check_union(case, clause),
             Rule::Not => self.check_not(case, clause.part(0)),
             Rule::Conditional => self.check_conditional(case, clause),
+            Rule::Foreign(keyword, value) => self.check_foreign(case, keyword, value),
             _ => self.check_assertion(case, clause),
         }
     }

@@ -59,10 +59,6 @@ impl<'a> Prover<'a> {
                 if *kind == Kinds::ARRAY { "unevaluatedItems" } else { "unevaluatedProperties" },
                 ": its meaning depends on which branches match, so nothing in the schema beside it may change either",
             ),
-            Rule::Foreign(keyword, _) => case.cannot_judge(
-                keyword,
-                ", because it counts there only in another draft than that of `$schema` (draft 7 if there is none)",
-            ),
             _ => {}
         }
         Ok(())

@@ -253,6 +253,20 @@ impl<'a> Schemas<'a> {
         Ok(union.parts().position(|branch| view.parts.contains(&branch)))
     }
 
+    /// Returns whether `writer` and `reader` are bytes of Kafka Connect, one as a string and one as a number. The
+    /// converter's `decimal.format` chooses between them, and the converter reads both.
+    pub fn is_other_decimal_format(&mut self, writer: &View<'_>, reader: Part) -> Result<bool, Limit> {
+        let reader = self.node(reader);
+        if !reader.is_connect_bytes || !writer.kinds.is_within(Kinds::STRING.or(Kinds::NUMBER)) {
+            return Ok(false);
+        }
+        self.budget.spend(writer.parts.len())?;
+        Ok(writer.parts.iter().map(|part| self.node(*part)).any(|node| {
+            let kinds = (node.kinds, reader.kinds);
+            node.is_connect_bytes && matches!(kinds, (Kinds::STRING, Kinds::NUMBER) | (Kinds::NUMBER, Kinds::STRING))
+        }))
+    }
+
     /// Returns the reason why `value` is invalid for `part`; `None` if the value is valid.
     pub fn failure(&mut self, part: Part, value: &Value<'_>) -> Result<Option<Failure<'a>>, Limit> {
         Validator::shallow(self.model(part), &mut self.budget).failure(part.id, value)

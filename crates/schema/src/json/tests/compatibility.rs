@@ -195,7 +195,7 @@ fn changes_that_would_make_old_records_invalid_are_refused_with_a_remedy() {
     with_default["required"] = json!(["a"]);
     for (writer, reader, record, remedy) in [
         (closed(json!({})), with_default, json!({}), "Remove the property from the reader's `required`"),
-        (needs("a"), json!({"oneOf": [needs("a"), needs("b")]}), json!({"a": 1, "b": 1}), "Use `anyOf`"),
+        (event("a", 1), json!({"oneOf": [event("a", 1), needs("a")]}), json!({"kind": "a", "a": 1}), "Use `anyOf`"),
         (json!({}), json!({"properties": {"a": {"type": "null"}}}), json!({"a": 1}), "Close the object"),
         (json!({"pattern": "a"}), json!({"pattern": "b"}), json!("a"), "can't be judged"),
     ] {

@@ -23,7 +23,10 @@ fn chain(length: usize, link: &str, last: &str) -> JsonSchema {
 }
 
 fn rules_within(steps: u64, reader: &JsonSchema, writer: &JsonSchema) -> Vec<&'static str> {
-    compatibility::check(&reader.model, &writer.model, Budget::new(steps)).iter().map(|fault| fault.rule).collect()
+    compatibility::check(&reader.model, &writer.model, Policy::Strict, Budget::new(steps))
+        .iter()
+        .map(|fault| fault.rule)
+        .collect()
 }
 
 #[test]
