@@ -7,6 +7,7 @@
 mod error;
 mod media_types;
 mod read_only;
+mod server_metadata;
 
 use client::RegistryResponse;
 use http::request::Parts;
@@ -30,7 +31,7 @@ const ASSOCIATIONS: &str = "associations";
 /// Returns whether `path` belongs to the registry's API.
 pub fn has_path(path: &str) -> bool {
     let root = root_of(path);
-    root == ASSOCIATIONS || ROOTS.contains(&root)
+    root == ASSOCIATIONS || ROOTS.contains(&root) || path.starts_with(server_metadata::PREFIX)
 }
 
 /// Returns the response to a program that checks at `/` whether a registry is there; `None` for any other request.
@@ -62,6 +63,9 @@ impl RegistryRequest {
                 Method::GET => Ok(Reply::bytes(200, PREFERRED_TYPE, "[]")),
                 _ => Err(Problem::not_found("This registry has no associations.")),
             };
+        }
+        if let Some(name) = self.uri.path().strip_prefix(server_metadata::PREFIX) {
+            return server_metadata::describe(call, &self.method, name).await;
         }
         if matches!(self.method, Method::POST | Method::PUT) {
             check_body_type(&call.media_type())?;

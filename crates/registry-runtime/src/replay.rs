@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use record::{
-    Batch, BatchError, DecompressionLimits, Offset, ProducerId, RecordError, TransactionMarker, TransactionResult,
+    Batch, BatchError, DecompressionLimits, Offset, ProducerId, RecordError, Timestamp, TransactionMarker,
+    TransactionResult,
 };
 use registry::Registry;
 use storage::{LogPosition, LogReader, ReadError, ReadOptions};
@@ -38,6 +39,7 @@ pub struct ReplayedLog {
 
 struct HeldRecord {
     offset: Offset,
+    timestamp: Timestamp,
     key: Vec<u8>,
     value: Option<Vec<u8>>,
 }
@@ -144,7 +146,7 @@ impl ReplayedLog {
             let Some(marker) = TransactionMarker::read(batch) else { return Ok(()) };
             let held = self.transactions.remove(&header.producer_id).unwrap_or_default();
             if marker.result == TransactionResult::Commit {
-                held.iter().for_each(|held| self.apply(held.offset, &held.key, held.value.as_deref()));
+                held.iter().for_each(|held| self.apply(held.offset, held.timestamp, &held.key, held.value.as_deref()));
             }
             return Ok(());
         }
@@ -154,17 +156,17 @@ impl ReplayedLog {
             let Some(key) = record.key.filter(|_| record.offset >= self.end) else { continue };
             if header.attributes.is_transactional() {
                 let value = record.value.map(<[u8]>::to_vec);
-                let held = HeldRecord { offset: record.offset, key: key.to_vec(), value };
+                let held = HeldRecord { offset: record.offset, timestamp: record.timestamp, key: key.to_vec(), value };
                 self.transactions.entry(header.producer_id).or_default().push(held);
             } else {
-                self.apply(record.offset, key, record.value);
+                self.apply(record.offset, record.timestamp, key, record.value);
             }
         }
         Ok(())
     }
 
-    fn apply(&mut self, offset: Offset, key: &[u8], value: Option<&[u8]>) {
-        let applied = catch_unwind(AssertUnwindSafe(|| self.registry.apply(Some(key), value)));
+    fn apply(&mut self, offset: Offset, timestamp: Timestamp, key: &[u8], value: Option<&[u8]>) {
+        let applied = catch_unwind(AssertUnwindSafe(|| self.registry.apply(Some(key), value, timestamp.0)));
         let reason = match applied {
             Ok(Err(error)) if value.is_some() => error.to_string(),
             Err(_) => "the registry panicked".to_owned(),

@@ -2,6 +2,8 @@
 
 use serde_json::Value;
 
+/// The property of the metadata with the number of the version. It gives a repeated schema an id of its own.
+pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
 const RULE_KINDS: [&str; 2] = ["TRANSFORM", "CONDITION"];
 const RULE_MODES: [&str; 6] = ["UPGRADE", "DOWNGRADE", "UPDOWN", "WRITE", "READ", "WRITEREAD"];
 
@@ -47,6 +49,20 @@ pub(crate) fn is_empty(value: &Value) -> bool {
 pub(crate) fn properties(metadata: Option<&str>) -> Value {
     let metadata = metadata.and_then(|json| serde_json::from_str::<Value>(json).ok());
     metadata.and_then(|mut metadata| metadata.get_mut("properties").map(Value::take)).unwrap_or_default()
+}
+
+/// Returns stored `metadata` with `number` as its [`VERSION_PROPERTY`], or without that property.
+pub(crate) fn with_version(metadata: Option<&str>, number: Option<i32>) -> Option<Box<str>> {
+    if number.is_none() && !metadata.is_some_and(|json| json.contains(VERSION_PROPERTY)) {
+        return metadata.map(Box::from);
+    }
+    // Metadata from another registry may be any JSON.
+    let object = |value: Value| if value.is_object() { value } else { Value::Null };
+    let mut value = object(metadata.and_then(|json| json.parse().ok()).unwrap_or_default());
+    value["properties"] = object(value["properties"].take());
+    value["properties"][VERSION_PROPERTY] = number.into();
+    tidy(&mut value);
+    stored_form(&value)
 }
 
 /// Returns whether the fields of a schema's `metadata` have the types that clients expect.

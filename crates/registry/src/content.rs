@@ -7,7 +7,7 @@ use schema::Format;
 use serde::{Deserialize, Serialize};
 
 use crate::guid::Guid;
-use crate::json::{Object, quote};
+use crate::json::{Object, integer};
 
 /// The parts of a schema that make up its identity.
 #[derive(Clone, PartialEq, Eq)]
@@ -27,6 +27,7 @@ pub(crate) struct Content {
 pub(crate) struct Reference {
     pub name: Box<str>,
     pub subject: Box<str>,
+    #[serde(deserialize_with = "integer")]
     pub version: i32,
 }
 
@@ -55,13 +56,11 @@ impl Content {
         digest
     }
 
-    /// Adds the fields of the content to a record or a response, with `text` as the schema.
+    /// Adds the fields of the content, except the format, to a record or a response, with `text` as the schema.
     pub(crate) fn write(&self, text: &str, object: Object) -> Object {
-        let schema_type = (self.format() != Some(Format::Avro)).then(|| quote(&self.schema_type));
         let references = (!self.references.is_empty())
             .then(|| serde_json::to_string(&self.references).expect("strings and numbers can be written as JSON"));
         object
-            .optional("schemaType", schema_type.as_deref())
             .optional("references", references.as_deref())
             .optional("metadata", self.metadata.as_deref())
             .optional("ruleSet", self.rule_set.as_deref())

@@ -28,6 +28,12 @@ impl<'a> Fields<'a> {
         value.map_err(|error| Error::custom(format_args!("`{name}`: {error}")))
     }
 
+    /// Removes the field `name` and returns its value as an [`integer`]; `None` if the field is absent or null.
+    pub(crate) fn take_integer(&mut self, name: &str) -> serde_json::Result<Option<i32>> {
+        let value = self.take_raw(name).map(|json| integer(&mut serde_json::Deserializer::from_str(json)));
+        value.transpose().map_err(|error| Error::custom(format_args!("`{name}`: {error}")))
+    }
+
     /// Removes the field `name` and returns its value, which must be there.
     pub(crate) fn require<T: Deserialize<'a>>(&mut self, name: &'static str) -> serde_json::Result<T> {
         self.take(name)?.ok_or_else(|| Error::missing_field(name))
@@ -104,6 +110,12 @@ impl Object {
         self.0.push_str(if self.0.is_empty() { "{}" } else { "}" });
         self.0
     }
+}
+
+/// Reads an integer that may be in quotes, as Confluent's registry does.
+pub(crate) fn integer<'a, D: Deserializer<'a>>(deserializer: D) -> Result<i32, D::Error> {
+    let digits = <&RawValue>::deserialize(deserializer)?.get().trim_matches('"');
+    digits.parse().map_err(|_| Error::custom("expected an integer of 32 bits"))
 }
 
 /// Returns `text` as a JSON string.

@@ -16,7 +16,7 @@
 //! | `rights` | the ACLs that a subject needs |
 //! | `state/` | subjects, versions and settings, with their indexes |
 //! | `records` | the keys and values in `_schemas` |
-//! | `content`, `annotations`, `guid` | all that makes up the identity of a schema |
+//! | `content`, `annotations`, `guid`, `confluent_guid` | all that makes up the identity of a schema |
 //! | `contexts` | the names of subjects in other contexts |
 //! | `json`, `limits` | JSON objects; the bounds on a request |
 

@@ -23,6 +23,8 @@ use crate::json::{Fields, Object, quote};
 /// spaces make it another key for the compaction, so that their records don't replace it.
 const HIGHEST_ID_KEY: &str = r#"{"keytype": "NOOP", "magic": 0}"#;
 const HIGHEST_ID_FIELD: &str = "highestSchemaId";
+/// The field with the GUID in Confluent's registry, in a record from whose other fields that GUID no longer follows.
+const ALIAS_FIELD: &str = "confluentGuid";
 
 /// A record for `_schemas`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +51,9 @@ impl Record {
     /// Returns the record of a version. `other_fields` are those that the registry stores without using them.
     pub(crate) fn version(key: &Key, id: i32, content: &Content, other_fields: &Object, is_deleted: bool) -> Record {
         let head = Object::default().text("subject", &key.subject).number("version", key.version).number("id", id);
-        let value = content.write(&content.text, head.append(other_fields));
+        let schema_type = (content.format() != Some(Format::Avro)).then(|| quote(&content.schema_type));
+        let head = head.append(other_fields).optional("schemaType", schema_type.as_deref());
+        let value = content.write(&content.text, head);
         key.with_value(value.raw("deleted", &is_deleted.to_string()).finish())
     }
 }
@@ -190,17 +194,26 @@ impl VersionValue {
             metadata: metadata.clone().and_then(annotation),
             rule_set: rule_set.clone().and_then(annotation),
         };
-        let is_annotated = metadata.is_some() || rule_set.is_some();
-        let alias = is_annotated.then(|| confluent_guid(&content, metadata.as_ref(), rule_set.as_ref()));
+        let stated_alias = fields.take::<String>(ALIAS_FIELD)?.as_deref().and_then(Guid::parse);
+        let alias = stated_alias.or_else(|| alias_of(&content, metadata.as_ref(), rule_set.as_ref()));
         let (id, is_deleted) = (fields.require("id")?, fields.take("deleted")?.unwrap_or(false));
         let guid = ["guid", "md5"].into_iter().find_map(|wanted| {
             let (_, json) = fields.rest().find(|(name, _)| *name == wanted)?;
             Guid::parse(&serde_json::from_str::<String>(json).ok()?)
         });
         let others = fields.rest().filter(|(name, _)| !matches!(*name, "subject" | "version"));
-        let other_fields = others.fold(Object::default(), |object, (name, json)| object.raw(name, json));
+        let mut other_fields = others.fold(Object::default(), |object, (name, json)| object.raw(name, json));
+        // A soft deletion writes the tidy annotations, which lack the empty parts that count for the alias.
+        let [metadata, rule_set] = [&content.metadata, &content.rule_set].map(|json| json.as_deref()?.parse().ok());
+        if let Some(alias) = alias.filter(|_| alias != alias_of(&content, metadata.as_ref(), rule_set.as_ref())) {
+            other_fields = other_fields.text(ALIAS_FIELD, &alias.to_string());
+        }
         Ok(VersionValue { id, content, is_deleted, guid, alias, other_fields })
     }
+}
+
+fn alias_of(content: &Content, metadata: Option<&Value>, rule_set: Option<&Value>) -> Option<Guid> {
+    metadata.or(rule_set).map(|_| confluent_guid(content, metadata, rule_set))
 }
 
 fn annotation(mut value: Value) -> Option<Box<str>> {

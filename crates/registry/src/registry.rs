@@ -15,12 +15,18 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// Applies the next record of `_schemas`. Records without a known `keytype` are ignored.
+    /// Applies the next record of `_schemas`. Records without a known `keytype` are ignored. `timestamp_ms` is
+    /// the timestamp of the record, which clients get as the `ts` of a version.
     ///
     /// # Errors
     /// The record has a known type, but not its fields. The registry stays usable, and lacks the record.
-    pub fn apply(&mut self, key: Option<&[u8]>, value: Option<&[u8]>) -> Result<(), UnreadableRecord> {
-        key.map_or(Ok(()), |key| self.state.apply(key, value))
+    pub fn apply(
+        &mut self,
+        key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        timestamp_ms: i64,
+    ) -> Result<(), UnreadableRecord> {
+        key.map_or(Ok(()), |key| self.state.apply(key, value, timestamp_ms))
     }
 
     /// Decides on `request`. The records of all earlier decisions must have been applied before a write is decided.

@@ -68,7 +68,9 @@ impl Request {
     pub fn kind(&self) -> RequestKind {
         match self.route {
             Route::Root | Route::Types | Route::Config(Verb::Get) | Route::Mode(Verb::Get) => RequestKind::Lookup,
-            Route::ById(..) | Route::ByGuid(_) | Route::Version(..) if !self.query.wants_descriptor() => {
+            Route::ById(..) | Route::ByGuid(_) | Route::Version(..)
+                if !self.query.wants_descriptor() && !self.query.wants_resolved() =>
+            {
                 RequestKind::Lookup
             }
             Route::Register | Route::DeleteSubject | Route::DeleteVersion(_) | Route::Config(_) | Route::Mode(_) => {

@@ -35,7 +35,12 @@ impl State {
         serde_json::from_slice(self.settings.get(&Key::new(key_type, subject))?).ok()
     }
 
-    pub(crate) fn apply(&mut self, key_bytes: &[u8], value: Option<&[u8]>) -> Result<(), UnreadableRecord> {
+    pub(crate) fn apply(
+        &mut self,
+        key_bytes: &[u8],
+        value: Option<&[u8]>,
+        timestamp_ms: i64,
+    ) -> Result<(), UnreadableRecord> {
         let Some(key) = Key::parse(key_bytes).map_err(UnreadableRecord::Key)? else { return Ok(()) };
         let is_in_state = match key.key_type {
             KeyType::Schema => Some(self.subjects.version(&key.subject, key.version).is_some()),
@@ -48,7 +53,7 @@ impl State {
             self.spellings.note(&key, key_bytes, value, is_in_state);
         }
         match value {
-            Some(value) => return self.put(key, value).map_err(UnreadableRecord::Value),
+            Some(value) => return self.put(key, value, timestamp_ms).map_err(UnreadableRecord::Value),
             None if key.key_type == KeyType::Schema => self.subjects.remove(&key.subject, key.version),
             // A tool that copies the topic may have changed the spelling by which the highest id escapes tombstones.
             None if key.key_type == KeyType::Noop => self.stored_highest_id = 0,
@@ -57,10 +62,10 @@ impl State {
         Ok(())
     }
 
-    fn put(&mut self, key: Key, value: &[u8]) -> serde_json::Result<()> {
+    fn put(&mut self, key: Key, value: &[u8], timestamp_ms: i64) -> serde_json::Result<()> {
         match key.key_type {
             KeyType::Schema => match VersionValue::parse(value) {
-                Ok(parsed) => self.subjects.insert(&key.subject, key.version, parsed),
+                Ok(parsed) => self.subjects.insert(&key.subject, key.version, parsed, timestamp_ms),
                 Err(error) => {
                     // Records of applications may carry the id, although the schema is lost.
                     self.subjects.reserve_id(context_of(&key.subject), number_in(value, "id")?);

@@ -2,6 +2,7 @@
 
 mod api;
 mod compaction;
+mod java_client;
 mod rights;
 mod takeover;
 
@@ -11,6 +12,9 @@ use access::Operation;
 use serde_json::{Value, json};
 
 use crate::{Context, Record, Registry, Request, RequestKind, Resource, Response, Rights};
+
+/// The timestamp of each record.
+const TIMESTAMP_MS: i64 = 1_700_000_000_000;
 
 /// The rights of a user: all, or operations on topics. The topic "" stands for the cluster.
 #[derive(Default)]
@@ -41,7 +45,7 @@ struct Fixture {
 
 impl Fixture {
     fn append(&mut self, record: Record) {
-        self.registry.apply(Some(&record.key), record.value.as_deref()).unwrap();
+        self.registry.apply(Some(&record.key), record.value.as_deref(), TIMESTAMP_MS).unwrap();
         self.log.push(record);
     }
 

@@ -55,6 +55,18 @@ fn schemas_are_registered_found_checked_and_deleted() {
 }
 
 #[test]
+fn the_registry_names_its_cluster_its_release_and_the_time_of_a_version() {
+    let site = Site::single();
+    let http = &site.http();
+    let cluster = &http.get("/v3/clusters").ok()["data"][0]["cluster_id"];
+    assert_eq!(http.get("/v1/metadata/id").ok()["scope"]["clusters"]["kafka-cluster"], *cluster);
+    assert_eq!(http.get("/v1/metadata/version").ok()["version"], env!("CARGO_PKG_VERSION"));
+    assert_eq!(codes(http, "GET", "/v1/metadata/other", Value::Null), (404, 404));
+    register(http, "s", "AVRO", FIRST);
+    assert!(http.get("/subjects/s/versions/1").ok()["ts"].as_i64() > Some(1_700_000_000_000));
+}
+
+#[test]
 fn a_schema_larger_than_a_usual_record_is_stored() {
     let site = Site::single();
     let http = &site.http();

@@ -34,7 +34,7 @@ pub(super) fn check(call: &Call<'_>, selector: Option<Selector>) -> Result<Respo
             };
             proposal.require_sound_references(call)?;
             let parsed = proposal.parse(call)?;
-            require_valid_as_new(call, &parsed)?;
+            require_valid_as_new(call, &config, &proposal, &parsed)?;
             conflicts_with(call, &config, &parsed, &mut version.into_iter())?
         }
         None => match search(call, &proposal, Among::Live)? {
@@ -42,7 +42,7 @@ pub(super) fn check(call: &Call<'_>, selector: Option<Selector>) -> Result<Respo
             Outcome::Missing(mut parsed) => {
                 proposal.require_sound_references(call)?;
                 proposal.inherit(call, &mut parsed.content);
-                require_valid_as_new(call, &parsed)?;
+                require_valid_as_new(call, &config, &proposal, &parsed)?;
                 conflicts(call, &config, &parsed)?
             }
         },
@@ -85,7 +85,7 @@ fn conflicts_with(
         work += new.size;
         let number = entry.version.number;
         let messages = match parsing::parse(call.subjects, entry.subject, entry.content(), &mut work) {
-            Ok(old) => compare(level, &new.schema, &old, number),
+            Ok(old) => compare(config, &new.schema, &old, number),
             Err(error) => vec![format!(
                 "{level}: version {number} can't be compared, because it is not valid: {error}. Delete that version, \
                  or set the level NONE."
@@ -98,10 +98,10 @@ fn conflicts_with(
     Ok(Vec::new())
 }
 
-fn compare(level: &str, new: &Schema, old: &Schema, number: i32) -> Vec<String> {
-    let mut messages = Vec::new();
+fn compare(config: &Config, new: &Schema, old: &Schema, number: i32) -> Vec<String> {
+    let (level, mut messages) = (config.level(), Vec::new());
     let mut add = |reader: &Schema, writer: &Schema, direction: String| {
-        let found = reader.incompatibilities_with(writer);
+        let found = reader.incompatibilities_under(config.policy(), writer);
         messages.extend(found.iter().map(|incompatibility| format!("{level}: {direction}: {incompatibility}")));
     };
     if !level.starts_with("FORWARD") {

@@ -23,11 +23,11 @@ pub(super) fn import(call: &Call<'_>, proposal: &Proposal, id: i32) -> Result<De
     {
         return Err(Code::NotPermitted.because(&format!("The id {id} belongs to another schema.")));
     }
-    let present = match proposal.version {
+    let present = match proposal.number() {
         Some(number) => call.subjects.version(call.subject, number),
         None => call.subjects.uses_in(call.subject, id).filter(|entry| entry.is_live()).last(),
     };
-    let number = match (present, proposal.version) {
+    let number = match (present, proposal.number()) {
         (Some(entry), _) if entry.id() != id => {
             return Err(Code::NotPermitted.because(&format!(
                 "Version {} of subject '{}' has the id {}. Delete the version permanently to replace it.",
@@ -36,15 +36,15 @@ pub(super) fn import(call: &Call<'_>, proposal: &Proposal, id: i32) -> Result<De
                 entry.id()
             )));
         }
-        (Some(entry), _) if entry.is_live() => return Ok(existing(entry)),
+        (Some(entry), _) if entry.is_live() => return existing(call, proposal, entry),
         (_, Some(number)) => number,
         (_, None) => next_number(call)?,
     };
     if let Some(holder) = present.or(holder) {
-        return Ok(add(call, number, id, holder.version.schema.guid, holder.content()));
+        return add(call, proposal, number, (id, holder.version.schema.guid), holder.content());
     }
     // Records name the schema by the GUID from the other registry, which is the digest of the text in its layout.
     let guid = proposal.guid.unwrap_or_else(|| proposal.content.digest());
-    let added = add(call, number, id, free_guid(call, guid, id, &parsed.content), &parsed.content);
+    let added = add(call, proposal, number, (id, free_guid(call, guid, id, &parsed.content)), &parsed.content)?;
     Ok(Decision { new_id: Some(NewId::Imported(id)), ..added })
 }

@@ -11,9 +11,11 @@ use super::policy::Config;
 use super::proposal::{Proposal, invalid};
 use super::search::{Among, Outcome, search};
 use crate::annotations::properties;
-use crate::contexts::{context_of, qualify};
+use crate::content::Content;
+use crate::contexts::{context_of, qualify, split_context};
 use crate::guid::Guid;
 use crate::json::Object;
+use crate::limits::RESPONSE_BYTES_MAX;
 use crate::request::{Selector, Shape};
 use crate::response::{Code, Response, schema_not_found};
 use crate::rights::Resource;
@@ -21,17 +23,24 @@ use crate::state::Entry;
 
 pub(super) fn by_id(call: &Call<'_>, id: i32, shape: Shape) -> Result<Response, Response> {
     let entry = visible_with_id(call, id)?;
-    let text = text_of(call, entry)?;
+    let text = text_of(call, entry.subject, entry.content())?;
+    let object = match shape {
+        Shape::BareText => return Ok(Response::ok(text)),
+        Shape::Object if split_context(entry.subject).1 == split_context(&call.query.subject).1 => {
+            let uses = call.subjects.uses_in(entry.subject, id);
+            let live = uses.filter(|other| other.is_live() && other.content() == entry.content());
+            let shown = live.last().filter(|_| call.may_describe(entry.subject));
+            version_object(shown.unwrap_or(entry), &text)
+        }
+        Shape::Object => with_schema(Object::default(), entry, &text),
+    };
     let max_id = call.query.fetch_max_id.then(|| call.subjects.highest_id().to_string());
-    Ok(Response::ok(match shape {
-        Shape::Object => with_schema(Object::default(), entry, &text).optional("maxId", max_id.as_deref()).finish(),
-        Shape::BareText => text.into_owned(),
-    }))
+    Ok(Response::ok(object.optional("maxId", max_id.as_deref()).finish()))
 }
 
 pub(super) fn by_guid(call: &Call<'_>, guid: Guid) -> Result<Response, Response> {
     let entry = first_visible(call, &mut with_guid(call, guid), &guid.to_string())?;
-    Ok(Response::ok(with_schema(Object::default(), entry, &text_of(call, entry)?).finish()))
+    Ok(Response::ok(with_schema(Object::default(), entry, &text_of(call, entry.subject, entry.content())?).finish()))
 }
 
 pub(super) fn by_version(call: &Call<'_>, selector: Selector, shape: Shape) -> Result<Response, Response> {
@@ -39,7 +48,7 @@ pub(super) fn by_version(call: &Call<'_>, selector: Selector, shape: Shape) -> R
     let entry = call.version(selector)?;
     match shape {
         Shape::Object => version_response(call, entry),
-        Shape::BareText => text_of(call, entry).map(Response::ok),
+        Shape::BareText => text_of(call, entry.subject, entry.content()).map(Response::ok),
     }
 }
 
@@ -136,12 +145,17 @@ pub(super) fn first_visible<'a>(
 }
 
 fn version_response(call: &Call<'_>, entry: Entry<'_>) -> Result<Response, Response> {
-    Ok(Response::ok(version_json(entry, &text_of(call, entry)?)))
+    Ok(Response::ok(version_json(entry, &text_of(call, entry.subject, entry.content())?)))
 }
 
 /// Returns the JSON of a version, with `text` as its schema.
 pub(super) fn version_json(entry: Entry<'_>, text: &str) -> String {
-    with_schema(version_name(entry), entry, text).optional("deleted", (!entry.is_live()).then_some("true")).finish()
+    version_object(entry, text).finish()
+}
+
+fn version_object(entry: Entry<'_>, text: &str) -> Object {
+    let object = with_schema(version_name(entry), entry, text);
+    object.raw("ts", &entry.version.timestamp_ms.to_string()).raw("deleted", &entry.version.is_deleted.to_string())
 }
 
 pub(super) fn version_name(entry: Entry<'_>) -> Object {
@@ -149,19 +163,21 @@ pub(super) fn version_name(entry: Entry<'_>) -> Object {
 }
 
 fn with_schema(object: Object, entry: Entry<'_>, text: &str) -> Object {
-    entry.content().write(text, object.number("id", entry.id()).text("guid", &entry.version.schema.guid.to_string()))
+    let object = object.number("id", entry.id()).text("guid", &entry.version.schema.guid.to_string());
+    entry.content().write(text, object.text("schemaType", &entry.content().schema_type))
 }
 
 /// Returns the text of a schema in the form that the parameter `format` asks for.
-fn text_of<'a>(call: &Call<'_>, entry: Entry<'a>) -> Result<Cow<'a, str>, Response> {
-    let content = entry.content();
+pub(super) fn text_of<'a>(call: &Call<'_>, subject: &str, content: &'a Content) -> Result<Cow<'a, str>, Response> {
+    let parse = || parsing::parse(call.subjects, subject, content, &mut 0).map_err(invalid);
     match content.format() {
         Some(Format::Protobuf) if call.query.wants_descriptor() => {
-            let schema = parsing::parse(call.subjects, entry.subject, content, &mut 0).map_err(invalid)?;
-            Ok(schema.serialized().map_or(Cow::Borrowed(&content.text), Cow::Owned))
+            Ok(parse()?.serialized().map_or(Cow::Borrowed(&content.text), Cow::Owned))
         }
-        Some(Format::Avro) if call.query.format == "resolved" && !content.references.is_empty() => {
-            Err(Code::NotPermitted.because("Ottla's schema registry does not implement `format=resolved`."))
+        Some(Format::Avro) if call.query.wants_resolved() && !content.references.is_empty() => {
+            let text = parse()?.resolved().filter(|text| text.len() <= RESPONSE_BYTES_MAX / 2);
+            let message = "With its references written out, the schema is too large or nested too deeply.";
+            text.map(Cow::Owned).ok_or_else(|| Code::SchemaTooLarge.because(message))
         }
         _ => Ok(Cow::Borrowed(&content.text)),
     }

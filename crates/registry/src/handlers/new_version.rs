@@ -2,7 +2,10 @@
 //! a new version.
 
 use super::call::{Call, Decision};
-use super::proposal::{Parsed, invalid};
+use super::lookups::text_of;
+use super::policy::Config;
+use super::proposal::{Parsed, Proposal, invalid};
+use super::search::Comparison;
 use crate::content::Content;
 use crate::contexts::DEFAULT_CONTEXT;
 use crate::guid::Guid;
@@ -18,8 +21,24 @@ pub(super) fn next_number(call: &Call<'_>) -> Result<i32, Response> {
 }
 
 /// Refuses a schema that only earlier releases and older registries have taken, unless some subject has it already.
-pub(super) fn require_valid_as_new(call: &Call<'_>, new: &Parsed) -> Result<(), Response> {
-    new.schema.check_as_new().or_else(|error| with_content(call, &new.content).map(drop).ok_or_else(|| invalid(error)))
+pub(super) fn require_valid_as_new(
+    call: &Call<'_>,
+    config: &Config,
+    proposal: &Proposal,
+    new: &Parsed,
+) -> Result<(), Response> {
+    let Err(error) = new.schema.check_as_new() else { return Ok(()) };
+    let is_stored = |content| with_content(call, content).is_some();
+    if !config.validates_new_schemas() || is_stored(&new.content) || is_stored(&proposal.content) {
+        return Ok(());
+    }
+    let mut comparison = Comparison::new(call, proposal, new);
+    for entry in call.subjects.versions(call.subject).rev() {
+        if comparison.has_same_schema(entry)? {
+            return Ok(());
+        }
+    }
+    Err(invalid(error))
 }
 
 /// Returns the schema with `content` in any subject of the default context, also a soft-deleted one.
@@ -46,7 +65,13 @@ pub(super) fn free_guid(call: &Call<'_>, wanted: Guid, id: i32, content: &Conten
 }
 
 /// Returns the decision that adds the version `number` to the subject.
-pub(super) fn add(call: &Call<'_>, number: i32, id: i32, guid: Guid, content: &Content) -> Decision {
+pub(super) fn add(
+    call: &Call<'_>,
+    proposal: &Proposal,
+    number: i32,
+    (id, guid): (i32, Guid),
+    content: &Content,
+) -> Result<Decision, Response> {
     let other_fields = match call.subjects.version(call.subject, number) {
         // An import brings a soft-deleted version back.
         Some(deleted) => deleted.version.other_fields.clone(),
@@ -54,14 +79,31 @@ pub(super) fn add(call: &Call<'_>, number: i32, id: i32, guid: Guid, content: &C
         None => Object::default(),
     };
     let record = Record::version(&Key::of_version(call.subject, number), id, content, &other_fields, false);
-    Decision { records: vec![record], response: response(id, number, guid), new_id: None }
+    Ok(Decision {
+        records: vec![record],
+        response: response(call, proposal, number, (id, guid), content)?,
+        new_id: None,
+    })
 }
 
 /// Returns the decision for a schema that the subject has already.
-pub(super) fn existing(entry: Entry<'_>) -> Decision {
-    response(entry.id(), entry.version.number, entry.version.schema.guid).into()
+pub(super) fn existing(call: &Call<'_>, proposal: &Proposal, entry: Entry<'_>) -> Result<Decision, Response> {
+    let names = (entry.id(), entry.version.schema.guid);
+    response(call, proposal, entry.version.number, names, entry.content()).map(Decision::from)
 }
 
-fn response(id: i32, number: i32, guid: Guid) -> Response {
-    Response::ok(Object::default().number("id", id).number("version", number).text("guid", &guid.to_string()).finish())
+fn response(
+    call: &Call<'_>,
+    proposal: &Proposal,
+    number: i32,
+    (id, guid): (i32, Guid),
+    content: &Content,
+) -> Result<Response, Response> {
+    let mut object = Object::default().number("id", id).number("version", number).text("guid", &guid.to_string());
+    // Java's serializers continue with the schema of the response. Without it they would skip inherited rules, such as
+    // one that encrypts a field.
+    if (&content.metadata, &content.rule_set) != (&proposal.content.metadata, &proposal.content.rule_set) {
+        object = content.write(&text_of(call, call.subject, content)?, object.text("schemaType", &content.schema_type));
+    }
+    Ok(Response::ok(object.finish()))
 }

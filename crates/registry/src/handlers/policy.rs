@@ -1,5 +1,6 @@
 //! The config and the mode that are in force for a subject.
 
+use schema::Policy;
 use serde_json::Value;
 
 use super::call::Call;
@@ -13,11 +14,16 @@ use crate::state::Setting;
 pub(super) const LEVEL_FIELD: &str = "compatibilityLevel";
 pub(super) const GROUP_FIELD: &str = "compatibilityGroup";
 pub(super) const NORMALIZE_FIELD: &str = "normalize";
+pub(super) const POLICY_FIELD: &str = "compatibilityPolicy";
+pub(super) const VALIDATE_FIELD: &str = "validateNewSchemas";
 pub(super) const MODE_FIELD: &str = "mode";
 
 pub(super) const LEVELS: [&str; 7] =
     ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
 const DEFAULT_LEVEL: &str = LEVELS[0];
+
+const LENIENT: &str = "LENIENT";
+pub(super) const POLICIES: [&str; 2] = ["STRICT", LENIENT];
 
 pub(super) const READWRITE: &str = "READWRITE";
 pub(super) const READONLY: &str = "READONLY";
@@ -47,6 +53,14 @@ impl Config {
     /// Returns the name of the property in which versions must agree to be compared.
     pub(super) fn group(&self) -> Option<&str> {
         self.text(GROUP_FIELD).filter(|name| !name.is_empty())
+    }
+
+    pub(super) fn policy(&self) -> Policy {
+        if self.text(POLICY_FIELD) == Some(LENIENT) { Policy::Lenient } else { Policy::Strict }
+    }
+
+    pub(super) fn validates_new_schemas(&self) -> bool {
+        self.0.get(VALIDATE_FIELD) != Some(&Value::Bool(false))
     }
 
     pub(super) fn normalizes(&self) -> bool {
@@ -143,6 +157,8 @@ pub(super) fn require_valid_name(call: &Call<'_>) -> Result<(), Response> {
         subject if call.subjects.exists(subject) => return Ok(()),
         subject if subject.len() > SUBJECT_BYTES_MAX => format!("has more than {SUBJECT_BYTES_MAX} bytes"),
         subject if subject.starts_with(ANY_CONTEXT) || subject == ":." => "is a pattern for contexts".to_owned(),
+        subject if subject.contains(char::is_control) => "has a control character, such as a line feed".to_owned(),
+        "__GLOBAL" | "__EMPTY" => "is reserved".to_owned(),
         _ => return Ok(()),
     };
     Err(Code::InvalidSubject.because(&format!("The name of the subject {fault}.")))

@@ -30,7 +30,8 @@ pub(super) struct Proposal {
     pub omits_rule_set: bool,
     pub normalizes: bool,
     pub id: Option<i32>,
-    pub version: Option<i32>,
+    /// The version that the schema must be after a registration, even if an earlier one has the schema.
+    pub version: Option<Selector>,
     pub guid: Option<Guid>,
 }
 
@@ -45,6 +46,11 @@ pub(super) struct Parsed {
 
 impl Proposal {
     pub(super) fn read(call: &Call<'_>, config: &Config) -> Result<Proposal, Response> {
+        Proposal::read_with(call, config, None)
+    }
+
+    /// Reads a request that may have only `metadata`, `ruleSet` or `version`, and then stands for the text of `latest`.
+    pub(super) fn read_with(call: &Call<'_>, config: &Config, latest: Option<&Content>) -> Result<Proposal, Response> {
         let mut fields = Fields::parse(call.body).map_err(unreadable_body)?;
         if let Some(name) = EDITING_FIELDS.iter().find(|name| fields.take_raw(name).is_some_and(|json| json != "[]")) {
             return Err(Code::NotPermitted.because(&format!("Ottla's schema registry does not implement `{name}`.")));
@@ -52,9 +58,20 @@ impl Proposal {
         let (metadata, rule_set) = (fields.take_raw("metadata"), fields.take_raw("ruleSet"));
         let normalizes = call.query.normalize || config.normalizes();
         let references = fields.take("references").map_err(|error| invalid(InvalidSchema::new(error.to_string())))?;
+        // Clients write -1 for no id, and 0 for no version.
+        let version = match fields.take_integer("version").map_err(unreadable_body)? {
+            Some(-1) => Some(Selector::Latest),
+            number => number.filter(|number| *number > 0).map(Selector::Number),
+        };
+        let sent: Box<str> = fields.take("schema").map_err(unreadable_body)?.unwrap_or_default();
+        let base = latest.filter(|_| sent.trim().is_empty() && (metadata.or(rule_set).is_some() || version.is_some()));
+        let (schema_type, sent, references) = match base {
+            Some(base) => (Some(base.schema_type.to_string()), base.text.clone(), Some(base.references.to_vec())),
+            None => (fields.take("schemaType").map_err(unreadable_body)?, sent, references),
+        };
         let content = Content {
-            schema_type: format(fields.take("schemaType").map_err(unreadable_body)?)?.name().into(),
-            text: text(fields.take("schema").map_err(unreadable_body)?.unwrap_or_default())?,
+            schema_type: format(schema_type)?.name().into(),
+            text: text(sent)?,
             references: visible_references(call, references.unwrap_or_default(), normalizes)?,
             metadata: annotation(metadata, "metadata", is_metadata, Code::InvalidSchema)?,
             rule_set: annotation(rule_set, "ruleSet", is_rule_set, Code::InvalidRuleSet)?,
@@ -64,9 +81,8 @@ impl Proposal {
             omits_metadata: metadata.is_none(),
             omits_rule_set: rule_set.is_none(),
             normalizes,
-            // Clients write -1 for no id, and 0 or -1 for no version.
-            id: fields.take("id").map_err(unreadable_body)?.filter(|id| *id >= 0),
-            version: fields.take("version").map_err(unreadable_body)?.filter(|version| *version > 0),
+            id: fields.take_integer("id").map_err(unreadable_body)?.filter(|id| *id >= 0),
+            version: version.or(base.map(|_| Selector::Latest)),
             guid: fields.take::<String>("guid").map_err(unreadable_body)?.as_deref().and_then(Guid::parse),
         })
     }
@@ -79,8 +95,13 @@ impl Proposal {
         Ok(Parsed { schema, content, size })
     }
 
+    /// Returns the number of the version, if the request has one.
+    pub(super) fn number(&self) -> Option<i32> {
+        if let Some(Selector::Number(number)) = self.version { Some(number) } else { None }
+    }
+
     /// Returns the text that this request would store for `schema`.
-    pub(super) fn stored_text(&self, schema: &Schema) -> String {
+    fn stored_text(&self, schema: &Schema) -> String {
         if self.normalizes { schema.normalized() } else { schema.canonical() }
     }
 

@@ -9,16 +9,18 @@ use super::new_version::{add, existing, free_guid, next_number, require_valid_as
 use super::parsing;
 use super::policy::{self, Config, IMPORT};
 use super::proposal::{Parsed, Proposal};
-use super::search::{Among, Comparison, Outcome, search};
+use super::search::{Among, Comparison, Outcome, has_proposal, search};
+use crate::annotations::{VERSION_PROPERTY, properties, with_version};
 use crate::content::Content;
 use crate::contexts::DEFAULT_CONTEXT;
+use crate::request::Selector;
 use crate::response::{Code, Response};
-use crate::state::StoredSchema;
+use crate::state::{Entry, StoredSchema};
 
 pub(super) fn register(call: &Call<'_>) -> Result<Decision, Response> {
     call.demand(Operation::Write, call.subject)?;
     let config = Config::of(call);
-    let proposal = Proposal::read(call, &config)?;
+    let proposal = Proposal::read_with(call, &config, call.subjects.latest(call.subject).map(Entry::content))?;
     let is_importing = policy::mode_of(call) == IMPORT;
     if is_importing && let Some(id) = proposal.id {
         return import(call, &proposal, id);
@@ -26,31 +28,65 @@ pub(super) fn register(call: &Call<'_>) -> Result<Decision, Response> {
     // Outside an import, 0 is the id of a client that has no way to leave the field out.
     let wanted_id = proposal.id.filter(|id| *id > 0);
     // Serializers register at each start, so a schema that exists gets its id in any mode.
-    let missing = match search(call, &proposal, Among::Live)? {
-        Outcome::Found(entry) if wanted_id.is_none_or(|id| id == entry.id()) => return Ok(existing(entry)),
-        Outcome::Found(_) => None,
-        Outcome::Missing(parsed) => Some(parsed),
-    };
+    let outcome = search(call, &proposal, Among::Live)?;
+    if let Outcome::Found(found) = outcome {
+        let answer = match wanted_id {
+            Some(id) => (id == found.id()).then_some(found),
+            None => wanted_version(call, &proposal, found)?,
+        };
+        if let Some(entry) = answer {
+            return existing(call, &proposal, entry);
+        }
+    }
     policy::require_writable(call)?;
-    let fault = match missing {
+    let fault = match wanted_id {
         _ if is_importing => "is in the mode IMPORT, in which a new schema needs an `id`",
-        Some(parsed) if wanted_id.is_none() => return add_version(call, &config, &proposal, parsed),
+        None => return add_version(call, &config, &proposal, outcome),
         _ => "is not in the mode IMPORT, so a request can't choose the `id`",
     };
     Err(Code::NotPermitted.because(&format!("Subject '{}' {fault}.", call.subject)))
 }
 
-fn add_version(call: &Call<'_>, config: &Config, proposal: &Proposal, mut new: Parsed) -> Result<Decision, Response> {
+/// Returns the version that answers a request whose schema `found` has; `None` if the request asks for a new version
+/// with that schema.
+fn wanted_version<'a>(call: &Call<'a>, proposal: &Proposal, found: Entry<'a>) -> Result<Option<Entry<'a>>, Response> {
+    let (named, otherwise) = match proposal.version {
+        None => return Ok(Some(found)),
+        Some(Selector::Latest) => (call.subjects.latest(call.subject), None),
+        Some(Selector::Number(number)) if next_number(call) == Ok(number) => return Ok(None),
+        // A request that is repeated after a failover finds the version that it has added.
+        Some(Selector::Number(number)) => (call.subjects.version(call.subject, number), Some(found)),
+    };
+    match named.filter(|entry| entry.is_live()) {
+        Some(entry) if entry.id() == found.id() || has_proposal(call, proposal, entry)? => Ok(Some(entry)),
+        _ => Ok(otherwise),
+    }
+}
+
+fn add_version(
+    call: &Call<'_>,
+    config: &Config,
+    proposal: &Proposal,
+    outcome: Outcome<'_>,
+) -> Result<Decision, Response> {
     policy::require_valid_name(call)?;
     config.require_supported()?;
     proposal.require_sound_references(call)?;
     let number = next_number(call)?;
-    if let Some(wanted) = proposal.version.filter(|wanted| *wanted != number) {
+    if let Some(wanted) = proposal.number().filter(|wanted| *wanted != number) {
         let message = format!("The request asks for version {wanted}, but the next version is {number}.");
         return Err(Code::InvalidSchema.because(&message));
     }
+    let (mut new, is_repeated) = match outcome {
+        Outcome::Found(_) => (proposal.parse(call)?, true),
+        Outcome::Missing(parsed) => (parsed, false),
+    };
     proposal.inherit(call, &mut new.content);
-    require_valid_as_new(call, &new)?;
+    require_valid_as_new(call, config, proposal, &new)?;
+    let metadata = new.content.metadata.as_deref();
+    if is_repeated || (proposal.omits_metadata && !properties(metadata)[VERSION_PROPERTY].is_null()) {
+        new.content.metadata = with_version(metadata, Some(number));
+    }
     let messages = conflicts(call, config, &new)?;
     if !messages.is_empty() {
         return Err(Code::Incompatible.because(&format!(
@@ -67,11 +103,11 @@ fn add_version(call: &Call<'_>, config: &Config, proposal: &Proposal, mut new: P
         None => soft_deleted(call, proposal, &new)?,
     };
     if let Some(known) = known {
-        return Ok(add(call, number, known.id, known.guid, &known.content));
+        return add(call, proposal, number, (known.id, known.guid), &known.content);
     }
     let (next, digest) = (call.subjects.highest_id().checked_add(1), new.content.digest());
     let id = next.unwrap_or_else(|| id_by_digest(call, &new.content));
-    let added = add(call, number, id, free_guid(call, digest, id, &new.content), &new.content);
+    let added = add(call, proposal, number, (id, free_guid(call, digest, id, &new.content)), &new.content)?;
     Ok(Decision { new_id: next.map(NewId::Next), ..added })
 }
 

@@ -3,14 +3,21 @@
 //! An index finds a schema by its text. Another registry, or another release, may have stored the same schema in
 //! another layout. So after a miss the search parses the versions of the subject, each once in the life of the state,
 //! and keeps a hash of the text that this release would store.
+//!
+//! Java's Avro classes know nothing of references, and send a schema with all its types written out. So a last pass
+//! compares Avro schemas in that form.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hasher};
 use std::sync::atomic::Ordering;
 
+use schema::Schema;
+
 use super::call::Call;
 use super::parsing;
 use super::proposal::{Parsed, Proposal};
+use crate::annotations::with_version;
 use crate::content::Content;
 use crate::contexts::context_of;
 use crate::limits::WORK_BYTES_MAX;
@@ -48,21 +55,42 @@ pub(super) fn search<'a>(call: &Call<'a>, proposal: &Proposal, among: Among) -> 
     if let Some(entry) = with_text(&parsed.content) {
         return Ok(Outcome::Found(entry));
     }
+    let versions = || call.subjects.versions(call.subject).rev().filter(is_taken);
     let mut comparison = Comparison::new(call, proposal, &parsed);
-    let mut with_more = None;
-    for entry in call.subjects.versions(call.subject).rev().filter(is_taken) {
-        let has_metadata = entry.content().metadata == parsed.content.metadata;
-        let has_rule_set = entry.content().rule_set == parsed.content.rule_set;
-        let is_exact = has_metadata && has_rule_set;
-        let fits = (has_metadata || proposal.omits_metadata) && (has_rule_set || proposal.omits_rule_set);
-        if (is_exact || (fits && with_more.is_none())) && comparison.has_same_schema(entry)? {
-            if is_exact {
-                return Ok(Outcome::Found(entry));
-            }
-            with_more = Some(entry);
+    let mut found = comparison.best_of(&mut versions())?;
+    if found.is_none()
+        && versions().next().is_some()
+        && let Some(mut resolved) = comparison.into_resolved(&parsed.schema)
+    {
+        found = resolved.best_of(&mut versions())?;
+    }
+    Ok(found.map_or(Outcome::Missing(parsed), Outcome::Found))
+}
+
+/// Returns whether `entry` has the proposed schema, whichever numbers of versions their metadata have.
+pub(super) fn has_proposal(call: &Call<'_>, proposal: &Proposal, entry: Entry<'_>) -> Result<bool, Response> {
+    let mut parsed = proposal.parse(call)?;
+    parsed.content.metadata = with_version(parsed.content.metadata.as_deref(), None);
+    Ok(Comparison::new(call, proposal, &parsed).best_of(&mut std::iter::once(entry))?.is_some())
+}
+
+/// The form in which texts are compared, and the index of its hash in a stored schema.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    Canonical,
+    Normalized,
+    /// The normalized text of an Avro schema with the types of its references written out.
+    Resolved,
+}
+
+impl Form {
+    fn text_of(self, schema: &Schema) -> Option<String> {
+        match self {
+            Form::Canonical => Some(schema.canonical()),
+            Form::Normalized => Some(schema.normalized()),
+            Form::Resolved => schema.resolved_and_normalized(),
         }
     }
-    Ok(with_more.map_or(Outcome::Missing(parsed), Outcome::Found))
 }
 
 /// A comparison of stored schemas with one proposal, within the limit on the work of a request.
@@ -70,13 +98,44 @@ pub(super) struct Comparison<'a> {
     call: &'a Call<'a>,
     proposal: &'a Proposal,
     wanted: &'a Content,
+    form: Form,
+    wanted_text: Cow<'a, str>,
     wanted_hash: u64,
     work: usize,
 }
 
 impl<'a> Comparison<'a> {
     pub(super) fn new(call: &'a Call<'a>, proposal: &'a Proposal, parsed: &'a Parsed) -> Comparison<'a> {
-        Comparison { call, proposal, wanted: &parsed.content, wanted_hash: hash(&parsed.content.text), work: 0 }
+        let form = if proposal.normalizes { Form::Normalized } else { Form::Canonical };
+        let (wanted, text) = (&parsed.content, &*parsed.content.text);
+        Comparison { call, proposal, wanted, form, wanted_text: text.into(), wanted_hash: hash(text), work: 0 }
+    }
+
+    /// Continues in the resolved form, if the proposed `schema` has one.
+    fn into_resolved(self, schema: &Schema) -> Option<Comparison<'a>> {
+        let text = Form::Resolved.text_of(schema)?;
+        Some(Comparison { form: Form::Resolved, wanted_hash: hash(&text), wanted_text: text.into(), ..self })
+    }
+
+    /// Returns the first of `versions` that is equivalent to the proposal, or else the first that has more annotations.
+    fn best_of<'e>(&mut self, versions: &mut dyn Iterator<Item = Entry<'e>>) -> Result<Option<Entry<'e>>, Response> {
+        let mut with_more = None;
+        for entry in versions {
+            let (stored, wanted) = (entry.content(), self.wanted);
+            if self.is_equivalent(entry)? {
+                return Ok(Some(entry));
+            }
+            if with_more.is_none()
+                && (self.proposal.omits_rule_set || stored.rule_set == wanted.rule_set)
+                && (self.proposal.omits_metadata
+                    || stored.metadata == wanted.metadata
+                    || with_version(stored.metadata.as_deref(), None) == wanted.metadata)
+                && self.has_same_schema(entry)?
+            {
+                with_more = Some(entry);
+            }
+        }
+        Ok(with_more)
     }
 
     /// Returns whether `entry` differs from the proposal at most in the layout of its text.
@@ -86,14 +145,14 @@ impl<'a> Comparison<'a> {
     }
 
     /// Returns whether `entry` has the format, the references and, apart from its layout, the text of the proposal.
-    fn has_same_schema(&mut self, entry: Entry<'_>) -> Result<bool, Response> {
+    pub(super) fn has_same_schema(&mut self, entry: Entry<'_>) -> Result<bool, Response> {
         let (schema, stored) = (&entry.version.schema, entry.content());
-        let kept_hash = if self.proposal.normalizes { &schema.normalized_hash } else { &schema.canonical_hash };
+        let kept_hash = &schema.text_hashes[self.form as usize];
         let is_other = ![0, self.wanted_hash].contains(&kept_hash.load(Ordering::Relaxed));
         if is_other || stored.schema_type != self.wanted.schema_type || !self.has_same_references(stored) {
             return Ok(false);
         }
-        if stored.text == self.wanted.text {
+        if stored.text == self.wanted.text && self.form != Form::Resolved {
             return Ok(true);
         }
         if self.work > WORK_BYTES_MAX {
@@ -101,14 +160,20 @@ impl<'a> Comparison<'a> {
             return Err(Code::Timeout.because("The registry is still indexing the versions of the subject. Try again."));
         }
         let parsed = parsing::parse(self.call.subjects, entry.subject, stored, &mut self.work);
-        let text = parsed.ok().map(|parsed| self.proposal.stored_text(&parsed));
+        let Ok(parsed) = parsed else {
+            schema.text_hashes.iter().for_each(|hash| hash.store(UNPARSABLE, Ordering::Relaxed));
+            return Ok(false);
+        };
+        let text = self.form.text_of(&parsed);
         kept_hash.store(text.as_deref().map_or(UNPARSABLE, hash), Ordering::Relaxed);
-        Ok(text.as_deref() == Some(&*self.wanted.text))
+        Ok(text.as_deref() == Some(&*self.wanted_text))
     }
 
     fn has_same_references(&self, stored: &Content) -> bool {
         let (stored, wanted) = (&stored.references, &self.wanted.references);
-        stored == wanted || (self.proposal.normalizes && BTreeSet::from_iter(stored).into_iter().eq(wanted))
+        stored == wanted
+            || (self.form == Form::Resolved && wanted.is_empty())
+            || (self.proposal.normalizes && BTreeSet::from_iter(stored).into_iter().eq(wanted))
     }
 }
 

@@ -5,7 +5,8 @@ use serde_json::Value;
 
 use super::call::{Call, Decision};
 use super::policy::{
-    self, Config, GROUP_FIELD, IMPORT, LEVEL_FIELD, LEVELS, MODE_FIELD, MODES, NORMALIZE_FIELD, mode_in, mode_of,
+    self, Config, GROUP_FIELD, IMPORT, LEVEL_FIELD, LEVELS, MODE_FIELD, MODES, NORMALIZE_FIELD, POLICIES, POLICY_FIELD,
+    VALIDATE_FIELD, mode_in, mode_of,
 };
 use crate::json::Object;
 use crate::limits::SETTING_BYTES_MAX;
@@ -72,8 +73,14 @@ fn config_changes(body: Setting) -> Result<Setting, Response> {
                 let level = one_of(&LEVELS, &value).ok_or_else(invalid_level)?;
                 changes.insert(LEVEL_FIELD.to_owned(), level.into());
             }
-            (NORMALIZE_FIELD, Value::Bool(_)) | (GROUP_FIELD, Value::String(_)) => _ = changes.insert(name, value),
-            (NORMALIZE_FIELD | GROUP_FIELD, _) => {
+            (POLICY_FIELD, _) if policy::says_something(&value) => {
+                let invalid = || Code::InvalidCompatibility.because(&format!("`{name}` must be STRICT or LENIENT."));
+                changes.insert(POLICY_FIELD.to_owned(), one_of(&POLICIES, &value).ok_or_else(invalid)?.into());
+            }
+            (NORMALIZE_FIELD | VALIDATE_FIELD, Value::Bool(_)) | (GROUP_FIELD, Value::String(_)) => {
+                _ = changes.insert(name, value)
+            }
+            (NORMALIZE_FIELD | VALIDATE_FIELD | GROUP_FIELD, _) => {
                 return Err(Code::BadRequest.because(&format!("The field `{name}` can't have the value {value}.")));
             }
             _ if policy::says_something(&value) => {

@@ -61,6 +61,11 @@ impl Query {
         self.format == "serialized"
     }
 
+    /// Returns whether the client wants an Avro schema with the types of its references written out.
+    pub(crate) fn wants_resolved(&self) -> bool {
+        self.format == "resolved"
+    }
+
     /// Returns whether a list has an item that is live, or one that is soft-deleted.
     pub(crate) fn lists(&self, is_live: bool) -> bool {
         if self.deleted_only { !is_live } else { is_live || self.deleted }

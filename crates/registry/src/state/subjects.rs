@@ -144,7 +144,7 @@ impl Subjects {
     }
 
     /// Adds a version, or replaces the one with its number.
-    pub(super) fn insert(&mut self, subject: &str, number: i32, value: VersionValue) {
+    pub(super) fn insert(&mut self, subject: &str, number: i32, value: VersionValue, timestamp_ms: i64) {
         self.remove(subject, number);
         let context = context_of(subject);
         let schema = self.share(context, value.id, (value.guid, value.alias), value.content);
@@ -154,7 +154,8 @@ impl Subjects {
         // Most subjects have one version, and a vector would begin with room for four.
         let found = self.by_name.entry(name).or_insert_with(|| Subject { versions: Vec::with_capacity(1), live: 0 });
         let (Ok(index) | Err(index)) = found.index_of(number);
-        let version = Version { number, is_deleted: value.is_deleted, schema, other_fields: value.other_fields };
+        let version =
+            Version { number, timestamp_ms, is_deleted: value.is_deleted, schema, other_fields: value.other_fields };
         found.versions.insert(index, version);
         if !value.is_deleted {
             found.add_live(&mut self.counts);
@@ -177,7 +178,7 @@ impl Subjects {
         }
         let digest = content.digest();
         let guid = guid.unwrap_or(digest);
-        Arc::new(StoredSchema { id, guid, digest, alias, content, canonical_hash: 0.into(), normalized_hash: 0.into() })
+        Arc::new(StoredSchema { id, guid, digest, alias, content, text_hashes: Default::default() })
     }
 
     pub(super) fn remove(&mut self, subject: &str, number: i32) {

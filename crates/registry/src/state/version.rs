@@ -16,14 +16,14 @@ pub(crate) struct StoredSchema {
     /// The GUID in Confluent's registry, if that is not the digest. It finds the schema, too.
     pub alias: Option<Guid>,
     pub content: Content,
-    /// A hash of the canonical text, or 0 until a search has parsed the schema.
-    pub canonical_hash: AtomicU64,
-    /// A hash of the normalized text, or 0 until a search has parsed the schema.
-    pub normalized_hash: AtomicU64,
+    /// A hash of the text in each form that a search compares, or 0 until a search has needed that form.
+    pub text_hashes: [AtomicU64; 3],
 }
 
 pub(crate) struct Version {
     pub number: i32,
+    /// The timestamp of the version's latest record.
+    pub timestamp_ms: i64,
     /// The mark of a soft deletion.
     pub is_deleted: bool,
     pub schema: Arc<StoredSchema>,

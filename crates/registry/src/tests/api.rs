@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Fixture, record, record_text, referrer, with};
+use super::{Fixture, TIMESTAMP_MS, record, record_text, referrer, with};
 use crate::{BODY_BYTES_MAX, Counts, Request, RequestKind, Response};
 
 #[test]
@@ -16,12 +16,13 @@ fn a_schema_has_one_id_in_all_subjects_and_in_any_layout() {
     assert_eq!((fixture.register("a", nulls.clone()), fixture.register("b", nulls.clone())), (1, 1));
     assert_eq!((fixture.register("c", record("a")), fixture.log.len()), (2, 3));
 
-    let schema = json!({"id": 1, "guid": guid, "schema": "\"string\""});
+    let schema = json!({"id": 1, "guid": guid, "schemaType": "AVRO", "schema": "\"string\""});
     assert_eq!(fixture.get("/schemas/ids/1?subject=other&unknown=1"), schema);
     assert_eq!(fixture.get(&format!("/schemas/guids/{guid}")), schema);
     assert_eq!(fixture.get(&format!("/schemas/guids/{guid}/ids")), json!([{"context": ".", "id": 1}]));
     assert_eq!(fixture.get("/schemas/ids/1?fetchMaxId=true")["maxId"], 2);
-    let version = with(schema, json!({"subject": "b", "version": 1}));
+    let version = with(schema, json!({"subject": "b", "version": 1, "ts": TIMESTAMP_MS, "deleted": false}));
+    assert_eq!(fixture.get("/schemas/ids/1?subject=b"), version);
     for target in ["1", "latest", "-1", "latest/"] {
         assert_eq!(fixture.get(&format!("/subjects/b/versions/{target}")), version);
     }
@@ -73,7 +74,10 @@ fn wrong_requests_get_their_codes() {
     }
     fixture.refused("POST /subjects/a", record("b"), 40403);
     fixture.refused("POST /subjects/b", record("a"), 40401);
-    fixture.refused(&format!("POST /subjects/{}/versions", "s".repeat(1025)), record("a"), 42208);
+    for subject in [&*"s".repeat(1025), "a%0A", "a%C2%85b", "__GLOBAL"] {
+        fixture.refused(&format!("POST /subjects/{subject}/versions"), record("a"), 42208);
+        fixture.refused(&format!("PUT /config/{subject}"), json!({"compatibility": "NONE"}), 42208);
+    }
     assert_eq!(fixture.send("POST /subjects/a", &vec![b' '; BODY_BYTES_MAX + 1]).status, 413);
     assert_eq!(fixture.log.len(), 1);
 }
@@ -84,6 +88,7 @@ fn only_cheap_requests_are_lookups() {
         ("GET", "/schemas/ids/1", RequestKind::Lookup),
         ("GET", "/subjects/a/versions/latest", RequestKind::Lookup),
         ("GET", "/schemas/ids/1?format=serialized", RequestKind::Read),
+        ("GET", "/schemas/ids/1?format=resolved", RequestKind::Read),
         ("GET", "/subjects", RequestKind::Read),
         ("POST", "/subjects/a", RequestKind::Read),
         ("POST", "/compatibility/subjects/a/versions", RequestKind::Read),
@@ -174,7 +179,7 @@ fn a_refusal_names_the_version_the_direction_the_field_and_the_rule() {
 
 #[test]
 fn normalization_is_chosen_by_the_request_or_the_config() {
-    let text = |properties: &str| json!({"schema": format!(r#"{{"type":"fixed","name":"F","size":1,{properties}}}"#)});
+    let text = |properties: &str| json!({"schemaType": "JSON", "schema": format!("{{{properties}}}")});
     let (sorted, unsorted) = (text(r#""a":1,"b":2"#), text(r#""b":2,"a":1"#));
     let mut fixture = Fixture::default();
     assert_eq!(fixture.register("plain", unsorted.clone()), 1);
@@ -265,7 +270,6 @@ fn references_must_exist_and_keep_their_targets() {
     assert!(fixture.refused(post, listing(vec![reference("R", 1), reference("R", 2)]), 42201).contains("two"));
     assert_eq!(fixture.register("middle", listing(vec![reference("R", -1)])), 3);
     assert_eq!(fixture.get("/schemas/ids/3")["references"], json!([reference("R", 1)]));
-    fixture.refuses(&[("GET /schemas/ids/3?format=resolved", 42205)]);
     assert_eq!(fixture.register("top", referrer("T", "M", "middle")), 4);
 
     assert_eq!(fixture.get("/subjects/base/versions/1/referencedby"), json!([3]));

@@ -98,7 +98,7 @@ fn view(fixture: &mut Fixture, ledger: &BTreeMap<i64, Value>) -> Vec<Value> {
         assert_eq!(served.get("schema"), is_stored.then_some(text), "id {id}");
     }
     let counts = fixture.registry.counts();
-    assert_eq!(counts.versions, versions.iter().filter(|version| version["deleted"].is_null()).count());
+    assert_eq!(counts.versions, versions.iter().filter(|version| version["deleted"] == false).count());
     assert_eq!(counts.subjects, fixture.get("/subjects").as_array().unwrap().len());
     let targets =
         SUBJECTS.iter().flat_map(|subject| [format!("GET /config/{subject}"), format!("GET /mode/{subject}")]);

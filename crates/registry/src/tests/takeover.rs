@@ -19,6 +19,9 @@ fn records_have_the_bytes_that_other_registries_write() {
     fixture.register("s", json!({"schema": "\"int\""}));
     fixture.delete("/subjects/s");
     fixture.delete("/subjects/s?permanent=true");
+    // Only a subject that exists may have control characters.
+    let key = json!({"keytype": "SCHEMA", "subject": "\"ä\n\u{1f}😀", "version": 1});
+    fixture.foreign(&key.to_string(), json!({"id": 1, "schema": "\"int\""}));
     fixture.set_level("/config/%22%C3%A4%0A%1F%F0%9F%98%80", "FULL");
     let written = lines(&fixture, 0);
     let version = r#"{"subject":"s","version":1,"id":1,"schema":"\"int\"","deleted":false}"#;
@@ -33,7 +36,7 @@ fn records_have_the_bytes_that_other_registries_write() {
         r#"{"keytype":"DELETE_SUBJECT","subject":"s","magic":0} -"#,
     ];
     assert_eq!(written[..8], expected);
-    assert!(written[8].starts_with(r#"{"keytype":"CONFIG","subject":"\"ä\n\u001F\uD83D\uDE00","magic":0}"#));
+    assert!(written[9].starts_with(r#"{"keytype":"CONFIG","subject":"\"ä\n\u001F\uD83D\uDE00","magic":0}"#));
 }
 
 /// The GUID is the one that Confluent's registry 8.3.1 returns for this record.
@@ -57,6 +60,25 @@ fn only_a_stored_schema_may_have_an_invalid_default() {
     }
     fixture.foreign_version("old", 1, 7, text, json!({}));
     assert_eq!(["old", "new"].map(|subject| fixture.register(subject, json!({"schema": text}))), [7, 7]);
+    let layout = text.replace("User", "Other").replace(',', ", ");
+    fixture.foreign_version("spaced", 1, 8, &layout, json!({}));
+    assert_eq!(fixture.register("copy", json!({"schema": layout})), 8);
+    fixture.delete("/subjects/spaced");
+    assert_eq!(fixture.register("spaced", json!({"schema": layout.replace(' ', "")})), 8);
+    fixture.ok("PUT /config/lax", json!({"validateNewSchemas": false}));
+    assert_eq!(fixture.register("lax", json!({"schema": text.replace("User", "Third")})), 9);
+}
+
+#[test]
+fn the_guid_of_a_schema_with_empty_metadata_outlives_a_soft_deletion() {
+    let mut fixture = Fixture::default();
+    fixture.foreign_version("s", 1, 1, "\"int\"", json!({"metadata": {}}));
+    // The MD5 of the text and of the byte 1, which stands for the metadata.
+    let target = "/schemas/guids/1d1d1f70-2ee5-5e03-8ce5-4f3b6703c50f";
+    assert_eq!(fixture.get(target)["id"], 1);
+    fixture.delete("/subjects/s/versions/1");
+    fixture.compact_all();
+    assert_eq!(fixture.get(target)["id"], 1);
 }
 
 #[test]
@@ -88,7 +110,7 @@ fn an_unreadable_version_is_reported_and_keeps_its_id() {
     let mut fixture = Fixture::default();
     let key = schema_key("s", 1);
     for (key, value) in [(&*key, r#"{"id":7,"schema":5}"#), (&key, "{"), (r#"{"keytype":"SCHEMA"}"#, "{}")] {
-        assert!(fixture.registry.apply(Some(key.as_bytes()), Some(value.as_bytes())).is_err(), "{key} {value}");
+        assert!(fixture.registry.apply(Some(key.as_bytes()), Some(value.as_bytes()), 0).is_err(), "{key} {value}");
     }
     assert_eq!(fixture.register("t", record("a")), 8);
 }
