@@ -68,7 +68,7 @@ impl Node {
             num_partitions: self.config.num_partitions,
             replication_factor: self.config.default_replication_factor,
         };
-        CreateTopics { topics: Vec::new(), validate_only, defaults, check_configs: topic::check }
+        CreateTopics { topics: Vec::new(), validate_only, unfit: Vec::new(), defaults, check_configs: topic::check }
     }
 
     /// Returns the settings that this node applies to topics without own values, by the cluster metadata `image`.

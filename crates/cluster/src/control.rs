@@ -46,6 +46,9 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 /// that it has begun take longer.
 const TIMEOUT_MIN: Duration = Duration::from_secs(10);
 
+/// The part of a time-out that is left for the response, so that the client gets it before it gives up.
+const RESPONSE_TIME: Duration = Duration::from_secs(1);
+
 /// The longest time for which the answer to a node waits until its metadata are in force here. Leaders on other nodes
 /// need their answers to go on without a follower.
 const HOLD_FOR_NODES: Duration = Duration::from_secs(4);
@@ -314,7 +317,9 @@ impl MetadataControlHandle {
         })?;
         let answer = answer.held_for(self.hold(is_of_client));
         match has_timeout {
-            true => timeout(self.timeout, answer).await.unwrap_or(Err(ControllerCommandError::TimedOut)),
+            true => {
+                timeout(self.timeout - RESPONSE_TIME, answer).await.unwrap_or(Err(ControllerCommandError::TimedOut))
+            }
             false => answer.await,
         }
     }

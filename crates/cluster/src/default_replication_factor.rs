@@ -99,7 +99,13 @@ mod tests {
             configs: Vec::new(),
         };
         let defaults = TopicDefaults { num_partitions: 1, replication_factor: config.default_replication_factor };
-        let creation = CreateTopics { topics: vec![topic], validate_only: false, defaults, check_configs: |_| Ok(()) };
+        let creation = CreateTopics {
+            topics: vec![topic],
+            validate_only: false,
+            unfit: Vec::new(),
+            defaults,
+            check_configs: |_| Ok(()),
+        };
         let mut decided = decided_here(creation, &config, &image);
         (decided.defaults.replication_factor, decided.topics[0].configs.pop().and_then(|(_, value)| value))
     }

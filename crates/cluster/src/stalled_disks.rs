@@ -24,19 +24,38 @@ pub struct StalledDisk {
 
 /// The latest report of each broker, with its time on the monotonic clock.
 #[derive(Default)]
-pub struct StalledDisks(Mutex<BTreeMap<BrokerId, (StalledDisk, Duration)>>);
+pub struct StalledDisks {
+    disks: Mutex<BTreeMap<BrokerId, (StalledDisk, Duration)>>,
+    /// The time of the latest report that another node has no file descriptor left.
+    shortage: Mutex<Option<Duration>>,
+}
 
 impl StalledDisks {
     /// Takes a report that has arrived at the time `now`.
     pub fn note(&self, disk: StalledDisk, now: Duration) {
-        let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reports = self.disks.lock().unwrap_or_else(PoisonError::into_inner);
         reports.retain(|_, (_, at)| now < *at + HOLDS_FOR);
         reports.insert(disk.broker, (disk, now));
     }
 
+    /// Takes the report, at the time `now`, that another node has no file descriptor left.
+    pub fn note_shortage(&self, now: Duration) {
+        *self.shortage.lock().unwrap_or_else(PoisonError::into_inner) = Some(now);
+    }
+
+    /// Returns whether another node has no file descriptor left at the time `now`.
+    pub fn has_shortage(&self, now: Duration) -> bool {
+        self.shortage.lock().unwrap_or_else(PoisonError::into_inner).is_some_and(|at| now < at + HOLDS_FOR)
+    }
+
+    /// Returns whether `broker` has a disk that hangs at the time `now`.
+    pub fn is_hung(&self, broker: BrokerId, now: Duration) -> bool {
+        self.at(now).iter().any(|disk| disk.broker == broker && disk.level == StallLevel::Hung)
+    }
+
     /// Returns the disks whose reports hold at the time `now`.
     pub fn at(&self, now: Duration) -> Vec<StalledDisk> {
-        let reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let reports = self.disks.lock().unwrap_or_else(PoisonError::into_inner);
         reports.values().filter(|(_, at)| now < *at + HOLDS_FOR).map(|(disk, _)| disk.clone()).collect()
     }
 }

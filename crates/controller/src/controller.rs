@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use host::Disk;
 use metadata::decide::{
-    FenceBroker, RegisterBroker, ReplaceSuspectedBrokers, ShutDownBroker, TopicReplicationDefaults, UnfenceBroker,
-    refuted_elections, unclean_elections,
+    CreatePartitions, CreateTopics, FenceBroker, RegisterBroker, ReplaceSuspectedBrokers, ShutDownBroker,
+    TopicReplicationDefaults, UnfenceBroker, refuted_elections, unclean_elections,
 };
 use metadata::events::{self, Event};
 use metadata::records::{RegisterControllerRecord, VotersRecord};
@@ -125,7 +125,7 @@ impl Controller {
         now: CurrentTime,
     ) -> Result<Controller, ControllerError> {
         let failed = |source| ControllerError::Log { dir: parent.to_path_buf(), source };
-        let has_past = quorum.image().brokers().next().is_some();
+        let has_past = quorum.image().brokers().next().is_some() || !quorum.is_leader();
         // A member that isn't the leader may not know yet how much is committed.
         let last = quorum.is_leader().then(|| quorum.image().end());
         let log = MetadataLog::open(disk, parent, last).map_err(failed)?;
@@ -493,6 +493,11 @@ impl Controller {
                     let image = self.quorum.image();
                     // A leader would otherwise add a suspect to the in-sync replicas again at once.
                     alterations.bar(&image, &self.replicas, &self.detector.to_replace(&image));
+                }
+                if let MetadataOp::CreateTopics(CreateTopics { unfit, .. })
+                | MetadataOp::CreatePartitions(CreatePartitions { unfit, .. }) = &mut intent
+                {
+                    *unfit = self.detector.unfit(&self.quorum.image());
                 }
                 if let (MetadataOp::AllocateProducerIds(allocation), true) = (&mut intent, self.has_past) {
                     allocation.follow_clock(now.unix_ms);

@@ -90,7 +90,13 @@ impl Fixture {
             configs: Vec::new(),
         };
         let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
-        let creation = CreateTopics { topics: vec![topic], validate_only: false, defaults, check_configs: |_| Ok(()) };
+        let creation = CreateTopics {
+            topics: vec![topic],
+            validate_only: false,
+            unfit: Vec::new(),
+            defaults,
+            check_configs: |_| Ok(()),
+        };
         self.ask(Request::Change(MetadataOp::CreateTopics(creation)))
     }
 }

@@ -78,6 +78,8 @@ pub struct HostedLogs {
     trash: Trash,
     /// `true` once [`HostedLogs::compare_with_metadata`] has sorted the logs on disk. No log may be opened before.
     is_compared: bool,
+    /// The topic of each stray that the start has found.
+    pub stray_topics: Vec<String>,
     /// `true` once the partitions that existed at the start are open. Partitions that come later are new and have no
     /// log yet.
     is_started: bool,
@@ -111,6 +113,7 @@ impl HostedLogs {
             replication,
             trash,
             is_compared: false,
+            stray_topics: Vec::new(),
             is_started: false,
             listed: LogsFoundAtStartup::default(),
         }
@@ -162,7 +165,8 @@ impl HostedLogs {
         self.listed = if older.is_empty() { listed } else { LogsFoundAtStartup::default() };
         leftovers.extend(older);
         let (removed, strays) = stray_logs::handle_leftovers(&dirs, known, leftovers);
-        self.opener.metrics.stray_logs.fetch_add(strays as u64, Ordering::Relaxed);
+        self.stray_topics.extend(strays);
+        self.opener.metrics.stray_logs.store(self.stray_topics.len() as u64, Ordering::Relaxed);
         removed.into_iter().for_each(|(path, reason)| self.trash.add_log(path, reason, now));
         self.place_staged(known.image());
         // The controller refuses a copy with the logs that an earlier process has staged.
@@ -177,13 +181,15 @@ impl HostedLogs {
     /// Renames this cluster's other logs, and adds them to `leftovers`, together with the deleted logs, unfinished
     /// copies and strays that the directory had before. Kept and staged logs are no leftovers. Names all other entries.
     fn sort_logs(
-        &self,
+        &mut self,
         index: usize,
         known: &KnownTopics<'_>,
         leftovers: &mut Vec<LeftoverPartitionDir>,
     ) -> std::io::Result<Vec<(String, Uuid)>> {
         let (dir, stop) = (&*self.opener.dirs.all()[index], self.opener.stops[index]);
-        let contents = dir.contents()?;
+        let mut contents = dir.contents()?;
+        // Later metadata may have the others, so their files stay for an undelete.
+        contents.kept.retain(|id| known.contains(*id));
         // A link with the name of a partition is its log.
         let mut unknown: Vec<String> = contents.unknown.iter().filter(|name| !known.hosts(name)).cloned().collect();
         let (logs, mut deleted) = (&contents.logs, Vec::new());
@@ -210,13 +216,15 @@ impl HostedLogs {
                 LogMetadataMatch::Partition => served.push((name.clone(), id)),
                 _ if is_unknown_log(dir, known, name, id)? => {
                     // A crash may have come before the first checkpoint of a log whose topic the metadata has lost.
-                    self.opener.metrics.stray_logs.fetch_add(1, Ordering::Relaxed);
+                    self.stray_topics.extend(name.rsplit_once('-').map(|(topic, _)| topic.to_owned()));
                     unknown.push(name.clone());
                 }
                 LogMetadataMatch::DeletedTopic => deleted.push((name.as_str(), id)),
-                LogMetadataMatch::OtherBrokers => gone.push(name.as_str()),
+                LogMetadataMatch::OtherBrokers if known.is_as_new_as(name, dir.stored_epoch(name)?) => {
+                    gone.push(name.as_str())
+                }
                 // Never deleted: the metadata may be older than the log, for example after a restore from a backup.
-                LogMetadataMatch::Unknown => strays.push(name.as_str()),
+                LogMetadataMatch::OtherBrokers | LogMetadataMatch::Unknown => strays.push(name.as_str()),
             }
         }
         if !gone.is_empty() || !deleted.is_empty() {
@@ -229,7 +237,7 @@ impl HostedLogs {
         }
         let kept = KeptTopics::new(known.image(), &self.opener.clock);
         for leftover in kept.resume((dir, stop), &contents, &deleted)? {
-            match is_unknown_leftover(dir, known, &contents.kept, &leftover)? {
+            match is_unknown_leftover(dir, known, &leftover)? {
                 true => unknown.push(leftover.name),
                 false => leftovers.push(leftover),
             }

@@ -4,6 +4,7 @@
 //! The thread `hosting` publishes a new view after each change. A request keeps its view, so the state doesn't change
 //! while it is handled.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use access::Authorizer;
@@ -27,6 +28,8 @@ pub struct View {
     authorizer: Option<Arc<Authorizer>>,
     /// The secrets of the delegation tokens; `None` if the node serves no tokens.
     delegation: Option<Arc<DelegationTokenSecrets>>,
+    /// The names of the topics of which the start has found strays.
+    strays: Arc<BTreeSet<String>>,
     by_name: HashMap<Arc<str>, Arc<HostedTopic>>,
     by_id: HashMap<Uuid, Arc<HostedTopic>>,
 }
@@ -74,6 +77,16 @@ impl View {
     /// Returns the secrets of the delegation tokens; `None` if the node serves no tokens.
     pub fn delegation(&self) -> Option<&DelegationTokenSecrets> {
         self.delegation.as_deref()
+    }
+
+    /// Returns a copy of this view that knows the `topics` of the node's strays, as do the views that follow it.
+    pub fn with_strays(&self, topics: &[String]) -> View {
+        View { strays: Arc::new(topics.iter().cloned().collect()), ..self.clone() }
+    }
+
+    /// Returns whether this node has started with a stray of the topic `name`, which the metadata may have lost.
+    pub fn has_stray(&self, name: &str) -> bool {
+        self.strays.contains(name)
     }
 
     /// Returns the cluster metadata of this view.

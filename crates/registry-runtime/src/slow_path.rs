@@ -79,10 +79,11 @@ impl SlowRequest {
         }
     }
 
-    /// Returns the reason to assume that the schemas are in a deleted topic: one is kept, and no other has schemas.
+    /// Returns the reason to assume that the schemas are in a kept or a stray log, while no topic has any.
     async fn deleted_because(&self, leader: Option<&Arc<Leader>>) -> Result<Option<String>, KafkaError> {
         let name = &self.node.config.registry.topic;
-        if !self.node.is_kept_registry_topic(name) {
+        let is_stray = self.node.view().has_stray(name);
+        if !is_stray && !self.node.is_kept_registry_topic(name) {
             return Ok(None);
         }
         let mut first_step = String::new();
@@ -92,6 +93,13 @@ impl SlowRequest {
                 return Ok(None);
             }
             first_step = "delete the new, empty topic of that name and ".to_owned();
+        }
+        if is_stray {
+            let node = self.node.config.node_id;
+            return Ok(Some(format!(
+                "the cluster's metadata has lost the topic `{name}`, whose log node {node} keeps; `ottla doctor` there \
+                 shows how to restore it"
+            )));
         }
         Ok(Some(format!(
             "the topic `{name}` with its schemas was deleted; {first_step}get it back with `ottla topic undelete \

@@ -35,7 +35,7 @@ group.consumer.assignor.offload.enable=false
 log.cleaner.dedupe.buffer.size=1100000
 num.network.threads=1
 ";
-/// The first producer id of the transactional ids that exist from the start. No broker hands out that many.
+/// The first producer id of the transactional ids that exist from the start. No broker hands out ids near it.
 const FIRST_PRODUCER_ID: i64 = 1 << 40;
 
 /// Both brokers. Neither has `__consumer_offsets` yet.

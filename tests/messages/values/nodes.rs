@@ -167,7 +167,7 @@ structs! {
     check_links::CheckLinksResponse<'static> { throttle_time_ms, error_code, unreachable }
     check_links::UnreachableBroker<'static> { broker_id, reason }
 
-    report_stall::ReportStallRequest<'static> { broker_id, level, has_lease, path }
+    report_stall::ReportStallRequest<'static> { broker_id, level, has_lease, path, lacks_descriptors }
     report_stall::ReportStallResponse { error_code }
 
     describe_events::DescribeEventsRequest<'static> { since, until, topic, max_events }

@@ -256,7 +256,7 @@ pub(crate) fn creation(rng: &Rng, name: &str, num_partitions: i32, replication_f
         configs,
     };
     let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
-    CreateTopics { topics: vec![topic], validate_only: false, defaults, check_configs: |_| Ok(()) }
+    CreateTopics { topics: vec![topic], validate_only: false, unfit: Vec::new(), defaults, check_configs: |_| Ok(()) }
 }
 
 /// Requests a block of producer ids for a broker.

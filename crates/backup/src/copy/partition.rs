@@ -101,8 +101,8 @@ impl PartitionJob {
             return Ok(Some(Restart::Truncated));
         }
         // Leader epochs don't show everything: a cluster that is put back to a snapshot gives the same ones again.
-        let has_work = self.bounds.end > earlier.end || earlier.may_lack_tombstones;
-        if let Some(last) = earlier.last_batch.filter(|last| has_work && last.start >= self.bounds.start) {
+        // Its log may have grown to the same end since, so a partition without new offsets is compared too.
+        if let Some(last) = earlier.last_batch.filter(|last| last.start >= self.bounds.start) {
             let range = BatchRange { from: last.start, last_epoch: LeaderEpoch::NONE, until: last.end, max_bytes: 1 };
             if let FetchedBatches::Batches(found) = transfer.fetch(&self.partition, range).await?
                 && !is_same_log(last, found.last, self.tombstone_retention_ms.is_some())

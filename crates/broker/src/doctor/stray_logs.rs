@@ -46,7 +46,7 @@ fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverPartitionDir, partitio
     let (log, path) = (stray.log_name(), dir.path().join(&stray.name));
     let bytes = dir.leftover_bytes(stray).unwrap_or(0);
     let text = format!(
-        "the topic of the log {log} ({bytes} bytes) is missing from the metadata; the log is kept in {}, and the broker never deletes it",
+        "the metadata has no replica on this node for the log {log} ({bytes} bytes); the log is kept in {}, and the broker never deletes it",
         path.display()
     );
     let existing = dirs.iter().find(|dir| dir.has(log).unwrap_or(false)).map(|dir| dir.path().join(log));
@@ -67,10 +67,11 @@ fn creation(topic: &str, partitions: u64) -> String {
     };
     format!(
         "if you have a backup of cluster-metadata/ with the topic, restore the backup, and the next start restores the \
-         log. Otherwise stop the topic's clients, and create it as it was, with its configs, the same nodes for each \
-         partition, and at least {partitions} partitions (`ottla topic create {topic} --partitions {partitions}{configs}`, \
-         or `ottla topic alter` if a client has created it anew). Then run this command again. If you do not need the \
-         log, delete its directory"
+         log. Otherwise stop the topic's clients, and create it as it was, with its configs, and at least {partitions} \
+         partitions, or as many as another node names (`ottla topic create {topic} --partitions {partitions}{configs}`, \
+         or `ottla topic alter` if it exists). If the partition is then on other nodes, move the log's directory to a \
+         log directory of one of them. Then run this command again on that node. If you do not need the log, delete its \
+         directory"
     )
 }
 
@@ -85,8 +86,9 @@ fn replacement(disk: &Disk, path: &Path, place: &Path, existing: &Path) -> Strin
         bytes => format!("the new log has {bytes} bytes of records, which will leave the topic: copy them first; "),
     };
     format!(
-        "{warning}make sure that the topic has its former configs, and note that its groups begin anew. Stop its clients \
-         and all nodes, and start none before each has had these steps: mv {existing} {existing}.replaced && \
+        "{warning}make sure that the topic has its former configs, and note that its groups begin anew. Transactions that \
+         were open stay so: `ottla txn list --topic` shows them afterwards, and `ottla txn abort` ends them. Stop its \
+         clients and all nodes, and start none before each has had these steps: mv {existing} {existing}.replaced && \
          mv {path} {place} && rm -f {place}/partition.metadata* {mark}",
         mark = quoted(&place.with_file_name(".kafka_cleanshutdown")),
         existing = quoted(existing),

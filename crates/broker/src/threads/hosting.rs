@@ -155,6 +155,7 @@ impl MetadataApplier {
             return Some(Err(error));
         }
         drop(known);
+        self.published.store(Arc::new(self.published.load().with_strays(&self.hosting.stray_topics)));
         self.integrity.before_opening(&image);
         self.publish(image);
         self.metrics.note_recovered(self.clock.monotonic().saturating_sub(began));

@@ -322,9 +322,11 @@ impl ControllerLoop {
 
     fn resign(&mut self) {
         let quorum = self.driver.controller.quorum_mut();
-        let others = quorum.status().voters.into_iter().filter(|voter| voter.member.node != self.driver.broker);
+        let status = quorum.status();
+        let answers = |node| status.standing.silent.iter().all(|silent| silent.node != node);
+        let others = status.voters.iter().filter(|voter| voter.member.node != self.driver.broker);
         // The voter with the longest log has the least to catch up on before it can lead.
-        if let Some(next) = others.max_by_key(|voter| voter.log_end) {
+        if let Some(next) = others.max_by_key(|voter| (answers(voter.member.node), voter.log_end)) {
             quorum.transfer_leader(next.member.node);
         }
     }

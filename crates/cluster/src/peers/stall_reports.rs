@@ -1,4 +1,4 @@
-//! Tells all controllers that a disk of this node stalls.
+//! Tells all controllers that a disk of this node stalls, or that it has no file descriptor left.
 //!
 //! The connections are opened while all is well. A controller moves each to an event loop that uses no disk, and so
 //! hears the other nodes while its own disk stalls. A node without free descriptors can report, too.
@@ -43,6 +43,7 @@ impl StallReporter {
         }
         let mut controllers = self.peers.other_controllers(image);
         controllers.retain(|one| image.has_controller_of_level(one.controller_id, EVENTS_AND_STALLS));
+        let lacks_descriptors = host::lacks_descriptors();
         let mut former = std::mem::take(&mut self.links);
         for address in controllers.iter().filter_map(|one| self.peers.address_of(one)) {
             let link = former.remove(&address).unwrap_or_else(|| {
@@ -50,7 +51,7 @@ impl StallReporter {
                 running.runtime.spawn(keep_reporting(self.peers.clone(), address.clone(), latest));
                 link
             });
-            if stall.is_some() || link.borrow().is_some() {
+            if stall.is_some() || lacks_descriptors || link.borrow().is_some() {
                 link.send_replace(stall.clone());
             }
             self.links.insert(address, link);
@@ -71,11 +72,18 @@ async fn keep_reporting(peers: Peers, address: Address, mut latest: watch::Recei
 async fn report_until_closed(peers: &Peers, connection: &Connection, latest: &mut watch::Receiver<Stall>) {
     loop {
         let stall = latest.borrow_and_update().clone();
+        let lacks_descriptors = host::lacks_descriptors();
         let request = match &stall {
-            Some((StallReport { broker, level, has_lease }, path)) => {
-                ReportStallRequest { broker_id: broker.0, level: *level as i8, has_lease: *has_lease, path }
+            Some((StallReport { broker, level, has_lease }, path)) => ReportStallRequest {
+                broker_id: broker.0,
+                level: *level as i8,
+                has_lease: *has_lease,
+                path,
+                lacks_descriptors,
+            },
+            None => {
+                ReportStallRequest { broker_id: peers.0.node.0, lacks_descriptors, ..ReportStallRequest::default() }
             }
-            None => ReportStallRequest { broker_id: peers.0.node.0, ..ReportStallRequest::default() },
         };
         if connection.call_unlisted(&request).await.is_err() {
             return;

@@ -113,8 +113,11 @@ impl TransactionCompletion {
         let (mut here, mut elsewhere) = (Vec::new(), BTreeMap::<BrokerId, TransactionPartitions>::new());
         for (topic, index) in each(partitions) {
             let Some(found) = view.image().topic(topic).and_then(|found| found.partition(PartitionIndex(index))) else {
-                // The topic is deleted. The shard stores the marker for an undelete.
-                done.entry(Arc::clone(topic)).or_default().insert(index);
+                // The shard stores the marker of a deleted topic for an undelete. A stray may come back too, and the
+                // producer's next marker would then decide on its part of this transaction.
+                if !view.has_stray(topic) || view.image().deleted_topics().iter().any(|kept| kept.name == *topic) {
+                    done.entry(Arc::clone(topic)).or_default().insert(index);
+                }
                 continue;
             };
             match found.leader {

@@ -224,6 +224,12 @@ impl Partition {
         self.rare.as_ref().map_or(&[], |rare| &rare.elr)
     }
 
+    /// Returns the latest leader epoch that records can have. The loss of a leader raises the epoch, and nobody writes
+    /// in that one.
+    pub fn last_led_epoch(&self) -> LeaderEpoch {
+        LeaderEpoch(self.leader_epoch.0 - i32::from(self.leader.is_none()))
+    }
+
     /// Returns the ids of the brokers that were eligible leaders until they crashed (KIP-966). Where replicas can't
     /// compare their logs, the list has the last leader instead, as in Apache Kafka.
     pub fn last_known_elr(&self) -> &[BrokerId] {

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use deletion::{Reason, is_log_name};
 use metadata::decide::has_outlived_a_quorum;
 use metadata::{Image, Topic};
-use record::{BrokerId, PartitionIndex, Uuid};
+use record::{BrokerId, LeaderEpoch, PartitionIndex, Uuid};
 use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
 use crate::log_dirs::LogDirs;
@@ -114,6 +114,14 @@ impl KnownTopics<'_> {
             .is_some_and(|topic| self.owner_of_partition(topic, index) == LogMetadataMatch::Partition)
     }
 
+    /// Returns whether the metadata can have taken the log `name`, whose latest leader epoch is `epoch`, from this node.
+    /// If the log has a later epoch, the metadata has instead lost the decision that moved the partition here.
+    pub fn is_as_new_as(&self, name: &str, epoch: LeaderEpoch) -> bool {
+        let partition =
+            |(topic, index): (&str, &str)| self.image.topic(topic)?.partition(PartitionIndex(index.parse().ok()?));
+        name.rsplit_once('-').and_then(partition).is_some_and(|partition| epoch <= partition.last_led_epoch())
+    }
+
     /// Returns the owner of the renamed log `leftover`, and the name that the log had before. The metadata gives the
     /// topic's name, because the name of the directory may be truncated.
     fn owner_of_leftover(&self, leftover: &LeftoverPartitionDir, topic: Uuid) -> (LogMetadataMatch, String) {
@@ -139,12 +147,12 @@ impl KnownTopics<'_> {
 }
 
 /// Restores, removes or keeps the renamed logs in `leftovers`, each with the index of its log directory, and warns
-/// about strays. Returns the paths that the caller must remove with their reasons, and the number of strays.
+/// about strays. Returns the paths that the caller must remove with their reasons, and the topic of each stray.
 pub fn handle_leftovers(
     dirs: &LogDirs,
     known: &KnownTopics<'_>,
     mut leftovers: Vec<(usize, LeftoverPartitionDir)>,
-) -> (Vec<(PathBuf, Reason)>, usize) {
+) -> (Vec<(PathBuf, Reason)>, Vec<String>) {
     // Complete logs come before unfinished copies, so a partition gets the complete one back.
     leftovers.sort_unstable_by_key(|(_, leftover)| leftover.kind);
     let (mut removed, mut strays) = (Vec::new(), Vec::new());
@@ -166,7 +174,7 @@ pub fn handle_leftovers(
         }
     }
     warn_of_strays(dirs, &strays);
-    (removed, strays.len())
+    (removed, strays.iter().map(|(_, stray)| stray.topic().to_owned()).collect())
 }
 
 /// The result of handling a renamed log at the start: to be removed, a stray that is kept, or nothing more to do.

@@ -21,13 +21,7 @@ pub fn is_unknown_log(dir: &LogDir, known: &KnownTopics<'_>, name: &str, id: Uui
 }
 
 /// Returns whether the directory `leftover` in `dir` holds no log, or a log whose topic this cluster doesn't know.
-/// `kept` are the deleted topics that `dir` has kept.
-pub fn is_unknown_leftover(
-    dir: &LogDir,
-    known: &KnownTopics<'_>,
-    kept: &[Uuid],
-    leftover: &LeftoverPartitionDir,
-) -> io::Result<bool> {
+pub fn is_unknown_leftover(dir: &LogDir, known: &KnownTopics<'_>, leftover: &LeftoverPartitionDir) -> io::Result<bool> {
     let may_be_foreign = match leftover.kind {
         LeftoverPartitionDirKind::Stray => false,
         // Apache Kafka leaves the logs of topics whose deletion its metadata log no longer has.
@@ -35,7 +29,7 @@ pub fn is_unknown_leftover(
         LeftoverPartitionDirKind::Future => true,
     };
     match dir.topic_id(&leftover.name)? {
-        Some(id) => Ok(may_be_foreign && !known.contains(id) && !kept.contains(&id)),
+        Some(id) => Ok(may_be_foreign && !known.contains(id)),
         None => dir.holds_only_unknown(&leftover.name),
     }
 }

@@ -96,6 +96,11 @@ impl ClosedLogSummaries {
         holds.then_some(log)
     }
 
+    /// Drops the description of the log `name`, whose directory is renamed. Another log may get that name.
+    pub(crate) fn forget(&self, name: &str) {
+        self.lock().remove(name);
+    }
+
     pub(crate) fn clear(&self) {
         *self.lock() = HashMap::new();
     }

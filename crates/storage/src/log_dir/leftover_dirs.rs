@@ -13,12 +13,13 @@ use std::path::{Path, PathBuf};
 
 use deletion::{DirKind, Reason, delete_dir, delete_file};
 use host::DirEntry;
-use record::Uuid;
+use record::{LeaderEpoch, Uuid};
 
 use super::LogDir;
 use super::kept_topic_file;
 use super::leftover_names::{self, LeftoverPartitionDirKind};
 use crate::files;
+use crate::leader_epochs::LeaderEpochs;
 
 /// The directory that a new filesystem has.
 const LOST_AND_FOUND: &str = "lost+found";
@@ -190,6 +191,7 @@ impl LogDir {
         let id = self.topic_id(from)?.or_else(|| leftover_names::id_in(from)).unwrap_or_default();
         let path = self.free_name(log, id, kind)?;
         self.watch(self.disk.rename(&self.path.join(from), &path))?;
+        self.closed.forget(from);
         // The log is gone, so it no longer stands in the way of a clean stop.
         self.note_opened(log, true);
         let name = path.file_name().expect("the path ends with a name").to_string_lossy().into_owned();
@@ -208,6 +210,11 @@ impl LogDir {
         }
         self.watch_sync(self.disk.sync_dir(&log))?;
         self.watch_sync(self.disk.sync_dir(&self.path))
+    }
+
+    /// Returns the latest leader epoch in the checkpoint of the log `name`, which is not open; -1 if there is none.
+    pub fn stored_epoch(&self, name: &str) -> io::Result<LeaderEpoch> {
+        Ok(LeaderEpochs::load(&self.disk, &self.path.join(name))?.map_or(LeaderEpoch::NONE, |epochs| epochs.latest()))
     }
 
     /// Returns the size of all files in the directory of `leftover`, in bytes.

@@ -88,9 +88,11 @@ pub fn of_status(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     });
     let strays = (status.stray_logs > 0).then(|| {
         let logs = plural(status.stray_logs as u64, "log");
-        let text = format!("node {id} has started with {logs} of topics that the cluster doesn't have");
-        let remedy = "the node's log names them, and `ottla doctor` there shows how to restore them; move away those \
-                      that nobody needs, and restart the node";
+        let text =
+            format!("node {id} has started with {logs} of topics that the cluster doesn't have, or has on other nodes");
+        let remedy = "the node's log names them, and `ottla doctor` there shows how to restore them. They may be the \
+                      only copies, and transactions with them wait; move away those that nobody needs, and restart the \
+                      node";
         Finding::warning(Node(id), text, remedy)
     });
     hung.chain(strays).chain(status.listener_mistakes.iter().map(move |mistake| {

@@ -15,6 +15,9 @@ pub struct ReportStallRequest<'a> {
     pub has_lease: bool,
     /// The path of a directory on the disk.
     pub path: &'a str,
+    /// `true` if the broker's process has no file descriptor left.
+    #[kafka(tag = 0)]
+    pub lacks_descriptors: bool,
 }
 
 /// The response to a [`ReportStallRequest`].

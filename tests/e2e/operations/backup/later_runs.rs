@@ -80,6 +80,15 @@ fn a_run_adds_what_is_new_and_keeps_what_the_cluster_has_deleted() {
 /// A node that is put back to a snapshot of its disk gives the same offsets and leader epochs to other records.
 #[test]
 fn records_that_the_cluster_has_lost_stay_in_a_copy_of_their_own() {
+    replace_a_record_by(&["in its place", "later"]);
+}
+
+#[test]
+fn lost_records_are_noticed_in_a_log_that_has_grown_to_the_same_end() {
+    replace_a_record_by(&["in its place"]);
+}
+
+fn replace_a_record_by(new: &[&str]) {
     let (mut broker, backup) = (broker_with(&[]), Backup::new());
     let (data, snapshot) = (broker.data_dir(), broker.home().join("snapshot"));
     Connection::open(&broker).create_topic("orders", 1);
@@ -93,14 +102,14 @@ fn records_that_the_cluster_has_lost_stay_in_a_copy_of_their_own() {
     std::fs::remove_dir_all(&data).unwrap();
     std::fs::rename(snapshot, data).unwrap();
     broker.start_again();
-    ["in its place", "later"].into_iter().for_each(|value| write(&broker, "orders", 0, &[value]));
+    new.iter().for_each(|value| write(&broker, "orders", 0, &[value]));
 
     assert_warns(&backup.copy(&broker, &[]), "has lost records of copy `orders@1`");
     assert_eq!(states(&backup, &broker), json!({"orders@1": "replaced", "orders@2": "current"}));
     backup.restore(&broker, &["--topic", "orders@1", "--to", "before"]);
     backup.restore(&broker, &["--topic", "orders", "--to", "after"]);
     assert_eq!(values(&broker, "before"), ["kept", "lost"]);
-    assert_eq!(values(&broker, "after"), ["kept", "in its place", "later"]);
+    assert_eq!(values(&broker, "after"), [&["kept"], new].concat());
 }
 
 #[test]

@@ -188,6 +188,26 @@ fn no_producer_id_is_given_again_after_older_metadata() {
     assert_eq!(Connection::open(&node).latest_offset("ids", 0), Ok(3));
 }
 
+/// Each clean stop shows the next start that the metadata is older.
+#[test]
+fn no_producer_id_is_given_again_after_the_same_correction_of_older_metadata() {
+    let mut node = Broker::own(&[]);
+    let (metadata, backup) = (node.data_dir().join("cluster-metadata"), node.home().join("backup"));
+    let mut ids = Vec::new();
+    for round in 0..6 {
+        node.stop();
+        if round == 1 {
+            copy(&metadata, &backup);
+        } else if round % 2 == 1 {
+            std::fs::remove_dir_all(&metadata).unwrap();
+            copy(&backup, &metadata);
+        }
+        node.start_again();
+        ids.push(Connection::open(&node).init_producer_id().producer_id);
+    }
+    assert!(ids.is_sorted_by(|earlier, later| earlier < later), "{ids:?}");
+}
+
 /// `end` ends the last process before the metadata is restored.
 fn copy_only_replica_after_older_metadata(end: fn(&mut Broker)) {
     let mut nodes = Nodes::start(1);

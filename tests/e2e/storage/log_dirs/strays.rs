@@ -9,10 +9,12 @@ use serde_json::Value;
 
 use super::{assert_filled, batch_of, filled, other, partitions_in, two};
 use crate::admin::topic_recreation::delete_topic;
+use crate::batch::Record;
 use crate::cluster::ended;
 use crate::harness::{Broker, ottla_binary};
 use crate::raw::Connection;
 use crate::tools::{output_of, run};
+use crate::transactions::writer::Writer;
 
 fn copy(from: &Path, to: &Path) {
     output_of(Command::new("cp").arg("-a").arg(from).arg(to), b"");
@@ -112,4 +114,62 @@ fn logs_of_a_topic_deleted_while_their_directory_was_missing_are_deleted_later()
     broker.set_options(both);
     broker.start_again();
     assert_eq!((partitions_in(&there, &topic), strays(&there, &topic)), (vec![], vec![]));
+}
+
+/// Stops the broker, and copies its metadata under this `name`. Starts it again with the copy `next`, which may be the same.
+fn restart_with_metadata(broker: &mut Broker, name: &str, next: &str) {
+    assert!(broker.stop().success());
+    let metadata = broker.data_dir().join("cluster-metadata");
+    copy(&metadata, &broker.home().join(name));
+    if next != name {
+        fs::remove_dir_all(&metadata).unwrap();
+        copy(&broker.home().join(next), &metadata);
+    }
+    broker.start_again();
+}
+
+#[track_caller]
+fn succeed(broker: &Broker, command: &str) {
+    let (code, said) = ended(broker, &command.split(' ').collect::<Vec<_>>());
+    assert_eq!(code, Some(0), "{command}: {said}");
+}
+
+#[test]
+fn a_recreated_topic_and_a_kept_one_outlast_a_start_with_older_metadata() {
+    let mut broker = Broker::own(&[]);
+    ["other", "again"].into_iter().for_each(|topic| Connection::open(&broker).create_topic(topic, 10));
+    restart_with_metadata(&mut broker, "older", "older");
+    succeed(&broker, "topic delete again --now");
+    for topic in ["again", "kept"] {
+        Connection::open(&broker).create_topic(topic, 10);
+        assert_eq!(Connection::open(&broker).produce(topic, 0, batch_of("new")), Ok(0));
+    }
+    succeed(&broker, "topic delete kept");
+    restart_with_metadata(&mut broker, "newer", "older");
+    assert_eq!(Connection::open(&broker).produce("other", 0, batch_of("served")), Ok(0));
+    restart_with_metadata(&mut broker, "unused", "newer");
+    succeed(&broker, "topic undelete kept");
+    assert_eq!(["again", "kept"].map(|topic| Connection::open(&broker).latest_offset(topic, 0)), [Ok(1), Ok(1)]);
+}
+
+#[test]
+fn a_commit_waits_for_a_stray_and_no_schema_gets_an_id_of_one() {
+    let mut broker = Broker::own(&["--set", "transaction.state.log.num.partitions=1"]);
+    let mut writer = Writer::start(&broker, "writer", 600_000);
+    restart_with_metadata(&mut broker, "older", "older");
+    let schema = broker.home().join("schema.avsc");
+    fs::write(&schema, r#""string""#).unwrap();
+    let register = |broker: &Broker| ended(broker, &["schema", "register", "late-value", schema.to_str().unwrap()]);
+    assert_eq!(register(&broker).0, Some(0));
+    Connection::open(&broker).create_topic("late", 1);
+    writer.reconnect(Connection::open(&broker), Connection::open(&broker));
+    writer.write("late", 0, &[Record::of("committed")]);
+
+    restart_with_metadata(&mut broker, "newer", "older");
+    writer.reconnect(Connection::open(&broker), Connection::open(&broker));
+    assert_eq!(writer.end(true), "None");
+    let (code, said) = register(&broker);
+    assert!(code != Some(0) && said.contains("has lost the topic `_schemas`"), "{said}");
+    restart_with_metadata(&mut broker, "unused", "newer");
+    assert_eventually!(Connection::open(&broker).last_stable_offset("late", 0) == 2, "the transaction hangs");
 }

@@ -11,6 +11,9 @@ use crate::call::{Call, HandlerResult};
 
 /// Passes the report to this node's controller, and responds without waiting for it.
 pub fn handle(call: &Call<'_>, request: ReportStallRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
+    if request.lacks_descriptors {
+        call.node.cluster.stalled_disks.note_shortage(call.node.clock.monotonic());
+    }
     let error_code = match StallLevel::from_code(request.level) {
         Some(level) => {
             let (broker, has_lease) = (BrokerId(request.broker_id), request.has_lease);

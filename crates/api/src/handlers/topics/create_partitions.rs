@@ -34,7 +34,7 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
             Err(error) => refused.push(CreatePartitionsOutcome { name: topic.name.to_owned(), error: Some(error) }),
         }
     }
-    let creation = CreatePartitions { topics, validate_only: request.validate_only };
+    let creation = CreatePartitions { topics, unfit: Vec::new(), validate_only: request.validate_only };
     let (responder, control) = (call.responder(), call.node.cluster.control.within(request.timeout_ms));
     HandlerResult::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();

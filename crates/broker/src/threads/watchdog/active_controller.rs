@@ -9,26 +9,24 @@ use tokio::time::sleep;
 
 /// The time between two looks at the descriptors.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The number of looks in a row without a descriptor after which the controller resigns. It does so once for each
-/// shortage, so that the role doesn't go round while all nodes have one.
+/// The number of looks in a row without a descriptor after which the controller resigns.
 const LOOKS: u32 = 3;
 
 /// Watches the descriptors of a voter, for ever.
 pub async fn watch(node: &Node) {
-    let (mut looks, mut has_resigned) = (0_u32, false);
+    let mut looks = 0;
     loop {
         sleep(INTERVAL).await;
         let quorum = node.cluster.quorum.state();
-        if quorum.status.voters.len() < 2 || !host::lacks_descriptors() {
-            (looks, has_resigned) = (0, false);
-            continue;
-        }
-        looks = looks.saturating_add(1);
-        if looks >= LOOKS && quorum.is_active && !has_resigned {
+        let may_resign = quorum.is_active && quorum.status.voters.len() > 1;
+        // Each node without descriptors would lose its session, because it can't connect to the next controller.
+        let are_others_well = !node.cluster.stalled_disks.has_shortage(node.clock.monotonic());
+        looks = if may_resign && are_others_well && host::lacks_descriptors() { looks + 1 } else { 0 };
+        if looks == LOOKS {
             let text = format!("node {} gives up the role of the active controller", node.config.node_id);
             node.cluster.events.warn(Event::new(kind::NODE, text, "it has no file descriptor left"));
             node.cluster.control.resign();
-            has_resigned = true;
+            looks = 0;
         }
     }
 }

@@ -38,10 +38,13 @@ pub async fn run(
     let known = admin.list_registered_brokers().await?.into_iter().find(|registered| registered.broker.id == id);
     let quorum = admin.describe_quorum().await?;
     let voter = quorum.voters.iter().find(|voter| voter.id == id);
+    // The listener of a controller may be closed to this command, so the word of the active one counts too.
+    let of_active = quorum.leader.and_then(|active| answers.status(active));
+    let is_heard = of_active.is_some_and(|of| !of.silent_voters.contains(&id) && !of.silent_observers.contains(&id));
     let node = match (known, voter.or_else(|| quorum.observers.iter().find(|observer| observer.id == id))) {
         (Some(node), _) => node,
         // The node is only a controller.
-        (None, Some(_)) if answers.0.contains_key(&id) && !answers.is_silent(id) => return Err(running()),
+        (None, Some(_)) if is_heard || (answers.0.contains_key(&id) && !answers.is_silent(id)) => return Err(running()),
         (None, Some(member)) => return remove_controller(member, admin).await.and_then(|()| removed(id, output)),
         (None, None) => {
             return Err(CommandError::of(CommandFailureKind::Existence, format!("the cluster has no node {id}")));

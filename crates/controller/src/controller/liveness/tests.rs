@@ -210,7 +210,8 @@ fn creation(partitions: &[&[i32]], validate_only: bool) -> Request {
         configs: Vec::new(),
     };
     let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
-    let creation = CreateTopics { topics: vec![topic], validate_only, defaults, check_configs: |_| Ok(()) };
+    let creation =
+        CreateTopics { topics: vec![topic], validate_only, unfit: Vec::new(), defaults, check_configs: |_| Ok(()) };
     Request::Change(MetadataOp::CreateTopics(creation))
 }
 

@@ -130,18 +130,18 @@ pub(crate) fn register(
             // In the same batch, so that no partition has a second replica before the feature is on.
             let mut records = eligible_leaders::with_second_broker(image, defaults, &record);
             records.push(Record::RegisterBroker(record));
-            let rules = PartitionChangeRules::new(image, defaults);
-            if image
-                .broker(intent.id)
-                .is_some_and(|known| intent.previous_epoch.max(intent.continued_epoch) > known.epoch)
-            {
-                records.extend(quorum_loss_recovery::after_missed_registration(image, &rules, intent.id));
-            }
+            let rules = || PartitionChangeRules::new(image, defaults);
             let restart = image.broker(intent.id).map(|known| restart(known, intent));
             // A broker that was never registered has no records to lose.
             let restart =
                 restart.unwrap_or(RestartedBrokerLogState { is_clean: true, ..RestartedBrokerLogState::default() });
-            records.extend(elections::after_restart(rules, image, intent.id, restart));
+            let of_restart = elections::after_restart(rules(), image, intent.id, restart);
+            let last_epoch = intent.previous_epoch.max(intent.continued_epoch);
+            if image.broker(intent.id).is_some_and(|known| last_epoch > known.epoch) {
+                records.extend(quorum_loss_recovery::after_missed_registration(image, &rules(), intent.id, of_restart));
+            } else {
+                records.extend(of_restart);
+            }
             Ok(ControllerDecision { records, reply })
         }
     }

@@ -11,6 +11,8 @@ use crate::{Image, Refusal};
 pub const PRODUCER_ID_BLOCK_LEN: i32 = 1_000;
 /// The latest time that raises producer ids, in the year 10,889. No wrong clock can use them up.
 const CLOCK_MS_MAX: i64 = 1 << 48;
+/// The number of ids that the clock passes in 100 s.
+const SPREAD: i64 = 100_000_000;
 
 /// A request of a broker for a block of producer ids.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,12 +53,20 @@ pub(crate) fn decide(
     intent: &AllocateProducerIds,
 ) -> Result<ControllerDecision<ProducerIdBlock>, Refusal> {
     check_epoch(image, intent.broker, intent.broker_epoch)?;
-    let block = ProducerIdBlock { first: image.next_producer_id().max(intent.lowest), len: PRODUCER_ID_BLOCK_LEN };
+    let block =
+        ProducerIdBlock { first: first_id(image.next_producer_id(), intent.lowest), len: PRODUCER_ID_BLOCK_LEN };
     let next = block.first.0.checked_add(i64::from(block.len)).ok_or(Refusal::ProducerIdsExhausted)?;
     let AllocateProducerIds { broker: broker_id, broker_epoch, .. } = *intent;
     // The broker gets the block only when this is committed, so no later controller gives it out again (KIP-730).
     let record = ProducerIdsRecord { broker_id, broker_epoch, next_producer_id: ProducerId(next) };
     Ok(ControllerDecision { records: vec![record.into()], reply: block })
+}
+
+/// Returns the first id of a block, if the metadata have given out those below `next` and the clock is at `lowest`.
+fn first_id(next: ProducerId, lowest: ProducerId) -> ProducerId {
+    // After a wrong clock the ids stay ahead. The time still varies them, so a restore hardly repeats a block.
+    let is_ahead = next.0.saturating_sub(lowest.0) > SPREAD / 100;
+    if is_ahead { ProducerId(next.0.saturating_add(lowest.0 % SPREAD)) } else { next.max(lowest) }
 }
 
 #[cfg(test)]

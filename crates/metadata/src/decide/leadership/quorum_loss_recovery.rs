@@ -1,5 +1,7 @@
 //! Corrects cluster metadata that has missed decisions: that of a controller which continues alone, or an older backup.
 
+use std::collections::HashSet;
+
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, ProducerId};
 
@@ -13,6 +15,8 @@ use crate::{Image, Partition, Record};
 const EPOCH_STEP: i32 = 1_000_000;
 /// The number of producer ids that are skipped: a million blocks.
 const PRODUCER_ID_STEP: i64 = 1_000_000_000;
+/// The producer id from which ids follow the clock. Those need no step, which would only take them ahead of the clock.
+const PRODUCER_IDS_OF_CLOCK: ProducerId = ProducerId(1_000_000_000_000_000);
 
 /// Returns the records with which a controller must begin to decide alone, after the majority of the quorum was lost.
 ///
@@ -21,40 +25,58 @@ const PRODUCER_ID_STEP: i64 = 1_000_000_000;
 pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     let defaults = TopicReplicationDefaults::default();
     let stale = partitions(image).filter(|_| !planted::is(Bug::RecoveryKeepsEpochs));
-    after_missed_decisions(image, &PartitionChangeRules::new(image, &defaults), stale)
+    after_missed_decisions(
+        image,
+        &PartitionChangeRules::new(image, &defaults),
+        stale.map(|known| (known, LeaderEpoch::NONE)),
+    )
 }
 
 /// Returns the records for a `broker` that has had a registration which `image` lacks. The epochs of its partitions
 /// skip ahead even if their logs have no later one, because clients ignore an epoch below one that they have seen.
 /// Those with other replicas do so only once: each further broker would take their leaders away again.
+///
+/// `of_restart` has the changes for the broker's restart, which were decided from `image`. They follow in the result,
+/// unless they would bring back a leader and in-sync replicas that are outdated.
 pub(crate) fn after_missed_registration(
     image: &Image,
     rules: &PartitionChangeRules<'_>,
     broker: BrokerId,
+    of_restart: impl Iterator<Item = Record>,
 ) -> Vec<Record> {
+    // The first sign of older metadata concerns all partitions: any may have moved to the broker, which must keep its log.
+    let is_first_sign = !partitions(image).any(|known| has_outlived_a_quorum(known.partition));
     let is_stale = |PartitionRef { partition, .. }: &PartitionRef<'_>| {
         let is_due = partition.replicas.len() == 1 || !has_outlived_a_quorum(partition);
-        is_due && partition.replicas.contains(&broker) && !planted::is(Bug::RecoveryKeepsEpochs)
+        is_due && (is_first_sign || partition.replicas.contains(&broker)) && !planted::is(Bug::RecoveryKeepsEpochs)
     };
-    after_missed_decisions(image, rules, partitions(image).filter(is_stale))
+    let stale = || partitions(image).filter(is_stale);
+    let compared = stale().filter(|known| rules.compares_logs(&known.partition.replicas));
+    let compared: HashSet<_> = compared.map(|known| (known.topic.id, known.index)).collect();
+    let is_outdated = |record: &Record| matches!(record, Record::PartitionChange(change) if compared.contains(&(change.topic_id, change.partition_id)));
+    let mut records = after_missed_decisions(image, rules, stale().map(|known| (known, LeaderEpoch::NONE)));
+    records.extend(of_restart.filter(|record| !is_outdated(record)));
+    records
 }
 
-/// Returns the records of [`after_lost_quorum`] for the `stale` partitions alone.
+/// Returns the records of [`after_lost_quorum`] for the `stale` partitions alone. Each comes with the latest epoch
+/// that one of its logs is known to have.
 pub(super) fn after_missed_decisions<'a>(
     image: &Image,
     rules: &PartitionChangeRules<'_>,
-    stale: impl Iterator<Item = PartitionRef<'a>>,
+    stale: impl Iterator<Item = (PartitionRef<'a>, LeaderEpoch)>,
 ) -> Vec<Record> {
     let next_producer_id = ProducerId(image.next_producer_id().0.saturating_add(PRODUCER_ID_STEP));
     let producer_ids = ProducerIdsRecord { broker_id: BrokerId::NONE, broker_epoch: -1, next_producer_id };
-    stale.map(|known| corrected(rules, known).into()).chain([producer_ids.into()]).collect()
+    let producer_ids = (next_producer_id < PRODUCER_IDS_OF_CLOCK).then(|| producer_ids.into());
+    stale.map(|(known, in_log)| corrected(rules, known, in_log).into()).chain(producer_ids).collect()
 }
 
-fn corrected(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>) -> PartitionRecord {
+fn corrected(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>, in_log: LeaderEpoch) -> PartitionRecord {
     let partition = known.partition;
     let mut record = PartitionRecord {
         // An epoch that was used twice would let replicas take different records for equal (KIP-101).
-        leader_epoch: LeaderEpoch(partition.leader_epoch.0.saturating_add(EPOCH_STEP)),
+        leader_epoch: LeaderEpoch(partition.leader_epoch.max(in_log).0.saturating_add(EPOCH_STEP)),
         partition_epoch: partition.partition_epoch.saturating_add(EPOCH_STEP),
         ..partition_record(known.topic, known.index, partition)
     };

@@ -133,7 +133,9 @@ pub(crate) fn decide(
     let changes = refuted.into_iter().map(RefutedElection::record).chain(comparisons.filter_map(recover));
     let mut records: Vec<Record> = changes.map(Record::from).collect();
     if !stale.is_empty() {
-        records.extend(after_missed_decisions(image, &rules, stale.into_iter().filter_map(|(key, _)| known(*key))));
+        let stale =
+            stale.into_iter().filter_map(|(key, logs)| known(*key).zip(logs.iter().map(ReplicaLog::last_epoch).max()));
+        records.extend(after_missed_decisions(image, &rules, stale));
     }
     ControllerDecision { records, reply: () }
 }
@@ -143,7 +145,7 @@ pub(crate) fn decide(
 pub fn has_unknown_epoch(image: &Image, (topic_id, index): (TopicId, PartitionIndex), logs: &[ReplicaLog]) -> bool {
     let Some(partition) = image.topic_by_id(topic_id).and_then(|topic| topic.partition(index)) else { return false };
     let is_newer =
-        |log: &ReplicaLog| partition.replicas.contains(&log.broker) && log.last_epoch() > partition.leader_epoch;
+        |log: &ReplicaLog| partition.replicas.contains(&log.broker) && log.last_epoch() > partition.last_led_epoch();
     logs.iter().any(is_newer) && !planted::is(Bug::RecoveryKeepsEpochs)
 }
 

@@ -18,6 +18,8 @@ pub struct CreatePartitions {
     pub topics: Vec<PartitionCountIncrease>,
     /// If set, the controller only validates the request and changes nothing.
     pub validate_only: bool,
+    /// The brokers that are silent or stalled, and get replicas last. The controller fills this in.
+    pub unfit: Vec<BrokerId>,
 }
 
 /// A topic that is to get more partitions, with their total number.
@@ -51,7 +53,7 @@ pub(crate) fn decide(
     }
     let (mut records, mut reply) = (Vec::new(), Vec::new());
     // One for the whole request, so that each topic sees the replicas of those before it.
-    let mut placement = ReplicaPlacer::new(image);
+    let mut placement = ReplicaPlacer::new(image).avoiding(&intent.unfit);
     for topic in &intent.topics {
         let result = match std::mem::replace(occurrences.entry(&topic.name).or_insert(0), 0) {
             // The name occurs several times in the request and already has its result.

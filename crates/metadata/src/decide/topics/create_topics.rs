@@ -26,6 +26,8 @@ pub struct CreateTopics {
     pub topics: Vec<NewTopic>,
     /// If set, the controller only validates the request and changes nothing.
     pub validate_only: bool,
+    /// The brokers that are silent or stalled, and get replicas last. The controller fills this in.
+    pub unfit: Vec<BrokerId>,
     /// The numbers of partitions and replicas for topics whose request gives none.
     pub defaults: TopicDefaults,
     /// The function that checks the configs of a new topic.
@@ -147,7 +149,7 @@ impl<'a> TopicCreator<'a> {
             intent,
             occurrences,
             names: TakenNames::of(image),
-            placement: ReplicaPlacer::new(image),
+            placement: ReplicaPlacer::new(image).avoiding(&intent.unfit),
             records: Vec::new(),
         }
     }

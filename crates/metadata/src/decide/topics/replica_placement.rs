@@ -66,6 +66,15 @@ impl<'a> ReplicaPlacer<'a> {
         placement
     }
 
+    /// Treats the `unfit` brokers like fenced ones, unless no other one is active.
+    pub(crate) fn avoiding(mut self, unfit: &[BrokerId]) -> ReplicaPlacer<'a> {
+        if self.active.iter().any(|broker| !unfit.contains(&broker.id)) {
+            self.fenced.extend(self.active.extract_if(.., |broker| unfit.contains(&broker.id)));
+            self.fenced.sort_by_key(|broker| broker.id);
+        }
+        self
+    }
+
     fn count(&mut self, replicas: &[BrokerId]) {
         if let [leader, successor, ..] = replicas {
             *self.successions.entry((*leader, *successor)).or_default() += 1;

@@ -119,6 +119,9 @@ impl ReplicaBrokers {
         if is_fenced {
             return Err(KafkaError::new(ErrorCode::BROKER_NOT_AVAILABLE, "the broker is down"));
         }
+        if self.node.cluster.stalled_disks.is_hung(broker, self.node.clock.monotonic()) {
+            return Err(KafkaError::new(ErrorCode::BROKER_NOT_AVAILABLE, "a disk of the broker hangs"));
+        }
         let frame = self.connections.call_unlisted(broker, &step.request(self.ids)).await;
         let response = frame.as_ref().and_then(|frame| frame.read::<StageReplicasResponse<'_>>().ok());
         match response.ok_or_else(no_response)? {

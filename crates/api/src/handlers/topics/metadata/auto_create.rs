@@ -77,6 +77,8 @@ fn client_error(error: KafkaError) -> Option<KafkaError> {
         // The name is valid, so it must collide with that of another topic, as `a_b` and `a.b` do. The error is that of
         // Apache Kafka.
         ErrorCode::INVALID_TOPIC_EXCEPTION => Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
+        // Apache Kafka doesn't wait for the controller, so clients know only this error for a topic on its way.
+        ErrorCode::REQUEST_TIMED_OUT | ErrorCode::NOT_CONTROLLER => Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
         _ => Some(error),
     }
 }

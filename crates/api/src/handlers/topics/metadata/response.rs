@@ -90,11 +90,17 @@ impl MetadataQuery {
     pub fn respond(&self, node: &Node, view: &View, failures: &[AutoTopicCreationFailure], outbox: &mut Outbox) {
         let cluster = ListenerClusterView::new(view, node, self.listener);
         let cluster_id = view.image().cluster_id().to_string();
+        let mut topics = self.topics(cluster, failures);
+        // Such a node gets no new metadata, so it can't tell that a topic is missing.
+        if node.cluster.stalled_disks.is_hung(node.config.node_id, node.clock.monotonic()) {
+            let missing = topics.iter_mut().filter(|topic| topic.error_code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+            missing.for_each(|topic| topic.error_code = ErrorCode::LEADER_NOT_AVAILABLE);
+        }
         let response = MetadataResponse {
             brokers: brokers(cluster),
             cluster_id: Some(&cluster_id),
             controller_id: cluster.controller().0,
-            topics: self.topics(cluster, failures),
+            topics: topics.into(),
             cluster_authorized_operations: self.authorization.operations_on_cluster(self.has_cluster_operations),
             ..Default::default()
         };
@@ -114,7 +120,7 @@ impl MetadataQuery {
         &'v self,
         cluster: ListenerClusterView<'v>,
         failures: &'v [AutoTopicCreationFailure],
-    ) -> Array<'v, MetadataResponseTopic<'v>> {
+    ) -> Vec<MetadataResponseTopic<'v>> {
         match &self.topics {
             None => {
                 let topics = cluster.view().image().topics().iter();

@@ -35,3 +35,11 @@ fn ids_end() {
     assert!(decide(&nearly(1_000), &allocate(0, 100)).is_ok());
     assert_eq!(decide(&nearly(999), &allocate(0, 100)), Err(Refusal::ProducerIdsExhausted));
 }
+
+#[test]
+fn the_same_metadata_give_another_block_later_even_if_a_clock_was_ahead() {
+    for next in [0, 9_000_000_000_000_000].map(ProducerId) {
+        let [first, later] = [1_800_000_000_000_000, 1_800_000_005_000_000].map(|at| first_id(next, ProducerId(at)));
+        assert!(next <= first && first.0 + 1_000 <= later.0, "{first:?}, {later:?}");
+    }
+}

@@ -288,3 +288,26 @@ fn after_a_lost_quorum_epochs_and_producer_ids_skip_ahead_and_logs_are_compared(
     assert_eq!(described(partition), "on 0,1,2 isr - leader - @1000004/1000009");
     assert_eq!(image.next_producer_id().0, 1_000_000_000);
 }
+
+#[test]
+fn a_log_with_an_epoch_that_no_known_leader_had_raises_the_epoch_in_one_decision() {
+    for (text, epoch) in [("e4@0 end 20 intact", 1_000_004), ("e70000000@0 end 20 intact", 71_000_000)] {
+        let texts = [text, "down", "down"];
+        let report = MetadataOp::RecoverPartitions(RecoverPartitions { logs: logs(texts), ..Default::default() });
+        let image = commit(&with_elr(&cluster_with("elr 2", texts)), &DEFAULTS, &report);
+        let partition = &image.topic("t").unwrap().partitions[0];
+        assert_eq!(described(partition), format!("on 0,1,2 isr - leader - @{epoch}/1000009"));
+    }
+}
+
+#[test]
+fn a_missed_registration_leaves_no_outdated_replica_in_sync() {
+    let image = with_elr(&cluster("on 0,1,2 isr 0,1 leader 0", &[]));
+    assert_eq!(state(&restarted(&image, 0, (500, 500), 200)), "isr - leader -");
+}
+
+#[test]
+fn a_missed_registration_marks_the_partitions_that_may_have_moved_to_the_broker() {
+    let image = restarted(&with_elr(&cluster("on 2 isr 2 leader 2", &[])), 0, (500, 500), 200);
+    assert!(crate::decide::has_outlived_a_quorum(&image.topic("t").unwrap().partitions[0]));
+}

@@ -17,7 +17,7 @@ fn more(name: &str, count: i32, assignments: Option<&[&[i32]]>) -> PartitionCoun
 }
 
 fn decided(topics: Vec<PartitionCountIncrease>) -> ControllerDecision<Vec<PartitionCreationResult>> {
-    decide(&cluster(), &CreatePartitions { topics, validate_only: false }).unwrap()
+    decide(&cluster(), &CreatePartitions { topics, unfit: Vec::new(), validate_only: false }).unwrap()
 }
 
 #[test]
@@ -105,14 +105,15 @@ fn a_name_that_comes_twice_is_answered_once_and_the_others_go_on() {
 
 #[test]
 fn validation_alone_creates_nothing() {
-    let intent = CreatePartitions { topics: vec![more("a", 3, None)], validate_only: true };
+    let intent = CreatePartitions { topics: vec![more("a", 3, None)], unfit: Vec::new(), validate_only: true };
     let decision = decide(&cluster(), &intent).unwrap();
     assert_eq!((decision.records.len(), decision.reply[0].result.is_ok()), (0, true));
 }
 
 #[test]
 fn a_request_for_more_than_a_batch_holds_is_refused_as_a_whole() {
-    let intent = |count| CreatePartitions { topics: vec![more("a", count, None)], validate_only: false };
+    let intent =
+        |count| CreatePartitions { topics: vec![more("a", count, None)], unfit: Vec::new(), validate_only: false };
     let limit = i32::try_from(MAX_PARTITIONS_PER_BATCH).unwrap();
     assert!(decide(&cluster(), &intent(limit + 2)).is_ok());
     assert!(matches!(decide(&cluster(), &intent(limit + 3)), Err(Refusal::PolicyViolation(_))));

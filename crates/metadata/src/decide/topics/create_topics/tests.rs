@@ -44,7 +44,7 @@ fn check_configs(configs: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
 
 fn intent(topics: Vec<NewTopic>) -> CreateTopics {
     let defaults = TopicDefaults { num_partitions: 3, replication_factor: 1 };
-    CreateTopics { topics, validate_only: false, defaults, check_configs }
+    CreateTopics { topics, validate_only: false, unfit: Vec::new(), defaults, check_configs }
 }
 
 /// Formats the result of creating a topic as `created <partitions>x<replicas>`, or as the kind and text of the refusal.

@@ -151,3 +151,11 @@ proptest! {
         prop_assert!(leaders.values().all(|led| *led <= partitions.div_ceil(count as usize)));
     }
 }
+
+#[test]
+fn a_sick_broker_gets_only_the_replicas_that_no_other_can_take() {
+    let (image, sick) = (brokers(&[0, 1, 2], &[]), BrokerId(1));
+    let placed = |factor| ReplicaPlacer::new(&image).avoiding(&[sick]).place(0..6, factor, uuid(1)).unwrap();
+    assert!(!placed(2).concat().contains(&sick));
+    assert!(placed(3).iter().all(|replicas| replicas[2] == sick));
+}
