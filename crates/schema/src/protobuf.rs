@@ -1,13 +1,14 @@
 //! Protobuf: `.proto` text and file descriptors, compatibility, and records as JSON.
 //!
 //! `protox` parses text, and `prost-reflect` resolves names and options. Both trust their input, so `source_text`,
-//! `file` and `budget` check it first. Editions are refused, because both libraries lack them.
+//! `file` and `budget` check it first. Both libraries lack editions, so the descriptor of one is read as proto2.
 //!
 //! | module | holds |
 //! |---|---|
 //! | `loader`, `file`, `built_in` | the way from a text and its imports to resolved descriptors |
+//! | `symbols`, `uses`, `field_names`, `package_names` | the names that Confluent takes and the libraries refuse |
 //! | `source_text`, `budget` | the limits that protect the libraries |
-//! | `printer`, `literals`, `range_options`, `spelling` | the way back to text |
+//! | `printer`, `literals`, `range_options`, `unknown_options`, `spelling` | the way back to text |
 //! | `model` | the messages in the form that the following modules read |
 //! | `compatibility` | the rules for changes |
 //! | `decoder`, `encoder`, `indexes`, `wire`, `fault` | records |
@@ -18,17 +19,22 @@ mod compatibility;
 mod decoder;
 mod encoder;
 mod fault;
+mod field_names;
 mod file;
 mod indexes;
 mod literals;
 mod loader;
 mod model;
+mod package_names;
 mod printer;
 mod range_options;
 mod source_text;
 mod spelling;
+mod symbols;
 #[cfg(test)]
 mod tests;
+mod unknown_options;
+mod uses;
 mod wire;
 
 use base64::Engine;
@@ -37,7 +43,7 @@ use base64::prelude::BASE64_STANDARD;
 use self::budget::Budget;
 use self::loader::Loaded;
 use self::model::{Message, Model};
-use self::printer::Style;
+use self::printer::{Maps, Style};
 use crate::error::{Incompatibility, InvalidSchema, Mismatch};
 use crate::source::Source;
 
@@ -52,15 +58,16 @@ impl ProtobufSchema {
     /// Parses `text`, which is `.proto` text or a file descriptor in base64, as each of `references` is.
     pub fn parse(text: &str, references: &[Source<'_>]) -> Result<ProtobufSchema, InvalidSchema> {
         let mut loaded = loader::load(text, references)?;
-        let canonical = printer::print(&loaded, Style::Canonical)?;
+        let canonical = printer::print(&loaded, Style::Canonical, Maps::AsCounted)?;
         // A registry stores the canonical text, so that text must be valid. The grammar also refuses what only a
         // descriptor can express, such as a required field in proto3.
-        if canonical != text {
+        // The records of a text from an earlier release count each entry at the position of its field.
+        if canonical != text && (loaded.implied_entries.is_empty() || !former_texts(&loaded).any(|old| old == text)) {
             drop(loaded);
             loaded = loader::load(&canonical, references)
                 .map_err(|error| InvalidSchema::new(format!("the schema is invalid in its canonical form: {error}")))?;
         }
-        let model = Model::of(&loaded.file)?;
+        let model = Model::of(&loaded)?;
         Ok(ProtobufSchema { loaded, canonical, model })
     }
 
@@ -72,10 +79,15 @@ impl ProtobufSchema {
     /// Returns the schema as `.proto` text with full type names, and with everything sorted but the messages.
     pub fn normalized(&self) -> String {
         // Full names can take a text beyond the limits, and nobody could parse that text again.
-        printer::print(&self.loaded, Style::Normalized)
+        printer::print(&self.loaded, Style::Normalized, Maps::AsCounted)
             .ok()
             .filter(|text| source_text::clean(text, &mut Budget::default()).is_ok())
             .unwrap_or_else(|| self.canonical())
+    }
+
+    /// Returns the canonical and the normalized text of earlier releases, if they differ from those of this one.
+    pub fn former_texts(&self) -> Vec<String> {
+        former_texts(&self.loaded).collect()
     }
 
     /// Returns the file descriptor in base64.
@@ -115,4 +127,14 @@ impl ProtobufSchema {
             None => indexes::read(&self.model, payload),
         }
     }
+}
+
+fn former_texts(loaded: &Loaded) -> impl Iterator<Item = String> {
+    let has_message_after_map = loaded.file.parent_pool().all_messages().any(|message| {
+        message.parent_file() == loaded.file && !message.child_messages().is_sorted_by_key(|child| child.is_map_entry())
+    });
+    [Style::Canonical, Style::Normalized].into_iter().filter(move |_| has_message_after_map).filter_map(|style| {
+        let [former, present] = [Maps::AsFields, Maps::AsCounted].map(|maps| printer::print(loaded, style, maps).ok());
+        if former == present { None } else { former }
+    })
 }

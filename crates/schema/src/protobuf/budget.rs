@@ -8,6 +8,7 @@ use std::collections::HashSet;
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
+use super::package_names;
 use super::spelling::join;
 use crate::error::InvalidSchema;
 
@@ -55,7 +56,7 @@ impl Budget {
     /// Counts the declarations of `file`, and refuses the file if the library couldn't handle it.
     pub fn check(&mut self, file: &FileDescriptorProto) -> Result<(), InvalidSchema> {
         let package = file.package();
-        let is_valid = package.split('.').all(is_identifier) && package.matches('.').count() < NAME_DOTS_MAX;
+        let is_valid = package.split('.').all(package_names::is_part) && package.matches('.').count() < NAME_DOTS_MAX;
         require(package.is_empty() || is_valid && package.len() <= NAME_BYTES_MAX, || {
             format!("`{package:.100}` is no valid name of a package")
         })?;
@@ -79,7 +80,8 @@ impl Budget {
         require(self.declarations <= DECLARATIONS_MAX, || {
             format!("the schema and its imports have more than {DECLARATIONS_MAX} declarations")
         })?;
-        require(is_identifier(name), || format!("`{name:.100}` is no valid name"))?;
+        let written = package_names::unescape(name);
+        require(is_identifier(&written), || format!("`{written:.100}` is no valid name"))?;
         let full = join(scope, name);
         require(full.len() <= NAME_BYTES_MAX, || {
             format!("the name `{full:.100}` is longer than {NAME_BYTES_MAX} bytes")

@@ -2,7 +2,7 @@
 //!
 //! Messages match by their full names, and fields by their numbers. Each rule looks in one direction: a field that a
 //! new version adds to a oneof is a removed one when the old version reads. Imported messages count where a field of
-//! both schemas has them.
+//! both schemas has them, and their package may change.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -10,7 +10,7 @@ use super::model::{Field, Form, Label, Message, Model, Type};
 use crate::error::Incompatibility;
 use crate::limits::INCOMPATIBILITIES_MAX;
 
-/// The largest number of fields that one check compares. Only maps and groups are compared with several messages.
+/// The largest number of fields that one check compares. A message can be compared with several others.
 const STEPS_MAX: usize = 5_000_000;
 
 /// Returns the reasons why `reader` can't read all data of `writer`.
@@ -28,7 +28,7 @@ pub fn check(reader: &Model, writer: &Model) -> Vec<Incompatibility> {
         let (read, written) = (&reader.messages[read], &writer.messages[written]);
         steps += read.fields.len() + written.fields.len();
         if steps > STEPS_MAX {
-            let reason = format!("the check needs more than {STEPS_MAX} steps; change fewer maps and groups at once");
+            let reason = format!("the check needs more than {STEPS_MAX} steps; change fewer types at once");
             check.report(written.name.clone(), "TOO_COMPLEX", reason);
             break;
         }
@@ -108,9 +108,13 @@ impl Check<'_> {
         }
         if is_message(field) {
             let (read, written) = (&self.reader.messages[field.target], &self.writer.messages[source.target]);
+            // A map keeps one value for each key, and a list of messages has no keys.
+            if (read.form == Form::MapEntry) != (written.form == Form::MapEntry) {
+                return Some("FIELD_KIND_CHANGED");
+            }
             // The message of a map or a group is named after its field, which may be renamed.
-            let is_unnamed = field.kind == Type::Group || read.form == Form::MapEntry || written.form == Form::MapEntry;
-            if read.name != written.name && !is_unnamed {
+            let is_unnamed = field.kind == Type::Group || read.form == Form::MapEntry;
+            if read.name_in_package() != written.name_in_package() && !is_unnamed {
                 return Some("FIELD_NAMED_TYPE_CHANGED");
             }
             self.enqueue(field.target, source.target);

@@ -9,8 +9,10 @@ use prost_reflect::{Kind, MessageDescriptor, ReflectMessage};
 use prost_types::{FileDescriptorProto, SourceCodeInfo};
 
 use super::budget::{Budget, NAME_BYTES_MAX, NESTING_MAX, require};
+use super::symbols::Declared;
+use super::uses::{self, Use};
 use super::wire::{self, Item};
-use super::{built_in, source_text};
+use super::{built_in, field_names, package_names, source_text};
 use crate::error::InvalidSchema;
 
 /// The numbers of the fields of a file descriptor that [`File::header`] has.
@@ -21,8 +23,10 @@ const SOURCE_CODE_INFO: u32 = 9;
 pub struct File {
     /// The name, the imports and the syntax.
     pub header: FileDescriptorProto,
-    /// The other fields of the descriptor. They stay encoded, because `prost-types` drops custom options.
-    pub body: Vec<u8>,
+    /// The whole file, but without the custom options of a descriptor, which `prost-types` drops.
+    pub declarations: FileDescriptorProto,
+    /// The bytes of a file that has come as a descriptor.
+    encoded: Option<Vec<u8>>,
     /// The lines of the declarations. The pool doesn't get them, because it searches them for each option and error.
     lines: SourceCodeInfo,
 }
@@ -35,13 +39,12 @@ impl File {
         let (mut descriptor, encoded, lines) = match as_base64(text.trim()) {
             Some(base64) => {
                 let (descriptor, encoded) = decode(base64, budget)?;
-                (descriptor, encoded, SourceCodeInfo::default())
+                (descriptor, Some(encoded), SourceCodeInfo::default())
             }
             None => {
                 let mut descriptor = parse(text, budget)?;
                 let lines = descriptor.source_code_info.take().unwrap_or_default();
-                let encoded = descriptor.encode_to_vec();
-                (descriptor, encoded, lines)
+                (descriptor, None, lines)
             }
         };
         // Some serializers register `descriptor.proto` itself. The library works only with its own version of it.
@@ -52,24 +55,40 @@ impl File {
         {
             return Ok(File::trusted(name, own));
         }
-        descriptor.syntax.take_if(|syntax| syntax.is_empty());
+        // Confluent's registry stores an edition as proto2 too, which reads the same records. Java can't parse the text
+        // of an edition.
+        descriptor.syntax.take_if(|syntax| matches!(syntax.as_str(), "" | "editions"));
         check_header(&descriptor)?;
         budget.check(&descriptor)?;
-        Ok(File::new(name, descriptor, &encoded, lines))
+        Ok(File::new(name, descriptor, encoded, lines))
     }
 
     /// Returns the file `name` with the content of a built-in `descriptor`.
     pub fn trusted(name: &str, descriptor: FileDescriptorProto) -> File {
-        let encoded = descriptor.encode_to_vec();
-        File::new(name, descriptor, &encoded, SourceCodeInfo::default())
+        File::new(name, descriptor, None, SourceCodeInfo::default())
     }
 
-    fn new(name: &str, descriptor: FileDescriptorProto, encoded: &[u8], lines: SourceCodeInfo) -> File {
-        let FileDescriptorProto { dependency, public_dependency, weak_dependency, syntax, .. } = descriptor;
-        let name = Some(name.to_owned());
-        let header =
-            FileDescriptorProto { name, dependency, public_dependency, weak_dependency, syntax, ..Default::default() };
-        File { header, body: wire::without(encoded, &HEADER_FIELDS).expect("the descriptor is well-formed"), lines }
+    fn new(name: &str, declarations: FileDescriptorProto, encoded: Option<Vec<u8>>, lines: SourceCodeInfo) -> File {
+        let header = FileDescriptorProto {
+            name: Some(name.to_owned()),
+            dependency: declarations.dependency.clone(),
+            public_dependency: declarations.public_dependency.clone(),
+            weak_dependency: declarations.weak_dependency.clone(),
+            syntax: declarations.syntax.clone(),
+            ..Default::default()
+        };
+        File { header, declarations, encoded, lines }
+    }
+
+    /// Returns the encoded descriptor without the fields of the header.
+    pub fn body(&self) -> Vec<u8> {
+        let encoded = self.encoded.clone().unwrap_or_else(|| self.declarations.encode_to_vec());
+        wire::without(&encoded, &HEADER_FIELDS).expect("the descriptor is well-formed")
+    }
+
+    /// Returns the full names of the entries of `map<>` fields. A descriptor declares each entry, so it has none.
+    pub fn implied_entries(&self) -> HashSet<String> {
+        if self.encoded.is_some() { HashSet::new() } else { Declared::of(&self.declarations).map_entries }
     }
 
     /// Returns the line, counted from 1, of the declaration at `path` in the descriptor.
@@ -97,6 +116,8 @@ fn parse(text: &str, budget: &mut Budget) -> Result<FileDescriptorProto, Invalid
     })?;
     let mut descriptor = FileDescriptorProto::from(file);
     source_text::restore_reserved_names(&mut descriptor.message_type, &mut descriptor.enum_type);
+    restore_packages(&mut descriptor);
+    field_names::separate_derived(&mut descriptor.message_type);
     // Confluent's registry takes its own options without their import, and Kafka Connect writes such schemas.
     let has_meta = |kind: &&str| text.contains(&format!("(confluent.{kind}_meta)"));
     if ["file", "message", "field", "enum", "enum_value"].iter().any(has_meta)
@@ -106,6 +127,18 @@ fn parse(text: &str, budget: &mut Budget) -> Result<FileDescriptorProto, Invalid
         descriptor.dependency.push(built_in::META_FILE.to_owned());
     }
     Ok(descriptor)
+}
+
+/// Restores the packages in all names of a `file` that was parsed from a text of [`source_text::clean`].
+fn restore_packages(file: &mut FileDescriptorProto) {
+    let restore = |name: &mut String| *name = package_names::unescape(name);
+    file.package.iter_mut().for_each(restore);
+    uses::visit(file, &mut |_, used| match used {
+        Use::Type(name) => restore(name),
+        Use::Options { list, .. } => {
+            list.iter_mut().flat_map(|option| &mut option.name).for_each(|part| restore(&mut part.name_part));
+        }
+    });
 }
 
 fn decode(base64: &str, budget: &mut Budget) -> Result<(FileDescriptorProto, Vec<u8>), InvalidSchema> {
@@ -140,7 +173,6 @@ fn measure(part: &MessageDescriptor, mut bytes: &[u8], depth: usize, budget: &mu
 fn check_header(file: &FileDescriptorProto) -> Result<(), InvalidSchema> {
     match file.syntax.as_deref() {
         None | Some("proto2" | "proto3") => {}
-        Some("editions") => return Err(InvalidSchema::new(source_text::NO_EDITIONS)),
         Some(other) => return Err(InvalidSchema::new(format!("the syntax `{other:.100}` is unknown"))),
     }
     let mut seen = HashSet::new();

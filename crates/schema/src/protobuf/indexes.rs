@@ -22,7 +22,8 @@ pub fn read<'m>(model: &'m Model, rest: &mut &[u8]) -> Result<&'m Message, Misma
         return Err(malformed());
     }
     let indexes = (0..count).map(|_| next()).collect::<Result<Vec<usize>, _>>()?;
-    // The Python and Go serializers count the entries of maps as nested messages, and the JavaScript one doesn't.
+    // The stored text has each entry of a map where its writer counts it. Only the JavaScript serializer declares
+    // entries that it doesn't count.
     follow(model, &indexes, |_| true)
         .filter(|message| message.form != Form::MapEntry)
         .or_else(|| follow(model, &indexes, |message| message.form != Form::MapEntry))

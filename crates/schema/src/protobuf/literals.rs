@@ -5,9 +5,11 @@ use std::fmt::Write;
 use prost_reflect::{DynamicMessage, Kind, MapKey, Value};
 
 use super::budget::require;
-use super::source_text::NO_EDITIONS;
 use crate::error::InvalidSchema;
 use crate::limits::SCHEMA_BYTES_MAX;
+
+/// The option that has the settings of an edition.
+const FEATURES: &str = "features";
 
 /// Refuses a text that has grown to `bytes`. A small descriptor can repeat long names without bound.
 pub fn check_size(bytes: usize) -> Result<(), InvalidSchema> {
@@ -21,9 +23,12 @@ pub fn check_size(bytes: usize) -> Result<(), InvalidSchema> {
 ///
 /// An option that no imported file declares has no name, and is left out.
 pub fn assignments(options: &DynamicMessage, spell: &dyn Fn(&str) -> String) -> Result<Vec<String>, InvalidSchema> {
+    require(!is_delimited(options), || {
+        "`features.message_encoding = DELIMITED` is not supported, because readers would skip such fields".to_owned()
+    })?;
     // Clients can't load a descriptor that has features without an edition.
-    require(!options.has_field_by_name("features"), || NO_EDITIONS.to_owned())?;
-    let standard = options.fields().map(|(field, value)| (field.name().to_owned(), field.kind(), value));
+    let standard = options.fields().filter(|(field, _)| field.name() != FEATURES);
+    let standard = standard.map(|(field, value)| (field.name().to_owned(), field.kind(), value));
     let custom =
         options.extensions().map(|(field, value)| (format!("({})", spell(field.full_name())), field.kind(), value));
     let (mut all, mut bytes) = (Vec::new(), 0);
@@ -39,6 +44,19 @@ pub fn assignments(options: &DynamicMessage, spell: &dyn Fn(&str) -> String) -> 
         }
     }
     Ok(all)
+}
+
+/// Returns whether [`assignments`] returns anything for `options`.
+pub fn has_assignments(options: &DynamicMessage) -> bool {
+    options.fields().any(|(field, _)| field.name() != FEATURES) || options.extensions().next().is_some()
+}
+
+/// Returns whether `options` ask for messages in the encoding of groups. Readers need to know no other feature.
+fn is_delimited(options: &DynamicMessage) -> bool {
+    const DELIMITED: i32 = 2;
+    let features = options.fields().find(|(field, _)| field.name() == FEATURES);
+    let encoding = features.and_then(|(_, features)| features.as_message()?.get_field_by_name("message_encoding"));
+    encoding.is_some_and(|encoding| encoding.as_enum_number() == Some(DELIMITED))
 }
 
 /// Returns `value`, which has the type `kind`, in Protobuf's text format and on one line.

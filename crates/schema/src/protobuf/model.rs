@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use prost_reflect::{EnumDescriptor, FileDescriptor, MessageDescriptor, Syntax};
+use prost_reflect::{EnumDescriptor, MessageDescriptor};
 pub use prost_types::field_descriptor_proto::Type;
 use prost_types::{FieldDescriptorProto, field_descriptor_proto};
 
+use super::budget::require;
 use super::built_in;
+use super::loader::Loaded;
 use super::wire::WireType;
 use crate::error::InvalidSchema;
 
@@ -28,6 +30,8 @@ pub struct Model {
 pub struct Message {
     /// The full name.
     pub name: String,
+    /// The length of the package that begins `name`.
+    package_bytes: usize,
     /// The fields and the known extensions, in the order of their numbers.
     pub fields: Vec<Field>,
     /// The position of each field in `fields`, by its name and by its name in JSON.
@@ -107,10 +111,16 @@ pub struct Enum {
 }
 
 impl Model {
-    /// Returns the types of `file` and of all files that it imports.
-    pub fn of(file: &FileDescriptor) -> Result<Model, InvalidSchema> {
-        let pool = file.parent_pool();
-        let mut builder = Builder::default();
+    /// Returns the types of `loaded` and of all files that it imports.
+    pub fn of(loaded: &Loaded) -> Result<Model, InvalidSchema> {
+        let (file, pool) = (&loaded.file, loaded.file.parent_pool());
+        // The library checks this only in the files that it has got as proto3.
+        for enumeration in pool.all_enums().filter(|enumeration| loaded.is_proto3(&enumeration.parent_file())) {
+            require(enumeration.default_value().number() == 0, || {
+                format!("the first value of `{}` must be 0 in proto3", enumeration.full_name())
+            })?;
+        }
+        let mut builder = Builder { loaded, messages: HashMap::new(), enums: HashMap::new() };
         builder.messages.extend(pool.all_messages().map(|message| message.full_name().to_owned()).zip(0..));
         builder.enums.extend(pool.all_enums().map(|enumeration| enumeration.full_name().to_owned()).zip(0..));
         Ok(Model {
@@ -130,6 +140,7 @@ impl Model {
     /// Returns the type of `field` as a `.proto` file spells it.
     pub fn type_name(&self, field: &Field) -> String {
         match field.kind {
+            Type::Message if field.label == Label::Map => format!("a map of {}", self.messages[field.target].name),
             Type::Message => self.messages[field.target].name.clone(),
             Type::Group => format!("group {}", self.messages[field.target].name),
             Type::Enum => self.enums[field.target].name.clone(),
@@ -139,6 +150,11 @@ impl Model {
 }
 
 impl Message {
+    /// Returns the full name without the package.
+    pub fn name_in_package(&self) -> &str {
+        self.name[self.package_bytes..].trim_start_matches('.')
+    }
+
     /// Returns the field with `number`.
     pub fn field(&self, number: u32) -> Option<&Field> {
         // Most messages count their fields from 1.
@@ -209,20 +225,23 @@ impl Enum {
 }
 
 /// The positions of all types, by their full names.
-#[derive(Default)]
-struct Builder {
+struct Builder<'a> {
+    loaded: &'a Loaded,
     messages: HashMap<String, usize>,
     enums: HashMap<String, usize>,
 }
 
-impl Builder {
+impl Builder<'_> {
     fn message(&self, message: &MessageDescriptor) -> Result<Message, InvalidSchema> {
         let (mut fields, mut oneofs, mut oneof_positions) = (Vec::new(), Vec::new(), HashMap::new());
+        let file = message.parent_file();
+        let is_proto3 = self.loaded.is_proto3(&file);
         for declared in message.fields() {
             let descriptor = declared.field_descriptor_proto();
-            let mut field = self.field(declared.name(), descriptor, declared.parent_file().syntax())?;
+            let mut field = self.field(declared.name(), descriptor, is_proto3)?;
+            let has_presence = !is_proto3 || descriptor.oneof_index.is_some() || declared.kind().as_message().is_some();
             match field.label {
-                Label::Optional if !declared.supports_presence() => field.label = Label::Implicit,
+                Label::Optional if !has_presence => field.label = Label::Implicit,
                 Label::Repeated if declared.is_map() && !declared.is_group() => field.label = Label::Map,
                 _ => {}
             }
@@ -235,8 +254,8 @@ impl Builder {
             fields.push(field);
         }
         for extension in message.extensions() {
-            let syntax = extension.parent_file().syntax();
-            fields.push(self.field(extension.json_name(), extension.field_descriptor_proto(), syntax)?);
+            let is_proto3 = self.loaded.is_proto3(&extension.parent_file());
+            fields.push(self.field(extension.json_name(), extension.field_descriptor_proto(), is_proto3)?);
         }
         fields.sort_by_cached_key(|field| field.number);
         let (mut positions, mut always_present) = (HashMap::new(), Vec::new());
@@ -250,10 +269,19 @@ impl Builder {
         }
         let nested = message.child_messages().map(|nested| self.messages[nested.full_name()]).collect();
         let (name, form) = (message.full_name().to_owned(), Form::of(message));
-        Ok(Message { name, fields, positions, always_present, oneofs, nested, form })
+        Ok(Message {
+            name,
+            package_bytes: file.package_name().len(),
+            fields,
+            positions,
+            always_present,
+            oneofs,
+            nested,
+            form,
+        })
     }
 
-    fn field(&self, name: &str, descriptor: &FieldDescriptorProto, syntax: Syntax) -> Result<Field, InvalidSchema> {
+    fn field(&self, name: &str, descriptor: &FieldDescriptorProto, is_proto3: bool) -> Result<Field, InvalidSchema> {
         let (kind, type_name) = (descriptor.r#type(), descriptor.type_name().trim_start_matches('.'));
         let target = match kind {
             Type::Message | Type::Group => self.messages.get(type_name).copied(),
@@ -268,8 +296,7 @@ impl Builder {
             field_descriptor_proto::Label::Repeated => Label::Repeated,
         };
         // The library's own answer misses the option if it comes from a text.
-        let is_packed =
-            descriptor.options.as_ref().and_then(|options| options.packed).unwrap_or(syntax == Syntax::Proto3);
+        let is_packed = descriptor.options.as_ref().and_then(|options| options.packed).unwrap_or(is_proto3);
         let number = descriptor.number() as u32;
         Ok(Field { number, name: name.to_owned(), kind, target, label, oneof: None, is_packed })
     }

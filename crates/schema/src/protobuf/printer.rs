@@ -2,23 +2,26 @@
 //!
 //! Registries compare these texts to find a schema again, so a change of the layout gives old schemas new ids.
 //!
-//! A record names its message by its position among its siblings, and maps and groups declare siblings too. So each
-//! message is printed where it keeps its position.
+//! A record names its message by its position among its siblings. Writers count the entry of a map if their schema
+//! declares it as a message, as each descriptor does, and count nothing for a `map<>` field. Readers differ in what
+//! they count for a `map<>` field. So no message is printed after such a field: an entry that precedes a message is
+//! printed as a message, and the other messages come before the first `map<>`.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use prost_reflect::{
     DynamicMessage, EnumDescriptor, ExtensionDescriptor, FieldDescriptor, Kind, MessageDescriptor, ServiceDescriptor,
-    Syntax, Value,
+    Value,
 };
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{FieldDescriptorProto, FileDescriptorProto};
 
 use super::budget::require;
-use super::literals::{assignments, check_size, literal, quoted};
+use super::literals::{assignments, check_size, has_assignments, literal, quoted};
 use super::loader::Loaded;
 use super::range_options::{self, EXTENSION_RANGE, RangeOptions};
 use super::spelling::{Spelling, camel_case, join};
+use super::unknown_options;
 use crate::error::InvalidSchema;
 
 const FIELD_NUMBER_MAX: i64 = (1 << 29) - 1;
@@ -32,14 +35,25 @@ pub enum Style {
     Normalized,
 }
 
+/// The form of maps in a printed text.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Maps {
+    /// Each message has the position that the writers of the schema count, for all readers.
+    AsCounted,
+    /// Each map is a `map<>` field at the position of its entry. Earlier releases have stored this form.
+    AsFields,
+}
+
 /// Returns the text of `loaded`, or an error if the file has none, or a too large one.
-pub fn print(loaded: &Loaded, style: Style) -> Result<String, InvalidSchema> {
+pub fn print(loaded: &Loaded, style: Style, maps: Maps) -> Result<String, InvalidSchema> {
     let file = &loaded.file;
     let mut printer = Printer {
+        loaded,
+        maps,
         out: String::new(),
         depth: 0,
         is_normalized: style == Style::Normalized,
-        is_proto3: file.syntax() == Syntax::Proto3,
+        is_proto3: loaded.is_proto3(file),
         spelling: Spelling::of(file),
         range_options: range_options::of(file),
     };
@@ -50,7 +64,7 @@ pub fn print(loaded: &Loaded, style: Style) -> Result<String, InvalidSchema> {
     }
     printer.imports(&loaded.header)?;
     printer.gap();
-    printer.option_statements(package, &file.options())?;
+    printer.option_statements(package, &[], &file.options())?;
     let extensions: Vec<Field> = file.extensions().map(Field::of_extension).collect();
     let mut scope = Scope::new(package, file.messages().collect(), &[], &extensions);
     printer.types(&mut scope, extensions, file.enums().collect())?;
@@ -66,6 +80,7 @@ pub fn print(loaded: &Loaded, style: Style) -> Result<String, InvalidSchema> {
 /// A field or an extension.
 struct Field {
     descriptor: FieldDescriptorProto,
+    path: Vec<i32>,
     kind: Kind,
     options: DynamicMessage,
     default: Option<Value>,
@@ -75,14 +90,14 @@ impl Field {
     fn of(field: FieldDescriptor) -> Field {
         let descriptor = field.field_descriptor_proto().clone();
         let default = descriptor.default_value.is_some().then(|| field.default_value());
-        Field { descriptor, kind: field.kind(), options: field.options(), default }
+        Field { descriptor, path: field.path().to_vec(), kind: field.kind(), options: field.options(), default }
     }
 
     fn of_extension(field: ExtensionDescriptor) -> Field {
         let descriptor =
             FieldDescriptorProto { json_name: None, oneof_index: None, ..field.field_descriptor_proto().clone() };
         let default = descriptor.default_value.is_some().then(|| field.default_value());
-        Field { descriptor, kind: field.kind(), options: field.options(), default }
+        Field { descriptor, path: field.path().to_vec(), kind: field.kind(), options: field.options(), default }
     }
 
     /// Returns the index of the field's oneof, unless that oneof only marks the field as `optional`.
@@ -94,7 +109,7 @@ impl Field {
         self.descriptor.r#type() == Type::Group
     }
 
-    /// Returns the message that the field declares in `scope`, as a group or as a map.
+    /// Returns the message that the field can declare in `scope`, as a group or as a map.
     fn declared_message(&self, scope: &str) -> Option<&MessageDescriptor> {
         let message = self.kind.as_message().filter(|message| message.full_name() == join(scope, message.name()))?;
         let name = self.descriptor.name();
@@ -102,11 +117,13 @@ impl Field {
             return Some(message).filter(|group| group.name().to_ascii_lowercase() == name);
         }
         let entry = message.descriptor_proto();
-        let is_plain = |field: &FieldDescriptorProto| field.options.is_none() && field.default_value.is_none();
+        let is_plain = |field: FieldDescriptor| {
+            !has_assignments(&field.options()) && field.field_descriptor_proto().default_value.is_none()
+        };
         let is_map = message.is_map_entry()
             && self.descriptor.label() == Label::Repeated
             && message.name() == camel_case(&format!("_{name}_entry"))
-            && entry.field.iter().all(is_plain)
+            && message.fields().all(is_plain)
             && entry.nested_type.len() + entry.enum_type.len() + entry.extension.len() == 0;
         is_map.then_some(message)
     }
@@ -115,20 +132,36 @@ impl Field {
 /// A file or a message whose content is being printed.
 struct Scope<'a> {
     name: &'a str,
-    /// The messages that are not printed yet, with `None` for each one that a field declares.
-    messages: VecDeque<Option<MessageDescriptor>>,
+    /// The messages that are not printed yet.
+    messages: VecDeque<MessageDescriptor>,
+    /// The full names of the messages that are printed as a group or a `map<>` field.
+    of_fields: HashSet<String>,
 }
 
 impl<'a> Scope<'a> {
-    fn new(name: &'a str, messages: Vec<MessageDescriptor>, fields: &[Field], extensions: &[Field]) -> Scope<'a> {
+    fn new(name: &'a str, messages: VecDeque<MessageDescriptor>, fields: &[Field], extensions: &[Field]) -> Scope<'a> {
         let declared = fields.iter().chain(extensions).filter_map(|field| field.declared_message(name));
-        let declared: HashSet<&str> = declared.map(MessageDescriptor::name).collect();
-        let messages = messages.into_iter().map(|message| (!declared.contains(message.name())).then_some(message));
-        Scope { name, messages: messages.collect() }
+        Scope { name, messages, of_fields: declared.map(|message| message.full_name().to_owned()).collect() }
+    }
+
+    /// Arranges the messages so that none follows a `map<>` field. The source had such fields for `implied_entries`.
+    fn put_map_fields_last(&mut self, implied_entries: &HashSet<String>) {
+        self.messages.make_contiguous().sort_by_cached_key(|message| implied_entries.contains(message.full_name()));
+        let last = self.messages.iter().rposition(|message| !self.of_fields.contains(message.full_name()));
+        for counted in self.messages.range(..last.unwrap_or(0)) {
+            self.of_fields.remove(counted.full_name());
+        }
+    }
+
+    /// Returns the message that is printed as a part of `field`.
+    fn message_of<'f>(&self, field: &'f Field) -> Option<&'f MessageDescriptor> {
+        field.declared_message(self.name).filter(|message| self.of_fields.contains(message.full_name()))
     }
 }
 
-struct Printer {
+struct Printer<'a> {
+    loaded: &'a Loaded,
+    maps: Maps,
     out: String,
     depth: usize,
     is_normalized: bool,
@@ -139,7 +172,7 @@ struct Printer {
 
 type Printed = Result<(), InvalidSchema>;
 
-impl Printer {
+impl Printer<'_> {
     fn imports(&mut self, header: &FileDescriptorProto) -> Printed {
         let mut imports: Vec<(&String, &str)> = header.dependency.iter().map(|name| (name, "")).collect();
         header.weak_dependency.iter().for_each(|index| imports[*index as usize].1 = "weak ");
@@ -168,13 +201,15 @@ impl Printer {
             block.iter().try_for_each(|extension| self.field(scope, extension))?;
             self.close();
         }
-        std::mem::take(&mut scope.messages).iter().flatten().try_for_each(|message| self.message(message))?;
+        scope.messages.retain(|message| !scope.of_fields.contains(message.full_name()));
+        self.messages_up_to_declared(scope)?;
         enums.iter().try_for_each(|enumeration| self.enumeration(enumeration))
     }
 
     /// Prints the messages that come before the next one that a field declares.
     fn messages_up_to_declared(&mut self, scope: &mut Scope<'_>) -> Printed {
-        while let Some(message) = scope.messages.pop_front_if(|message| message.is_some()).flatten() {
+        while let Some(message) = scope.messages.pop_front_if(|message| !scope.of_fields.contains(message.full_name()))
+        {
             self.message(&message)?;
         }
         Ok(())
@@ -188,7 +223,7 @@ impl Printer {
     /// Prints the content of a message or a group, and its closing brace.
     fn body(&mut self, message: &MessageDescriptor) -> Printed {
         let descriptor = message.descriptor_proto();
-        self.option_statements(message.full_name(), &message.options())?;
+        self.option_statements(message.full_name(), message.path(), &message.options())?;
         let reserved = descriptor.reserved_range.iter().map(|range| (range.start().into(), i64::from(range.end()) - 1));
         self.reserved(reserved.collect(), FIELD_NUMBER_MAX, &descriptor.reserved_name)?;
         self.extension_ranges(message)?;
@@ -197,15 +232,19 @@ impl Printer {
         let fields = self.in_order(fields.map(Field::of).collect());
         let extensions: Vec<Field> = message.child_extensions().map(Field::of_extension).collect();
         let mut scope = Scope::new(message.full_name(), message.child_messages().collect(), &fields, &extensions);
+        // A group can't move without its field. Only readers of descriptors know groups, and they count all entries.
+        if self.maps == Maps::AsCounted && !fields.iter().chain(&extensions).any(Field::is_group) {
+            scope.put_map_fields_last(&self.loaded.implied_entries);
+        }
         let oneofs: Vec<_> = message.oneofs().collect();
         for block in fields.chunk_by(|a, b| a.oneof().is_some() && a.oneof() == b.oneof()) {
-            if block.iter().any(|field| field.declared_message(scope.name).is_some()) {
+            if block.iter().any(|field| scope.message_of(field).is_some()) {
                 self.messages_up_to_declared(&mut scope)?;
             }
             let oneof = block[0].oneof().and_then(|index| oneofs.get(index as usize));
             if let Some(oneof) = oneof {
                 self.open(&format!("oneof {}", oneof.name()))?;
-                self.option_statements(scope.name, &oneof.options())?;
+                self.option_statements(scope.name, oneof.path(), &oneof.options())?;
             }
             block.iter().try_for_each(|field| self.field(&mut scope, field))?;
             if oneof.is_some() {
@@ -243,11 +282,11 @@ impl Printer {
             Label::Optional => "optional ",
         };
         let options = self.field_options(scope.name, field)?;
-        let Some(declared) = field.declared_message(scope.name) else {
+        let Some(declared) = scope.message_of(field) else {
             require(!field.is_group(), || format!("the group `{name}` must be declared with its message"))?;
             return self.line(&format!("{label}{} {name} = {number}{options};", self.kind(scope.name, &field.kind)));
         };
-        scope.messages.pop_front_if(|message| message.is_none());
+        scope.messages.pop_front_if(|message| scope.of_fields.contains(message.full_name()));
         if field.is_group() {
             self.open(&format!("{label}group {} = {number}{options}", declared.name()))?;
             return self.body(declared);
@@ -267,7 +306,7 @@ impl Printer {
         let json_name =
             field.descriptor.json_name.as_ref().filter(|name| **name != camel_case(field.descriptor.name()));
         all.extend(json_name.map(|name| format!("json_name = {}", quoted(name))));
-        all.extend(self.options(scope, &field.options)?);
+        all.extend(self.options(scope, &field.path, &field.options)?);
         Ok(bracketed(&all))
     }
 
@@ -307,8 +346,9 @@ impl Printer {
             ranges.sort_by_cached_key(|(_, numbers)| numbers.start);
         }
         for (index, numbers) in ranges {
-            let options = match self.range_options.get(&[message.path(), &[EXTENSION_RANGE, index as i32]].concat()) {
-                Some(options) => bracketed(&self.options(message.full_name(), options)?),
+            let path = [message.path(), &[EXTENSION_RANGE, index as i32]].concat();
+            let options = match self.range_options.get(&path) {
+                Some(options) => bracketed(&self.options(message.full_name(), &path, options)?),
                 None => String::new(),
             };
             let numbers = range(numbers.start().into(), i64::from(numbers.end()) - 1, FIELD_NUMBER_MAX);
@@ -320,7 +360,7 @@ impl Printer {
     fn enumeration(&mut self, enumeration: &EnumDescriptor) -> Printed {
         let (descriptor, scope) = (enumeration.enum_descriptor_proto(), enumeration.full_name());
         self.open(&format!("enum {}", enumeration.name()))?;
-        self.option_statements(scope, &enumeration.options())?;
+        self.option_statements(scope, enumeration.path(), &enumeration.options())?;
         let reserved = descriptor.reserved_range.iter().map(|range| (range.start().into(), range.end().into()));
         self.reserved(reserved.collect(), i32::MAX.into(), &descriptor.reserved_name)?;
         self.gap();
@@ -331,7 +371,7 @@ impl Printer {
             others.sort_by_cached_key(|value| value.number());
         }
         for value in values {
-            let options = bracketed(&self.options(scope, &value.options())?);
+            let options = bracketed(&self.options(scope, value.path(), &value.options())?);
             self.line(&format!("{} = {}{options};", value.name(), value.number()))?;
         }
         self.close();
@@ -341,7 +381,7 @@ impl Printer {
     fn service(&mut self, service: &ServiceDescriptor) -> Printed {
         let scope = service.full_name();
         self.open(&format!("service {}", service.name()))?;
-        self.option_statements(scope, &service.options())?;
+        self.option_statements(scope, service.path(), &service.options())?;
         let mut methods: Vec<_> = service.methods().collect();
         if self.is_normalized {
             methods.sort_by(|a, b| a.name().cmp(b.name()));
@@ -358,11 +398,11 @@ impl Printer {
                     },
                 );
             let head = format!("rpc {}({input}) returns ({output})", method.name());
-            if self.options(scope, &method.options())?.is_empty() {
+            if self.options(scope, method.path(), &method.options())?.is_empty() {
                 self.line(&format!("{head};"))?;
             } else {
                 self.open(&head)?;
-                self.option_statements(scope, &method.options())?;
+                self.option_statements(scope, method.path(), &method.options())?;
                 self.close();
             }
         }
@@ -370,12 +410,18 @@ impl Printer {
         Ok(())
     }
 
-    fn options(&self, scope: &str, options: &DynamicMessage) -> Result<Vec<String>, InvalidSchema> {
-        assignments(options, &|extension| self.spelling.qualified(scope, extension))
+    /// Returns the known `options` of the declaration at `path`, followed by its unknown ones.
+    fn options(&self, scope: &str, path: &[i32], options: &DynamicMessage) -> Result<Vec<String>, InvalidSchema> {
+        let known = assignments(options, &|extension| self.spelling.qualified(scope, extension))?;
+        let mut unknown: Vec<_> = self.loaded.unknown_options.get(path).into_iter().flatten().collect();
+        if self.is_normalized {
+            unknown.sort_by_cached_key(|option| option.name.iter().map(|part| &part.name_part).collect::<Vec<_>>());
+        }
+        known.into_iter().map(Ok).chain(unknown.into_iter().map(unknown_options::assignment)).collect()
     }
 
-    fn option_statements(&mut self, scope: &str, options: &DynamicMessage) -> Printed {
-        self.options(scope, options)?.iter().try_for_each(|option| self.line(&format!("option {option};")))
+    fn option_statements(&mut self, scope: &str, path: &[i32], options: &DynamicMessage) -> Printed {
+        self.options(scope, path, options)?.iter().try_for_each(|option| self.line(&format!("option {option};")))
     }
 
     fn open(&mut self, head: &str) -> Printed {

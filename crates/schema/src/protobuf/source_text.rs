@@ -5,10 +5,11 @@ use std::fmt::Write;
 use prost_types::{DescriptorProto, EnumDescriptorProto};
 
 use super::budget::{Budget, NAME_BYTES_MAX, NAME_DOTS_MAX, NESTING_MAX, require};
+use super::package_names;
 use crate::error::InvalidSchema;
 
-/// The refusal of a file that has an edition instead of a syntax.
-pub const NO_EDITIONS: &str = "Protobuf editions are not supported; use the syntax proto2 or proto3";
+/// The refusal of a text that has an edition instead of a syntax.
+const NO_EDITIONS: &str = "editions are not supported as text; send the file's descriptor, or use proto2 or proto3";
 
 /// The letter that [`clean`] puts before each reserved name, because the parser refuses a leading underscore there.
 const RESERVED_PREFIX: char = 'R';
@@ -63,9 +64,10 @@ impl<'a> Scan<'a> {
             self.out.extend(rest[..length].matches('\n'));
             return Ok(length);
         }
-        let token = &rest[..token_length(rest)?];
+        let name = self.name_at(rest);
+        let token = if let Some(name) = name { name } else { &rest[..token_length(rest)?] };
         require(!self.previous.is_empty() || token != "edition", || NO_EDITIONS.to_owned())?;
-        self.copy(token);
+        self.copy(name.map(package_names::escape).as_deref().unwrap_or(token));
         self.follow_name(token)?;
         self.follow_statement(token)?;
         match self.option_depth {
@@ -74,6 +76,17 @@ impl<'a> Scan<'a> {
         }
         self.previous = token;
         Ok(token.len())
+    }
+
+    /// Returns the name that begins `rest`, with its hyphens, if a package can stand at this place.
+    fn name_at(&self, rest: &'a str) -> Option<&'a str> {
+        let is_value = self.option_depth.is_some() || self.statement == "reserved" || self.previous == "=";
+        if is_value && self.previous != "(" || !rest.starts_with(is_in_word) {
+            return None;
+        }
+        let word = rest.split(|character| !is_in_word(character) && character != '-').next()?;
+        let is_number = word.starts_with(|first: char| first.is_ascii_digit()) && !word.contains(['.', '-']);
+        (!is_number || self.previous == "package").then_some(word)
     }
 
     fn copy(&mut self, token: &str) {
@@ -144,7 +157,8 @@ fn blank_length(rest: &str) -> Result<Option<usize>, InvalidSchema> {
     Ok(Some(end.unwrap_or(rest.len())).filter(|length| *length > 0))
 }
 
-fn token_length(rest: &str) -> Result<usize, InvalidSchema> {
+/// Returns the length of the token that begins `rest`, which is not empty.
+pub fn token_length(rest: &str) -> Result<usize, InvalidSchema> {
     let bytes = rest.as_bytes();
     if !matches!(bytes[0], b'"' | b'\'') {
         require(bytes[0].is_ascii_graphic(), || format!("the character `{rest:.1}` is not allowed here"))?;

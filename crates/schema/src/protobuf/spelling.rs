@@ -61,7 +61,7 @@ impl Spelling {
 }
 
 /// Returns `scope` and each scope around it, the innermost first.
-fn scopes(scope: &str) -> impl Iterator<Item = &str> {
+pub fn scopes(scope: &str) -> impl Iterator<Item = &str> {
     [scope].into_iter().chain(scope.rmatch_indices('.').map(|(dot, _)| &scope[..dot])).chain([""])
 }
 

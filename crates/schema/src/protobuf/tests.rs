@@ -3,6 +3,8 @@
 mod changes;
 mod generated;
 mod hostile;
+mod maps;
+mod producers;
 mod records;
 mod texts;
 

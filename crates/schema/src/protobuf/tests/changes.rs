@@ -41,7 +41,6 @@ fn the_changes_that_the_guide_calls_safe_or_compatible_are_accepted() {
         fixed32 a = 1; fixed64 b = 2; | sfixed32 a = 1; sfixed64 b = 2;         | |
         string a = 1; P b = 2;       | repeated bytes a = 1; repeated P b = 2;  | |
         map<string, int32> a = 1;    | map<string, int64> renamed = 1;          | |
-        map<string, int32> a = 1;    | repeated P a = 1;                        | |
         map<string, int32> a = 1;    |                                          | |
         repeated int32 a = 1;        | repeated int32 a = 1 [packed = false];   | |
         enum F { X = 0; } F a = 1;   | enum F { X = 0; Y = 1; } F a = 1;        | |",
@@ -55,6 +54,7 @@ fn a_change_that_loses_data_is_refused_in_its_direction() {
         "int32 a = 1;          | sint32 a = 1;            | FIELD_SCALAR_KIND_CHANGED | FIELD_SCALAR_KIND_CHANGED
         float a = 1;           | fixed32 a = 1;           | FIELD_SCALAR_KIND_CHANGED | FIELD_SCALAR_KIND_CHANGED
         map<int32, E> a = 1;   | map<int32, P> b = 1;     | FIELD_KIND_CHANGED        | FIELD_KIND_CHANGED
+        repeated P a = 1;      | map<string, int32> a = 1; | FIELD_KIND_CHANGED       | FIELD_KIND_CHANGED
         P a = 1;               | M a = 1;                 | FIELD_NAMED_TYPE_CHANGED  | FIELD_NAMED_TYPE_CHANGED
         repeated int32 a = 1;  | int32 a = 1;             | FIELD_NUMERIC_LABEL_CHANGED |
         message N {}           |                          | MESSAGE_REMOVED           |
@@ -89,4 +89,18 @@ fn imported_messages_are_compared_where_fields_have_them() {
     let found = version("message Used { optional string n = 2; }").incompatibilities_with(&old);
     let reason = "the field 2 is string for the reader and int32 for the writer; keep the type, or use a new number";
     assert_eq!(found[0].to_string(), format!("Used.n: {reason} (FIELD_SCALAR_KIND_CHANGED)"));
+}
+
+/// Confluent's `FieldSchemaDiff` compares the names without their packages, and then the fields.
+#[test]
+fn an_imported_message_may_change_its_package() {
+    let version = |package: &str, name: &str, kind: &str| {
+        let imported = format!("package {package}; message {name} {{ optional {kind} n = 1; repeated {name} m = 2; }}");
+        let text = format!("import 'a.proto'; message M {{ optional {package}.{name} total = 1; }}");
+        parse_with(&text, &[Source { name: "a.proto", text: &imported }])
+    };
+    let old = version("common", "Money", "int64");
+    assert_eq!(rules(&version("shared.v2", "Money", "int64"), &old), "");
+    assert_eq!(rules(&version("shared.v2", "Money", "string"), &old), "FIELD_SCALAR_KIND_CHANGED");
+    assert_eq!(rules(&version("shared.v2", "Price", "int64"), &old), "FIELD_NAMED_TYPE_CHANGED");
 }

@@ -34,6 +34,7 @@ fn hostile_texts_are_refused() {
             ("message M {".repeat(10_000), "nested more than"),
             (format!("{OPTION} option (r) = {{ {} }};", "r <".repeat(10_000)), "nested more than"),
             (format!("{OPTION} option (r){} = 1;", " . r".repeat(10_000)), "dots"),
+            (format!("option (unknown) = {{ a: {} }};", "[".repeat(10_000)), "nested more than"),
             (format!("message {} {{}}", "M".repeat(600)), "longer than"),
             (format!("message M {{ extensions {} to 3000 [{}]; }}", ranges.join(","), "a=1,".repeat(500)), "tokens"),
             (format!("message M {{ reserved {}; }}", ranges.join(",")), "ranges"),
@@ -78,7 +79,7 @@ fn hostile_descriptors_are_refused() {
         let valid = descriptor_of(&proto3("message M { bytes a = 1; M m = 2; }"));
         type Change = fn(&mut FileDescriptorProto);
         let changes: [(Change, &str); 9] = [
-            (|file| file.syntax = Some("editions".into()), "editions are not supported"),
+            (|file| file.package = Some("a; message N {}".into()), "no valid name of a package"),
             (|file| file.syntax = Some("proto4".into()), "unknown"),
             (|file| file.public_dependency.push(0), "public or weak"),
             (|file| file.message_type[0].name = Some("M {} message N".into()), "no valid name"),

@@ -67,7 +67,8 @@ fn repeated_occurrences_merge_as_in_the_encoding_guide() {
 fn indexes_name_the_message() {
     let schema = proto3(
         "package p; message A { int32 a = 1; }
-        message B { map<int32, int32> m = 1; message A { int32 inner = 1; } message C {} }",
+        message B { repeated MEntry m = 1; message MEntry { option map_entry = true; int32 key = 1; int32 value = 2; }
+        message A { int32 inner = 1; } message C {} }",
     );
     for (name, indexes) in [("A", &[0][..]), ("p.B", &[2, 2]), ("B.A", &[4, 2, 2]), ("C", &[4, 2, 4])] {
         assert_eq!(schema.encode("{}", Some(name)).unwrap(), indexes);

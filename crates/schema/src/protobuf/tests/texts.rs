@@ -141,7 +141,7 @@ fn normalizing_removes_orders_but_that_of_messages() {
     assert_eq!(one.normalized(), other.normalized());
     let names = |messages: &[DescriptorProto]| messages.iter().map(DescriptorProto::name).collect::<Vec<_>>().join(" ");
     let messages = descriptor_of(&parse(&one.normalized())).message_type;
-    assert_eq!((names(&messages), names(&messages[0].nested_type)), ("Z A".into(), "AEntry X BEntry W".into()));
+    assert_eq!((names(&messages), names(&messages[0].nested_type)), ("Z A".into(), "X W AEntry BEntry".into()));
 }
 
 #[test]
@@ -173,7 +173,11 @@ fn imports_are_references_or_built_in() {
     assert_round_trips(&schema, &references);
     assert_refused(&text.replace("b.proto", "hides.proto"), &references, "'d.D' is not defined");
     assert_refused("import 'broken.proto';", &references, "in the import \"broken.proto\": line 2: ");
-    assert_refused("import 'Cargo.toml';", &references, "\"Cargo.toml\" needs a reference");
+    assert_refused(
+        "import 'Cargo.toml'; message A { optional B b = 1; }",
+        &references,
+        "\"Cargo.toml\" has no reference",
+    );
 }
 
 #[test]
@@ -197,11 +201,14 @@ fn a_refusal_has_its_reason_and_line() {
     for (text, reason) in [
         (" ", "empty"),
         ("nonsense", "neither .proto text nor a file descriptor"),
-        ("option features.enum_type = OPEN;", "editions are not supported"),
+        ("option features.message_encoding = DELIMITED;", "readers would skip"),
         ("/* a */ edition = \"2023\";", "editions are not supported"),
         ("syntax = 'proto3';\n/*\n*/message M { int32 a = ; }", "line 3: expected an integer"),
         ("syntax = 'proto3';\nmessage M {\n  Missing a = 1;\n}", "line 3: name 'Missing' is not defined"),
-        ("message M {\n  optional int32 a = 1 [(unknown) = 1]; }", "line 2: name 'unknown' is not defined"),
+        ("message M {\n  optional int32 a = 1 [packed = 1]; }", "line 2: expected a value of type 'bool'"),
+        ("option (unknown) = { a: : };", "the value of `(unknown)` is malformed"),
+        ("message M { optional int32 a-b = 1; }", "`a-b` is no valid name"),
+        ("syntax = 'proto3'; message M { E id = 1; E _id = 2; } enum E { A = 1; B = 0; }", "must be 0 in proto3"),
         ("\noption go_package = 'a;", "line 2: a string has no end"),
         ("message É {}", "line 1: the character `É`"),
     ] {
