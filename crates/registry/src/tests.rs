@@ -3,6 +3,7 @@
 mod api;
 mod compaction;
 mod java_client;
+mod protobuf_maps;
 mod rights;
 mod takeover;
 

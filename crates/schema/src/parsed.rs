@@ -106,6 +106,15 @@ impl Schema {
         if let Parsed::Avro(schema) = &self.0 { schema.resolved(Order::Sorted) } else { None }
     }
 
+    /// Returns the texts that earlier releases have stored for a Protobuf schema in which a message follows the entry
+    /// of a map: the canonical one and the normalized one. Each map is a `map<>` field there. Other schemas have none.
+    pub fn former_texts(&self) -> Vec<String> {
+        match &self.0 {
+            Parsed::Protobuf(schema) => schema.former_texts(),
+            Parsed::Avro(_) | Parsed::Json(_) => Vec::new(),
+        }
+    }
+
     /// Returns the file descriptor of a Protobuf schema in base64; `None` for the other formats.
     pub fn serialized(&self) -> Option<String> {
         match &self.0 {

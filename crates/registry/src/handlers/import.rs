@@ -45,6 +45,9 @@ pub(super) fn import(call: &Call<'_>, proposal: &Proposal, id: i32) -> Result<De
     }
     // Records name the schema by the GUID from the other registry, which is the digest of the text in its layout.
     let guid = proposal.guid.unwrap_or_else(|| proposal.content.digest());
-    let added = add(call, proposal, number, (id, free_guid(call, guid, id, &parsed.content)), &parsed.content)?;
+    // The layout of an earlier release decides which message a record names.
+    let is_former = parsed.schema.former_texts().iter().any(|text| **text == *proposal.content.text);
+    let content = if is_former { &proposal.content } else { &parsed.content };
+    let added = add(call, proposal, number, (id, free_guid(call, guid, id, content)), content)?;
     Ok(Decision { new_id: Some(NewId::Imported(id)), ..added })
 }

@@ -84,13 +84,22 @@ pub(super) fn by_content(call: &Call<'_>) -> Result<Response, Response> {
 
 fn with_proposed_content<'a>(call: &Call<'a>) -> Result<Entry<'a>, Response> {
     call.require_subject()?;
-    let proposal = Proposal::read(call, &Config::of(call))?;
+    let mut proposal = Proposal::read(call, &Config::of(call))?;
+    let mut found = version_with(call, &proposal)?;
+    // Normalizing is how a serializer with a descriptor finds the `.proto` file that a build has registered.
+    if found.is_none() && proposal.normalizes && proposal.drop_map_entries(call) {
+        found = version_with(call, &proposal)?;
+    }
+    found.ok_or_else(schema_not_found)
+}
+
+fn version_with<'a>(call: &Call<'a>, proposal: &Proposal) -> Result<Option<Entry<'a>>, Response> {
     for among in std::iter::once(Among::Live).chain(call.query.deleted.then_some(Among::Deleted)) {
-        if let Outcome::Found(entry) = search(call, &proposal, among)? {
-            return Ok(entry);
+        if let Outcome::Found(entry) = search(call, proposal, among)? {
+            return Ok(Some(entry));
         }
     }
-    Err(schema_not_found())
+    Ok(None)
 }
 
 /// Returns a version with `id` by which the user may see the schema.

@@ -76,7 +76,7 @@ impl Proposal {
             metadata: annotation(metadata, "metadata", is_metadata, Code::InvalidSchema)?,
             rule_set: annotation(rule_set, "ruleSet", is_rule_set, Code::InvalidRuleSet)?,
         };
-        Ok(Proposal {
+        let mut proposal = Proposal {
             content,
             omits_metadata: metadata.is_none(),
             omits_rule_set: rule_set.is_none(),
@@ -84,7 +84,21 @@ impl Proposal {
             id: fields.take_integer("id").map_err(unreadable_body)?.filter(|id| *id >= 0),
             version: version.or(base.map(|_| Selector::Latest)),
             guid: fields.take::<String>("guid").map_err(unreadable_body)?.as_deref().and_then(Guid::parse),
-        })
+        };
+        // Java's serializer declares the entries of maps in its text, and doesn't count them if it asks to normalize.
+        let declares_entries = proposal.content.text.contains("map_entry");
+        if call.query.normalize && declares_entries && proposal.id.is_none_or(|id| id == 0) {
+            proposal.drop_map_entries(call);
+        }
+        Ok(proposal)
+    }
+
+    /// Rewrites a valid Protobuf schema with `map<>` fields if that moves one of its messages, and returns `true` then.
+    pub(super) fn drop_map_entries(&mut self, call: &Call<'_>) -> bool {
+        let parsed = (self.content.format() == Some(Format::Protobuf)).then(|| self.parse(call).ok()).flatten();
+        let Some(text) = parsed.and_then(|parsed| parsed.schema.former_texts().pop()) else { return false };
+        self.content.text = text.into();
+        true
     }
 
     pub(super) fn parse(&self, call: &Call<'_>) -> Result<Parsed, Response> {

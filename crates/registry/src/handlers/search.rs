@@ -58,6 +58,7 @@ pub(super) fn search<'a>(call: &Call<'a>, proposal: &Proposal, among: Among) -> 
     let versions = || call.subjects.versions(call.subject).rev().filter(is_taken);
     let mut comparison = Comparison::new(call, proposal, &parsed);
     let mut found = comparison.best_of(&mut versions())?;
+    found = found.or_else(|| comparison.with_former_text(&parsed.schema, versions()));
     if found.is_none()
         && versions().next().is_some()
         && let Some(mut resolved) = comparison.into_resolved(&parsed.schema)
@@ -121,27 +122,42 @@ impl<'a> Comparison<'a> {
     fn best_of<'e>(&mut self, versions: &mut dyn Iterator<Item = Entry<'e>>) -> Result<Option<Entry<'e>>, Response> {
         let mut with_more = None;
         for entry in versions {
-            let (stored, wanted) = (entry.content(), self.wanted);
             if self.is_equivalent(entry)? {
                 return Ok(Some(entry));
             }
-            if with_more.is_none()
-                && (self.proposal.omits_rule_set || stored.rule_set == wanted.rule_set)
-                && (self.proposal.omits_metadata
-                    || stored.metadata == wanted.metadata
-                    || with_version(stored.metadata.as_deref(), None) == wanted.metadata)
-                && self.has_same_schema(entry)?
-            {
+            if with_more.is_none() && self.has_wanted_annotations(entry.content()) && self.has_same_schema(entry)? {
                 with_more = Some(entry);
             }
         }
         Ok(with_more)
     }
 
+    /// Returns the best of the `versions` in which an earlier release has stored the proposed `schema` as another text.
+    fn with_former_text<'e>(&self, schema: &Schema, versions: impl Iterator<Item = Entry<'e>>) -> Option<Entry<'e>> {
+        let texts = schema.former_texts();
+        let fits = |stored: &Content| {
+            texts.iter().any(|text| **text == *stored.text)
+                && self.has_same_references(stored)
+                && self.has_wanted_annotations(stored)
+        };
+        versions.filter(|entry| fits(entry.content())).min_by_key(|entry| !self.has_same_annotations(entry.content()))
+    }
+
+    /// Returns whether `stored` has the metadata and the rules of the proposal, as far as that gives any.
+    fn has_wanted_annotations(&self, stored: &Content) -> bool {
+        (self.proposal.omits_rule_set || stored.rule_set == self.wanted.rule_set)
+            && (self.proposal.omits_metadata
+                || stored.metadata == self.wanted.metadata
+                || with_version(stored.metadata.as_deref(), None) == self.wanted.metadata)
+    }
+
+    fn has_same_annotations(&self, stored: &Content) -> bool {
+        stored.metadata == self.wanted.metadata && stored.rule_set == self.wanted.rule_set
+    }
+
     /// Returns whether `entry` differs from the proposal at most in the layout of its text.
     pub(super) fn is_equivalent(&mut self, entry: Entry<'_>) -> Result<bool, Response> {
-        let (stored, wanted) = (entry.content(), self.wanted);
-        Ok(stored.metadata == wanted.metadata && stored.rule_set == wanted.rule_set && self.has_same_schema(entry)?)
+        Ok(self.has_same_annotations(entry.content()) && self.has_same_schema(entry)?)
     }
 
     /// Returns whether `entry` has the format, the references and, apart from its layout, the text of the proposal.
