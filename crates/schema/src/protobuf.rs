@@ -8,11 +8,12 @@
 //! | `loader`, `file`, `built_in` | the way from a text and its imports to resolved descriptors |
 //! | `symbols`, `uses`, `field_names`, `package_names` | the names that Confluent takes and the libraries refuse |
 //! | `source_text`, `budget` | the limits that protect the libraries |
-//! | `printer`, `literals`, `range_options`, `unknown_options`, `spelling` | the way back to text |
+//! | `printer`, `literals`, `range_options`, `unknown_options`, `aggregate`, `spelling` | the way back to text |
 //! | `model` | the messages in the form that the following modules read |
 //! | `compatibility` | the rules for changes |
 //! | `decoder`, `encoder`, `indexes`, `wire`, `fault` | records |
 
+mod aggregate;
 mod budget;
 mod built_in;
 mod compatibility;

@@ -10,6 +10,7 @@ use prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, UninterpretedOption,
 };
 
+use super::aggregate;
 use super::spelling::{join, scopes};
 use super::unknown_options::UnknownOptions;
 use super::uses::{self, Use};
@@ -102,7 +103,19 @@ impl Symbols<'_> {
             part.name_part = format!(".{full}");
         }
         option.name = parts;
+        option.aggregate_value.iter_mut().for_each(|members| self.resolve_members(scope, members));
         true
+    }
+
+    /// Writes the full names of extensions into the `members` of a value, where the library knows no others.
+    fn resolve_members(&self, scope: &str, members: &mut String) {
+        let spell = |name: String| {
+            let full = meanings("", &name).chain(meanings(scope, &name)).find(|full| self.is_extension(full));
+            full.unwrap_or(name)
+        };
+        if let Some(in_braces) = aggregate::print(members, &spell) {
+            in_braces[1..in_braces.len() - 1].clone_into(members);
+        }
     }
 
     fn is_extension(&self, full: &str) -> bool {

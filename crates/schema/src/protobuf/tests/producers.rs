@@ -55,6 +55,16 @@ fn a_package_does_not_hide_a_name_that_it_lacks() {
     assert_round_trips(&schema, &[]);
 }
 
+#[test]
+fn the_value_of_an_option_may_have_the_short_name_of_an_extension() {
+    let schema = parse(
+        "package p; import 'google/protobuf/descriptor.proto'; option (rule) = { [low]: -1 };
+        message Rule { extensions 1; } extend Rule { optional int32 low = 1; }
+        extend google.protobuf.FileOptions { optional Rule rule = 5000; }",
+    );
+    assert!(schema.canonical().contains("option (p.rule) = { [p.low]: -1 };"));
+}
+
 const UNKNOWN_OPTIONS: &str = r#"syntax = "proto2";
 
 import "validate/validate.proto";
