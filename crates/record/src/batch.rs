@@ -6,6 +6,7 @@
 pub(crate) mod builder;
 pub(crate) mod header;
 pub(crate) mod malformed_record;
+pub(crate) mod record_pieces;
 pub(crate) mod records;
 pub(crate) mod remove_records;
 pub(crate) mod restored;
@@ -15,6 +16,7 @@ pub(crate) mod varint;
 use crate::codec::DecompressionLimits;
 use crate::crc::crc32c;
 use header::{BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD, MAGIC};
+use record_pieces::RecordPieces;
 use records::{RecordError, Records};
 
 /// A complete batch of format v2. Its length is checked, but not its checksum and its records.
@@ -78,6 +80,12 @@ impl<'a> Batch<'a> {
         'a: 's,
     {
         Records::decompress(&self.header, self.body(), limits, scratch)
+    }
+
+    /// Returns a reader of the records that decompresses only a few at a time. It fails at a compressed record for
+    /// which it would have to hold much more than `record_bytes_max`. Check [`Batch::crc_ok`] first.
+    pub fn record_pieces(&self, record_bytes_max: usize) -> Result<RecordPieces<'a>, RecordError> {
+        RecordPieces::new(self.header, self.body(), record_bytes_max)
     }
 
     pub(crate) fn computed_crc(&self) -> u32 {

@@ -7,11 +7,13 @@ mod gzip;
 mod lz4;
 mod output_buffer;
 mod snappy;
+mod streaming_compression;
 mod streaming_decompression;
 mod zstd;
 
 pub use compression::Compression;
 pub use error::CodecError;
+pub(crate) use streaming_compression::Compressor;
 pub(crate) use streaming_decompression::Decompressor;
 
 /// The limits of one decompression, against input that decompresses to far more than expected.
@@ -35,6 +37,10 @@ impl Default for DecompressionLimits {
 }
 
 impl DecompressionLimits {
+    /// The limits for the largest batch that passes the checks of a broker: 1 GiB, with any ratio.
+    pub const LARGEST_BATCH: DecompressionLimits =
+        DecompressionLimits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: usize::MAX };
+
     /// Returns the limits for batches from a log: the default size, with any ratio. A broker stores batches that shrink
     /// by any ratio, and the size alone bounds the memory.
     pub fn any_ratio() -> DecompressionLimits {

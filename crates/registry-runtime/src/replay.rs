@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use record::{
-    Batch, BatchError, DecompressionLimits, Offset, ProducerId, RecordError, Timestamp, TransactionMarker,
-    TransactionResult,
+    Batch, BatchError, BatchHeader, DecompressionLimits, Offset, ProducerId, RecordError, Records, Timestamp,
+    TransactionMarker, TransactionResult,
 };
 use registry::Registry;
 use storage::{LogPosition, LogReader, ReadError, ReadOptions};
@@ -124,7 +124,7 @@ impl ReplayedLog {
     }
 
     fn apply_batches(&mut self, bytes: &[u8], upper: Offset) -> Result<(), ReplayError> {
-        let (before, mut scratch) = (self.end, Vec::new());
+        let before = self.end;
         for batch in record::batches(bytes) {
             let batch = batch?;
             let header = batch.header();
@@ -134,13 +134,13 @@ impl ReplayedLog {
             if !batch.crc_ok() || next <= self.end || next > upper {
                 return Err(ReplayError::Invalid);
             }
-            self.apply_batch(&batch, &mut scratch)?;
+            self.apply_batch(&batch)?;
             self.end = next;
         }
         if self.end > before { Ok(()) } else { Err(ReplayError::Invalid) }
     }
 
-    fn apply_batch(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<(), RecordError> {
+    fn apply_batch(&mut self, batch: &Batch<'_>) -> Result<(), RecordError> {
         let header = batch.header();
         if header.attributes.is_control() {
             let Some(marker) = TransactionMarker::read(batch) else { return Ok(()) };
@@ -150,7 +150,15 @@ impl ReplayedLog {
             }
             return Ok(());
         }
-        for record in batch.records(&DecompressionLimits::any_ratio(), scratch)? {
+        let mut pieces = batch.record_pieces(DecompressionLimits::default().max_decompressed_bytes)?;
+        while let Some(piece) = pieces.next_piece()? {
+            self.apply_records(header, piece)?;
+        }
+        Ok(())
+    }
+
+    fn apply_records(&mut self, header: &BatchHeader, records: Records<'_>) -> Result<(), RecordError> {
+        for record in records {
             let record = record?;
             // The first batch may begin below the log start offset. No registry writes a record without a key.
             let Some(key) = record.key.filter(|_| record.offset >= self.end) else { continue };

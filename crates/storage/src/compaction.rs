@@ -37,7 +37,7 @@ use std::io;
 use std::sync::Arc;
 
 use host::OpenMode;
-use record::{Offset, StoredRecords, Timestamp, TransactionResult};
+use record::{Offset, Timestamp, TransactionResult};
 
 use crate::config::LogConfig;
 use crate::files::open_files::{LogFiles, ReadMode};
@@ -54,7 +54,7 @@ use crate::transactions::AbortedTransaction;
 use key_map::{OffsetMap, OffsetMapLimits};
 use record_filter::{BatchRetentionDecision, CompactionRecordFilter, FilledOffsetMap};
 use segment_groups::SegmentSizes;
-use segment_reader::{RECORD_LIMITS, SegmentBatchReader};
+use segment_reader::SegmentBatchReader;
 use segment_writer::CleanedSegmentWriter;
 use transactions::CompactionTransactionTracker;
 
@@ -306,7 +306,7 @@ impl Compaction {
         let limits = OffsetMapLimits { bytes: run.memory.map_bytes, load_factor: run.memory.load_factor };
         let records = u64::try_from(end - start).unwrap_or_default();
         let mut keys = OffsetMap::new(limits, records, &run.secret);
-        let (list, mut scratch, mut found) = (self.reader.segment_list(), Vec::new(), Vec::new());
+        let list = self.reader.segment_list();
         for segment in list.from(start).iter().take_while(|segment| segment.base_offset < end) {
             let position = segment.start_for(start, segment.sealed_size().unwrap_or_default())?;
             let mut source = SegmentBatchReader::open(segment, position, run.memory.buffer_bytes, run.pace)?;
@@ -326,17 +326,9 @@ impl Compaction {
                 if transactions.see_data(&batch) {
                     continue;
                 }
-                found.clear();
-                for record in StoredRecords::decompress(&batch, &RECORD_LIMITS, &mut scratch).map_err(records)?.iter() {
-                    let record = record.map_err(records)?;
-                    found.extend(
-                        record.key.filter(|_| record.offset >= start).map(|key| (keys.hash(key), record.offset)),
-                    );
-                }
-                keys.touch(found.iter().map(|(key, _)| *key));
                 // The map is full. The next compaction begins at the first record that didn't fit.
-                if let Some((_, first_left)) = found.iter().find(|(key, offset)| !keys.put(*key, *offset)) {
-                    return Ok(FilledOffsetMap { keys, end: *first_left });
+                if let Some(first_left) = keys.put_batch(&batch, start).map_err(records)? {
+                    return Ok(FilledOffsetMap { keys, end: first_left });
                 }
             }
         }
@@ -369,7 +361,6 @@ impl Compaction {
         let (buffer_bytes, interval) = (run.memory.buffer_bytes, self.config.index_interval_bytes);
         let mut output =
             CleanedSegmentWriter::new(&self.dir, self.reader.shared(), &group[0], buffer_bytes, interval, run.pace);
-        let mut scratch = Vec::new();
         for (index, segment) in group.iter().enumerate() {
             // A merge changes the first segment even if no record goes.
             if index > 0 {
@@ -377,7 +368,7 @@ impl Compaction {
             }
             let mut source = SegmentBatchReader::open(segment, 0, buffer_bytes, run.pace)?;
             while let Some(batch) = source.next()? {
-                match filter.judge(&batch, &mut scratch)? {
+                match filter.judge(&batch)? {
                     BatchRetentionDecision::Keep => output.keep(&batch)?,
                     BatchRetentionDecision::Replace(bytes) => output.replace(&bytes)?,
                     BatchRetentionDecision::Drop => output.differ()?,

@@ -272,3 +272,31 @@ fn a_valid_batch_that_shrinks_like_a_bomb_is_searched_and_read() {
     assert_eq!(connection.listed("t", 0, later), Ok((1, later)));
     assert_eq!(output_of(&mut ottla(&broker, &["consume", "t"]), b"").len(), "first\n\n".len() + (BLOCKS << 17));
 }
+
+/// Apache Kafka checks such a batch as a stream too.
+#[test]
+fn a_batch_of_150_megabytes_is_checked_searched_and_compacted_in_little_memory() {
+    let broker = Broker::own(&["--set", "log.cleaner.backoff.ms=50"]);
+    let mut connection = Connection::open(&broker);
+    connection.create_topic_with("t", 1, &[("cleanup.policy", "compact"), ("segment.ms", "1000")]);
+    let before = broker.peak_memory_bytes();
+    let now = batch::max_timestamp(&good());
+    let zeros = |first_ms: i64, count: i64, len: usize| {
+        let (mut builder, value) = (record::BatchBuilder::new(record::Compression::Zstd), vec![0; len]);
+        for index in 0..count {
+            builder.append(record::Timestamp(first_ms + index), Some(&[(index % 149) as u8]), Some(&value), &[]);
+        }
+        builder.build()
+    };
+    let first_ms = now - 60_000;
+    assert_eq!(connection.produce("t", 0, zeros(first_ms, 150, 1_000_000)), Ok(0));
+    assert_eq!(connection.listed("t", 0, first_ms + 140), Ok((140, first_ms + 140)));
+    assert_eq!(connection.produce("t", 0, zeros(now, 1, 101 << 20)), Err("InvalidRecord".to_owned()), "one record");
+    // Begins a segment, so that the large batch is compacted.
+    assert_eq!(connection.produce("t", 0, zeros(now, 1, 1)), Ok(150));
+    testkit::wait_until("the first record is removed", || connection.listed("t", 0, first_ms) == Ok((1, first_ms + 1)));
+    let printed = output_of(&mut ottla(&broker, &["consume", "t", "--from", "148", "--max", "1"]), b"");
+    assert_eq!(printed.len(), 1_000_001);
+    let grown = broker.peak_memory_bytes() - before;
+    assert!(grown < 100 << 20, "the batch cost {grown} bytes of memory");
+}

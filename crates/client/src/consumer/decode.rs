@@ -43,7 +43,7 @@ pub(crate) fn decode_batch(
     let mut arena = RecordArena { bytes: Vec::with_capacity(batch.body().len()) };
     let mut parts = Vec::new();
     // Brokers take batches that shrink by any ratio, such as a large value of zeros. The size bounds the memory.
-    let limits = DecompressionLimits::any_ratio();
+    let limits = DecompressionLimits::LARGEST_BATCH;
     for record in batch.records(&limits, scratch)? {
         let record = record?;
         // Brokers send whole batches, so the first one may begin before the fetch offset.

@@ -87,6 +87,11 @@ impl<'a> Records<'a> {
         }
     }
 
+    /// Returns the iterator for bytes that have only the records with these `indexes` in their batch.
+    pub(crate) fn numbered(self, indexes: std::ops::Range<i32>) -> Records<'a> {
+        Records { index: indexes.start, count: indexes.end, ..self }
+    }
+
     /// Returns the uncompressed bytes of the records that the iterator hasn't returned yet. Each key, value and header
     /// lies in them in one piece.
     pub fn rest(&self) -> &'a [u8] {

@@ -7,82 +7,86 @@
 use super::Batch;
 use super::header::{BatchHeader, HEADER_LEN, LOG_OVERHEAD};
 use super::malformed_record::MalformedRecord;
-use super::records::{RecordError, Records};
+use super::records::RecordError;
 use super::restored::seal;
 use super::varint::{ByteCursor, put_varint, varint_len};
-use crate::codec::{Compression, DecompressionLimits, compress, decompress};
+use crate::codec::{Compression, Compressor, DecompressionLimits, compress};
 use crate::ids::Timestamp;
 
-/// The decompressed records of a stored batch, of which some may be removed.
-#[derive(Clone, Copy, Debug)]
-pub struct StoredRecords<'a> {
-    header: BatchHeader,
-    body: &'a [u8],
-}
+/// The number of bytes of records above which a new batch is compressed in pieces. One call is cheaper for a smaller
+/// batch, and writes its size into a zstd frame.
+const PENDING_BYTES_MAX: usize = 4 << 20;
 
-impl<'a> StoredRecords<'a> {
-    /// Decompresses the records of `batch` into `scratch`, whose old contents are lost. Records that are not compressed
-    /// are borrowed from the batch. Check [`Batch::crc_ok`] first.
-    ///
-    /// # Errors
-    /// The codec is unknown, or the records can't be decompressed within `limits`.
-    pub fn decompress(
-        batch: &Batch<'a>,
-        limits: &DecompressionLimits,
-        scratch: &'a mut Vec<u8>,
-    ) -> Result<StoredRecords<'a>, RecordError> {
-        let header = *batch.header();
-        let body = match header.attributes.compression() {
-            Ok(Compression::None) => batch.body(),
-            // An emptied batch has nothing to decompress.
-            Ok(_) if header.record_count == 0 => &[],
-            Ok(codec) => {
-                decompress(codec, batch.body(), limits, scratch)?;
-                scratch
-            }
-            Err(id) => return Err(RecordError::UnknownCodec { id }),
-        };
-        Ok(StoredRecords { header, body })
-    }
-
-    /// Returns an iterator over the records, those of control batches too.
-    pub fn iter(&self) -> Records<'a> {
-        Records::over(&self.header, self.body)
-    }
-
-    /// Returns the batch with only those records whose element in `keeps` is `true`. With `delete_horizon`, that time
-    /// becomes the batch's delete horizon. Otherwise a batch that has one keeps it.
-    ///
-    /// # Errors
-    /// A record is malformed. [`StoredRecords::iter`] finds that before.
-    ///
-    /// # Panics
-    /// If the new batch would exceed 2 GiB, the limit of the format.
-    pub fn rebuild(&self, keeps: &[bool], delete_horizon: Option<Timestamp>) -> Result<Vec<u8>, RecordError> {
-        let header = &self.header;
-        let base_timestamp = delete_horizon.unwrap_or(header.base_timestamp);
-        let mut records = Vec::with_capacity(self.body.len());
-        let (mut cursor, mut record_count, mut largest) = (ByteCursor::new(self.body), 0, None);
-        for (index, keeps) in (0..).zip(keeps) {
+/// Returns `batch` with only those records whose element in `keeps` is `true`. With `delete_horizon`, that time becomes
+/// the batch's delete horizon. Otherwise a batch that has one keeps it. Decompresses only a few records at a time.
+///
+/// # Errors
+/// The records can't be read. [`Batch::record_pieces`] finds that before.
+///
+/// # Panics
+/// If the new batch would exceed 2 GiB, the limit of the format.
+pub fn retain_records(
+    batch: &Batch<'_>,
+    keeps: &[bool],
+    delete_horizon: Option<Timestamp>,
+) -> Result<Vec<u8>, RecordError> {
+    let header = batch.header();
+    let base_timestamp = delete_horizon.unwrap_or(header.base_timestamp);
+    let codec = header.attributes.compression().unwrap_or_default();
+    let mut kept = KeptRecords { codec, pending: Vec::new(), earlier: None };
+    let (mut keeps, mut record_count, mut largest) = ((0..).zip(keeps), 0, None);
+    let mut pieces = batch.record_pieces(DecompressionLimits::LARGEST_BATCH.max_decompressed_bytes)?;
+    while let Some(piece) = pieces.next_piece()? {
+        let mut cursor = ByteCursor::new(piece.rest());
+        while !cursor.is_empty()
+            && let Some((index, keeps)) = keeps.next()
+        {
             let record = RawRecord::read(&mut cursor).map_err(|reason| RecordError::Malformed { index, reason })?;
             if *keeps {
                 let timestamp = Timestamp(header.base_timestamp.0.wrapping_add(record.timestamp_delta));
                 largest = largest.max(Some(timestamp));
                 record_count += 1;
-                record.put(timestamp.0.wrapping_sub(base_timestamp.0), &mut records);
+                kept.add(&record, timestamp.0.wrapping_sub(base_timestamp.0));
             }
         }
-        // With `LogAppendTime` the header has the only timestamp that counts.
-        let is_append_time = header.attributes.is_log_append_time();
-        let max_timestamp = largest.filter(|_| !is_append_time).unwrap_or(header.max_timestamp);
-        let mut bytes = vec![0; HEADER_LEN];
-        let codec = header.attributes.compression().unwrap_or_default();
-        compress(codec, &records, &mut bytes);
-        let attributes = match delete_horizon {
-            Some(_) => header.attributes.with_delete_horizon(),
-            None => header.attributes,
+    }
+    // With `LogAppendTime` the header has the only timestamp that counts.
+    let is_append_time = header.attributes.is_log_append_time();
+    let max_timestamp = largest.filter(|_| !is_append_time).unwrap_or(header.max_timestamp);
+    let attributes = match delete_horizon {
+        Some(_) => header.attributes.with_delete_horizon(),
+        None => header.attributes,
+    };
+    Ok(sealed(BatchHeader { attributes, base_timestamp, max_timestamp, record_count, ..*header }, kept.finish()))
+}
+
+/// The records of a batch that is written anew.
+struct KeptRecords {
+    codec: Compression,
+    /// The last records, which are not compressed yet.
+    pending: Vec<u8>,
+    /// The compression of the records before `pending`; `None` if there are none.
+    earlier: Option<Compressor>,
+}
+
+impl KeptRecords {
+    fn add(&mut self, record: &RawRecord<'_>, timestamp_delta: i64) {
+        if self.pending.len() > PENDING_BYTES_MAX {
+            self.earlier.get_or_insert_with(|| Compressor::new(self.codec, vec![0; HEADER_LEN])).write(&self.pending);
+            self.pending.clear();
+        }
+        record.put(timestamp_delta, &mut self.pending);
+    }
+
+    /// Returns the compressed records, after room for the header of the batch.
+    fn finish(self) -> Vec<u8> {
+        let Some(mut compressor) = self.earlier else {
+            let mut bytes = vec![0; HEADER_LEN];
+            compress(self.codec, &self.pending, &mut bytes);
+            return bytes;
         };
-        Ok(sealed(BatchHeader { attributes, base_timestamp, max_timestamp, record_count, ..*header }, bytes))
+        compressor.write(&self.pending);
+        compressor.finish()
     }
 }
 

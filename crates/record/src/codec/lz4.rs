@@ -42,14 +42,26 @@ pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Res
 }
 
 pub(super) fn compress(input: &[u8], out: &mut Vec<u8>) {
+    begin_frame(out);
+    compress_blocks(input, out);
+    end_frame(out);
+}
+
+pub(super) fn begin_frame(out: &mut Vec<u8>) {
     let descriptor = [WRITTEN_FLG, WRITTEN_BD];
     out.extend_from_slice(&MAGIC);
     out.extend_from_slice(&descriptor);
     out.push(header_checksum(&descriptor));
+}
+
+pub(super) fn compress_blocks(input: &[u8], out: &mut Vec<u8>) {
     let mut table = CompressTable::default();
     for block in input.chunks(WRITTEN_BLOCK_LEN) {
         compress_block(block, &mut table, out);
     }
+}
+
+pub(super) fn end_frame(out: &mut Vec<u8>) {
     out.extend_from_slice(&[0; 4]);
 }
 

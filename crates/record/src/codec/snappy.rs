@@ -82,8 +82,16 @@ fn decompress_block(block: &[u8], output: &mut DecompressionBuffer<'_>) -> Resul
 }
 
 pub(super) fn compress(input: &[u8], out: &mut Vec<u8>) {
+    begin_stream(out);
+    compress_blocks(input, out);
+}
+
+pub(super) fn begin_stream(out: &mut Vec<u8>) {
     out.extend_from_slice(&XERIAL_MAGIC);
     out.extend_from_slice(&XERIAL_VERSIONS);
+}
+
+pub(super) fn compress_blocks(input: &[u8], out: &mut Vec<u8>) {
     let mut encoder = Encoder::new();
     for block in input.chunks(BLOCK_LEN) {
         let len_at = out.len();

@@ -93,7 +93,7 @@ impl<'a> Decompressor<'a> {
             _ => 0,
         };
         let start = self.at.min(self.end.saturating_sub(window));
-        if start >= 3 * window {
+        if start > 0 && start >= 3 * window {
             self.bytes.copy_within(start..self.end, 0);
             (self.at, self.end) = (self.at - start, self.end - start);
         }

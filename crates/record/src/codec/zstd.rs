@@ -16,7 +16,7 @@ use super::output_buffer::{DecompressionBuffer, PIECE_LEN};
 /// and Apache Kafka reads them. Memory grows with the decompressed data, not with the window that a frame claims.
 const ZSTD_WINDOW_LOG_MAX: u32 = 27;
 /// The default compression level of zstd and of Kafka.
-const LEVEL: i32 = 3;
+pub(super) const LEVEL: i32 = 3;
 /// The smallest initial size of the output buffer, in bytes. The initial size is four times that of the input if this
 /// is larger.
 const MIN_ROOM: usize = 4 << 10;

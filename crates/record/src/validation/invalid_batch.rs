@@ -128,13 +128,16 @@ pub enum InvalidBatch {
         index: i32,
     },
     /// A record of a compressed batch is larger than `max.decompressed.message.bytes` allows.
-    #[error("record {index} of {size} bytes exceeds the maximum of {max} (max.decompressed.message.bytes)")]
+    #[error(
+        "record {index} of {size} bytes exceeds the maximum of {max} (max.decompressed.message.bytes, or \
+         socket.request.max.bytes if that is lower)"
+    )]
     RecordTooLarge {
         /// The index of the record in the batch, from 0.
         index: i32,
         /// The size of the decompressed record, in bytes.
         size: usize,
-        /// The value of `max.decompressed.message.bytes`, in bytes.
+        /// The size of the largest allowed record, in bytes.
         max: u32,
     },
     /// A record violates the record format.

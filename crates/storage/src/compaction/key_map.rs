@@ -6,8 +6,10 @@
 
 use std::hint::black_box;
 
-use record::Offset;
+use record::{Batch, Offset, RecordError};
 use siphasher::sip128::{Hash128, SipHasher24};
+
+use super::segment_reader::RECORD_BYTES_MAX;
 
 /// The memory that a map of keys may take.
 #[derive(Clone, Copy, Debug)]
@@ -67,6 +69,23 @@ impl OffsetMap {
         }
         self.slots[at] = [hash.h1, hash.h2, offset.0 as u64 + 1];
         true
+    }
+
+    /// Sets the last offsets for the records of `batch` from `start` on. Returns the offset of the first record for
+    /// which the map is too full; `None` if all fit.
+    pub(crate) fn put_batch(&mut self, batch: &Batch<'_>, start: Offset) -> Result<Option<Offset>, RecordError> {
+        let (mut pieces, mut found) = (batch.record_pieces(RECORD_BYTES_MAX)?, Vec::new());
+        while let Some(piece) = pieces.next_piece()? {
+            for record in piece {
+                let record = record?;
+                found.extend(record.key.filter(|_| record.offset >= start).map(|key| (self.hash(key), record.offset)));
+            }
+            self.touch(found.iter().map(|(key, _)| *key));
+            if let Some((_, first_left)) = found.drain(..).find(|(key, offset)| !self.put(*key, *offset)) {
+                return Ok(Some(first_left));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the last offset of a key, or `None` if the map doesn't have the key.

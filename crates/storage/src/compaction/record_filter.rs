@@ -1,11 +1,11 @@
 //! Decides which records of a batch a compaction keeps. The rules are those of Kafka's `Cleaner`.
 
-use record::{Batch, BatchHeader, Offset, RecordError, StoredRecords, Timestamp, emptied};
+use record::{Batch, BatchHeader, Offset, RecordError, Timestamp, emptied, retain_records};
 use siphasher::sip128::Hash128;
 
 use super::error::CompactionError;
 use super::key_map::OffsetMap;
-use super::segment_reader::RECORD_LIMITS;
+use super::segment_reader::RECORD_BYTES_MAX;
 use super::transactions::CompactionTransactionTracker;
 use crate::producers::LastProducerBatches;
 
@@ -54,20 +54,16 @@ pub(crate) struct CompactionRecordFilter<'a> {
 }
 
 impl CompactionRecordFilter<'_> {
-    /// Decides on the next batch of the log. `scratch` is a buffer that all batches use one after the other.
-    pub(crate) fn judge(
-        &mut self,
-        batch: &Batch<'_>,
-        scratch: &mut Vec<u8>,
-    ) -> Result<BatchRetentionDecision, CompactionError> {
+    /// Decides on the next batch of the log.
+    pub(crate) fn judge(&mut self, batch: &Batch<'_>) -> Result<BatchRetentionDecision, CompactionError> {
         let header = batch.header();
         let base_offset = header.base_offset;
         let judged = match header.attributes.is_control() {
-            true => self.judge_control(batch, scratch),
+            true => self.judge_control(batch),
             false if self.transactions.see_data(batch) => Ok(self.without_records(header)),
             // Nothing is known of these keys yet.
             false if base_offset >= self.mapped.end && header.record_count > 0 => Ok(BatchRetentionDecision::Keep),
-            false => self.judge_data(batch, scratch),
+            false => self.judge_data(batch),
         };
         self.transactions.check()?;
         judged.map_err(|error| CompactionError::Records { base_offset, error })
@@ -76,11 +72,7 @@ impl CompactionRecordFilter<'_> {
     /// Decides on the marker of a transaction. Its key is no key of an application and is never compared with one
     /// (KAFKA-8522). The marker gets a delete horizon once all batches of the transaction are gone, and goes at that
     /// time.
-    fn judge_control(
-        &mut self,
-        batch: &Batch<'_>,
-        scratch: &mut Vec<u8>,
-    ) -> Result<BatchRetentionDecision, RecordError> {
+    fn judge_control(&mut self, batch: &Batch<'_>) -> Result<BatchRetentionDecision, RecordError> {
         let header = batch.header();
         let is_needed = !self.transactions.see_control(batch)?;
         match header.delete_horizon() {
@@ -92,31 +84,38 @@ impl CompactionRecordFilter<'_> {
             // The first compaction only sets the horizon, so that consumers have `delete.retention.ms` to read the
             // marker.
             None => {
-                let records = StoredRecords::decompress(batch, &RECORD_LIMITS, scratch)?;
                 let all = vec![true; header.record_count as usize];
-                records.rebuild(&all, Some(self.new_horizon())).map(BatchRetentionDecision::Replace)
+                retain_records(batch, &all, Some(self.new_horizon())).map(BatchRetentionDecision::Replace)
             }
         }
     }
 
-    fn judge_data(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<BatchRetentionDecision, RecordError> {
+    fn judge_data(&mut self, batch: &Batch<'_>) -> Result<BatchRetentionDecision, RecordError> {
         let header = batch.header();
-        let records = StoredRecords::decompress(batch, &RECORD_LIMITS, scratch)?;
         let keeps_tombstones = header.delete_horizon().is_none_or(|horizon| !self.has_passed(horizon));
-        let mut found = Vec::new();
-        for record in records.iter() {
-            let record = record?;
-            let key = record.key.map(|key| self.mapped.keys.hash(key));
-            found.push(CompactionRecordSummary { offset: record.offset, key, is_tombstone: record.value.is_none() });
-        }
-        self.mapped.keys.touch(found.iter().filter_map(|record| record.key));
         // A follower may have copied a delete horizon together with earlier records of the key.
         let is_expired = |record: &CompactionRecordSummary| {
             record.is_tombstone && !keeps_tombstones && record.offset < self.mapped.end
         };
-        let is_kept = |record: &CompactionRecordSummary| self.is_last_of_key(record) && !is_expired(record);
-        let keeps: Vec<bool> = found.iter().map(is_kept).collect();
-        let has_tombstone = found.iter().zip(&keeps).any(|(record, is_kept)| record.is_tombstone && *is_kept);
+        let (mut found, mut keeps, mut has_tombstone) = (Vec::new(), Vec::new(), false);
+        let mut pieces = batch.record_pieces(RECORD_BYTES_MAX)?;
+        while let Some(piece) = pieces.next_piece()? {
+            for record in piece {
+                let record = record?;
+                let key = record.key.map(|key| self.mapped.keys.hash(key));
+                found.push(CompactionRecordSummary {
+                    offset: record.offset,
+                    key,
+                    is_tombstone: record.value.is_none(),
+                });
+            }
+            self.mapped.keys.touch(found.iter().filter_map(|record| record.key));
+            for record in found.drain(..) {
+                let is_kept = self.is_last_of_key(&record) && !is_expired(&record);
+                has_tombstone |= is_kept && record.is_tombstone;
+                keeps.push(is_kept);
+            }
+        }
         if !keeps.contains(&true) {
             return Ok(self.without_records(header));
         }
@@ -125,9 +124,8 @@ impl CompactionRecordFilter<'_> {
         let needs_horizon = has_tombstone && is_mapped && header.delete_horizon().is_none();
         match needs_horizon {
             false if !keeps.contains(&false) => Ok(BatchRetentionDecision::Keep),
-            _ => {
-                records.rebuild(&keeps, needs_horizon.then(|| self.new_horizon())).map(BatchRetentionDecision::Replace)
-            }
+            _ => retain_records(batch, &keeps, needs_horizon.then(|| self.new_horizon()))
+                .map(BatchRetentionDecision::Replace),
         }
     }
 

@@ -12,9 +12,9 @@ use super::error::CompactionError;
 use crate::segment::Segment;
 use crate::segment::header_scan::is_plausible;
 
-/// The limits for the records of a stored batch. Produce has checked the ratio of their sizes where it mattered.
-pub(crate) const RECORD_LIMITS: DecompressionLimits =
-    DecompressionLimits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: usize::MAX };
+/// The size of the largest record that is decompressed, in bytes. Produce has a lower limit, but not for the batches
+/// from before the topic was compacted.
+pub(crate) const RECORD_BYTES_MAX: usize = DecompressionLimits::LARGEST_BATCH.max_decompressed_bytes;
 
 /// A function that is told the number of bytes before they are read or written. It waits until the budget for I/O
 /// allows them. Its error `Interrupted` ends the compaction.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use record::{Batch, BatchHeader, Offset, ProducerId, RecordError};
 
 use super::error::CompactionError;
-use super::segment_reader::RECORD_LIMITS;
+use super::segment_reader::RECORD_BYTES_MAX;
 use crate::transactions::AbortedTransaction;
 
 /// The transactions whose batches a compaction has read so far, and whose markers it has not reached yet.
@@ -61,8 +61,10 @@ impl CompactionTransactionTracker {
     pub(crate) fn see_control(&mut self, batch: &Batch<'_>) -> Result<bool, RecordError> {
         let header = batch.header();
         self.advance_to(header);
-        let mut scratch = Vec::new();
-        let Some(record) = batch.records(&RECORD_LIMITS, &mut scratch)?.next().transpose()? else { return Ok(true) };
+        let mut pieces = batch.record_pieces(RECORD_BYTES_MAX)?;
+        let Some(record) = pieces.next_piece()?.and_then(|mut piece| piece.next()).transpose()? else {
+            return Ok(true);
+        };
         let kind = record.key.and_then(|key| key.get(2..4)).unwrap_or_default();
         if kind == COMMIT {
             return Ok(!self.committing.remove(&header.producer_id));

@@ -17,7 +17,7 @@ use std::io;
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
-use record::{Batch, DecompressionLimits, Offset, Record, Timestamp};
+use record::{Batch, DecompressionLimits, Offset, Record, RecordError, Timestamp};
 
 use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
@@ -385,17 +385,18 @@ fn each_record(
     let mut bytes = vec![0; batch.header.total_len()];
     segment.log()?.read_exact_at(&mut bytes, u64::from(batch.position))?;
     let Some(view) = Batch::parse(&bytes).ok().filter(Batch::crc_ok) else { return Ok(false) };
-    let mut scratch = Vec::new();
-    let limits = DecompressionLimits::any_ratio();
-    let Ok(records) = view.records(&limits, &mut scratch) else { return Ok(false) };
-    for record in records {
-        match record {
-            Ok(record) if step(&record).is_break() => return Ok(true),
-            Ok(_) => {}
-            Err(_) => return Ok(false),
+    let mut visit = || -> Result<(), RecordError> {
+        let mut pieces = view.record_pieces(DecompressionLimits::default().max_decompressed_bytes)?;
+        while let Some(piece) = pieces.next_piece()? {
+            for record in piece {
+                if step(&record?).is_break() {
+                    return Ok(());
+                }
+            }
         }
-    }
-    Ok(true)
+        Ok(())
+    };
+    Ok(visit().is_ok())
 }
 
 #[cfg(test)]

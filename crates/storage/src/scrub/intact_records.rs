@@ -48,7 +48,7 @@ impl<'a> IntactRecords<'a> {
         mut visit: impl FnMut(KeyedRecord<'_>) -> Result<bool, SegmentRepairError>,
     ) -> Result<Offset, SegmentRepairError> {
         let (log_end, list) = (self.reader.end(), self.reader.segment_list());
-        let (mut end, mut scratch) = (offsets.end, Vec::new());
+        let mut end = offsets.end;
         for segment in list.from(offsets.start) {
             for positions in intact_parts(segment, segment.bytes_before(log_end)) {
                 let mut source =
@@ -60,7 +60,7 @@ impl<'a> IntactRecords<'a> {
                     if batch.header().next_offset() <= offsets.start || !self.is_committed(batch.header()) {
                         continue;
                     }
-                    visit_keys(&batch, &mut scratch, |record| {
+                    visit_keys(&batch, |record| {
                         if (offsets.start..end).contains(&record.offset) && !visit(record)? {
                             end = record.offset + 1;
                         }

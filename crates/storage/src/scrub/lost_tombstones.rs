@@ -12,14 +12,14 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
-use record::{Batch, Offset, RecordError, StoredRecords, emptied};
+use record::{Batch, Offset, RecordError, emptied, retain_records};
 use siphasher::sip128::SipHasher24;
 
 use super::error::SegmentRepairError;
 use super::intact_records::IntactRecords;
 use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::{KeyedRecord, ReplicaBatchReader};
-use crate::compaction::segment_reader::RECORD_LIMITS;
+use crate::compaction::segment_reader::RECORD_BYTES_MAX;
 
 /// The number of bytes of memory that one key takes at most in a [`LastOffsetsByKey`].
 const KEY_BYTES: usize = 64;
@@ -71,18 +71,21 @@ impl LastOffsetsByKey {
     /// Returns a batch without these values and the earlier records of their keys; `None` if it has none of them. A
     /// batch without records stays, because the state of its producer may depend on it. The next compaction decides on
     /// that.
-    pub(super) fn remove_from(&self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Option<Vec<u8>>, RecordError> {
+    pub(super) fn remove_from(&self, batch: &Batch<'_>) -> Result<Option<Vec<u8>>, RecordError> {
         if self.offsets.is_empty() || batch.header().attributes.is_control() {
             return Ok(None);
         }
-        let records = StoredRecords::decompress(batch, &RECORD_LIMITS, scratch)?;
         let last = |key: Option<&[u8]>| self.offsets.get(&self.hash(key?));
-        let keeps = records.iter().map(|record| record.map(|one| last(one.key).is_none_or(|last| one.offset > *last)));
-        let keeps = keeps.collect::<Result<Vec<bool>, _>>()?;
+        let (mut pieces, mut keeps) = (batch.record_pieces(RECORD_BYTES_MAX)?, Vec::new());
+        while let Some(piece) = pieces.next_piece()? {
+            for record in piece {
+                keeps.push(record.map(|one| last(one.key).is_none_or(|last| one.offset > *last))?);
+            }
+        }
         match (keeps.contains(&true), keeps.contains(&false)) {
             (_, false) => Ok(None),
             (false, true) => Ok(Some(emptied(batch.header()))),
-            (true, true) => records.rebuild(&keeps, None).map(Some),
+            (true, true) => retain_records(batch, &keeps, None).map(Some),
         }
     }
 

@@ -204,9 +204,8 @@ fn copy(
     deleted: &LastOffsetsByKey,
     output: &mut CleanedSegmentWriter<'_>,
 ) -> Result<(), SegmentRepairError> {
-    let mut scratch = Vec::new();
     while let Some(batch) = source.next()? {
-        match deleted.remove_from(&batch, &mut scratch).map_err(unreadable)? {
+        match deleted.remove_from(&batch).map_err(unreadable)? {
             Some(bytes) => output.replace(&bytes)?,
             None => output.keep(&batch)?,
         }

@@ -3,11 +3,11 @@
 use std::io;
 use std::ops::Range;
 
-use record::{Batch, Offset, RecordError, ReplicatedBatches, StoredRecords, batches};
+use record::{Batch, Offset, RecordError, ReplicatedBatches, batches};
 
 use super::error::SegmentRepairError;
 use super::repair_options::{ReadReplica, RepairSourceRecords};
-use crate::compaction::segment_reader::RECORD_LIMITS;
+use crate::compaction::segment_reader::RECORD_BYTES_MAX;
 use crate::compaction::transactions::CompactionTransactionTracker;
 
 /// The batches that another replica has at a range of offsets, a few at a time.
@@ -93,29 +93,30 @@ impl VerifiedReplicaBatches {
         &self,
         mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), SegmentRepairError>,
     ) -> Result<(), SegmentRepairError> {
-        let (mut transactions, mut scratch) = (self.transactions(), Vec::new());
+        let mut transactions = self.transactions();
         for batch in self.iter() {
             if batch.header().attributes.is_control() {
                 transactions.see_control(&batch).map_err(unreadable)?;
             } else if !transactions.see_data(&batch) {
-                visit_keys(&batch, &mut scratch, &mut visit)?;
+                visit_keys(&batch, &mut visit)?;
             }
         }
         Ok(())
     }
 }
 
-/// Calls `visit` with each record of a batch that has a key. `scratch` is a buffer that all batches use one after the
-/// other.
+/// Calls `visit` with each record of a batch that has a key.
 pub(super) fn visit_keys(
     batch: &Batch<'_>,
-    scratch: &mut Vec<u8>,
     mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), SegmentRepairError>,
 ) -> Result<(), SegmentRepairError> {
-    for record in StoredRecords::decompress(batch, &RECORD_LIMITS, scratch).map_err(unreadable)?.iter() {
-        let record = record.map_err(unreadable)?;
-        if let Some(key) = record.key {
-            visit(KeyedRecord { offset: record.offset, key, is_tombstone: record.value.is_none() })?;
+    let mut pieces = batch.record_pieces(RECORD_BYTES_MAX).map_err(unreadable)?;
+    while let Some(piece) = pieces.next_piece().map_err(unreadable)? {
+        for record in piece {
+            let record = record.map_err(unreadable)?;
+            if let Some(key) = record.key {
+                visit(KeyedRecord { offset: record.offset, key, is_tombstone: record.value.is_none() })?;
+            }
         }
     }
     Ok(())

@@ -46,7 +46,7 @@ impl LostRecordRestorer<'_> {
         let mapped = (wanted.start < self.compacted_to.min(wanted.end)).then(|| self.map_keys(&wanted)).transpose()?;
         let (run, last_batches) = (self.run, self.last_batches);
         let mut filter = mapped.as_ref().map(|mapped| filter(run, last_batches, mapped));
-        let (mut written_to, mut scratch) = (wanted.start, Vec::new());
+        let mut written_to = wanted.start;
         let mut source = ReplicaBatchReader::new(run.replica, wanted.clone());
         self.markers.skip_to(wanted.start);
         while let Some(batches) = source.next()? {
@@ -62,9 +62,8 @@ impl LostRecordRestorer<'_> {
                         "its batch from offset {from} to {to} belongs elsewhere"
                     )));
                 }
-                let verdict = filter
-                    .as_mut()
-                    .map_or(Ok(BatchRetentionDecision::Keep), |filter| judge(filter, &batch, &mut scratch))?;
+                let verdict =
+                    filter.as_mut().map_or(Ok(BatchRetentionDecision::Keep), |filter| judge(filter, &batch))?;
                 self.markers.write_below(header.base_offset, output)?;
                 if self.markers.is_emptied(&batch) {
                     continue;
@@ -122,10 +121,9 @@ fn filter<'m>(
 fn judge(
     filter: &mut CompactionRecordFilter<'_>,
     batch: &Batch<'_>,
-    scratch: &mut Vec<u8>,
 ) -> Result<BatchRetentionDecision, SegmentRepairError> {
     if !batch.header().attributes.is_control() {
-        return Ok(filter.judge(batch, scratch)?);
+        return Ok(filter.judge(batch)?);
     }
     // The marker may end a transaction whose records are elsewhere in this log.
     let seen = filter.transactions.see_control(batch);

@@ -102,7 +102,7 @@ impl BatchCheckResult {
 }
 
 fn check_records(batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<(), RecordError> {
-    batch.records(&DecompressionLimits::any_ratio(), scratch)?.try_for_each(|record| record.map(|_| ()))
+    batch.records(&DecompressionLimits::LARGEST_BATCH, scratch)?.try_for_each(|record| record.map(|_| ()))
 }
 
 struct BatchPrinter {
@@ -149,7 +149,7 @@ impl BatchPrinter {
         if !self.records {
             return Ok(());
         }
-        for record in batch.records(&DecompressionLimits::any_ratio(), &mut self.scratch).into_iter().flatten() {
+        for record in batch.records(&DecompressionLimits::LARGEST_BATCH, &mut self.scratch).into_iter().flatten() {
             match record {
                 Ok(record) => write_record(out, &record)?,
                 // The verdict has the damage.
@@ -168,7 +168,7 @@ impl BatchPrinter {
     ) -> io::Result<()> {
         let mut object = header_json(position, batch.header(), verdict);
         if self.records {
-            let records = batch.records(&DecompressionLimits::any_ratio(), &mut self.scratch).into_iter().flatten();
+            let records = batch.records(&DecompressionLimits::LARGEST_BATCH, &mut self.scratch).into_iter().flatten();
             object["records"] = records.map_while(Result::ok).map(|record| record_json(&record)).collect();
         }
         writeln!(out, "{object}")

@@ -29,8 +29,7 @@ fn records_of(bytes: &[u8]) -> Vec<(i64, OwnedRecord)> {
 }
 
 fn rebuild(bytes: &[u8], keeps: &[bool], delete_horizon: Option<Timestamp>) -> Vec<u8> {
-    let (batch, mut scratch) = (Batch::parse(bytes).unwrap(), Vec::new());
-    StoredRecords::decompress(&batch, &LIMITS, &mut scratch).unwrap().rebuild(keeps, delete_horizon).unwrap()
+    retain_records(&Batch::parse(bytes).unwrap(), keeps, delete_horizon).unwrap()
 }
 
 proptest! {
@@ -77,13 +76,7 @@ fn a_batch_without_records_keeps_its_offsets_and_sequence_numbers() {
             (after.partition_leader_epoch, after.max_timestamp),
             (before.partition_leader_epoch, Timestamp(1002))
         );
-        assert!(
-            StoredRecords::decompress(&Batch::parse(&emptied).unwrap(), &LIMITS, &mut Vec::new())
-                .unwrap()
-                .iter()
-                .next()
-                .is_none()
-        );
+        assert!(Batch::parse(&emptied).unwrap().record_pieces(0).unwrap().next_piece().unwrap().is_none());
     }
 }
 
@@ -94,4 +87,44 @@ fn the_time_of_the_append_stays_the_timestamp_of_all_records() {
     });
     let rebuilt = rebuild(&bytes, &[true, false, true], Some(Timestamp(5)));
     assert_eq!(records_of(&rebuilt).iter().map(|(_, record)| record.timestamp).collect::<Vec<_>>(), [9_000; 2]);
+}
+
+fn in_pieces(bytes: &[u8], record_bytes_max: usize) -> Result<Vec<(i64, OwnedRecord)>, RecordError> {
+    let (mut pieces, mut all) = (Batch::parse(bytes).unwrap().record_pieces(record_bytes_max)?, Vec::new());
+    while let Some(piece) = pieces.next_piece()? {
+        for record in piece {
+            all.push(owned(&record?));
+        }
+    }
+    Ok(all)
+}
+
+#[test]
+fn a_large_batch_is_read_and_written_in_pieces() {
+    let record = |index: u8| OwnedRecord {
+        timestamp: i64::from(index),
+        key: Some(vec![index]),
+        value: Some(vec![index; [0, 9, 65_530, 400_000][usize::from(index % 4)]]),
+        headers: Vec::new(),
+    };
+    let records: Vec<_> = (0..56).map(record).collect();
+    let keeps: Vec<_> = (0..56).map(|index| index % 7 > 0).collect();
+    for codec in Compression::ALL {
+        let bytes = build(codec, &records);
+        let mut expected = records_of(&bytes);
+        assert!(in_pieces(&bytes, 400_100).unwrap() == expected, "{codec}");
+        assert_eq!(in_pieces(&bytes, 100_000).is_ok(), codec == Compression::None);
+        expected.retain(|(offset, _)| offset % 7 > 0);
+        assert!(records_of(&rebuild(&bytes, &keeps, Some(Timestamp(1 << 40)))) == expected, "{codec}");
+    }
+}
+
+#[test]
+fn pieces_report_a_wrong_record_count() {
+    for codec in Compression::ALL {
+        for (count, reason) in [(2, MalformedRecord::TrailingBytes), (4, MalformedRecord::Truncated)] {
+            let bytes = with_header(&three_records(codec), |header| header.record_count = count);
+            assert_eq!(in_pieces(&bytes, 1_000), Err(RecordError::Malformed { index: count - 1, reason }));
+        }
+    }
 }

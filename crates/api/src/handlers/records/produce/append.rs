@@ -131,18 +131,20 @@ impl<'f> BulkAppends<'f> {
         batches.map(|batch| batch.header().base_timestamp).max()
     }
 
-    /// Decompresses and checks the batches that need it, which may take long. Refuses those that exceed `max_bytes` of
-    /// uncompressed records in all. Stops and returns `false` as soon as `is_wanted` returns `false`.
-    pub fn decompress_all(&mut self, max_bytes: usize, is_wanted: impl Fn() -> bool) -> bool {
-        let mut bytes_left = max_bytes;
+    /// Decompresses and checks the batches that need it, which may take long. Refuses those that exceed `allowance`.
+    /// Stops and returns `false` as soon as `is_wanted` returns `false`.
+    pub fn decompress_all(
+        &mut self,
+        allowance: &mut decompress::DecompressionAllowance,
+        is_wanted: impl Fn() -> bool,
+    ) -> bool {
         for (position, rules) in self.unread.drain(..) {
             if !is_wanted() {
                 return false;
             }
             let PartitionProduceBatches { partition, batches, .. } = &mut self.partitions[position.append];
             let batch = &mut batches[position.batch];
-            let decompressed =
-                decompress::decompress_fully(batch, &rules, &mut bytes_left, &mut self.faults, partition);
+            let decompressed = decompress::decompress_fully(batch, &rules, allowance, &mut self.faults, partition);
             if let Err(refusal) = decompressed {
                 self.partitions[position.append].refuse(position.batch, refusal);
             }

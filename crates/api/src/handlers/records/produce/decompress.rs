@@ -5,7 +5,9 @@
 //! small batches itself; [`offload`](super::offload) has the rest.
 
 use partitions::partition::Partition;
-use record::{CodecError, Compression, InvalidBatch, ProduceRules, ProducedBatch, RecordErrorBudget};
+use record::{
+    CodecError, Compression, DecompressionLimits, InvalidBatch, ProduceRules, ProducedBatch, RecordErrorBudget,
+};
 
 use super::batch_error::BatchError;
 
@@ -47,7 +49,7 @@ pub fn decompress_on_loop(
     work.0 += (bytes_max - bytes_left).div_ceil(bytes_per_work);
     match decompressed {
         Ok(()) => Ok(true),
-        // Too large only for the event loop. The batch gets another attempt, with the limit of a request.
+        // Too large only for the event loop. The batch gets another attempt, with a higher limit.
         Err(InvalidBatch::Compressed(CodecError::TooLarge { .. })) => Ok(false),
         Err(invalid) => Err(BatchError::invalid(&invalid, batch.bytes(), rules, faults, partition)),
     }
@@ -59,15 +61,48 @@ fn has_slow_codec(rules: &ProduceRules) -> bool {
     level.is_some_and(|level| level > LOOP_ZSTD_LEVEL_MAX)
 }
 
-/// Decompresses and checks `batch`, however long it takes. Subtracts its uncompressed records from `bytes_left`, and
+/// The bytes of uncompressed records that the large batches of one turn may still have.
+pub struct DecompressionAllowance {
+    /// The size of the largest record, which a compaction or a lookup later holds in memory.
+    record_bytes_max: u32,
+    /// The bytes for batches that are recompressed. They are held in memory.
+    recompressed_left: usize,
+    /// The bytes for batches that are only checked. They are read in pieces, and so cost only time.
+    checked_left: usize,
+}
+
+impl DecompressionAllowance {
+    /// Returns the allowance for an event loop: that of an uncompressed request.
+    pub fn on_loop(max_request_bytes: u32) -> DecompressionAllowance {
+        let bytes = max_request_bytes as usize;
+        DecompressionAllowance { record_bytes_max: max_request_bytes, recompressed_left: bytes, checked_left: bytes }
+    }
+
+    /// Returns the allowance for a thread of the pool, which has more time than an event loop.
+    pub fn on_pool(max_request_bytes: u32) -> DecompressionAllowance {
+        let checked_left = DecompressionLimits::LARGEST_BATCH.max_decompressed_bytes.max(max_request_bytes as usize);
+        DecompressionAllowance { checked_left, ..DecompressionAllowance::on_loop(max_request_bytes) }
+    }
+
+    /// Returns whether no further batch can be checked.
+    pub fn is_used_up(&self) -> bool {
+        self.checked_left == 0
+    }
+}
+
+/// Decompresses and checks `batch`, however long it takes. Subtracts its uncompressed records from `allowance`, and
 /// refuses the batch if they exceed it.
 pub fn decompress_fully(
     batch: &mut ProducedBatch<'_>,
     rules: &ProduceRules,
-    bytes_left: &mut usize,
+    allowance: &mut DecompressionAllowance,
     faults: &mut RecordErrorBudget,
     partition: &Partition,
 ) -> Result<(), BatchError> {
+    let record_bytes_max = rules.max_decompressed_record_bytes.unwrap_or(u32::MAX).min(allowance.record_bytes_max);
+    let rules = &ProduceRules { max_decompressed_record_bytes: Some(record_bytes_max), ..rules.clone() };
+    let recompresses = batch.header().attributes.compression().is_ok_and(|codec| rules.recompresses(codec));
+    let bytes_left = if recompresses { &mut allowance.recompressed_left } else { &mut allowance.checked_left };
     let decompressed = record::decompress_and_check(batch, rules, bytes_left);
     decompressed.map_err(|invalid| BatchError::invalid(&invalid, batch.bytes(), rules, faults, partition))
 }

@@ -12,6 +12,7 @@ use record::Timestamp;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::append::BulkAppends;
+use super::decompress::DecompressionAllowance;
 use super::requests::{ProduceCall, ProduceRequests, settle};
 use super::wait_for_acks;
 use crate::node::Node;
@@ -20,8 +21,7 @@ use crate::node::Node;
 /// on the event loop and returns `None`: their producer waits, but need not send them again.
 ///
 /// # Errors
-/// There is no memory, and recompressing the batches on the event loop would take too long. The connection has to
-/// close.
+/// There is no memory, and the batches would take too long on the event loop. The connection has to close.
 pub fn reserve_or_decompress(
     node: &Node,
     appends: &mut BulkAppends<'_>,
@@ -31,7 +31,12 @@ pub fn reserve_or_decompress(
         if appends.must_recompress() {
             return Err("too many batches wait to be recompressed; the producer has to send this request again".into());
         }
-        appends.decompress_all(node.config.max_request_bytes as usize, || true);
+        let mut allowance = DecompressionAllowance::on_loop(node.config.max_request_bytes);
+        appends.decompress_all(&mut allowance, || true);
+        // The pool may take these batches, so they must not be refused for good.
+        if allowance.is_used_up() {
+            return Err("too many batches wait to be decompressed; the producer has to send this request again".into());
+        }
     }
     Ok(reserved)
 }
@@ -53,13 +58,12 @@ pub fn append_on_pool(
     // A task of its own, because the future below is dropped with the connection, and `acks=0` must still append.
     tokio::task::spawn_local(async move {
         let turn = node.clients.recompression_budget.pool_turn().await;
-        // The limit of an uncompressed request.
-        let max_bytes = node.config.max_request_bytes as usize;
+        let mut allowance = DecompressionAllowance::on_pool(node.config.max_request_bytes);
         let clock = node.clock.clone();
         node.pools.general.run(Box::new(move || {
             // The budget stays reserved until the job ends, even if the connection closes before.
             let _held = (reserved, turn);
-            if appends.decompress_all(max_bytes, || has_acks_0 || !done.is_closed()) {
+            if appends.decompress_all(&mut allowance, || has_acks_0 || !done.is_closed()) {
                 // Other batches may have been appended meanwhile, with later times than that of this turn.
                 appends.set_pool_append_time(Timestamp(clock.stamp_ms()));
                 // Fails when the connection has closed.
