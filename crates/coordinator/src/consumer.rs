@@ -49,6 +49,9 @@ impl Shard {
     ) -> ConsumerHeartbeatResponse {
         self.try_consumer_heartbeat(step, client, version, request).unwrap_or_else(|error| {
             self.note_fenced(step, request, &error);
+            if matches!(error, ConsumerGroupError::RecordTooLarge(_)) {
+                step.note_oversized(request.group_id);
+            }
             ConsumerHeartbeatResponse::refused(&error)
         })
     }

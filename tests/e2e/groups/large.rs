@@ -20,7 +20,11 @@ fn a_group_may_be_as_large_as_max_message_bytes_of_the_offsets_topic() {
     member.subscription = vec![0; 1_500_000].into();
     let request = member.join_request();
     let mut join = || error_name(member.connection.call(9, &request).error_code);
-    assert_eq!(join(), "UnknownServerError");
+    assert_eq!([join(), join()], ["UnknownServerError"; 2]);
+    let warnings = || {
+        broker.stderr().lines().filter(|line| line.contains("too large to store") && line.contains("\"large\"")).count()
+    };
+    assert_eventually!(warnings() == 1, "expected one warning that names the group");
     output_of(
         &mut ottla(&broker, &["topic", "alter", "__consumer_offsets", "--set", "max.message.bytes=2000000"]),
         b"",

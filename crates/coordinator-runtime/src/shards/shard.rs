@@ -91,6 +91,8 @@ struct LockedShard<S: CoordinatorStateMachine> {
     /// The time between the next failure and the load that follows it.
     reload_delay: Duration,
     next_ticket: u64,
+    /// The earliest time of the next warning about a group that is too large, on the monotonic clock.
+    next_size_warning: Duration,
     /// The time of the shard's earliest timer, on the monotonic clock; `None` when no timer is set.
     timer_at: Option<Duration>,
     /// The deleted topics whose committed offsets the shard still has to remove, because it was not in service or its
@@ -129,6 +131,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
                 reload_at: Duration::ZERO,
                 reload_delay: RELOAD_DELAY,
                 next_ticket: 0,
+                next_size_warning: Duration::ZERO,
                 timer_at: None,
                 deleted: Vec::new(),
             };
@@ -233,8 +236,25 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         let mut step = CoordinatorStep::new(self.now(), view.image(), fresh_id);
         step.is_clock_in_doubt = self.context.clock.doubt().is_some();
         let value = work(&mut active.shard, &mut step);
+        if let Some(group) = step.oversized_group() {
+            self.warn_of_size(inner, group, step.now);
+        }
         let commit = self.take_effects(inner, step)?;
         Ok((value, commit))
+    }
+
+    /// Logs that `group` is too large to store, at most once a minute, because its members try again and again.
+    fn warn_of_size(&self, inner: &mut LockedShard<S>, group: &str, now: Now) {
+        if now.monotonic >= inner.next_size_warning {
+            inner.next_size_warning = now.monotonic + Duration::from_secs(60);
+            let rules = self.partition.rules(now.wall);
+            tracing::warn!(
+                ?group,
+                bytes_max = rules.max_message_bytes.min(rules.max_segment_bytes),
+                "the group is too large to store, so its members get UNKNOWN_SERVER_ERROR; raise max.message.bytes of \
+                 the topic __consumer_offsets"
+            );
+        }
     }
 
     /// Appends the records of a step, then hands its responses to the requests that wait for them. Returns the records

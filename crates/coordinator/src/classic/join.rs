@@ -53,6 +53,7 @@ impl ClassicGroupContext<'_, '_> {
         } else if !self.group.supports(request) {
             self.refuse_join(attempt.ticket, request.member_id, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
         } else if !self.has_room_for_bytes(attempt) {
+            self.step.note_oversized(self.name);
             self.refuse_join(attempt.ticket, request.member_id, ErrorCode::UNKNOWN_SERVER_ERROR);
         } else if request.member_id.is_empty() {
             self.join_as_new(attempt);

@@ -88,6 +88,7 @@ impl ClassicGroupContext<'_, '_> {
     /// Rejects the leader's assignment because the group would not fit in one record. Members with a parked SyncGroup
     /// receive an error, and all members have to rejoin.
     fn reject_assignment(&mut self) {
+        self.step.note_oversized(self.name);
         for slot in 0..self.group.members.len() {
             if let Some(ticket) = self.group.members.set_syncing(slot, None) {
                 self.refuse_sync(ticket, ErrorCode::UNKNOWN_SERVER_ERROR);

@@ -200,7 +200,9 @@ impl ConsumerGroupContext<'_, '_> {
             Subscription::decode_blob(first.metadata).map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
         let metadata = self.new_classic_metadata(&requested, client, request, &subscription);
         // Before the first record: the records of a refused request would be written all the same.
-        self.check_bytes(&requested, &metadata).map_err(|error| error.code())?;
+        self.check_bytes(&requested, &metadata)
+            .inspect_err(|_| self.step.note_oversized(request.group_id))
+            .map_err(|error| error.code())?;
         let updated = self.store_member(requested, metadata, client, &request.reason.unwrap_or_default().to_str());
         self.refresh(client, &updated);
         // If all members now use the classic protocol, the group becomes a classic one in the epoch of its target

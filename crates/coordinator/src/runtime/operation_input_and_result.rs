@@ -31,13 +31,23 @@ pub struct CoordinatorStep<'s, R = Record, A = Response> {
     responses: Vec<(JoinOrSyncRequestId, A)>,
     /// The producer in whose transaction the records are written; `None` if they count at once.
     transaction: Option<ProducerIdentity>,
+    oversized_group: Option<Box<str>>,
 }
 
 impl<'s, R, A> CoordinatorStep<'s, R, A> {
     /// Creates a step without records and responses, as the input of one call to a shard.
     pub fn new(now: Now, image: &'s Image, fresh_id: Uuid) -> CoordinatorStep<'s, R, A> {
         let (records, responses) = (Vec::new(), Vec::new());
-        CoordinatorStep { now, is_clock_in_doubt: false, image, fresh_id, records, responses, transaction: None }
+        CoordinatorStep {
+            now,
+            is_clock_in_doubt: false,
+            image,
+            fresh_id,
+            records,
+            responses,
+            transaction: None,
+            oversized_group: None,
+        }
     }
 
     /// Adds a record to those that the caller appends to the log. The record must already have been applied to the
@@ -60,6 +70,17 @@ impl<'s, R, A> CoordinatorStep<'s, R, A> {
     /// Returns the producer in whose transaction the records are written; `None` if they count at once.
     pub fn transaction(&self) -> Option<ProducerIdentity> {
         self.transaction
+    }
+
+    /// Notes that the request is refused because a record of `group` would be too large for the log.
+    pub(crate) fn note_oversized(&mut self, group: &str) {
+        self.oversized_group = Some(group.into());
+    }
+
+    /// Returns the group whose record would have been too large. The caller logs it, because clients only get
+    /// UNKNOWN_SERVER_ERROR.
+    pub fn oversized_group(&self) -> Option<&str> {
+        self.oversized_group.as_deref()
     }
 
     /// Returns the results of the call to the shard: the records to append to the log, in order, and the responses,

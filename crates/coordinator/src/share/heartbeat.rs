@@ -58,7 +58,8 @@ impl Shard {
         if request.member_epoch == LEAVE_GROUP_MEMBER_EPOCH {
             return self.share_context(step, request.group_id)?.leave(request.member_id);
         }
-        let metadata = self.changed_share_member(client, request)?;
+        let metadata =
+            self.changed_share_member(client, request).inspect_err(|_| step.note_oversized(request.group_id))?;
         if request.member_epoch == JOIN_GROUP_MEMBER_EPOCH {
             self.create_share_group(request.group_id);
         } else if !self.has_group(request.group_id) {

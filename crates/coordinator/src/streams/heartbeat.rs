@@ -38,7 +38,13 @@ impl Shard {
         request: &StreamsGroupHeartbeatRequest<'_>,
     ) -> Result<StreamsHeartbeatResponse, StreamsGroupError> {
         let (name, joins) = (request.group_id, request.member_epoch == JOIN_GROUP_MEMBER_EPOCH);
-        let topology = validate_request::check(request, self.settings.record_bytes_max)?;
+        let note_oversized = |step: &mut CoordinatorStep<'_>, error: &StreamsGroupError| {
+            if matches!(error, StreamsGroupError::RecordTooLarge(..)) {
+                step.note_oversized(name);
+            }
+        };
+        let topology = validate_request::check(request, self.settings.record_bytes_max)
+            .inspect_err(|error| note_oversized(step, error))?;
         if request.member_epoch < 0 {
             return self.leave_streams_group(step, request);
         }
@@ -53,6 +59,7 @@ impl Shard {
             Some(_) => return Err(StreamsGroupError::NotAStreamsGroup(name.into())),
         };
         let accepted = group.accept(step.image, &self.settings, client, request, topology).inspect_err(|error| {
+            note_oversized(step, error);
             if error.code() == ErrorCode::FENCED_MEMBER_EPOCH {
                 let event = GroupEvent::Fenced { member: request.member_id.into(), epoch: request.member_epoch };
                 self.history.note(&group.id, step.now.wall, event);
