@@ -147,13 +147,7 @@ impl Producer {
     /// work for each record is compiled with this crate's optimization, whatever the caller's is.
     fn try_send(&self, record: &ProducerRecord<'_>) -> Result<Option<Delivery>, SendError> {
         let SharedProducerState { config, room, .. } = &*self.shared;
-        let len = record.len();
-        if len > config.buffer_bytes {
-            return Err(SendError::TooLarge { len, buffer_bytes: config.buffer_bytes });
-        }
-        if len > config.max_request_bytes {
-            return Err(SendError::TooLargeForRequest { len, max_request_bytes: config.max_request_bytes });
-        }
+        let len = buffer_room_for(record, config)?;
         let known = self.shared.queues().partition_count(record.topic);
         if known.is_none_or(|count| names_missing_partition(record, count)) {
             return Ok(None);
@@ -183,7 +177,7 @@ impl Producer {
                 // If the partition is still missing after `max_block`, the queues reject the record.
                 let _ = timeout_at(deadline, self.find_partition(record)).await;
             }
-            let len = record.len();
+            let len = buffer_room_for(record, config)?;
             let permit = match room.try_acquire_many(permits(len)) {
                 Ok(permit) => permit,
                 Err(_) => {
@@ -300,4 +294,16 @@ fn names_missing_partition(record: &ProducerRecord<'_>, count: usize) -> bool {
 /// Returns the number of the buffer's permits that a record of `len` bytes takes.
 fn permits(len: usize) -> u32 {
     u32::try_from(len).expect("the buffer has at most u32::MAX bytes")
+}
+
+/// Returns the number of bytes that `record` reserves in the buffer. A record that is larger than the buffer reserves
+/// all of it, and so waits until it is the only one.
+fn buffer_room_for(record: &ProducerRecord<'_>, config: &ProducerConfig) -> Result<usize, SendError> {
+    let ProducerConfig { buffer_bytes, max_request_bytes, .. } = *config;
+    match record.len() {
+        len if config.sends_oversized_records => Ok(len.min(buffer_bytes)),
+        len if len > buffer_bytes => Err(SendError::TooLarge { len, buffer_bytes }),
+        len if len > max_request_bytes => Err(SendError::TooLargeForRequest { len, max_request_bytes }),
+        len => Ok(len),
+    }
 }

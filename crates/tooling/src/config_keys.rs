@@ -32,3 +32,15 @@ pub fn check_keys(resource: &ConfigResource, keys: &[String], configs: &[Config]
         None => Ok(()),
     }
 }
+
+/// Returns the value of the config `key` among `configs`; `None` if it is missing or has no value.
+pub fn value_of<'a>(configs: &'a [Config], key: &str) -> Option<&'a str> {
+    configs.iter().find(|config| config.key == key)?.value.as_deref()
+}
+
+/// Returns the value that one of the brokers has for the config `key`; `None` if the request fails or is denied.
+pub async fn broker_value(key: &str, admin: &Admin) -> Option<String> {
+    let broker = admin.describe_cluster().await.ok()?.brokers.first()?.id;
+    let configs = admin.describe_configs(&ConfigResource::Broker(broker)).await.ok()?;
+    value_of(&configs, key).map(str::to_owned)
+}

@@ -143,3 +143,42 @@ fn create_and_alter_take_each_others_option_for_configs() {
     output_of(&mut ottla(&broker, &["topic", "alter", &topic, "--config", "max.message.bytes=3000"]), b"");
     assert!(takes(2_000));
 }
+
+#[test]
+fn a_line_may_be_as_long_as_the_topic_and_a_request_allow() {
+    let broker = Broker::own(&["--set", "socket.request.max.bytes=35000000"]);
+    output_of(&mut ottla(&broker, &["topic", "create", "t", "--config", "max.message.bytes=60000000"]), b"");
+    let produce = |len: usize| {
+        let file = broker.home().join("input");
+        std::fs::write(&file, format!("before\n{}\nafter\n", "x".repeat(len))).unwrap();
+        run(ottla(&broker, &["produce", "t"]).arg(file), b"")
+    };
+    // Larger than the producer's buffer.
+    assert!(produce(34_000_000).status.success());
+    assert_eq!(output_of(&mut ottla(&broker, &["consume", "t"]), b"").len(), 34_000_014);
+    let said = String::from_utf8(produce(35_000_000).stderr).unwrap();
+    assert!(said.contains("line 2 was not") && said.contains("socket.request.max.bytes = 35000000"), "{said}");
+}
+
+#[test]
+fn values_with_a_schema_may_be_the_objects_of_an_array() {
+    let broker = Broker::own(&[]);
+    let order = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}"#;
+    for (subject, schema) in [("t-value", order), ("lists-value", &*format!(r#"{{"type":"array","items":{order}}}"#))] {
+        output_of(&mut ottla(&broker, &["schema", "register", subject, "-"]), schema.as_bytes());
+    }
+    let produce = |topic, input: &str| run(&mut ottla(&broker, &["produce", topic, "--encode"]), input.as_bytes());
+    let decoded = |topic| String::from_utf8(output_of(&mut ottla(&broker, &["consume", topic, "--decode"]), b""));
+    let array = r#"[{"id":1},{"id":2}]"#;
+    let indented = "\u{feff}\r\n[\r\n {\r\n  \"id\": 1\r\n },\r\n {\"id\": 2}\r\n]\r\n";
+    for input in [array, indented, "{\n \"id\": 1\n}\n{\n \"id\": 2\n}\n", "[]"] {
+        assert!(produce("t", input).status.success(), "{input}");
+    }
+    assert_eq!(decoded("t").unwrap(), "{\"id\":1}\n{\"id\":2}\n".repeat(3));
+    for (input, reason) in [(r#"[{"id":1},{"id":"x"}]"#, "record 2: "), (r#"[{"id":1},"#, "has no `]`")] {
+        let said = String::from_utf8(produce("t", input).stderr).unwrap();
+        assert!(said.contains(reason) && said.contains("1 record stored"), "{said}");
+    }
+    assert!(produce("lists", array).status.success());
+    assert_eq!(decoded("lists").unwrap().trim(), array, "an array that the schema takes is one value");
+}

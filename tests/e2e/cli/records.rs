@@ -5,8 +5,11 @@ use serde_json::{Value, json};
 
 use super::groups::{failed, lines, output};
 use super::ottla;
+use crate::batch::Record;
 use crate::harness::{Broker, unique};
+use crate::raw::Connection;
 use crate::tools::{output_of, run};
+use crate::transactions::writer::Writer;
 
 /// Creates a topic, and produces the records of `json` to the partitions that they name.
 fn topic_with(broker: &Broker, partitions: &str, json: &[u8]) -> String {
@@ -92,4 +95,22 @@ fn a_search_counts_matches_and_takes_nothing_from_a_group_unasked() {
     let member = ["--group", &group, "--protocol", "consumer"];
     assert_eq!(offsets(&[&member[..], &["--key", "1", "--commit-unmatched", "--max", "1"]].concat()), [1]);
     assert_eq!(offsets(&member), [2, 3, 4], "the group goes on behind the last match");
+}
+
+#[test]
+fn the_last_records_are_counted_without_markers_and_aborted_records() {
+    let broker = Broker::own(&[]);
+    Connection::open(&broker).create_topic("t", 2);
+    let mut writer = Writer::start(&broker, "writer", 60_000);
+    for value in ["a", "b", "c"] {
+        writer.write("t", 0, &[Record::of(value)]);
+        writer.commit();
+    }
+    writer.write("t", 0, &vec![Record::of("aborted"); 20]);
+    writer.abort();
+    let last = |options: &[&str]| output(&broker, &[&["consume", "t", "--from"], options].concat());
+    assert_eq!(last(&["-1"]), "aborted\n");
+    for (count, expected) in [("-0", ""), ("-1", "c\n"), ("-2", "b\nc\n"), ("-3", "a\nb\nc\n"), ("-4", "a\nb\nc\n")] {
+        assert_eq!(last(&[count, "--read-committed"]), expected, "{count}");
+    }
 }

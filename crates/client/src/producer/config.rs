@@ -53,6 +53,9 @@ pub struct ProducerConfig {
     pub max_block: Duration,
     /// The size of the largest request, in bytes (`max.request.size`). A larger record is refused.
     pub max_request_bytes: usize,
+    /// `true` to send a record that exceeds `max_request_bytes` or `buffer_bytes` all the same, in a batch of its own.
+    /// A broker closes the connection for a request above its `socket.request.max.bytes`.
+    pub sends_oversized_records: bool,
     /// The largest number of batches per partition that are sent and have no response yet
     /// (`max.in.flight.requests.per.connection`): at least 1, and at most 5 with idempotence. Without idempotence, more
     /// than 1 may change the order of records when a batch is sent again.
@@ -77,6 +80,7 @@ impl Default for ProducerConfig {
             buffer_bytes: 32 << 20,
             max_block: Duration::from_secs(60),
             max_request_bytes: 8 << 20,
+            sends_oversized_records: false,
             max_in_flight: 5,
             delivery_timeout: Duration::from_secs(120),
         }

@@ -42,7 +42,8 @@ impl<'a> ProducerRecord<'a> {
     }
 
     /// Returns an upper limit of the record's size in a batch, in bytes.
-    pub(super) fn len(&self) -> usize {
+    #[expect(clippy::len_without_is_empty, reason = "each record has its framing")]
+    pub fn len(&self) -> usize {
         const FRAMING: usize = 32;
         let of = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
         let headers: usize = self.headers.iter().map(|header| header.key.len() + of(header.value) + 10).sum();

@@ -4,16 +4,14 @@ mod args;
 mod decoding;
 mod format;
 mod group;
+mod last_records;
 mod queue;
 mod search;
 mod stdout_writer;
 
 use std::io::{self, BufWriter, Write};
 
-use client::{
-    Admin, ConsumerConfig, Isolation, Offset, OffsetFound, OffsetSpec, PartitionIndex, Refusal, Reset, Start,
-    TopicPartition,
-};
+use client::{ConsumerConfig, Isolation, PartitionIndex, Reset, Start};
 use tooling::records::start_position::StartPosition;
 
 use crate::command_error::CommandError;
@@ -44,7 +42,7 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
         match args.from {
             StartPosition::At(start) => consumer.assign(topic, partitions, start).await?,
             StartPosition::Last(count) => {
-                for (partition, start) in last_records(&client.admin(), topic, partitions, count, isolation).await? {
+                for (partition, start) in last_records::starts(&client, topic, partitions, count, isolation).await? {
                     consumer.assign(topic, Some(&[partition]), Start::Offset(start)).await?;
                 }
             }
@@ -71,30 +69,4 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
     out.flush()?;
     search.report("");
     Ok(())
-}
-
-/// Returns for each partition the offset at which `--from -N` starts: `count` before the end, or the first offset if
-/// that is higher.
-async fn last_records(
-    admin: &Admin,
-    topic: &str,
-    partitions: Option<&[PartitionIndex]>,
-    count: i64,
-    isolation: Isolation,
-) -> Result<Vec<(PartitionIndex, Offset)>, CommandError> {
-    let mut all = Vec::new();
-    for (_, described) in admin.describe_topics(&[topic]).await? {
-        all.extend(described?.partitions.iter().map(|partition| partition.index));
-    }
-    let named = |&partition: &PartitionIndex| TopicPartition { topic: topic.to_owned(), partition };
-    let chosen: Vec<TopicPartition> = partitions.unwrap_or(&all).iter().map(named).collect();
-    let specs = |spec| chosen.iter().map(|partition| (partition.clone(), spec)).collect::<Vec<_>>();
-    let ends = admin.list_offsets_as(&specs(OffsetSpec::Latest), isolation).await?;
-    let starts = admin.list_offsets(&specs(OffsetSpec::Earliest)).await?;
-    let begin = |((partition, end), (_, start)): ((TopicPartition, Result<OffsetFound, Refusal>), (_, _))| {
-        let start: Result<OffsetFound, Refusal> = start;
-        let (end, start) = (end?.offset.unwrap_or_default(), start?.offset.unwrap_or_default());
-        Ok((partition.partition, Offset(end.0.saturating_sub(count)).max(start)))
-    };
-    ends.into_iter().zip(starts).map(begin).collect()
 }

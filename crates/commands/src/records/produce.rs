@@ -6,6 +6,7 @@ mod encoding;
 mod input_lines;
 mod json_records;
 mod progress;
+mod request_limit;
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -30,6 +31,7 @@ use encoding::RecordEncoders;
 use input_lines::ProduceInputLines;
 use json_records::JsonRecordReader;
 use progress::ProduceProgress;
+use request_limit::RequestLimit;
 
 /// The largest number of sent lines without an acknowledgement. The next line is sent when the oldest has one.
 const UNDELIVERED_MAX: usize = 1 << 17;
@@ -51,6 +53,8 @@ pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputForm
         linger: Duration::from_millis(args.linger),
         delivery_timeout: timeout,
         max_block: timeout,
+        // The limit of the topic decides.
+        sends_oversized_records: true,
         ..ProducerConfig::default()
     });
     check_partition(&args, &client.admin()).await?;
@@ -64,8 +68,18 @@ pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputForm
     let counts = DeliveryCounts::new(&args, client.admin(), progress.clone(), stop_at_failure);
     // Another task waits for the acknowledgements, so that lines are sent without waiting for them.
     let counting = tokio::spawn(counts.count(received));
-    let sending =
-        LineProducerTask { args: &args, encoders, producer: &producer, progress: &progress, sent, read: 0, lines: 0 };
+    let sending = LineProducerTask {
+        args: &args,
+        encoders,
+        producer: &producer,
+        progress: &progress,
+        sent,
+        limit: RequestLimit::new(client.admin()),
+        reads_objects: args.input == InputForm::Json,
+        objects: 0,
+        read: 0,
+        lines: 0,
+    };
     // Biased, so that no further line is sent after a signal or a failure.
     let (signal, read) = tokio::select! {
         biased;
@@ -154,6 +168,11 @@ struct LineProducerTask<'a> {
     producer: &'a Producer,
     progress: &'a ProduceProgress,
     sent: mpsc::Sender<ProducedInputLine>,
+    limit: RequestLimit,
+    /// `true` if the input is divided into JSON objects, not into lines.
+    reads_objects: bool,
+    /// The number of JSON objects that were read.
+    objects: u64,
     /// The number of bytes of the input that were read, which the progress bar shows.
     read: u64,
     /// The number of lines that were read, which is also the number of the latest line in error messages.
@@ -171,13 +190,17 @@ impl LineProducerTask<'_> {
             .map(|(key, value)| Header { key: key.as_bytes(), value: Some(value.as_bytes()) })
             .collect();
         let mut splitter = JsonSplitter::default();
+        let mut is_form_known = self.reads_objects || self.args.has_keys() || self.args.raw_lines;
         while let Some(chunk) = input.next().await? {
-            let goes_on = match self.args.input {
-                InputForm::Text => self.send_lines(input.lines_of(&chunk), &headers).await?,
-                InputForm::Json => {
-                    let texts = splitter.push(&chunk).map_err(CommandError::failed)?;
-                    self.send_objects(&texts, json, &headers).await?
-                }
+            if !is_form_known && !chunk.trim_ascii().is_empty() {
+                (is_form_known, self.reads_objects) = (true, self.encoders.reads_objects(&chunk));
+                splitter = JsonSplitter::after_lines(self.lines);
+            }
+            let goes_on = if self.reads_objects {
+                let texts = splitter.push(&chunk).map_err(CommandError::failed)?;
+                self.send_objects(&texts, json, &headers).await?
+            } else {
+                self.send_lines(input.lines_of(&chunk), &headers).await?
             };
             if !goes_on {
                 return Ok(());
@@ -240,14 +263,10 @@ impl LineProducerTask<'_> {
         added: &[Header<'_>],
     ) -> Result<bool, CommandError> {
         for text in texts {
-            self.lines = text.line;
-            let goes_on = match json.read(text, &self.encoders) {
-                Ok(read) => {
-                    let headers: Vec<Header<'_>> = read.headers().chain(added.iter().copied()).collect();
-                    let record = ProducerRecord { partition: read.partition, ..read.to(&self.args.topic, &headers) };
-                    self.send(Ok(record), read.content_len()).await?
-                }
-                Err(error) => self.send(Err(error), 0).await?,
+            (self.lines, self.objects) = (text.line, self.objects + 1);
+            let goes_on = match self.args.input {
+                InputForm::Json => self.send_described(text, json, added).await?,
+                InputForm::Text => self.send_value(text, added).await?,
             };
             if !goes_on {
                 return Ok(false);
@@ -256,9 +275,40 @@ impl LineProducerTask<'_> {
         Ok(true)
     }
 
+    /// Sends the record whose key, value and headers the object `text` describes.
+    async fn send_described(
+        &self,
+        text: &JsonText,
+        json: &JsonRecordReader<'_>,
+        added: &[Header<'_>],
+    ) -> Result<bool, CommandError> {
+        match json.read(text, &self.encoders) {
+            Ok(read) => {
+                let headers: Vec<Header<'_>> = read.headers().chain(added.iter().copied()).collect();
+                let record = ProducerRecord { partition: read.partition, ..read.to(&self.args.topic, &headers) };
+                self.send(Ok(record), read.content_len()).await
+            }
+            Err(error) => self.send(Err(error), 0).await,
+        }
+    }
+
+    /// Sends the object `text` as a value with a schema.
+    async fn send_value(&self, text: &JsonText, headers: &[Header<'_>]) -> Result<bool, CommandError> {
+        match self.encoders.encode_object(&text.bytes) {
+            Ok(value) => {
+                let (partition, value) = (self.args.partition.map(PartitionIndex), value.as_deref());
+                let record = ProducerRecord { partition, value, headers, ..ProducerRecord::to(&self.args.topic) };
+                self.send(Ok(record), text.bytes.len()).await
+            }
+            // A whole array may stand in one line.
+            Err(error) => self.send(Err(CommandError::failed(format!("record {}: {error}", self.objects))), 0).await,
+        }
+    }
+
     /// Gives the record of the latest line, with `len` bytes, to the producer, or reports why the line has none.
     /// Returns `false` if the command stops, because it is known already that the line can't be delivered.
     async fn send(&self, record: Result<ProducerRecord<'_>, CommandError>, len: usize) -> Result<bool, CommandError> {
+        let record = async { self.limit.check(record?).await }.await;
         // The counting task receives lines as long as this task sends them.
         let slot = self.sent.reserve().await.map_err(CommandError::failed)?;
         // The slot is reserved before the send, so that no cancellation comes between a taken record and its count.
@@ -271,7 +321,7 @@ impl LineProducerTask<'_> {
             Err(error) => Err(error),
         };
         let goes_on = delivery.is_ok() || self.args.keep_going;
-        slot.send(ProducedInputLine { number: self.lines, len, delivery });
+        slot.send(ProducedInputLine { number: self.lines, len, is_object: self.reads_objects, delivery });
         Ok(goes_on)
     }
 

@@ -7,8 +7,9 @@ use tooling::invalid_input::InvalidInput;
 
 use super::encoding::Utf8Converter;
 
-/// The length of the longest object in bytes. The largest record has 8 MiB, and JSON may need six bytes for one.
-const LEN_MAX: usize = 64 << 20;
+/// The length of the longest object in bytes. Brokers take requests of 100 MiB by default, and hexadecimal digits
+/// need two bytes for one.
+const LEN_MAX: usize = 256 << 20;
 
 /// A part of the input that should be one JSON object.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -50,13 +51,19 @@ enum SplitterState {
 }
 
 impl JsonSplitter {
+    /// Returns a splitter for the rest of an input of which `lines` lines were read.
+    pub fn after_lines(lines: u64) -> JsonSplitter {
+        JsonSplitter { line_ends: lines, ..JsonSplitter::default() }
+    }
+
     /// Takes the next `chunk` of the input, which may end anywhere. Returns the texts that it completes.
     ///
     /// # Errors
-    /// An object that began in an earlier chunk is longer than 64 MiB.
+    /// An object that began in an earlier chunk is longer than 256 MiB.
     pub fn push(&mut self, chunk: &[u8]) -> Result<Vec<JsonText>, InvalidInput> {
         if self.text.bytes.len() > LEN_MAX {
-            return Err(InvalidInput::new(format!("line {} is longer than any record can be", self.text.line)));
+            let (line, max) = (self.text.line, LEN_MAX >> 20);
+            return Err(InvalidInput::new(format!("line {line} is longer than {max} MiB, the limit of this command")));
         }
         Ok(self.converter.convert(chunk).iter().filter_map(|&byte| self.step(byte)).collect())
     }

@@ -8,7 +8,7 @@ use tokio::sync::{Notify, mpsc};
 use tokio::time::timeout;
 use tooling::formatting::{count, plural};
 
-use super::args::{InputForm, ProduceArgs};
+use super::args::ProduceArgs;
 use super::progress::ProduceProgress;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::signals::StopSignal;
@@ -24,6 +24,8 @@ pub struct ProducedInputLine {
     pub number: u64,
     /// The length of the line in bytes without its line end; for JSON, that of the key, the value and the headers.
     pub len: usize,
+    /// `true` if the record comes from a JSON object, which may have several lines or share its line.
+    pub is_object: bool,
     pub delivery: Result<Delivery, CommandError>,
 }
 
@@ -51,8 +53,8 @@ pub struct DeliveryCounts {
     progress: ProduceProgress,
     /// The word for a delivered line in messages: `stored`, or `sent` without acknowledgements.
     done: &'static str,
-    /// The form of the input. In JSON, a record may have several lines, and a line several records.
-    input: InputForm,
+    /// `true` if the records come from JSON objects, so that their number is not that of the lines.
+    has_objects: bool,
     /// The notification that stops the sending of further lines after a failure; `None` with `--keep-going`.
     stop: Option<Arc<Notify>>,
     admin: Admin,
@@ -90,7 +92,7 @@ impl DeliveryCounts {
             listed: 0,
             progress,
             done: if args.acks == Acks::None { "sent" } else { "stored" },
-            input: args.input,
+            has_objects: false,
             stop,
             admin,
             topic: args.topic.clone(),
@@ -111,7 +113,7 @@ impl DeliveryCounts {
                     }
                 }
             };
-            self.last = line.number;
+            (self.last, self.has_objects) = (line.number, line.is_object);
             match line.delivery {
                 Ok(delivery) => self.settle((line.number, line.len), delivery).await,
                 Err(failure) => self.fail(line.number, failure.kind(), failure.to_string()),
@@ -230,7 +232,7 @@ impl DeliveryCounts {
         let mut summary = match (stored, last) {
             (_, 0) => return "no line was sent".to_owned(),
             (0, _) => format!("no line is {done}"),
-            (stored, last) if self.input == InputForm::Json => {
+            (stored, last) if self.has_objects => {
                 format!("{} {done} of those up to line {last}", plural(*stored, "record"))
             }
             (stored, last) if stored == last => format!("{} {done}", lines_are(*last)),

@@ -84,6 +84,31 @@ impl RecordEncoders {
         encode(encoder, side, text, None, &as_string).map(|bytes| Some(Cow::Owned(bytes)))
     }
 
+    /// Returns whether an input that begins with the lines `start` has its values as the objects of an array, or as
+    /// indented objects. An input whose first line is a value of the schema has one value in each line.
+    pub fn reads_objects(&self, start: &[u8]) -> bool {
+        let Some(encoder) = &self.value else { return false };
+        let line = start.trim_ascii_start().split(|&byte| byte == b'\n').next().unwrap_or_default().trim_ascii();
+        match line {
+            b"[" | b"{" => true,
+            [b'[', rest @ ..] if matches!(rest.trim_ascii_start(), [b'{' | b']', ..]) => {
+                // With a schema for arrays, a first line that doesn't fit is only a bad line.
+                encoder.encode("[]").is_err() && self.encode_text(Side::Value, Some(line)).is_err()
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns the bytes for a value that should be a JSON object.
+    pub fn encode_object<'t>(&self, text: &'t [u8]) -> Result<Option<Cow<'t, [u8]>>, CommandError> {
+        match text.starts_with(b"{") {
+            true => self.encode_text(Side::Value, Some(text)),
+            false => {
+                Err(CommandError::failed("expected an object; write other values one in a line, without an array"))
+            }
+        }
+    }
+
     /// Returns the encoder for `side`; `None` if the options choose no schema for that side.
     pub fn of(&self, side: Side) -> Option<&Encoder> {
         match side {

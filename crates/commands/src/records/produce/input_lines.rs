@@ -12,11 +12,11 @@ use crate::input::file;
 /// The number of bytes that are read from the input at a time.
 const CHUNK_BYTES: usize = 256 << 10;
 /// The number of chunks of the input that are read before their lines are sent.
-const CHUNKS_AHEAD: usize = 8;
+const CHUNKS_AHEAD: usize = 4;
 
-/// The length of the longest accepted line in bytes. It only limits memory, because the producer refuses shorter lines
-/// already.
-const LINE_MAX: usize = 16 << 20;
+/// The length of the longest accepted line in bytes. It limits the memory for an input without line ends. Brokers take
+/// requests of 100 MiB by default.
+const LINE_MAX: usize = 256 << 20;
 /// The byte-order mark of UTF-8, which is removed from the start of the input unless `--raw-lines` is given.
 const UTF_8: &[u8] = b"\xef\xbb\xbf";
 /// The byte-order marks of UTF-16, little-endian and big-endian. Such input is refused unless `--raw-lines` is given.
@@ -112,7 +112,7 @@ fn split(chunk: &[u8], raw: bool) -> impl Iterator<Item = &[u8]> {
 /// Reads the input and sends it in chunks, until the receiver is dropped.
 fn read_chunks(mut input: impl Read, layout: InputLayout, sender: &mpsc::Sender<io::Result<Vec<u8>>>) {
     let mut rest = Vec::new();
-    while let Some(chunk) = read_chunk(&mut input, layout, &mut rest).transpose() {
+    while let Some(chunk) = read_chunk(&mut input, layout, &mut rest, LINE_MAX).transpose() {
         let failed = chunk.is_err();
         // The receiver is dropped when the command ends early.
         if sender.blocking_send(chunk).is_err() || failed {
@@ -123,7 +123,12 @@ fn read_chunks(mut input: impl Read, layout: InputLayout, sender: &mpsc::Sender<
 
 /// Reads until there is a whole line. Returns all whole lines, and keeps the beginning of the next one in `rest`.
 /// Returns JSON as it arrives, and `None` at the end of the input.
-fn read_chunk(input: &mut impl Read, layout: InputLayout, rest: &mut Vec<u8>) -> io::Result<Option<Vec<u8>>> {
+fn read_chunk(
+    input: &mut impl Read,
+    layout: InputLayout,
+    rest: &mut Vec<u8>,
+    line_max: usize,
+) -> io::Result<Option<Vec<u8>>> {
     let mut chunk = std::mem::take(rest);
     loop {
         let seen = chunk.len();
@@ -137,12 +142,16 @@ fn read_chunk(input: &mut impl Read, layout: InputLayout, rest: &mut Vec<u8>) ->
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(error),
         }
-        if let Some(last) = chunk[seen..].iter().rposition(|&byte| byte == b'\n') {
+        // `contains` is much faster than `rposition` within a long line.
+        if chunk[seen..].contains(&b'\n')
+            && let Some(last) = chunk[seen..].iter().rposition(|&byte| byte == b'\n')
+        {
             *rest = chunk.split_off(seen + last + 1);
             return Ok(Some(chunk));
         }
-        if chunk.len() > LINE_MAX {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "the next line is longer than any record can be"));
+        if chunk.len() > line_max {
+            let message = format!("the next line is longer than {} MiB, the limit of this command", line_max >> 20);
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
     }
 }
@@ -165,7 +174,7 @@ mod tests {
 
     fn lines(text: &[u8], at_a_time: usize, raw: bool) -> Vec<Vec<u8>> {
         let (mut input, mut rest, mut lines) = (ShortReadTestInput(text, at_a_time), Vec::new(), Vec::new());
-        while let Some(chunk) = read_chunk(&mut input, InputLayout::Lines, &mut rest).unwrap() {
+        while let Some(chunk) = read_chunk(&mut input, InputLayout::Lines, &mut rest, LINE_MAX).unwrap() {
             lines.extend(split(&chunk, raw).map(<[u8]>::to_vec));
         }
         lines
@@ -185,7 +194,7 @@ mod tests {
     #[test]
     fn a_line_without_end_is_refused() {
         let mut zeros = io::repeat(0);
-        let error = read_chunk(&mut zeros, InputLayout::Lines, &mut Vec::new()).unwrap_err();
+        let error = read_chunk(&mut zeros, InputLayout::Lines, &mut Vec::new(), 1 << 20).unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::InvalidData);
     }
 

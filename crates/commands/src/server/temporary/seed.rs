@@ -107,7 +107,8 @@ impl Seed {
 
     /// Produces the records, and waits until all are stored.
     pub async fn produce(&self, client: &Client) -> Result<(), CommandError> {
-        let (producer, mut deliveries) = (client.producer(ProducerConfig::default()), Vec::new());
+        let config = ProducerConfig { sends_oversized_records: true, ..ProducerConfig::default() };
+        let (producer, mut deliveries) = (client.producer(config), Vec::new());
         for (name, topic) in &self.topics {
             for (line, record) in &topic.records {
                 let headers: Vec<Header<'_>> = record.headers().collect();

@@ -58,5 +58,5 @@ fn an_object_without_end_is_refused() {
     let mut splitter = JsonSplitter::default();
     splitter.push(b"\n{").unwrap();
     splitter.text.bytes = vec![0; LEN_MAX + 1];
-    assert_eq!(splitter.push(b" "), Err(InvalidInput::new("line 2 is longer than any record can be")));
+    assert_eq!(splitter.push(b" "), Err(InvalidInput::new("line 2 is longer than 256 MiB, the limit of this command")));
 }
