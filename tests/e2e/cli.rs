@@ -10,6 +10,7 @@ mod profiles;
 mod queues;
 mod queues_page;
 mod records;
+mod redrive;
 
 use std::process::{Command, Output};
 

@@ -8,6 +8,7 @@ pub mod clients;
 pub mod cluster;
 pub mod config_keys;
 pub mod datetime;
+pub mod dead_letters;
 pub mod escape;
 pub mod events;
 pub mod follower_lag;

@@ -1,10 +1,12 @@
 //! `ottla config`: shows and changes the configs of brokers, topics, groups and subscriptions to client metrics.
 
 use std::borrow::Cow;
+use std::io::{self, Write};
 
 use client::{Admin, BrokerId, Config, ConfigOrigin, ConfigResource};
 use serde_json::{Value, json};
 use tooling::config_keys::{ConfigKeyError, check_keys, check_unset};
+use tooling::dead_letters;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -188,6 +190,12 @@ async fn alter(args: ConfigAlterArgs, admin: &Admin, output: OutputFormat) -> Re
         args.schemas.check_changes(&changes, topic, admin).await?;
     }
     admin.alter_configs(&resource, &changes).await?;
+    if let Some((_, Some(topic))) = changes.iter().find(|(key, _)| key == dead_letters::TOPIC_KEY)
+        && let Some(warning) = dead_letters::topic_warning(topic, admin).await
+    {
+        // A closed stderr must not fail the command.
+        let _ = writeln!(io::stderr(), "warning: {warning}");
+    }
     let (kind, name) = kind(&resource);
     Ok(output.line(&format!("altered {resource}"), &json!({kind: name, "altered": altered(changes)}))?)
 }

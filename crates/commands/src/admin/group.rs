@@ -6,6 +6,7 @@ mod event_history;
 mod lag;
 mod lag_columns;
 mod lag_trend;
+mod redrive;
 mod removal;
 mod reset;
 mod share_lag;
@@ -28,6 +29,7 @@ Examples:
   ottla group lag readers
   ottla group reset readers --all-topics --to-earliest           only shows the changes
   ottla group reset readers --all-topics --to-earliest --execute
+  ottla group redrive workers --execute                          sends the dead letters of a queue back
   ottla group explain readers";
 
 /// Show consumer groups, queues and streams groups with their members, offsets and lag, and change their offsets
@@ -38,6 +40,7 @@ pub enum GroupCommand {
     Describe(describe::GroupDescribeArgs),
     Lag(lag::GroupLagArgs),
     Reset(reset::GroupResetArgs),
+    Redrive(redrive::GroupRedriveArgs),
     Delete(GroupDeleteArgs),
     DeleteOffsets(removal::GroupDeleteOffsetsArgs),
     RemoveMember(removal::GroupRemoveMemberArgs),
@@ -77,12 +80,14 @@ pub struct GroupDeleteArgs {
 
 /// Runs a subcommand of `ottla group`.
 pub async fn run(command: GroupCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
-    let admin = connect.client().await?.admin();
+    let client = connect.client().await?;
+    let admin = client.admin();
     match command {
         GroupCommand::List(args) => list(&args, &admin, output).await,
         GroupCommand::Describe(args) => describe::run(&args, &admin, output).await,
         GroupCommand::Lag(args) => lag::run(&args, &admin, output).await,
         GroupCommand::Reset(args) => reset::run(&args, &admin, output).await,
+        GroupCommand::Redrive(args) => redrive::run(&args, &client, output).await,
         GroupCommand::Delete(args) => delete(&args, &admin, output).await,
         GroupCommand::DeleteOffsets(args) => removal::delete_offsets(&args, &admin, output).await,
         GroupCommand::RemoveMember(args) => removal::remove_member(&args, &admin, output).await,

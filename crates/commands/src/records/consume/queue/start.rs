@@ -1,6 +1,8 @@
 //! Checks before `ottla consume --queue` joins its share group.
 
-use client::{Admin, AnyGroup, Config, ConfigResource, ErrorCode, OffsetSpec, TopicPartition};
+use client::{Admin, AnyGroup, ConfigResource, OffsetSpec, TopicPartition};
+use tooling::config_keys::value_of;
+use tooling::dead_letters;
 
 use super::member::warn;
 use crate::command_error::CommandError;
@@ -43,15 +45,11 @@ pub async fn check(admin: &Admin, queue: &str, topics: &[&str]) -> Result<QueueA
     if !partitions.is_empty() && value_of(&configs, "share.auto.offset.reset") == Some("latest") {
         warnings.extend(skipped_records_warning(admin, queue, partitions).await);
     }
-    if let Some(topic) = value_of(&configs, "errors.deadletterqueue.topic.name").filter(|name| !name.is_empty()) {
-        warnings.extend(dead_letters_warning(admin, topic).await);
+    if let Some(topic) = value_of(&configs, dead_letters::TOPIC_KEY) {
+        warnings.extend(dead_letters::topic_warning(topic, admin).await);
     }
     let delivery_limit = value_of(&configs, "share.delivery.count.limit").and_then(|limit| limit.parse().ok());
     Ok(QueueAtStart { warnings, delivery_limit })
-}
-
-fn value_of<'a>(configs: &'a [Config], key: &str) -> Option<&'a str> {
-    configs.iter().find(|config| config.key == key)?.value.as_deref()
 }
 
 /// Returns a warning if one of the partitions, which are new to the group, has records.
@@ -63,25 +61,6 @@ async fn skipped_records_warning(admin: &Admin, queue: &str, partitions: Vec<Top
         "the queue `{queue}` begins at the end of `{topic}`; for the earlier records, stop its workers and run \
          `ottla group reset {} --topic {topic} --to-earliest --execute`",
         shell_word(queue)
-    ))
-}
-
-/// Returns a warning if `topic` is known to take no dead letters.
-async fn dead_letters_warning(admin: &Admin, topic: &str) -> Option<String> {
-    let fault = match admin.describe_configs(&ConfigResource::Topic(topic.to_owned())).await {
-        Ok(configs) if value_of(&configs, "errors.deadletterqueue.group.enable") == Some("false") => {
-            "lacks errors.deadletterqueue.group.enable=true"
-        }
-        Ok(_) => return None,
-        Err(error) => match error.code()? {
-            ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "does not exist",
-            ErrorCode::INVALID_TOPIC_EXCEPTION => "has an invalid name",
-            _ => return None,
-        },
-    };
-    Some(format!(
-        "the dead-letter topic `{topic}` {fault}; records that are rejected or given up stay unfinished until their \
-         letters are written"
     ))
 }
 

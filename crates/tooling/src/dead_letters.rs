@@ -1,0 +1,13 @@
+//! The dead letters of a queue: the check of their topic, and the redrive, which sends their jobs back.
+
+mod error;
+mod letter;
+mod originals;
+mod progress;
+mod redrive;
+mod topic_check;
+
+pub use error::RedriveError;
+pub use letter::{LetterFate, LetterId};
+pub use redrive::{HandledLetter, Redrive};
+pub use topic_check::{TOPIC_KEY, topic_warning};

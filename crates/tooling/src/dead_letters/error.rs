@@ -1,0 +1,52 @@
+//! The errors of a redrive.
+
+use client::{PollError, Refusal, RequestError, SendError, TopicPartition, TransactionError};
+
+use super::letter::LetterId;
+
+/// The reason why a redrive has stopped. The next one goes on with the letters that are left.
+#[derive(Debug, thiserror::Error)]
+pub enum RedriveError {
+    /// The queue with this name has no topic for dead letters.
+    #[error("the queue `{0}` has no errors.deadletterqueue.topic.name")]
+    NoTopic(String),
+    /// The job of a letter was not stored in its topic.
+    #[error("the job of letter {0} was not stored: {1}")]
+    NotStored(LetterId, SendError),
+    /// A transaction of another producer hides the jobs that the last redrive has sent to this partition.
+    #[error("an open transaction in {0} hides what the last redrive has sent; try again when it has ended")]
+    OpenTransaction(TopicPartition),
+    /// Another redrive of the queue has begun, or the brokers have ended a transaction that took too long.
+    #[error("another redrive of the queue has taken over, or this one has stalled for too long")]
+    Replaced,
+    /// A transaction has failed.
+    #[error(transparent)]
+    Transaction(TransactionError),
+    /// Letters or jobs can't be read.
+    #[error(transparent)]
+    Read(#[from] PollError),
+    /// A broker refused a request or did not respond.
+    #[error(transparent)]
+    Request(#[from] RequestError),
+}
+
+impl RedriveError {
+    pub(super) fn of_send(letter: LetterId, error: SendError) -> RedriveError {
+        match TransactionError::Aborted(error.clone()).is_fenced() {
+            true => RedriveError::Replaced,
+            false => RedriveError::NotStored(letter, error),
+        }
+    }
+}
+
+impl From<TransactionError> for RedriveError {
+    fn from(error: TransactionError) -> RedriveError {
+        if error.is_fenced() { RedriveError::Replaced } else { RedriveError::Transaction(error) }
+    }
+}
+
+impl From<Refusal> for RedriveError {
+    fn from(refusal: Refusal) -> RedriveError {
+        RedriveError::Request(refusal.into())
+    }
+}

@@ -1,0 +1,149 @@
+//! Records which letters of one partition were sent back.
+//!
+//! A committed offset says that all letters before it are done. It is no part of the transaction with the jobs: most
+//! queues also deliver the records of aborted transactions, and offsets in transactions expire after a week. Instead
+//! the offset gets a note with the time before the first job is sent, and each job a header that names its letter. A
+//! redrive that finds such a note reads the jobs since that time, as their queue sees them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use client::{
+    Admin, Client, CommittedOffset, ConsumerConfig, Isolation, Offset, OffsetSpec, RequestError, Reset, Start,
+    Timestamp, Topic, TopicPartition,
+};
+use tokio::time::{Instant, sleep};
+
+use super::error::RedriveError;
+use super::letter::{CLOCK_SKEW_MS, Letter};
+
+/// The header of a job that names its letter. Brokers drop headers with this prefix if the job fails again.
+pub(super) const MARK_KEY: &[u8] = b"__dlq.errors.ottla.letter";
+/// The metadata of a committed offset behind which letters may have been sent. A timestamp follows.
+const NOTE: &str = "sending since ";
+/// The longest wait for the end of other producers' transactions: a little more than their default time-out.
+const TRANSACTION_WAIT: Duration = Duration::from_secs(75);
+
+/// The state of a redrive in one partition of the topic for dead letters.
+pub(super) struct PartitionProgress {
+    pub partition: TopicPartition,
+    /// The offsets that are left to read. The letters of jobs that fail again are for the next redrive.
+    pub unread: Range<Offset>,
+    group: String,
+    /// The beginning of the marks. It has the id of the topic, because a new topic of the name uses the same offsets.
+    mark_prefix: String,
+    /// The time in the stored note; `None` without a note.
+    sending_since: Option<Timestamp>,
+    /// The time at which a redrive began that did not finish the partition.
+    unfinished_since: Option<Timestamp>,
+    /// The offsets of the letters whose jobs an unfinished redrive has sent, for each partition that was searched.
+    sent: BTreeMap<TopicPartition, BTreeSet<Offset>>,
+}
+
+impl PartitionProgress {
+    /// Returns the state that `group` has stored, for the partitions of `topic` that have records to read.
+    pub async fn load(admin: &Admin, group: &str, topic: &Topic) -> Result<Vec<PartitionProgress>, RequestError> {
+        let named = |index| TopicPartition { topic: topic.name.clone(), partition: index };
+        let partitions: Vec<_> = topic.partitions.iter().map(|partition| named(partition.index)).collect();
+        let specs = |spec| partitions.iter().map(|partition| (partition.clone(), spec)).collect::<Vec<_>>();
+        let mut stored: BTreeMap<_, _> = admin.group_offsets(group, Some(&partitions)).await?.into_iter().collect();
+        let starts = admin.list_offsets(&specs(OffsetSpec::Earliest)).await?;
+        let ends = admin.list_offsets(&specs(OffsetSpec::Latest)).await?;
+        let mut all = Vec::new();
+        for ((partition, start), (_, end)) in starts.into_iter().zip(ends) {
+            let stored = stored.remove(&partition).transpose()?.unwrap_or_else(|| Offset(0).into());
+            let since = stored.metadata.strip_prefix(NOTE).and_then(|time| time.parse().ok()).map(Timestamp);
+            all.push(PartitionProgress {
+                unread: stored.offset.max(start?.offset.unwrap_or_default())..end?.offset.unwrap_or_default(),
+                group: group.to_owned(),
+                mark_prefix: format!("{}:{}:", topic.id, partition.partition),
+                partition,
+                sending_since: since,
+                unfinished_since: since,
+                sent: BTreeMap::new(),
+            });
+        }
+        all.retain(|progress| !progress.unread.is_empty());
+        Ok(all)
+    }
+
+    /// Returns the value of the header [`MARK_KEY`] for the letter at `offset`.
+    pub fn mark(&self, offset: Offset) -> String {
+        format!("{}{offset}", self.mark_prefix)
+    }
+
+    /// Stores the note that jobs are sent from `now` on, unless there is an earlier one.
+    pub async fn announce(&mut self, admin: &Admin, now: Timestamp) -> Result<(), RequestError> {
+        if self.sending_since.is_none_or(|since| now < since) {
+            self.sending_since = Some(now);
+            self.store(admin).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores that all letters before `unread` are done. Removes the note at the end of the partition.
+    pub async fn store(&self, admin: &Admin) -> Result<(), RequestError> {
+        let note = self.sending_since.filter(|_| !self.unread.is_empty()).map(|since| format!("{NOTE}{}", since.0));
+        let offset = CommittedOffset { metadata: note.unwrap_or_default(), ..self.unread.start.into() };
+        let outcomes = admin.commit_lasting_offsets(&self.group, &[(self.partition.clone(), offset)].into()).await?;
+        Ok(outcomes.into_iter().try_for_each(|(_, outcome)| outcome)?)
+    }
+
+    /// Returns whether an unfinished redrive has sent the job of `letter` so that a queue with `isolation` gets it.
+    pub async fn was_sent(
+        &mut self,
+        client: &Client,
+        letter: &Letter,
+        isolation: Isolation,
+    ) -> Result<bool, RedriveError> {
+        let Some(since) = self.unfinished_since else { return Ok(false) };
+        if !self.sent.contains_key(&letter.source) {
+            let marked = self.marked_letters(client, &letter.source, since, isolation).await?;
+            self.sent.insert(letter.source.clone(), marked);
+        }
+        Ok(self.sent[&letter.source].contains(&letter.id.offset))
+    }
+
+    /// Returns the offsets of the unread letters whose marks the records of `jobs` have.
+    async fn marked_letters(
+        &self,
+        client: &Client,
+        jobs: &TopicPartition,
+        since: Timestamp,
+        isolation: Isolation,
+    ) -> Result<BTreeSet<Offset>, RedriveError> {
+        if isolation == Isolation::ReadCommitted {
+            await_open_transactions(&client.admin(), jobs).await?;
+        }
+        let config = ConsumerConfig { until_end: true, reset: Reset::Earliest, isolation, ..ConsumerConfig::default() };
+        let (mut consumer, mut marked) = (client.consumer(config), BTreeSet::new());
+        // A topic with `LogAppendTime` has the time of its broker.
+        let start = Start::Timestamp(Timestamp(since.0.saturating_sub(CLOCK_SKEW_MS).max(0)));
+        consumer.assign(&jobs.topic, Some(&[jobs.partition]), start).await?;
+        while let Some(job) = consumer.next().await? {
+            let mark = job.headers.iter().rfind(|(key, _)| key == MARK_KEY).and_then(|(_, mark)| mark.as_deref());
+            let offset = mark.and_then(|mark| str::from_utf8(mark).ok()?.strip_prefix(&self.mark_prefix)?.parse().ok());
+            marked.extend(offset.map(Offset).filter(|offset| self.unread.contains(offset)));
+        }
+        Ok(marked)
+    }
+}
+
+/// Waits until the transactions have ended that are open in `partition` now. They hide the committed jobs behind them.
+async fn await_open_transactions(admin: &Admin, partition: &TopicPartition) -> Result<(), RedriveError> {
+    let deadline = Instant::now() + TRANSACTION_WAIT;
+    let high_watermark = end_offset(admin, partition, Isolation::ReadUncommitted).await?;
+    while end_offset(admin, partition, Isolation::ReadCommitted).await? < high_watermark {
+        if Instant::now() > deadline {
+            return Err(RedriveError::OpenTransaction(partition.clone()));
+        }
+        sleep(Duration::from_millis(100)).await;
+    }
+    Ok(())
+}
+
+async fn end_offset(admin: &Admin, partition: &TopicPartition, isolation: Isolation) -> Result<Offset, RequestError> {
+    let found = admin.list_offsets_as(&[(partition.clone(), OffsetSpec::Latest)], isolation).await?.pop();
+    Ok(found.map(|(_, found)| found).transpose()?.and_then(|found| found.offset).unwrap_or_default())
+}

@@ -1,0 +1,235 @@
+//! Sends the jobs of a queue's dead letters back to their partitions, each letter once.
+//!
+//! The jobs go in transactions with one transactional id for each queue. So a new redrive fences an earlier one, and no
+//! job of that one can arrive after the new one has begun. [`progress`](super::progress) finds those that did arrive.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use client::{
+    Client, Compression, ConfigResource, Consumer, ConsumerConfig, ErrorCode, Header, Isolation, Offset,
+    ProducerConfig, ProducerRecord, Reset, SendError, Start, Timestamp, TopicPartition, Transaction, TransactionConfig,
+    TransactionalProducer,
+};
+use host::Clock;
+
+use super::error::RedriveError;
+use super::letter::{Job, Letter, LetterFate, LetterId};
+use super::originals::Originals;
+use super::progress::{MARK_KEY, PartitionProgress};
+use super::topic_check::TOPIC_KEY;
+use crate::config_keys::value_of;
+
+/// The largest number of records that one round reads from the topic for dead letters.
+const ROUND_RECORDS: usize = 1_000;
+/// The size in bytes of the jobs at which a round ends.
+const ROUND_BYTES: usize = 8 << 20;
+
+/// A pass over the letters of a queue that no earlier redrive has handled. It may be dropped at any time.
+pub struct Redrive {
+    client: Client,
+    queue: String,
+    topic: String,
+    /// The queue's `share.isolation.level`.
+    isolation: Isolation,
+    /// The producer of the jobs; `None` for a plan, which changes nothing.
+    producer: Option<TransactionalProducer>,
+    partitions: VecDeque<PartitionProgress>,
+    letters: Consumer,
+    originals: Originals,
+    skipped: BTreeSet<LetterId>,
+}
+
+/// A letter on which a redrive has decided.
+#[derive(Clone, Debug)]
+pub struct HandledLetter {
+    /// The place of the letter.
+    pub id: LetterId,
+    /// The partition that its job came from.
+    pub source: TopicPartition,
+    /// The decision. No later redrive handles the letter again, unless this one is only a plan.
+    pub fate: LetterFate,
+}
+
+/// The letters of one transaction.
+struct Round {
+    /// The letters, each with the job to send for it.
+    letters: Vec<(HandledLetter, Option<Job>)>,
+    /// The offset at which the next round begins.
+    end: Offset,
+}
+
+impl Redrive {
+    /// Begins a pass that only reports what [`Redrive::start`] would do. `topic` replaces the topic for dead letters
+    /// that the configs of `queue` name.
+    ///
+    /// # Errors
+    /// There is no such topic, or a request has failed.
+    pub async fn plan(client: &Client, queue: &str, topic: Option<&str>) -> Result<Redrive, RedriveError> {
+        Redrive::new(client, queue, topic).await?.with_progress().await
+    }
+
+    /// Begins a pass that sends the jobs, and stops any other such pass for `queue`.
+    ///
+    /// # Errors
+    /// Those of [`Redrive::plan`], or the user may not write transactions.
+    pub async fn start(client: &Client, queue: &str, topic: Option<&str>) -> Result<Redrive, RedriveError> {
+        let mut redrive = Redrive::new(client, queue, topic).await?;
+        // A job may have fitted into its topic only because it was compressed. All clients read gzip.
+        let producer = ProducerConfig {
+            compression: Compression::Gzip,
+            sends_oversized_records: true,
+            ..ProducerConfig::default()
+        };
+        let config = TransactionConfig { producer, ..TransactionConfig::default() };
+        // Before the progress is read, so that no other redrive sends anything afterwards.
+        redrive.producer = Some(client.transactional_producer(&redrive.name(), config).await?);
+        redrive.with_progress().await
+    }
+
+    /// Leaves out `letters`, such as one whose job the topic refuses.
+    pub fn skip(&mut self, letters: &[LetterId]) {
+        self.skipped.extend(letters);
+    }
+
+    /// Returns the name of the topic with the letters.
+    pub fn topic(&self) -> &str {
+        &self.topic
+    }
+
+    /// Handles the next letters and returns them; `None` at the end. After an error or a cancellation, only a new
+    /// redrive goes on with the partition.
+    ///
+    /// # Errors
+    /// A request has failed, a job was refused, or another redrive has begun. Some jobs of the round may be stored.
+    pub async fn next_round(&mut self) -> Result<Option<Vec<HandledLetter>>, RedriveError> {
+        let Some(mut progress) = self.partitions.pop_front() else { return Ok(None) };
+        let round = self.read_round(&mut progress).await?;
+        let admin = self.client.admin();
+        if let Some(producer) = &mut self.producer
+            && round.letters.iter().any(|(_, job)| job.is_some())
+        {
+            progress.announce(&admin, Timestamp(Clock::real().now_ms())).await?;
+            let transaction = producer.begin().await?;
+            if let Err(error) = send_jobs(&transaction, &round, &progress).await {
+                // If the abort fails too, the next redrive or the time-out ends the transaction.
+                let _ = transaction.abort().await;
+                return Err(error);
+            }
+            transaction.commit().await?;
+        }
+        progress.unread.start = round.end;
+        if self.producer.is_some() {
+            progress.store(&admin).await?;
+        }
+        if !progress.unread.is_empty() {
+            self.partitions.push_front(progress);
+        }
+        Ok(Some(round.letters.into_iter().map(|(letter, _)| letter).collect()))
+    }
+
+    async fn new(client: &Client, queue: &str, topic: Option<&str>) -> Result<Redrive, RedriveError> {
+        let configs = client.admin().describe_configs(&ConfigResource::Group(queue.to_owned())).await?;
+        let topic = topic.or(value_of(&configs, TOPIC_KEY)).filter(|topic| !topic.is_empty());
+        let level = value_of(&configs, "share.isolation.level").unwrap_or_default();
+        let reads_committed = level.eq_ignore_ascii_case("read_committed");
+        let config = ConsumerConfig { until_end: true, reset: Reset::Earliest, ..ConsumerConfig::default() };
+        Ok(Redrive {
+            client: client.clone(),
+            queue: queue.to_owned(),
+            topic: topic.ok_or_else(|| RedriveError::NoTopic(queue.to_owned()))?.to_owned(),
+            isolation: if reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
+            producer: None,
+            partitions: VecDeque::new(),
+            letters: client.consumer(config),
+            originals: Originals::new(client),
+            skipped: BTreeSet::new(),
+        })
+    }
+
+    /// Returns the transactional id, which is also the name of the group that stores the progress.
+    fn name(&self) -> String {
+        format!("ottla-redrive.{}", self.queue)
+    }
+
+    async fn with_progress(mut self) -> Result<Redrive, RedriveError> {
+        let (admin, group) = (self.client.admin(), self.name());
+        for (_, topic) in admin.describe_topics(&[&self.topic]).await? {
+            self.partitions.extend(PartitionProgress::load(&admin, &group, &topic?).await?);
+        }
+        Ok(self)
+    }
+
+    async fn read_round(&mut self, progress: &mut PartitionProgress) -> Result<Round, RedriveError> {
+        if self.letters.position(&progress.partition).is_none() {
+            for earlier in self.letters.assignment() {
+                self.letters.unassign(&earlier);
+            }
+            let start = Start::Offset(progress.unread.start);
+            self.letters.assign(&self.topic, Some(&[progress.partition.partition]), start).await?;
+        }
+        let (mut round, mut bytes) = (Round { letters: Vec::new(), end: progress.unread.start }, 0);
+        for _ in 0..ROUND_RECORDS {
+            let Some(record) = self.letters.next().await?.filter(|record| record.offset < progress.unread.end) else {
+                return Ok(Round { end: progress.unread.end, ..round });
+            };
+            round.end = record.offset + 1;
+            let Some(letter) = Letter::read(record, &self.queue) else { continue };
+            let (fate, job) = if self.skipped.contains(&letter.id) {
+                (LetterFate::Skipped, None)
+            } else if !self.originals.has_partition(&letter.source).await? {
+                (LetterFate::PartitionGone, None)
+            } else if progress.was_sent(&self.client, &letter, self.isolation).await? {
+                continue;
+            } else {
+                self.job_of(&letter).await?.map_or((LetterFate::JobGone, None), |job| (LetterFate::Sent, Some(job)))
+            };
+            bytes += job.as_ref().map_or(0, Job::bytes);
+            round.letters.push((HandledLetter { id: letter.id, source: letter.source, fate }, job));
+            if bytes >= ROUND_BYTES {
+                break;
+            }
+        }
+        Ok(round)
+    }
+
+    async fn job_of(&mut self, letter: &Letter) -> Result<Option<Job>, RedriveError> {
+        let original = match letter.needs_original() {
+            true => self.originals.read(&letter.source, letter.job_offset).await?,
+            false => None,
+        };
+        Ok(letter.job(original.as_ref()))
+    }
+}
+
+/// Sends the jobs of `round`, and waits until they are stored. They get the present time, because retention could
+/// delete an old job at once.
+async fn send_jobs(
+    transaction: &Transaction<'_>,
+    round: &Round,
+    progress: &PartitionProgress,
+) -> Result<(), RedriveError> {
+    let mut deliveries = Vec::new();
+    for (HandledLetter { id, source, .. }, job) in &round.letters {
+        let Some(Job { key, value, headers }) = job else { continue };
+        let mark = progress.mark(id.offset);
+        let own = headers.iter().map(|(key, value)| Header { key, value: value.as_deref() });
+        let headers: Vec<_> = own.chain([Header { key: MARK_KEY, value: Some(mark.as_bytes()) }]).collect();
+        let record = ProducerRecord::to(&source.topic).partition(source.partition);
+        let record = ProducerRecord { key: key.as_deref(), value: value.as_deref(), headers: &headers, ..record };
+        let delivery = transaction.send(record).await;
+        let has_failed = delivery.is_err();
+        deliveries.push((*id, delivery));
+        // The cause may be an earlier job, which the loop below reports first.
+        if has_failed {
+            break;
+        }
+    }
+    let mut failures = Vec::new();
+    for (id, delivery) in deliveries {
+        failures.extend(async { delivery?.await }.await.err().map(|error| (id, error)));
+    }
+    // One refused job also makes the jobs fail that were not sent yet.
+    let is_consequence = |error: &SendError| matches!(error, SendError::Request(error) if error.code() == Some(ErrorCode::TRANSACTION_ABORTABLE));
+    let cause = failures.into_iter().min_by_key(|(_, error)| is_consequence(error));
+    cause.map_or(Ok(()), |(id, error)| Err(RedriveError::of_send(id, error)))
+}
