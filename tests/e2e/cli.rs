@@ -4,6 +4,7 @@
 
 mod describe;
 mod groups;
+mod help_examples;
 mod partial_failures;
 mod produce;
 mod profiles;

@@ -63,7 +63,7 @@ pub struct QuotaSetArgs {
 #[command(after_help = "\
 Examples:
   ottla quota list
-  ottla quota list --json | jq -r .user")]
+  ottla quota list --json | jq -r .clients.user")]
 pub struct QuotaListArgs {}
 
 /// Remove the quotas of a user, a client id or an address

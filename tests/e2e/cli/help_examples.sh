@@ -1,0 +1,155 @@
+# shellcheck shell=bash
+# Creates the things that the examples of `--help` name. help_examples.rs runs these functions.
+
+# Creates the files, topics and groups that each example gets a copy of.
+create_all() {
+  mkdir -p bin docs backups etc/bash_completion.d .config/fish/completions usr/local/share/man/man1
+  ln -s "$BINARY" bin/ottla
+  for program in bin/pytest bin/go bin/mvn bin/systemctl; do
+    printf '#!/bin/sh\n' > $program
+  done
+  printf '#!/bin/sh\ncat; echo\n' > work.sh
+  chmod +x work.sh bin/{pytest,go,mvn,systemctl}
+  echo a-long-password | tee FILE alice.txt admin.txt > password.txt
+  echo 'order-17:paid' > orders.txt
+  printf 'order-17\tpaid\n' > orders.tsv
+  echo '{"total":12}' > orders.jsonl
+  echo '{"topic":"orders","value":"paid"}' > seed.json
+  echo orders,0,5 > offsets.csv
+  echo num.partitions=3 > server.properties
+  echo '"string"' > greeting.avsc
+  echo '{"type":"object"}' > order.json
+  echo 'syntax = "proto3"; message Address {}' > address.proto
+  echo 'syntax = "proto3"; import "shop/address.proto"; message Order { Address to = 1; }' > order.proto
+  ottla schema register address address.proto
+  for default in {1..16}; do
+    echo '{"type":"record","name":"Order","fields":[{"name":"total","type":"long","default":'"$default"'}]}' > order.avsc
+    ottla schema register orders-value order.avsc
+  done
+  ottla topic create orders --partitions 4
+  ottla topic create copy --partitions 4
+  ottla topic create dlq.jobs --config errors.deadletterqueue.group.enable=true
+  printf '{"total":%s}\n' {1..1200} | ottla produce orders --partition 0 --encode
+  seq 1010 | ottla produce greetings
+  for topic in jobs readings payments scratch personal-data; do
+    echo one | ottla produce $topic
+  done
+  for group in readers writers; do
+    ottla group reset $group --topic orders --topic greetings --to-earliest --execute
+  done
+  ottla config alter --group workers --set errors.deadletterqueue.topic.name=dlq.jobs
+  ottla group reset workers --type share --topic jobs --to-earliest --execute
+  ottla user add alice < password.txt
+  ottla user add bob < password.txt
+  ottla quota set --user alice producer_byte_rate=1000000
+  ottla quota set --ip '*' connection_creation_rate=10000
+  ottla backup backups/kafka
+}
+
+# Runs a command in the background, and waits for its first line.
+start() {
+  local lines
+  exec {lines}< <(OTTLA_LOG=error exec "$@")
+  read -r -u "$lines"
+}
+
+# Starts another cluster with these options, which the example then uses.
+start_other() {
+  start ottla serve --data other --listen "$FREE_3" "$@"
+  OTTLA_BOOTSTRAP=$FREE_3
+}
+
+start_other_with_acls() {
+  start_other --set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+    --set super.users=User:ANONYMOUS
+  ottla acl add --user alice --do write --topic orders
+  ottla acl add --user bob --do read --topic orders --group readers
+  ottla acl add --user etl --do read --topic staging- --prefix
+  ottla acl add --user mallory --deny --do all --topic '*'
+}
+
+start_two_more_nodes() {
+  start ottla serve --data second --listen "$FREE_2" --join "$OTTLA_BOOTSTRAP"
+  start ottla serve --data third --listen "$FREE_4" --join "$OTTLA_BOOTSTRAP"
+}
+
+# Brings about the state that the example $1 needs.
+prepare() {
+  case $1 in
+    *'ottla acl'*) start_other_with_acls ;;
+    *'--unset log.retention.ms'*) ottla config alter --broker-defaults --set log.retention.ms=86400000 ;;
+    *'--type consumer'*) start ottla consume jobs --group new --follow --protocol consumer ;;
+    *'cluster recover'*)
+      mkdir -p var/lib
+      cp -r ottla-data var/lib/ottla ;;
+    *'topic create'*) start_other ;;
+    *'topic undelete'* | *'topic discard'*)
+      TOPIC_ID=$(ottla topic describe orders --json | jq -r .id)
+      ottla topic delete greetings orders ;;
+    *'topic replicas 3'*) start_two_more_nodes ;;
+    *'cluster drain'* | *'cluster wait'* | *'cluster remove'*)
+      start_other
+      start_two_more_nodes
+      ottla cluster wait ;;
+    *'register orders-value order.'[pj]*) ottla schema compatibility orders-value --set NONE ;;
+    *'schema compatibility'*--unset) ottla schema compatibility orders-value --set FULL ;;
+    *'schema mode'*--unset) ottla schema mode orders-value --set READONLY ;;
+    *registry.example*)
+      REGISTRY=$FREE_4
+      start_other --console "$REGISTRY"
+      ottla schema register orders-value order.avsc ;;
+    *'group describe'* | *'group explain'* | *remove-member*)
+      start ottla consume jobs --group readers --follow --instance-id reader-3 ;;
+    *'--from end'* | *'ottla top '* | *'ottla clients'*)
+      while echo more; do sleep 0.1; done | ottla produce greetings & ;;
+    *'ottla restore'*) start_other ;;
+    *'ottla health'*)
+      export OTTLA_METRICS=$FREE_4
+      start_other ;;
+    *'ottla cert'*)
+      ottla cert authority --data ottla-data
+      ottla cert authority --data var/lib/ottla ;;
+    *ca.pem* | *node.pem*)
+      start_other --tls --tls-anyone
+      ottla cert node --data other
+      cp other/tls/ca.pem . ;;
+    *fullchain.pem*)
+      start ottla serve --data other --listen "$FREE_3" --tls
+      tee fullchain.pem > privkey.pem < other/tls/server.pem ;;
+    *'topic list --as alice'*) start_other --login --as alice --password-file FILE ;;
+    *'user add'*'--as admin'*) start_other --login --as admin --password-file admin.txt ;;
+    *client.properties*) echo "bootstrap.servers=$OTTLA_BOOTSTRAP" > client.properties ;;
+    *--profile* | *'profile list'* | *'profile remove'*)
+      ottla profile add staging
+      ottla profile add production ;;
+    *fpath*) fpath=(. .) ;;
+  esac
+  case $1 in
+    *'cluster remove'*)
+      kill $!
+      until [[ $(ottla cluster) == *down* ]]; do sleep 0.1; done ;;
+    # The broker of the test has the default directory.
+    *'ottla serve'* | *'ottla doctor'*)
+      mkdir empty
+      find . -maxdepth 1 -type f -exec cp {} empty \;
+      cd empty ;;
+  esac
+}
+
+# Runs jq, but fails if its filter names a field that the input lacks, or has at another place.
+jq() {
+  local input field
+  if [[ $EXAMPLE == *'ottla top '* ]]; then input=$(head -n 1); else input=$(cat); fi
+  for field in $(grep -oE '\.[a-z_]+' <<< "${*: -1}"); do
+    if [[ $input != *"\"${field#.}\":"* ]]; then
+      echo "the output has no field $field: ${input:0:500}" >&2
+      return 1
+    fi
+  done
+  input=$(command jq "$@" <<< "$input")
+  if [[ $(sort -u <<< "$input") == null ]]; then
+    echo 'jq prints only null' >&2
+    return 1
+  fi
+  echo "$input"
+}
