@@ -22,8 +22,8 @@ create_all() {
   echo 'syntax = "proto3"; message Address {}' > address.proto
   echo 'syntax = "proto3"; import "shop/address.proto"; message Order { Address to = 1; }' > order.proto
   ottla schema register address address.proto
-  for default in {1..16}; do
-    echo '{"type":"record","name":"Order","fields":[{"name":"total","type":"long","default":'"$default"'}]}' > order.avsc
+  for n in {1..16}; do
+    echo '{"type":"record","name":"Order","fields":[{"name":"total","type":"long","default":'"$n"'}]}' > order.avsc
     ottla schema register orders-value order.avsc
   done
   ottla topic create orders --partitions 4

@@ -165,7 +165,7 @@ fn values_with_a_schema_may_be_the_objects_of_an_array() {
     let broker = Broker::own(&[]);
     let order = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}"#;
     for (subject, schema) in [("t-value", order), ("lists-value", &*format!(r#"{{"type":"array","items":{order}}}"#))] {
-        output_of(&mut ottla(&broker, &["schema", "register", subject, "-"]), schema.as_bytes());
+        output_of(&mut ottla(&broker, &["schema", "register", subject, "-", "--format", "avro"]), schema.as_bytes());
     }
     let produce = |topic, input: &str| run(&mut ottla(&broker, &["produce", topic, "--encode"]), input.as_bytes());
     let decoded = |topic| String::from_utf8(output_of(&mut ottla(&broker, &["consume", topic, "--decode"]), b""));

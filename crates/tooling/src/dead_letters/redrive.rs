@@ -229,7 +229,8 @@ async fn send_jobs(
         failures.extend(async { delivery?.await }.await.err().map(|error| (id, error)));
     }
     // One refused job also makes the jobs fail that were not sent yet.
-    let is_consequence = |error: &SendError| matches!(error, SendError::Request(error) if error.code() == Some(ErrorCode::TRANSACTION_ABORTABLE));
+    let aborted = Some(ErrorCode::TRANSACTION_ABORTABLE);
+    let is_consequence = |error: &SendError| matches!(error, SendError::Request(error) if error.code() == aborted);
     let cause = failures.into_iter().min_by_key(|(_, error)| is_consequence(error));
     cause.map_or(Ok(()), |(id, error)| Err(RedriveError::of_send(id, error)))
 }
