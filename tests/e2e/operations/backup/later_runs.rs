@@ -30,9 +30,11 @@ fn a_run_fails_while_groups_have_no_coordinator() {
 #[test]
 fn jobs_in_a_partition_without_a_start_offset_are_neither_hidden_nor_skipped() {
     let (source, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
-    Connection::open(&source).create_topic("jobs", 1);
-    objects(&source, &["consume", "jobs", "--queue", "workers"]);
-    objects(&source, &["topic", "alter", "jobs", "--partitions", "2"]);
+    Connection::open(&source).create_topic("jobs", 2);
+    objects(
+        &source,
+        &["group", "reset", "workers", "--type", "share", "--topic", "jobs:0", "--to-earliest", "--execute"],
+    );
     write(&source, "jobs", 1, &["a", "b"]);
     let lags = objects(&source, &["group", "lag", "workers"]);
     assert_eq!(fields(&lags, "share", "lag"), [json!(0), Value::Null]);
