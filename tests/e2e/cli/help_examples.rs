@@ -70,7 +70,10 @@ fn each_example_in_the_help_works() {
 
 /// Returns the examples of `command` and of all commands below it, without the remarks beside them.
 fn examples_of(command: &[&str]) -> BTreeSet<String> {
-    let help = String::from_utf8(output_of(Command::new(ottla_binary()).args(command).arg("--help"), b"")).unwrap();
+    let mut ottla = Command::new(ottla_binary());
+    // So wide that no example is wrapped.
+    ottla.args(command).arg("--help").env("COLUMNS", "1000");
+    let help = String::from_utf8(output_of(&mut ottla, b"")).unwrap();
     let section = |title: &'static str| {
         let lines = help.lines().skip_while(move |line| !line.starts_with(title)).skip(1);
         let entries = lines.map_while(|line| line.strip_prefix("  ")).filter(|line| !line.starts_with([' ', '#']));
