@@ -184,3 +184,14 @@ fn a_name_that_can_never_get_letters_has_a_warning_at_once() {
     queue.run("config alter --broker-defaults --set errors.deadletterqueue.topic.name.prefix=jobs-");
     assert_eq!(name("jobs-dlq"), "");
 }
+
+#[test]
+fn letters_wait_for_the_undelete_of_their_topic() {
+    let queue = Queue::new(&[]);
+    queue.write("dlq.jobs", &[letter("workers", "jobs", 0, Some("job"))]);
+    queue.run("topic delete jobs");
+    let (code, said) = failed(&queue.0, EXECUTE);
+    assert!(code == Some(1) && said.contains("the deleted topic `jobs`"), "{said}");
+    queue.run("topic undelete jobs");
+    assert_eq!(queue.redrive(), 1);
+}

@@ -62,8 +62,7 @@ fn a_node_that_is_behind_deletes_nothing_by_a_retention_that_was_raised_meanwhil
         network.cut_calls(1, 2);
         set(&mut Connection::open(nodes.node(1)), (TOPIC_RESOURCE, "kept"), "retention.ms", "-1");
         topics.into_iter().for_each(|topic| Jobs::of(nodes.node(2), topic).produce(nodes.node(2), &[1]));
-        // The records must pass their former retention time.
-        std::thread::sleep(Duration::from_secs(6));
+        testkit::pass_time(Duration::from_secs(6), "the former retention time");
         network.heal();
         assert_eventually!(leader.earliest_offset("expired", 0) == Ok(1), "retention doesn't go on");
         assert_eq!(leader.earliest_offset("kept", 0), Ok(0));

@@ -144,21 +144,7 @@ impl Admin {
         group: &str,
         offsets: &BTreeMap<TopicPartition, CommittedOffset>,
     ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
-        commit_offsets(&self.coordinator(group), &CommitMemberIdentity::nobody(), offsets, None).await
-    }
-
-    /// Commits offsets like [`Admin::alter_group_offsets`], which don't expire after `offsets.retention.minutes`. Their
-    /// leader epochs are not stored.
-    ///
-    /// # Errors
-    /// Those of [`Admin::alter_group_offsets`].
-    pub async fn commit_lasting_offsets(
-        &self,
-        group: &str,
-        offsets: &BTreeMap<TopicPartition, CommittedOffset>,
-    ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
-        const CENTURY_MS: i64 = 100 * 365 * 24 * 60 * 60 * 1_000;
-        commit_offsets(&self.coordinator(group), &CommitMemberIdentity::nobody(), offsets, Some(CENTURY_MS)).await
+        commit_offsets(&self.coordinator(group), &CommitMemberIdentity::nobody(), offsets).await
     }
 
     /// Deletes the committed offsets of partitions whose topics no member reads (KIP-496). Each partition has a result

@@ -18,9 +18,6 @@ use crate::{ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
 /// The last version of OffsetCommit and OffsetFetch that names topics. Later versions use topic ids.
 pub(crate) const LAST_BY_NAME: i16 = 9;
 
-/// The last version of OffsetCommit that has a retention time (KIP-211).
-const LAST_WITH_RETENTION: i16 = 4;
-
 /// The offset up to which a group has read a partition, as the group's members commit it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommittedOffset {
@@ -199,16 +196,13 @@ pub(crate) async fn commit_once(
 }
 
 /// Commits the offsets of a group and retries while the coordinator is not ready. Returns the result for each
-/// partition. `retention_ms` replaces the brokers' `offsets.retention.minutes`.
+/// partition.
 pub(crate) async fn commit(
     coordinator: &CoordinatorClient,
     membership: &CommitMemberIdentity,
     offsets: &BTreeMap<TopicPartition, CommittedOffset>,
-    retention_ms: Option<i64>,
 ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
-    let mut request = commit_request(coordinator.name(), membership, offsets);
-    request.retention_time_ms = retention_ms.unwrap_or(-1);
-    let ceiling = if retention_ms.is_some() { LAST_WITH_RETENTION } else { LAST_BY_NAME };
+    let request = commit_request(coordinator.name(), membership, offsets);
     let unready = |outcomes: Outcomes<TopicPartition, ()>| {
         let waits =
             |refusal: &Refusal| refusal.code.is_retriable() && refusal.code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
@@ -218,7 +212,7 @@ pub(crate) async fn commit(
             None => Ok(outcomes),
         }
     };
-    coordinator.ask(ceiling, &request, |frame| read_committed(frame).and_then(unready)).await
+    coordinator.ask(LAST_BY_NAME, &request, |frame| read_committed(frame).and_then(unready)).await
 }
 
 fn commit_request<'a>(

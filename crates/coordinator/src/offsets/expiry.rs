@@ -23,6 +23,10 @@ pub(super) const DELETED_PER_STEP_MAX: usize = 1_000;
 /// The time between the removals of two parts of the expired offsets, in which requests can run.
 pub(super) const STEP_INTERVAL: Duration = Duration::from_millis(1);
 
+/// The beginning of the names of the groups in which `ottla group redrive` stores its progress. Their offsets don't
+/// expire, or the next incident would send the old dead letters again.
+const REDRIVE_PREFIX: &str = "ottla-redrive.";
+
 impl Shard {
     /// Removes the next part of the expired offsets, and sets the timer for the part after it or for the next scan.
     pub(crate) fn expire_offsets(&mut self, step: &mut CoordinatorStep<'_>) {
@@ -91,6 +95,7 @@ impl Shard {
 
     fn expired(&self, name: &str, group: &Group, from: Option<&str>, clock: i64, room: usize) -> Vec<(Arc<str>, i32)> {
         let emptied = match group.expiry() {
+            _ if name.starts_with(REDRIVE_PREFIX) => return Vec::new(),
             OffsetExpiryRule::Never => return Vec::new(),
             OffsetExpiryRule::SinceCommit => None,
             OffsetExpiryRule::SinceEmpty(since) => Some(since),

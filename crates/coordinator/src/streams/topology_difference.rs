@@ -6,7 +6,8 @@ use super::error::summary;
 use crate::name_truncation::abbreviated;
 use crate::records::streams::{InternalTopic, Subtopology, Topology};
 
-/// Returns a clause on the first difference between the group's topology, `known`, and the one that a member has `sent`.
+/// Returns a clause on the first difference between the group's topology, `known`, and the one that a member has
+/// `sent`.
 pub(super) fn describe(known: &Topology, sent: &Topology) -> String {
     let (ours, theirs) = (known.sorted(), sent.sorted());
     let ids = |all: &[&Subtopology]| all.iter().map(|one| one.id.to_string()).collect();

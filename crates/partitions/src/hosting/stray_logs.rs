@@ -114,8 +114,8 @@ impl KnownTopics<'_> {
             .is_some_and(|topic| self.owner_of_partition(topic, index) == LogMetadataMatch::Partition)
     }
 
-    /// Returns whether the metadata can have taken the log `name`, whose latest leader epoch is `epoch`, from this node.
-    /// If the log has a later epoch, the metadata has instead lost the decision that moved the partition here.
+    /// Returns whether the metadata can have taken the log `name`, whose latest leader epoch is `epoch`, from this
+    /// node. If the log has a later epoch, the metadata has instead lost the decision that moved the partition here.
     pub fn is_as_new_as(&self, name: &str, epoch: LeaderEpoch) -> bool {
         let partition =
             |(topic, index): (&str, &str)| self.image.topic(topic)?.partition(PartitionIndex(index.parse().ok()?));

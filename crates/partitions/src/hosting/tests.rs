@@ -355,8 +355,11 @@ fn with_one_record(sim: &SimDisk) -> (HostedLogs, View) {
     (hosting, view)
 }
 
+/// Starts a node whose metadata log has the deletion of the topic `t`.
 fn restart(sim: &SimDisk, image: Image) -> (HostedLogs, View) {
     let mut hosting = hosting(sim);
+    let known = KnownTopics::new(&image, BROKER, INCARNATION, [TOPIC]).expect("the image has the registration");
+    hosting.compare_with_metadata(&known, Duration::ZERO).unwrap();
     let view = publish(&mut hosting, &View::default(), image);
     (hosting, view)
 }

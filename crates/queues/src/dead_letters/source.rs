@@ -3,7 +3,7 @@
 use std::iter::Peekable;
 
 use partitions::partition::Partition;
-use record::{Batch, DecompressionLimits, Offset, Record};
+use record::{Batch, DecompressionLimits, Offset, Record, RecordError};
 use storage::{ReadError, ReadOptions};
 
 use super::request::DeadRange;
@@ -16,7 +16,7 @@ pub(super) enum Found<'r> {
     Unread,
     /// Retention, DeleteRecords or compaction has removed the record.
     Deleted,
-    /// The batch of the record is damaged, or too large when decompressed.
+    /// The batch of the record is damaged, or has a record that is too large when decompressed.
     Unreadable,
 }
 
@@ -35,12 +35,12 @@ pub(super) fn visit(
     let offsets =
         ranges.iter().flat_map(|range| (range.first.max(from).0..=range.last.0).map(move |at| (Offset(at), range)));
     let mut offsets = offsets.peekable();
-    let (mut bytes, mut scratch) = (Vec::new(), Vec::new());
+    let mut bytes = Vec::new();
     while let Some(&(offset, range)) = offsets.peek() {
         let absent = read_batch(partition, offset, &mut bytes)?;
         let batch = Batch::parse(&bytes).ok().filter(|batch| batch.header().last_offset() >= offset);
         let refused = match batch {
-            Some(batch) => visit_batch(&batch, &mut offsets, wants_records.then_some(&mut scratch), &mut take),
+            Some(batch) => visit_batch(&batch, &mut offsets, wants_records, &mut take),
             None => {
                 offsets.next();
                 (!take(offset, range, if wants_records { absent } else { Found::Unread })).then_some(offset)
@@ -66,35 +66,53 @@ fn read_batch(partition: &Partition, offset: Offset, bytes: &mut Vec<u8>) -> Res
     }
 }
 
-/// Calls `take` for the `offsets` up to the end of `batch`, like [`visit`]. Reads records only with a `scratch` buffer.
+/// Calls `take` for the `offsets` up to the end of `batch`, like [`visit`].
 fn visit_batch<'d>(
     batch: &Batch<'_>,
     offsets: &mut Peekable<impl Iterator<Item = (Offset, &'d DeadRange)>>,
-    scratch: Option<&mut Vec<u8>>,
+    wants_records: bool,
     take: &mut impl FnMut(Offset, &DeadRange, Found<'_>) -> bool,
 ) -> Option<Offset> {
-    let (header, wants_records) = (batch.header(), scratch.is_some());
-    let records =
-        scratch.filter(|_| batch.crc_ok()).map(|scratch| batch.records(&DecompressionLimits::any_ratio(), scratch));
-    let mut records = records.and_then(Result::ok).map(Iterator::peekable);
+    let (header, mut is_read) = (batch.header(), false);
+    if wants_records && !header.attributes.is_control() && batch.crc_ok() {
+        match visit_records(batch, offsets, take) {
+            Ok(Some(refused)) => return Some(refused),
+            visited => is_read = visited.is_ok(),
+        }
+    }
     while let Some((offset, range)) = offsets.next_if(|(offset, _)| *offset <= header.last_offset()) {
-        let found = match &mut records {
-            _ if header.attributes.is_control() && offset >= header.base_offset => continue,
+        let found = match offset >= header.base_offset {
+            true if header.attributes.is_control() => continue,
             _ if !wants_records => Found::Unread,
-            _ if offset < header.base_offset => Found::Deleted,
-            None => Found::Unreadable,
-            Some(records) => {
-                while records.next_if(|record| record.as_ref().is_ok_and(|record| record.offset < offset)).is_some() {}
-                match records.peek() {
-                    Some(Ok(record)) if record.offset == offset => Found::Record(*record),
-                    Some(Err(_)) => Found::Unreadable,
-                    _ => Found::Deleted,
-                }
-            }
+            true if !is_read => Found::Unreadable,
+            _ => Found::Deleted,
         };
         if !take(offset, range, found) {
             return Some(offset);
         }
     }
     None
+}
+
+/// Calls `take` for the `offsets` up to the last record of `batch`, like [`visit`].
+fn visit_records<'d>(
+    batch: &Batch<'_>,
+    offsets: &mut Peekable<impl Iterator<Item = (Offset, &'d DeadRange)>>,
+    take: &mut impl FnMut(Offset, &DeadRange, Found<'_>) -> bool,
+) -> Result<Option<Offset>, RecordError> {
+    let mut pieces = batch.record_pieces(DecompressionLimits::default().max_decompressed_bytes)?;
+    while offsets.peek().is_some()
+        && let Some(records) = pieces.next_piece()?
+    {
+        for record in records {
+            let record = record?;
+            while let Some((offset, range)) = offsets.next_if(|(offset, _)| *offset <= record.offset) {
+                let found = if offset == record.offset { Found::Record(record) } else { Found::Deleted };
+                if !take(offset, range, found) {
+                    return Ok(Some(offset));
+                }
+            }
+        }
+    }
+    Ok(None)
 }

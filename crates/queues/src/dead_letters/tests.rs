@@ -11,7 +11,7 @@ use partitions::partition::testing::led_alone;
 use partitions::partition::{FlushQueue, Partition};
 use record::{
     Batch, BatchBuilder, Compression, DecompressionLimits, Header, Offset, PartitionIndex, ProducedBatch,
-    ProducerEpoch, ProducerId, StoredRecords, Timestamp, TransactionMarker, TransactionResult, Uuid,
+    ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult, Uuid,
 };
 use storage::{AppendOutcomes, Log, LogDir, TransactionEnd};
 
@@ -105,10 +105,7 @@ fn a_letter_has_the_headers_of_its_record_but_none_that_imitates_the_brokers() {
 #[test]
 fn deleted_and_damaged_records_get_letters_without_a_copy_and_markers_get_none() {
     let whole = batch(Compression::Lz4, &[b"a", b"bb", b"ccc", b"dddd"]);
-    let mut scratch = Vec::new();
-    let records =
-        StoredRecords::decompress(&Batch::parse(&whole).unwrap(), &DecompressionLimits::default(), &mut scratch);
-    let compacted = records.unwrap().rebuild(&[true, false, true, false], None).unwrap();
+    let compacted = record::retain_records(&Batch::parse(&whole).unwrap(), &[true, false, true, false], None).unwrap();
     let mut damaged = batch(Compression::None, &[b"e"]);
     *damaged.last_mut().unwrap() ^= 1;
     let source = partition(&[batch(Compression::None, &[b"expired"]), compacted, damaged]);

@@ -117,8 +117,8 @@ impl DeadLetterWriter {
             let Some(bytes) = built.bytes else { return Ok(()) };
             let size = bytes.len().min(format.bytes_max);
             match self.produce(&destination, bytes).await {
-                // The leader has a limit that this node doesn't know. Only a letter that it refuses alone is compressed,
-                // and then loses its copy.
+                // The leader has a limit that this node doesn't know. Only a letter that it refuses alone is
+                // compressed, and then loses its copy.
                 Err(error) if is_too_large(&error) && built.count > 1 => format.letters_max = built.count / 2,
                 Err(error) if is_too_large(&error) && built.too_large == 0 => format.bytes_max = size.saturating_sub(1),
                 produced => {

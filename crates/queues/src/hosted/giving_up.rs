@@ -35,7 +35,8 @@ impl HostedSharePartition {
                     Some(records) => records.archive_given_up(&given_up),
                     None => {}
                 }
-                // The writer has logged the reason. A failure may last for long, and the group may be deleted meanwhile.
+                // The writer has logged the reason. A failure may last for long, and the group may be deleted
+                // meanwhile.
                 state.wants_read |= written.is_err();
                 self.call_fetcher(state);
             });

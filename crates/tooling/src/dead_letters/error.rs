@@ -13,6 +13,12 @@ pub enum RedriveError {
     /// The job of a letter was not stored in its topic.
     #[error("the job of letter {0} was not stored: {1}")]
     NotStored(LetterId, SendError),
+    /// The topic of a job is deleted, but its logs are kept.
+    #[error("letters are from the deleted topic `{0}`: undelete it, or discard it to leave them out")]
+    DeletedTopic(String),
+    /// The progress that this group stores lies beyond the end of a partition, so new letters would be skipped.
+    #[error("{0} has lost letters that were sent back: set the first new one with `ottla group reset {1}`")]
+    LostLetters(TopicPartition, String),
     /// A transaction of another producer hides the jobs that the last redrive has sent to this partition.
     #[error("an open transaction in {0} hides what the last redrive has sent; try again when it has ended")]
     OpenTransaction(TopicPartition),

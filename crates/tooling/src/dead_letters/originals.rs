@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use client::{
-    Client, Consumer, ConsumerConfig, ConsumerRecord, ErrorCode, Offset, PollError, RequestError, Start, TopicPartition,
-};
+use client::{Client, Consumer, ConsumerConfig, ConsumerRecord, ErrorCode, Offset, PollError, Start, TopicPartition};
+
+use super::error::RedriveError;
 
 /// The number of records that are read and dropped, rather than asking for another offset.
 const PASSED_RECORDS_MAX: i64 = 1_000;
@@ -24,7 +24,7 @@ impl Originals {
     }
 
     /// Returns whether `partition` can take jobs. A producer would create a missing topic.
-    pub async fn has_partition(&mut self, partition: &TopicPartition) -> Result<bool, RequestError> {
+    pub async fn has_partition(&mut self, partition: &TopicPartition) -> Result<bool, RedriveError> {
         const MISSING: [ErrorCode; 2] = [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::INVALID_TOPIC_EXCEPTION];
         if !self.partition_counts.contains_key(&partition.topic) {
             let count = match self.client.admin().describe_topics(&[&partition.topic]).await?.pop() {
@@ -32,6 +32,17 @@ impl Originals {
                 Some((_, Err(refusal))) if !MISSING.contains(&refusal.code) => return Err(refusal.into()),
                 _ => 0,
             };
+            // Apache Kafka keeps no deleted topics, and doesn't know the request.
+            if count == 0
+                && self
+                    .client
+                    .admin()
+                    .list_deleted_topics(Some(&partition.topic))
+                    .await
+                    .is_ok_and(|kept| !kept.is_empty())
+            {
+                return Err(RedriveError::DeletedTopic(partition.topic.clone()));
+            }
             self.partition_counts.insert(partition.topic.clone(), count);
         }
         Ok(usize::try_from(partition.partition.0).is_ok_and(|index| index < self.partition_counts[&partition.topic]))

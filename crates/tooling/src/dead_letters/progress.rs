@@ -1,9 +1,9 @@
 //! Records which letters of one partition were sent back.
 //!
 //! A committed offset says that all letters before it are done. It is no part of the transaction with the jobs: most
-//! queues also deliver the records of aborted transactions, and offsets in transactions expire after a week. Instead
-//! the offset gets a note with the time before the first job is sent, and each job a header that names its letter. A
-//! redrive that finds such a note reads the jobs since that time, as their queue sees them.
+//! queues also deliver the records of aborted transactions. Instead the offset gets a note with the time before the
+//! first job is sent, and each job a header that names its letter. A redrive that finds such a note reads the jobs
+//! since that time, as their queue sees them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -20,7 +20,8 @@ use super::letter::{CLOCK_SKEW_MS, Letter};
 
 /// The header of a job that names its letter. Brokers drop headers with this prefix if the job fails again.
 pub(super) const MARK_KEY: &[u8] = b"__dlq.errors.ottla.letter";
-/// The metadata of a committed offset behind which letters may have been sent. A timestamp follows.
+/// The metadata of a committed offset behind which letters may have been sent. A timestamp follows, and the
+/// beginning of the marks, because an undelete gives the topic another id.
 const NOTE: &str = "sending since ";
 /// The longest wait for the end of other producers' transactions: a little more than their default time-out.
 const TRANSACTION_WAIT: Duration = Duration::from_secs(75);
@@ -43,7 +44,7 @@ pub(super) struct PartitionProgress {
 
 impl PartitionProgress {
     /// Returns the state that `group` has stored, for the partitions of `topic` that have records to read.
-    pub async fn load(admin: &Admin, group: &str, topic: &Topic) -> Result<Vec<PartitionProgress>, RequestError> {
+    pub async fn load(admin: &Admin, group: &str, topic: &Topic) -> Result<Vec<PartitionProgress>, RedriveError> {
         let named = |index| TopicPartition { topic: topic.name.clone(), partition: index };
         let partitions: Vec<_> = topic.partitions.iter().map(|partition| named(partition.index)).collect();
         let specs = |spec| partitions.iter().map(|partition| (partition.clone(), spec)).collect::<Vec<_>>();
@@ -53,11 +54,17 @@ impl PartitionProgress {
         let mut all = Vec::new();
         for ((partition, start), (_, end)) in starts.into_iter().zip(ends) {
             let stored = stored.remove(&partition).transpose()?.unwrap_or_else(|| Offset(0).into());
-            let since = stored.metadata.strip_prefix(NOTE).and_then(|time| time.parse().ok()).map(Timestamp);
+            let note = stored.metadata.strip_prefix(NOTE).and_then(|note| note.split_once(' '));
+            let since = note.and_then(|(time, _)| time.parse().ok()).map(Timestamp);
+            let end = end?.offset.unwrap_or_default();
+            if stored.offset > end {
+                return Err(RedriveError::LostLetters(partition, group.to_owned()));
+            }
             all.push(PartitionProgress {
-                unread: stored.offset.max(start?.offset.unwrap_or_default())..end?.offset.unwrap_or_default(),
+                unread: stored.offset.max(start?.offset.unwrap_or_default())..end,
                 group: group.to_owned(),
-                mark_prefix: format!("{}:{}:", topic.id, partition.partition),
+                mark_prefix: note
+                    .map_or_else(|| format!("{}:{}:", topic.id, partition.partition), |(_, prefix)| prefix.to_owned()),
                 partition,
                 sending_since: since,
                 unfinished_since: since,
@@ -84,9 +91,12 @@ impl PartitionProgress {
 
     /// Stores that all letters before `unread` are done. Removes the note at the end of the partition.
     pub async fn store(&self, admin: &Admin) -> Result<(), RequestError> {
-        let note = self.sending_since.filter(|_| !self.unread.is_empty()).map(|since| format!("{NOTE}{}", since.0));
+        let note = self
+            .sending_since
+            .filter(|_| !self.unread.is_empty())
+            .map(|since| format!("{NOTE}{} {}", since.0, self.mark_prefix));
         let offset = CommittedOffset { metadata: note.unwrap_or_default(), ..self.unread.start.into() };
-        let outcomes = admin.commit_lasting_offsets(&self.group, &[(self.partition.clone(), offset)].into()).await?;
+        let outcomes = admin.alter_group_offsets(&self.group, &[(self.partition.clone(), offset)].into()).await?;
         Ok(outcomes.into_iter().try_for_each(|(_, outcome)| outcome)?)
     }
 

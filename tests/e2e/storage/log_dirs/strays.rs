@@ -5,11 +5,14 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use kafka_protocol::messages::MetadataRequest;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use serde_json::Value;
 
 use super::{assert_filled, batch_of, filled, other, partitions_in, two};
 use crate::admin::topic_recreation::delete_topic;
 use crate::batch::Record;
+use crate::calls::topic_name;
 use crate::cluster::ended;
 use crate::harness::{Broker, ottla_binary};
 use crate::raw::Connection;
@@ -116,7 +119,8 @@ fn logs_of_a_topic_deleted_while_their_directory_was_missing_are_deleted_later()
     assert_eq!((partitions_in(&there, &topic), strays(&there, &topic)), (vec![], vec![]));
 }
 
-/// Stops the broker, and copies its metadata under this `name`. Starts it again with the copy `next`, which may be the same.
+/// Stops the broker, and copies its metadata under this `name`. Starts it again with the copy `next`, which may be the
+/// same.
 fn restart_with_metadata(broker: &mut Broker, name: &str, next: &str) {
     assert!(broker.stop().success());
     let metadata = broker.data_dir().join("cluster-metadata");
@@ -167,6 +171,9 @@ fn a_commit_waits_for_a_stray_and_no_schema_gets_an_id_of_one() {
 
     restart_with_metadata(&mut broker, "newer", "older");
     writer.reconnect(Connection::open(&broker), Connection::open(&broker));
+    let late = MetadataRequestTopic::default().with_name(Some(topic_name("late")));
+    let creation = MetadataRequest::default().with_topics(Some(vec![late])).with_allow_auto_topic_creation(true);
+    Connection::open(&broker).call(12, &creation);
     assert_eq!(writer.end(true), "None");
     let (code, said) = register(&broker);
     assert!(code != Some(0) && said.contains("has lost the topic `_schemas`"), "{said}");

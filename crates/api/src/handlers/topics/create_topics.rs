@@ -76,8 +76,8 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
 }
 
 /// Returns whether another broker needs the topics, as internal ones or for a client whose rights it has checked. The
-/// controller's own broker needs no right for that. ClusterAction gives the sender nothing new here: at this listener it
-/// could send Envelope as any user.
+/// controller's own broker needs no right for that. ClusterAction gives the sender nothing new here: at this listener
+/// it could send Envelope as any user.
 fn is_of_node(call: &Call<'_>) -> bool {
     !call.is_forwarded
         && is_client_id(call.client_id)

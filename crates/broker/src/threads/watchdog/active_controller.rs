@@ -20,7 +20,9 @@ pub async fn watch(node: &Node) {
         let quorum = node.cluster.quorum.state();
         let may_resign = quorum.is_active && quorum.status.voters.len() > 1;
         // Each node without descriptors would lose its session, because it can't connect to the next controller.
-        let are_others_well = !node.cluster.stalled_disks.has_shortage(node.clock.monotonic());
+        // Partitions can spare only one node.
+        let are_others_well = quorum.status.standing.silent.is_empty()
+            && !node.cluster.stalled_disks.has_shortage(node.clock.monotonic());
         looks = if may_resign && are_others_well && host::lacks_descriptors() { looks + 1 } else { 0 };
         if looks == LOOKS {
             let text = format!("node {} gives up the role of the active controller", node.config.node_id);

@@ -152,7 +152,8 @@ impl From<RedriveError> for CommandError {
             RedriveError::Transaction(TransactionError::Request(error)) => return (&*error).into(),
             RedriveError::NoTopic(_) => "--from-topic names a topic that has earlier letters of the queue",
             RedriveError::NotStored(..) => {
-                "remove the cause and run the command again, or leave the letter out with --skip"
+                "remove the cause, such as a low max.message.bytes, and run the command again, or leave the letter out \
+                 with --skip; jobs that have arrived are not sent again"
             }
             _ => "the same command goes on with the letters that are left",
         };

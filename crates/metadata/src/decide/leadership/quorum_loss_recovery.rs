@@ -44,7 +44,8 @@ pub(crate) fn after_missed_registration(
     broker: BrokerId,
     of_restart: impl Iterator<Item = Record>,
 ) -> Vec<Record> {
-    // The first sign of older metadata concerns all partitions: any may have moved to the broker, which must keep its log.
+    // The first sign of older metadata concerns all partitions: any may have moved to the broker, which must keep its
+    // log.
     let is_first_sign = !partitions(image).any(|known| has_outlived_a_quorum(known.partition));
     let is_stale = |PartitionRef { partition, .. }: &PartitionRef<'_>| {
         let is_due = partition.replicas.len() == 1 || !has_outlived_a_quorum(partition);

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use access::{Operation, Resource};
+use access::{Operation, Resource, ResourceType};
 use cluster::peers::is_client_id;
 use partitions::internal_topics::is_internal;
 use partitions::view::{HostedTopic, View};
@@ -212,10 +212,14 @@ fn find_topic<'v>(
 
 /// Returns whether another node writes dead letters or its audit log. It would need no right if it led the partition.
 fn is_write_of_node(context: &ProduceValidationContext<'_>, header: &RequestHeader<'_>, topic: &HostedTopic) -> bool {
-    // Without a replica here, the node gets NOT_LEADER_OR_FOLLOWER.
-    let takes_letters = || topic.open_partitions().all(|partition| partition.takes_dead_letters());
+    let (config, image) = (&context.node.config, context.view.image());
+    let takes_letters = || topic.open_partitions().any(|partition| partition.takes_dead_letters());
     header.client_id.and_then(Text::as_str).is_some_and(is_client_id)
-        && (context.node.config.audit.topic.as_deref() == Some(&*topic.name) || takes_letters())
+        && config.listeners[context.listener].name == config.cluster.listener_between_brokers
+        && image.brokers().nth(1).is_some()
+        && (config.audit.topic.as_deref() == Some(&*topic.name) || takes_letters())
+        // Without an ACL on the cluster, `allow.everyone.if.no.acl.found` gives ClusterAction to every client.
+        && image.acls().iter().any(|(_, acl)| acl.resource_type == ResourceType::Cluster)
         && context.authorization.may(Operation::ClusterAction, Resource::CLUSTER)
 }
 

@@ -19,7 +19,8 @@ pub fn missing_topics(call: &Call<'_>, query: &MetadataQuery) -> Vec<String> {
         return Vec::new();
     }
     let valid = query.topic_names().filter(|name| metadata::check_topic_name(name).is_ok());
-    let valid = valid.filter(|name| !call.node.is_kept_registry_topic(name));
+    // An empty topic would hide the records of a kept registry or of a stray, and take the markers of its transactions.
+    let valid = valid.filter(|name| !call.node.is_kept_registry_topic(name) && !call.view.has_stray(name));
     let mut missing: Vec<_> = valid.filter(|name| call.view.image().topic(name).is_none()).cloned().collect();
     missing.sort_unstable();
     missing.dedup();

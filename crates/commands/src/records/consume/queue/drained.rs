@@ -11,6 +11,9 @@ use crate::command_error::CommandError;
 
 /// The time without a record after which a partition counts as finished if its lag does not tell.
 const QUIET: Duration = Duration::from_secs(2);
+/// The time that replaces [`QUIET`] while a partition with records has no start offset. Its leader waits up to 5 s for
+/// the controller before it chooses one.
+const QUIET_WITHOUT_START: Duration = Duration::from_secs(8);
 /// The time without a record after which the command says what it waits for.
 const LONG_WAIT: Duration = Duration::from_secs(10);
 
@@ -38,11 +41,11 @@ impl<'a> DrainWatch<'a> {
             return Ok(false);
         }
         let idle = self.idle_since.get_or_insert_with(Instant::now).elapsed();
-        let is_quiet = idle >= QUIET;
+        let lags = self.admin.share_group_lag(self.queue).await?;
+        let is_quiet = idle >= quiet_time(&lags, self.topics);
         if self.holds_records {
             return Ok(is_quiet);
         }
-        let lags = self.admin.share_group_lag(self.queue).await?;
         if let Some(warning) = waiting_warning(&lags, self.topics, idle).filter(|_| !self.has_warned) {
             warn(&warning);
             self.has_warned = true;
@@ -72,6 +75,15 @@ fn waiting_warning(lags: &[SharePartitionLag], topics: &[String], idle: Duration
     })
 }
 
+fn quiet_time(lags: &[SharePartitionLag], topics: &[String]) -> Duration {
+    let lacks_start = |lag: &SharePartitionLag| lag.start.is_none() && lag.end.is_some_and(|end| end.0 > 0);
+    if lags.iter().filter(|lag| topics.contains(&lag.partition.topic)).any(lacks_start) {
+        QUIET_WITHOUT_START
+    } else {
+        QUIET
+    }
+}
+
 fn is_finished(lags: &[SharePartitionLag], topics: &[String], is_quiet: bool) -> bool {
     topics.iter().all(|topic| {
         let mut of_topic = lags.iter().filter(|lag| lag.partition.topic == *topic).peekable();
@@ -90,6 +102,12 @@ mod tests {
     fn of(topic: &str, end: Option<i64>, lag: Option<i64>) -> SharePartitionLag {
         let partition = TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(0) };
         SharePartitionLag { partition, start: None, end: end.map(Offset), lag }
+    }
+
+    #[test]
+    fn silence_counts_later_while_the_leader_has_not_chosen_a_start() {
+        let times = [0, 5].map(|end| quiet_time(&[of("t", Some(end), None)], &["t".to_owned()]));
+        assert_eq!(times, [QUIET, QUIET_WITHOUT_START]);
     }
 
     #[test]
