@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034 # The examples use the variables.
 # Creates the things that the examples of `--help` name. help_examples.rs runs these functions.
 
 # Creates the files, topics and groups that each example gets a copy of.
@@ -132,7 +133,7 @@ prepare() {
     *'ottla serve'* | *'ottla doctor'*)
       mkdir empty
       find . -maxdepth 1 -type f -exec cp {} empty \;
-      cd empty ;;
+      cd empty || exit ;;
   esac
 }
 
@@ -140,6 +141,7 @@ prepare() {
 jq() {
   local input field
   if [[ $EXAMPLE == *'ottla top '* ]]; then input=$(head -n 1); else input=$(cat); fi
+  # shellcheck disable=SC2013 # The name of a field has no space.
   for field in $(grep -oE '\.[a-z_]+' <<< "${*: -1}"); do
     if [[ $input != *"\"${field#.}\":"* ]]; then
       echo "the output has no field $field: ${input:0:500}" >&2
