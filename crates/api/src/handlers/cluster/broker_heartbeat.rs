@@ -44,16 +44,18 @@ pub fn handle(call: &Call<'_>, request: BrokerHeartbeatRequest<'_>, outbox: &mut
         let response = match node.cluster.control.heartbeat(heartbeat).await {
             Ok(reply) => {
                 let times = node.cluster.peers.compare_clocks(broker, clock_ms, &node.clock, node.view().image());
-                let [majority_clock_ms, later_clock_ms] = if clock_ms == NO_TIME { [NO_TIME; 2] } else { times };
-                BrokerHeartbeatResponse {
+                let mut response = BrokerHeartbeatResponse {
                     is_caught_up: reply.is_caught_up,
                     is_fenced: reply.is_fenced,
                     should_shut_down: reply.should_shut_down,
-                    majority_clock_ms,
-                    later_clock_ms,
-                    metadata_end_offset: node.cluster.quorum.state().status.high_watermark.0,
                     ..Default::default()
+                };
+                // A broker of Apache Kafka tells no time, and gets no extensions.
+                if clock_ms != NO_TIME {
+                    [response.majority_clock_ms, response.later_clock_ms] = times;
+                    response.metadata_end_offset = node.cluster.quorum.state().status.high_watermark.0;
                 }
+                response
             }
             Err(error) => BrokerHeartbeatResponse { error_code: error.code(), ..Default::default() },
         };
