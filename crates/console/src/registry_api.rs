@@ -24,8 +24,8 @@ use read_only::Permitted;
 pub const METHODS: &[&str] = &["GET", "HEAD", "POST", "PUT", "DELETE"];
 /// The first segments of the relayed paths.
 const ROOTS: [&str; 6] = ["subjects", "schemas", "config", "mode", "compatibility", "contexts"];
-/// The first segment of the paths at which serializers ask for the subject of a topic. Without one they use the
-/// default.
+/// The first segment of the paths at which serializers ask for the subject of a topic.
+/// Without an association, a serializer uses its default subject name.
 const ASSOCIATIONS: &str = "associations";
 
 /// Returns whether `path` belongs to the registry's API.

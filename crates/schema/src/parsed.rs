@@ -194,7 +194,7 @@ impl Schema {
     /// its bytes, as in Avro's own JSON.
     ///
     /// # Errors
-    /// Those of [`Schema::encode`].
+    /// Fails like [`Schema::encode`] if `json` is no value of the schema.
     pub fn encode_avro_json(&self, json: &str, message: Option<&str>) -> Result<Vec<u8>, Mismatch> {
         match (&self.0, message) {
             (Parsed::Avro(schema), None) => schema.encode_avro_json(json),

@@ -71,7 +71,7 @@ impl Redrive {
     /// Begins a pass that sends the jobs, and stops any other such pass for `queue`.
     ///
     /// # Errors
-    /// Those of [`Redrive::plan`], or the user may not write transactions.
+    /// Fails if [`Redrive::plan`] would fail, or if the user may not write transactions.
     pub async fn start(client: &Client, queue: &str, topic: Option<&str>) -> Result<Redrive, RedriveError> {
         let mut redrive = Redrive::new(client, queue, topic).await?;
         // A job may have fitted into its topic only because it was compressed. All clients read gzip.

@@ -119,8 +119,8 @@ fn logs_of_a_topic_deleted_while_their_directory_was_missing_are_deleted_later()
     assert_eq!((partitions_in(&there, &topic), strays(&there, &topic)), (vec![], vec![]));
 }
 
-/// Stops the broker, and copies its metadata under this `name`. Starts it again with the copy `next`, which may be the
-/// same.
+/// Stops the broker, saves its metadata as the copy `name`, and starts it with the copy `next`.
+/// Both may name the same copy.
 fn restart_with_metadata(broker: &mut Broker, name: &str, next: &str) {
     assert!(broker.stop().success());
     let metadata = broker.data_dir().join("cluster-metadata");

@@ -10,8 +10,8 @@ use client::{
 
 use crate::command_error::CommandError;
 
-/// Returns for each partition the offset of the first one of its last `count` records, or its log start offset if it
-/// has fewer.
+/// Returns for each partition the offset at which its last `count` records begin.
+/// A partition with fewer records begins at its log start offset.
 pub async fn starts(
     client: &Client,
     topic: &str,

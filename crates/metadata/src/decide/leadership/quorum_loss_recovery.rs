@@ -34,7 +34,7 @@ pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
 
 /// Returns the records for a `broker` that has had a registration which `image` lacks. The epochs of its partitions
 /// skip ahead even if their logs have no later one, because clients ignore an epoch below one that they have seen.
-/// Those with other replicas do so only once: each further broker would take their leaders away again.
+/// A replicated partition skips only once: each further broker would take its leader away again.
 ///
 /// `of_restart` has the changes for the broker's restart, which were decided from `image`. They follow in the result,
 /// unless they would bring back a leader and in-sync replicas that are outdated.
