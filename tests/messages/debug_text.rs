@@ -31,7 +31,7 @@ pub fn ours(value: &impl Debug) -> String {
 /// fields of Kafka, and extensions of Ottla.
 const OUR_FIELDS: [&str; 18] = [
     ", log_epoch: -1",
-    ", continued_broker_epoch: -1",
+    ", continued_broker_epoch: -1, applied_metadata: \"\"",
     ", include_status: false",
     ", is_final: false",
     ", last_own_api_key: 0",
@@ -39,7 +39,7 @@ const OUR_FIELDS: [&str; 18] = [
      cordoned_brokers: [], former_brokers: [], offline_replicas: 0, overridden_settings: [], \
      exempts_adding_replicas: false, clock_jump_ms: 0, clock_ahead_ms: 0, losses: [], quorum_epoch: 0, \
      hung_log_dirs: [], listener_mistakes: [], topic_count: 0, stalled_disks: [], stray_logs: 0, \
-     unlisted_brokers: [], observing_controllers: [], quarantines: 0 }",
+     unlisted_brokers: [], observing_controllers: [], quarantines: 0, is_metadata_rolled_back: false }",
     ", clock_ms: -9223372036854775808",
     ", majority_clock_ms: -9223372036854775808, later_clock_ms: -9223372036854775808, metadata_end_offset: -1",
     ", ack_when_committed: true",

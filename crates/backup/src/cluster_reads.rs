@@ -4,6 +4,9 @@ use client::{Admin, ConfigOrigin, ConfigResource, RequestError};
 
 use crate::manifest::{Quota, Setting};
 
+/// The config by which a controller marks its own metadata as outdated. It says nothing about another cluster.
+const ROLLBACK_MARK: &str = "ottla.metadata.rolled.back.ms";
+
 /// Returns the resource that has the settings of `group`, or with `None` those of all brokers.
 pub fn settings_owner(group: Option<&str>) -> ConfigResource {
     group.map_or(ConfigResource::AllBrokers, |group| ConfigResource::Group(group.to_owned()))
@@ -13,7 +16,7 @@ pub fn settings_owner(group: Option<&str>) -> ConfigResource {
 pub async fn read_settings(admin: &Admin, group: Option<&str>) -> Result<Vec<Setting>, RequestError> {
     let origin = if group.is_some() { ConfigOrigin::Group } else { ConfigOrigin::AllBrokers };
     let configs = admin.describe_configs(&settings_owner(group)).await?;
-    let own = configs.into_iter().filter(|config| config.origin == origin);
+    let own = configs.into_iter().filter(|config| config.origin == origin && config.key != ROLLBACK_MARK);
     let group = group.map(str::to_owned);
     Ok(own.filter_map(|config| Some(Setting { group: group.clone(), key: config.key, value: config.value? })).collect())
 }

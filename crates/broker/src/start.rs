@@ -578,6 +578,8 @@ pub fn registration(
         previous_epoch: -1,
         rack: config.rack.as_deref().map(Into::into),
         continued_epoch: -1,
+        applied: None,
+        rollback_noticed_ms: None,
         // The lock on the data directory proves it.
         previous_is_gone: true,
         is_other_controller: false,

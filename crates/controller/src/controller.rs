@@ -13,6 +13,7 @@ use metadata::decide::{
 };
 use metadata::events::{self, Event};
 use metadata::records::{RegisterControllerRecord, VotersRecord};
+use metadata::rollback::AppliedPosition;
 use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
 use quorum::{ProposeError, Quorum, RaftMessage};
 use record::planted::{self, Bug};
@@ -126,9 +127,7 @@ impl Controller {
     ) -> Result<Controller, ControllerError> {
         let failed = |source| ControllerError::Log { dir: parent.to_path_buf(), source };
         let has_past = quorum.image().brokers().next().is_some() || !quorum.is_leader();
-        // A member that isn't the leader may not know yet how much is committed.
-        let last = quorum.is_leader().then(|| quorum.image().end());
-        let log = MetadataLog::open(disk, parent, last).map_err(failed)?;
+        let log = MetadataLog::open(disk, parent, quorum.stored_end()).map_err(failed)?;
         let sessions = BrokerSessions::new(own, options.session_timeout);
         let mut controller = Controller {
             quorum,
@@ -487,6 +486,7 @@ impl Controller {
                 if let MetadataOp::RegisterBroker(registration) = &mut intent {
                     // Sessions aren't in the image, and a decision reads nothing but the image and the intent.
                     registration.previous_is_gone |= self.is_gone(registration, now);
+                    registration.rollback_noticed_ms = self.is_behind(registration).then_some(now.unix_ms);
                 }
                 if let MetadataOp::AlterPartitions(alterations) = &mut intent {
                     self.upkeep.note_alterations(alterations, now.monotonic);
@@ -542,6 +542,15 @@ impl Controller {
         let has_its_dirs = |known: &Arc<Broker>| known.log_dirs.iter().any(|dir| registration.log_dirs.contains(dir));
         image.broker(registration.id).is_some_and(has_its_dirs)
             || !self.sessions.is_alive(registration.id, now.monotonic)
+    }
+
+    /// Returns whether the metadata lacks changes that the broker of `registration` has applied.
+    fn is_behind(&self, registration: &RegisterBroker) -> bool {
+        let image = self.quorum.image();
+        let is_lost = |applied: AppliedPosition| {
+            applied.is_missing_from(&image) || (self.log.end() == image.end() && self.log.contradicts(applied))
+        };
+        registration.has_unknown_epoch(&image) || registration.applied.as_deref().copied().is_some_and(is_lost)
     }
 
     /// Decides on a change, and proposes its records to the quorum.

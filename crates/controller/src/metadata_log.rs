@@ -22,6 +22,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use deletion::{DirKind, Reason, delete_end, delete_file};
 use host::{Disk, FileSlice, OpenMode};
+use metadata::rollback::AppliedPosition;
 use metadata::{LogEnd, Voter};
 use record::{Batch, LeaderEpoch, Offset};
 
@@ -47,8 +48,8 @@ pub struct MetadataLogReader {
 }
 
 impl MetadataLog {
-    /// Opens the log in `parent`, or creates it. Drops a damaged end. `last` is the end of all committed batches, if
-    /// the quorum knows that already. A log that ends after `last` belongs to another state of the quorum; its
+    /// Opens the log in `parent`, or creates it. Drops a damaged end. `last` is the end of all batches that the
+    /// quorum has stored here. A log that ends after `last` belongs to another state of the quorum; its
     /// directory is then renamed and kept, and a new log begins.
     pub fn open(disk: &Disk, parent: &Path, last: Option<LogEnd>) -> io::Result<MetadataLog> {
         let dir = parent.join(DIR);
@@ -87,6 +88,24 @@ impl MetadataLog {
     /// Returns whether the log has a checkpoint, with which new nodes begin.
     pub fn has_checkpoint(&self) -> bool {
         self.lock().checkpoint.is_some()
+    }
+
+    /// Returns whether the log has another batch than the one that a broker has `applied` last. Returns `false` if the
+    /// log no longer has that offset.
+    pub fn contradicts(&self, applied: AppliedPosition) -> bool {
+        let (log, LogEnd { offset, epoch }) = (self.reader(), applied.end);
+        let stored_ms = || {
+            let mut bytes = Vec::new();
+            log.read(Offset(offset.0 - 1), 0)?.read_into(&mut bytes).ok()?;
+            Some(metadata::Batch::decode(&bytes).ok()?.timestamp_ms)
+        };
+        match log.locate(offset, epoch) {
+            FetchPositionCheck::Diverging(_) => true,
+            FetchPositionCheck::Here if offset > log.start() && applied.timestamp_ms >= 0 => {
+                stored_ms().is_some_and(|stored| stored != applied.timestamp_ms)
+            }
+            FetchPositionCheck::Here | FetchPositionCheck::Checkpoint(_) => false,
+        }
     }
 
     /// Appends one finished batch, whose base offset must be the end of the log. After an error the log is unchanged.

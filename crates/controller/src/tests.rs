@@ -121,6 +121,8 @@ pub(crate) fn registration(id: i32, cluster_id: Uuid, (incarnation, directory): 
         previous_epoch: -1,
         rack: None,
         continued_epoch: -1,
+        applied: None,
+        rollback_noticed_ms: None,
         previous_is_gone: true,
         is_other_controller: false,
     }

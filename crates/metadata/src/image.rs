@@ -39,6 +39,7 @@ use crate::{Batch, LogEnd, Record, metadata_version};
 #[derive(Debug, Clone, PartialEq)]
 pub struct Image {
     end: LogEnd,
+    last_batch: LastBatchTime,
     cluster_id: Uuid,
     brokers: Arc<BTreeMap<BrokerId, Arc<Broker>>>,
     controllers: Arc<BTreeMap<BrokerId, Arc<RegisterControllerRecord>>>,
@@ -60,6 +61,16 @@ pub struct Image {
     zk_migration: Option<i8>,
 }
 
+/// The timestamp of the batch that an image has applied last. Snapshots lack it, so it never makes two images differ.
+#[derive(Debug, Clone, Copy)]
+struct LastBatchTime(Option<i64>);
+
+impl PartialEq for LastBatchTime {
+    fn eq(&self, _: &LastBatchTime) -> bool {
+        true
+    }
+}
+
 impl Default for Image {
     fn default() -> Image {
         Image::new(Uuid::ZERO)
@@ -79,6 +90,7 @@ impl Image {
     pub fn new(cluster_id: Uuid) -> Image {
         Image {
             end: LogEnd::START,
+            last_batch: LastBatchTime(None),
             cluster_id,
             brokers: Arc::default(),
             controllers: Arc::default(),
@@ -116,7 +128,12 @@ impl Image {
     /// Returns the same metadata at another end of the log, which is right if the records between both ends change
     /// nothing. These are those of an aborted transaction.
     pub fn at(self, end: LogEnd) -> Image {
-        Image { end, ..self }
+        Image { end, last_batch: LastBatchTime(None), ..self }
+    }
+
+    /// Returns the timestamp of the batch that ends at [`Image::end`]; `None` for an image from a snapshot.
+    pub(crate) fn last_batch_ms(&self) -> Option<i64> {
+        self.last_batch.0
     }
 
     /// Returns the same metadata for the cluster with this id.
@@ -306,7 +323,7 @@ impl Image {
         // A batch takes effect as a whole. The clone shares all parts that the batch doesn't change.
         let mut next = self.clone();
         batch.records.iter().try_for_each(|record| next.apply(record))?;
-        next.end = batch.end();
+        (next.end, next.last_batch) = (batch.end(), LastBatchTime(Some(batch.timestamp_ms)));
         Ok(Some(next))
     }
 

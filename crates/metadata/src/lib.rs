@@ -33,6 +33,7 @@ pub mod legacy_format_v1;
 pub mod metadata_version;
 pub mod records;
 pub mod reserved_directory_ids;
+pub mod rollback;
 pub mod topic_copy;
 mod topic_name;
 

@@ -21,6 +21,7 @@ use std::time::Duration;
 use config::{ThrottledRates, TopicConfig, cordoned_log_dirs, effective_settings};
 use deletion::Reason;
 use host::Pool;
+use metadata::decide::may_have_moved;
 use metadata::topic_copy::check_support;
 use metadata::{Configs, Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
@@ -332,7 +333,7 @@ impl HostedLogs {
         let is_new = self.is_started;
         // Valid for this call only, which creates and renames logs.
         let listed = std::mem::take(&mut self.listed);
-        let opened = self.open_topics(view, lacks, is_new, &listed);
+        let opened = self.open_topics(view, image, lacks, is_new, &listed);
         self.is_started = true;
         self.opener.dirs.lost.set_rolled_back(false);
         opened
@@ -412,7 +413,7 @@ impl HostedLogs {
         let metadata_of = |hosted: &'_ Arc<HostedTopic>| view.image().topic_by_id(hosted.id).map(Arc::clone);
         let topics: Vec<_> = offline.filter_map(|hosted| Some((metadata_of(hosted)?, Arc::clone(hosted)))).collect();
         let topics = topics.iter().map(|(topic, hosted)| (&**topic, Some(&**hosted))).collect();
-        self.open_topics(view, topics, false, &LogsFoundAtStartup::default())
+        self.open_topics(view, view.image(), topics, false, &LogsFoundAtStartup::default())
     }
 
     /// Opens those replicas of this node in `topics` that are not open yet. Each topic comes with its partitions in
@@ -421,6 +422,7 @@ impl HostedLogs {
     fn open_topics(
         &self,
         view: &View,
+        image: &Image,
         topics: Vec<(&Topic, Option<&HostedTopic>)>,
         is_new: bool,
         listed: &LogsFoundAtStartup,
@@ -442,8 +444,11 @@ impl HostedLogs {
                     // An offline partition may have its log in a failed directory, and must not get an empty one.
                     is_new: is_new && !hosted.is_some_and(|hosted| hosted.is_offline(index)),
                     must_exist: staged_logs::is_relied_on(topic, index, self.broker),
-                    only_replica: (partition.replicas.len() == 1)
-                        .then(|| OnlyReplica { index, directory: partition.directory(self.broker) }),
+                    only_replica: (partition.replicas.len() == 1).then(|| OnlyReplica {
+                        index,
+                        directory: partition.directory(self.broker),
+                        may_have_moved: may_have_moved(image, partition),
+                    }),
                 }
             }));
         }

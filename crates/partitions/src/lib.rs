@@ -15,6 +15,7 @@
 //! Not in this crate: the files of one log (`storage`), the rules of replication (`replica`), and request handlers
 //! (`api`).
 
+pub mod applied_metadata;
 pub mod broker_connections;
 pub mod error_codes;
 pub mod fetch;

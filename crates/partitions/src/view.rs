@@ -84,6 +84,11 @@ impl View {
         View { strays: Arc::new(topics.iter().cloned().collect()), ..self.clone() }
     }
 
+    /// Returns whether the metadata has lost changes, so that any node may have strays.
+    pub fn is_rolled_back(&self) -> bool {
+        metadata::rollback::is_pending(self.image())
+    }
+
     /// Returns whether this node has started with a stray of the topic `name`, which the metadata may have lost.
     pub fn has_stray(&self, name: &str) -> bool {
         self.strays.contains(name)

@@ -83,7 +83,8 @@ impl SlowRequest {
     async fn deleted_because(&self, leader: Option<&Arc<Leader>>) -> Result<Option<String>, KafkaError> {
         let name = &self.node.config.registry.topic;
         let is_stray = self.node.view().has_stray(name);
-        if !is_stray && !self.node.is_kept_registry_topic(name) {
+        let is_rolled_back = self.node.view().is_rolled_back();
+        if !is_stray && !is_rolled_back && !self.node.is_kept_registry_topic(name) {
             return Ok(None);
         }
         let mut first_step = String::new();
@@ -99,6 +100,11 @@ impl SlowRequest {
             return Ok(Some(format!(
                 "the cluster's metadata has lost the topic `{name}`, whose log node {node} keeps; `ottla doctor` there \
                  shows how to restore it"
+            )));
+        }
+        if is_rolled_back {
+            return Ok(Some(format!(
+                "the cluster's metadata has lost changes, and maybe the topic `{name}`; `ottla cluster` shows what to do"
             )));
         }
         Ok(Some(format!(

@@ -115,6 +115,11 @@ impl Schema {
         }
     }
 
+    /// Returns the full names of the nested Protobuf messages that follow a map. Serializers disagree on their indexes.
+    pub fn messages_after_maps(&self) -> &[String] {
+        if let Parsed::Protobuf(schema) = &self.0 { schema.messages_after_maps() } else { &[] }
+    }
+
     /// Returns the file descriptor of a Protobuf schema in base64; `None` for the other formats.
     pub fn serialized(&self) -> Option<String> {
         match &self.0 {

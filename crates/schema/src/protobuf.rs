@@ -53,12 +53,14 @@ pub struct ProtobufSchema {
     loaded: Loaded,
     canonical: String,
     model: Model,
+    messages_after_maps: Vec<String>,
 }
 
 impl ProtobufSchema {
     /// Parses `text`, which is `.proto` text or a file descriptor in base64, as each of `references` is.
     pub fn parse(text: &str, references: &[Source<'_>]) -> Result<ProtobufSchema, InvalidSchema> {
         let mut loaded = loader::load(text, references)?;
+        let messages_after_maps = messages_after_maps(&loaded);
         let canonical = printer::print(&loaded, Style::Canonical, Maps::AsCounted)?;
         // A registry stores the canonical text, so that text must be valid. The grammar also refuses what only a
         // descriptor can express, such as a required field in proto3.
@@ -69,7 +71,7 @@ impl ProtobufSchema {
                 .map_err(|error| InvalidSchema::new(format!("the schema is invalid in its canonical form: {error}")))?;
         }
         let model = Model::of(&loaded)?;
-        Ok(ProtobufSchema { loaded, canonical, model })
+        Ok(ProtobufSchema { loaded, canonical, model, messages_after_maps })
     }
 
     /// Returns the schema as `.proto` text without comments.
@@ -89,6 +91,11 @@ impl ProtobufSchema {
     /// Returns the canonical and the normalized text of earlier releases, if they differ from those of this one.
     pub fn former_texts(&self) -> Vec<String> {
         former_texts(&self.loaded).collect()
+    }
+
+    /// Returns the full names of the nested messages that follow a map in the parsed source.
+    pub fn messages_after_maps(&self) -> &[String] {
+        &self.messages_after_maps
     }
 
     /// Returns the file descriptor in base64.
@@ -130,10 +137,17 @@ impl ProtobufSchema {
     }
 }
 
+fn messages_after_maps(loaded: &Loaded) -> Vec<String> {
+    let mut names = Vec::new();
+    for parent in loaded.file.parent_pool().all_messages().filter(|message| message.parent_file() == loaded.file) {
+        let after = parent.child_messages().skip_while(|child| !child.is_map_entry());
+        names.extend(after.filter(|child| !child.is_map_entry()).map(|child| child.full_name().to_owned()));
+    }
+    names
+}
+
 fn former_texts(loaded: &Loaded) -> impl Iterator<Item = String> {
-    let has_message_after_map = loaded.file.parent_pool().all_messages().any(|message| {
-        message.parent_file() == loaded.file && !message.child_messages().is_sorted_by_key(|child| child.is_map_entry())
-    });
+    let has_message_after_map = !messages_after_maps(loaded).is_empty();
     [Style::Canonical, Style::Normalized].into_iter().filter(move |_| has_message_after_map).filter_map(|style| {
         let [former, present] = [Maps::AsFields, Maps::AsCounted].map(|maps| printer::print(loaded, style, maps).ok());
         if former == present { None } else { former }

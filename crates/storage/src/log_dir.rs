@@ -13,6 +13,7 @@
 //!   for an undelete; `kept_topic_file` describes them on disk, and `kept_topic_table` in memory. `staged_logs` are
 //!   logs of forks and undeleted topics that wait for the creation of their topics.
 
+mod applied_metadata;
 mod clock_note;
 pub(crate) mod closed_logs;
 mod free_space;

@@ -1,6 +1,7 @@
 //! A cluster that has lost most of its controllers for good, and a node that has lost its latest state.
 
 mod members;
+mod rollback;
 
 use std::process::Command;
 

@@ -86,8 +86,7 @@ fn replacement(disk: &Disk, path: &Path, place: &Path, existing: &Path) -> Strin
         bytes => format!("the new log has {bytes} bytes of records, which will leave the topic: copy them first; "),
     };
     format!(
-        "{warning}make sure that the topic has its former configs, and note that its groups begin anew. Transactions that \
-         were open stay so: `ottla txn list --topic` shows them afterwards, and `ottla txn abort` ends them. Stop its \
+        "{warning}make sure that the topic has its former configs, and note that its groups begin anew. Stop its \
          clients and all nodes, and start none before each has had these steps: mv {existing} {existing}.replaced && \
          mv {path} {place} && rm -f {place}/partition.metadata* {mark}",
         mark = quoted(&place.with_file_name(".kafka_cleanshutdown")),

@@ -109,8 +109,9 @@ pub fn start_threads(
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
     // By the epoch of its last process the controller tells whether the broker may have lost records (KIP-966).
     let (previous_epoch, continued_epoch) = (log_dirs.last_broker_epoch(), integrity.continued_epoch());
+    let applied = partitions::applied_metadata::read(&log_dirs, joined.cluster).map(Box::new);
     let (registration, doubts) =
-        (RegisterBroker { previous_epoch, continued_epoch, ..registration }, integrity.doubts());
+        (RegisterBroker { previous_epoch, continued_epoch, applied, ..registration }, integrity.doubts());
     let replicas = ReplicaDirs { dirs: Arc::clone(&log_dirs), published: Arc::clone(&published) };
     let signals: Vec<_> = log_dirs.all().iter().map(|_| signal_channel()).collect();
     let (state, quorum) = watch::channel(Arc::default());

@@ -173,12 +173,7 @@ impl MetadataApplier {
         }
         let synced = self.hosting.synced_topics(&image);
         self.integrity.before_settings(&synced);
-        if self.hosting.configure(&view, &image) {
-            for tasks in &self.tasks {
-                // Fails when an earlier signal is still waiting, which has the same effect.
-                let _ = tasks.try_send(PeriodicTasksSignal::SettingsChanged);
-            }
-        }
+        let has_new_settings = self.hosting.configure(&view, &image);
         // Before the new logs open: a topic that was created again uses the directory names of the deleted one.
         // Nothing would repeat it, so that a log would be neither kept for an undelete nor removed.
         host::awaiting_descriptors(|| self.hosting.retire(&view, &image, self.clock.monotonic()));
@@ -186,6 +181,10 @@ impl MetadataApplier {
         let next = view.next(Arc::clone(&image), opened);
         self.integrity.after_opening(&next);
         self.publish_view(&view, next);
+        for tasks in self.tasks.iter().filter(|_| has_new_settings) {
+            // Fails when an earlier signal is still waiting, which has the same effect.
+            let _ = tasks.try_send(PeriodicTasksSignal::SettingsChanged);
+        }
         self.integrity.update(&image, synced);
     }
 

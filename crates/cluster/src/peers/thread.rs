@@ -222,6 +222,8 @@ mod tests {
             previous_epoch: -1,
             rack: None,
             continued_epoch: -1,
+            applied: None,
+            rollback_noticed_ms: None,
             previous_is_gone: false,
             is_other_controller: false,
         }

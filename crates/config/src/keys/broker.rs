@@ -256,6 +256,7 @@ impl BrokerConfigKey {
             OBEYED_AT_RUN_TIME,
             GROUP_KEYS_OBEYED_AT_RUN_TIME,
             DEAD_LETTER_KEYS,
+            &[metadata::rollback::NOTICED_MS],
             log_cleaner::RUN_TIME_KEYS,
             connection_limits::RUN_TIME_KEYS,
         ]

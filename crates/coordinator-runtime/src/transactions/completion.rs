@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use coordinator::transactions::{DecidedTransaction, TransactionPartitions};
+use metadata::decide::has_outlived_a_quorum;
+use metadata::rollback;
 use partitions::view::View;
 use record::{BrokerId, PartitionIndex, Timestamp, TransactionMarker, TransactionResult, Uuid};
 use storage::TransactionEnd;
@@ -111,16 +113,21 @@ impl TransactionCompletion {
         let now = Timestamp(self.coordinators.shards.context().clock.stamp_ms());
         let mut done = TransactionPartitions::new();
         let (mut here, mut elsewhere) = (Vec::new(), BTreeMap::<BrokerId, TransactionPartitions>::new());
+        // The metadata may have lost topics of such a transaction, whose logs other nodes keep as strays.
+        let precedes_rollback = rollback::noticed_ms(view.image()).is_some_and(|ms| self.ending.started_at.0 < ms);
         for (topic, index) in each(partitions) {
             let Some(found) = view.image().topic(topic).and_then(|found| found.partition(PartitionIndex(index))) else {
                 // The shard stores the marker of a deleted topic for an undelete. A stray may come back too, and the
                 // producer's next marker would then decide on its part of this transaction.
-                if !view.has_stray(topic) || view.image().deleted_topics().iter().any(|kept| kept.name == *topic) {
+                let may_come_back = precedes_rollback || view.has_stray(topic);
+                if !may_come_back || view.image().deleted_topics().iter().any(|kept| kept.name == *topic) {
                     done.entry(Arc::clone(topic)).or_default().insert(index);
                 }
                 continue;
             };
             match found.leader {
+                // The partition was created anew, and a stray is about to replace its log.
+                _ if precedes_rollback && !has_outlived_a_quorum(found) => {}
                 Some(leader) if leader == self.coordinators.broker => {
                     let marked = mark(&self.coordinators.groups, &view, (topic, PartitionIndex(index)), end, now);
                     here.push((Arc::clone(topic), index, marked));

@@ -69,6 +69,8 @@ impl Cluster {
             previous_epoch: if stopped_in_order { self.epoch(id) } else { -1 },
             rack: None,
             continued_epoch: -1,
+            applied: None,
+            rollback_noticed_ms: None,
             previous_is_gone: true,
             is_other_controller: false,
         })

@@ -5,7 +5,7 @@
 //! | the last process | the partition |
 //! |---|---|
 //! | stopped cleanly, so the end of the log is known | goes on at that end, with a note for the operator |
-//! | crashed, or the disks are new or older than they were | waits until the log is back, or until an operator accepts the loss |
+//! | crashed, or the disks or the metadata are older than they were, or new | waits until the log is back, or until an operator accepts the loss |
 
 use std::io;
 
@@ -22,6 +22,8 @@ pub struct OnlyReplica {
     pub index: PartitionIndex,
     /// The id of the log directory that the cluster metadata have for the replica.
     pub directory: Option<Uuid>,
+    /// `true` if the metadata may have lost a decision that moved the replica to another broker.
+    pub may_have_moved: bool,
 }
 
 /// The way in which the log of an only replica is opened.
@@ -124,7 +126,7 @@ impl MissingLogSearch<'_> {
         let is_elsewhere = |id: Uuid| !reserved_directory_ids::is_reserved(id) && !self.dirs.has_id(id);
         let has_existed = if replica.directory.is_some_and(is_elsewhere) { !has_old_dir } else { is_older };
         match (traces.into_iter().max_by_key(|trace| trace.known_end), self.dirs.working().next()) {
-            (None, Some((first, _))) if has_existed => uncertain(first, Offset(0)),
+            (None, Some((first, _))) if has_existed || replica.may_have_moved => uncertain(first, Offset(0)),
             (trace, _) => Ok(trace),
         }
     }

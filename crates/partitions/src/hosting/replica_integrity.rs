@@ -12,7 +12,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use metadata::Image;
-use metadata::decide::{RefutedElection, ReplicaLogs};
+use metadata::decide::{RefutedElection, ReplicaLogs, may_have_moved};
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
 use storage::{FlushEveryMessageTopics, LastShutdown, LogDir, ReplicaDurabilityMarker};
 
@@ -115,6 +115,12 @@ impl ReplicaDataLossTracker {
     pub fn before_opening(&mut self, image: &Image) {
         for topic in image.topics().iter() {
             for (index, partition) in topic.partitions() {
+                if self.may_have_left(image, partition) {
+                    let (name, key) = (format!("{}-{index}", topic.name), (topic.id, index));
+                    if !self.dirs.iter().any(|last| last.has_undoubted(&name, key)) {
+                        self.doubts.lock().insert(key);
+                    }
+                }
                 if !self.is_relied_on(partition) {
                     continue;
                 }
@@ -177,7 +183,7 @@ impl ReplicaDataLossTracker {
     pub fn update(&mut self, image: &Image, synced: FlushEveryMessageTopics) {
         let is_relied_on = |(topic, index): &PartitionKey| {
             let partition = image.topic_by_id(*topic).and_then(|topic| topic.partition(*index));
-            partition.is_some_and(|partition| self.is_relied_on(partition))
+            partition.is_some_and(|partition| self.is_relied_on(partition) || self.may_have_left(image, partition))
         };
         self.doubts.lock().retain(is_relied_on);
         self.note(image, synced);
@@ -188,6 +194,12 @@ impl ReplicaDataLossTracker {
     fn is_relied_on(&self, partition: &metadata::Partition) -> bool {
         let is_in_sync = partition.leader.is_some() && partition.isr.contains(&self.broker);
         partition.replicas.len() > 1 && partition.had_all_records(self.broker) && !is_in_sync
+    }
+
+    /// Returns whether `partition` waits for the log of this broker, which a lost decision may have moved away.
+    fn may_have_left(&self, image: &Image, partition: &metadata::Partition) -> bool {
+        let is_compared = partition.leader.is_none() && partition.replicas.len() > 1;
+        is_compared && partition.replicas.contains(&self.broker) && may_have_moved(image, partition)
     }
 
     fn noted_synced(&self) -> FlushEveryMessageTopics {
@@ -212,6 +224,11 @@ impl ReplicaDataLossTracker {
 }
 
 impl PreviousLogDirState {
+    /// Returns whether the directory has the log `name`, and the last process had no doubt about that log.
+    fn has_undoubted(&self, name: &str, key: PartitionKey) -> bool {
+        self.dir.has(name).unwrap_or(false) && self.note.as_ref().is_none_or(|note| !note.doubtful.contains(&key))
+    }
+
     /// Returns whether the directory has all records of a partition that it had when the replica was in sync.
     fn has_kept(&self, key @ (topic, _): PartitionKey) -> bool {
         match (self.stop, &self.note) {

@@ -125,7 +125,7 @@ impl Cleaner {
                 tracing::warn!(%error, "the log cleaner has fewer threads than log.cleaner.threads demands");
             }
             pause = Duration::ZERO;
-            if !self.freshness.allows_deletion(self.clock.monotonic()) {
+            if self.is_rolled_back() || !self.freshness.allows_deletion(self.clock.monotonic()) {
                 pause = METADATA_WAIT;
             } else if index >= settings.threads || !self.clean_dirtiest(&settings, &mut postponed) {
                 postponed.clear();
@@ -134,12 +134,17 @@ impl Cleaner {
         }
     }
 
+    /// Returns whether the metadata may have lost a change of `cleanup.policy`.
+    fn is_rolled_back(&self) -> bool {
+        self.published.load().is_rolled_back()
+    }
+
     /// Compacts the dirtiest log that is not in `postponed`. Adds the log to `postponed` if it can't be compacted now.
     /// Returns `false` if no log needs a compaction.
     pub fn clean_dirtiest(&self, settings: &CleanerConfig, postponed: &mut Vec<Arc<Partition>>) -> bool {
         // While the clock is in doubt, no record is older than `min.compaction.lag.ms`.
         let now = Timestamp(self.clock.expiry_ms());
-        let Some(partition) = self.dirtiest(now, postponed) else { return false };
+        let Some(partition) = self.dirtiest(now, postponed).filter(|_| !self.is_rolled_back()) else { return false };
         // Another thread may have taken the log since the search. `true` makes this one search again at once.
         if !partition.cleaning().claim(partition.reader(), self.clock.monotonic()) {
             return true;

@@ -24,6 +24,7 @@ use metrics::{Metrics, ThreadExitFlagGuard};
 use record::Timestamp;
 use storage::{LogDir, StagedLog};
 
+use crate::applied_metadata::AppliedMetadataNote;
 use crate::hosting::LogsLoadedFlag;
 use crate::log_dirs::{Trash, store_clock_note};
 use crate::metadata_freshness::MetadataFreshness;
@@ -103,6 +104,7 @@ impl PeriodicTasksThread {
 impl PeriodicTasks {
     fn run(&self, mut schedule: TaskSchedule, signals: &Receiver<PeriodicTasksSignal>) {
         let (mut jumps, mut was_in_doubt) = (ClockJumpDetector::from(&self.clock), false);
+        let mut applied = AppliedMetadataNote::default();
         loop {
             let is_in_doubt = self.is_clock_in_doubt();
             if std::mem::replace(&mut was_in_doubt, is_in_doubt) && !is_in_doubt {
@@ -116,7 +118,12 @@ impl PeriodicTasks {
                 }
             }
             let wait = schedule.next_due().saturating_sub(self.clock.monotonic());
-            match signals.recv_timeout(wait) {
+            let signal = signals.recv_timeout(wait);
+            // On this thread, because new metadata must take effect even while the disk hangs.
+            if self.logs_open.is_open() {
+                applied.update(&self.dir, self.published.load_full().image());
+            }
+            match signal {
                 Ok(PeriodicTasksSignal::SettingsChanged) => {
                     schedule.run_now(PeriodicTaskKind::Retention, self.clock.monotonic())
                 }
@@ -152,9 +159,11 @@ impl PeriodicTasks {
         }
     }
 
-    /// Returns whether retention must wait, because it may have been raised. A disk that is short of room can't wait.
+    /// Returns whether retention must wait, because it may have been raised. A disk that is short of room doesn't wait
+    /// for metadata that is only late.
     fn awaits_metadata(&self) -> bool {
-        !self.freshness.allows_deletion(self.clock.monotonic()) && !self.dir.is_short_of_room().unwrap_or(false)
+        let is_late = || !self.freshness.allows_deletion(self.clock.monotonic());
+        self.published.load().is_rolled_back() || (is_late() && !self.dir.is_short_of_room().unwrap_or(false))
     }
 
     /// Returns whether nothing may expire by the clock. A disk that is short of room can't wait for the proof that the
@@ -193,6 +202,10 @@ impl PeriodicTasks {
         // A jump that is undone before the node believes it changes no age.
         let set_ahead_ms = trusted.map_or(0, |_| jumps.set_ahead_ms(&self.clock));
         let view = self.published.load_full();
+        // The view may be newer than the one for which this task was allowed to run.
+        if view.is_rolled_back() {
+            return;
+        }
         let expired = self.partitions(&view).filter_map(|(topic, partition)| {
             let noted = partition.mark_expired(trusted, set_ahead_ms);
             Some((topic, partition, unless_retired(topic, partition, noted)?))

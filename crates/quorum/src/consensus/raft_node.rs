@@ -148,6 +148,14 @@ impl Quorum {
         Arc::clone(&self.applied().image)
     }
 
+    /// Returns the end of all batches that this member has stored, committed or not; `None` while it has no metadata.
+    pub fn stored_end(&self) -> Option<LogEnd> {
+        let image = &self.applied().image;
+        let entries = self.engine.store().unapplied().iter().filter(|entry| entry.entry_type == EntryType::EntryNormal);
+        let ends = entries.filter_map(|entry| Some(Batch::decode(&entry.data).ok()?.end()));
+        ends.chain([image.end()]).max_by_key(|end| end.offset).filter(|_| image.cluster_id() != Uuid::ZERO)
+    }
+
     /// Returns the bytes of all batches that this member has applied, from the one whose base offset is `offset`. All
     /// members return equal bytes, each a finished Kafka record batch.
     ///

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use host::Disk;
 use metadata::decide::after_lost_quorum;
-use metadata::{Batch, Image, LogEnd, Voter};
+use metadata::{Batch, Image, LogEnd, Voter, rollback};
 use raft::eraftpb::{Entry, EntryType, HardState};
 use record::{BrokerId, LeaderEpoch, Uuid};
 
@@ -76,7 +76,9 @@ pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<QuorumRecover
 
 /// Returns the metadata with the corrections for decisions that only the lost members knew, made in `epoch`.
 fn corrected(image: &Image, epoch: LeaderEpoch) -> Result<Image, QuorumError> {
-    let batch = Batch { base_offset: image.end().offset, epoch, timestamp_ms: 0, records: after_lost_quorum(image) };
+    let mut records = after_lost_quorum(image);
+    records.push(rollback::recovery_record(image, epoch));
+    let batch = Batch { base_offset: image.end().offset, epoch, timestamp_ms: 0, records };
     Ok(image.after(&batch)?.expect("the batch begins at the end of the image"))
 }
 

@@ -1,11 +1,11 @@
-//! The findings about data that only a node itself knows: its clock is wrong, or its partitions have lost records.
+//! The findings about data that nodes report: a wrong clock, lost records, and lost changes of the metadata.
 
 use std::time::Duration;
 
 use client::{BrokerId, NodeStatus, RecordLoss, RecordLossKind};
 
 use super::finding::Finding;
-use super::finding::FindingSubject::Node;
+use super::finding::FindingSubject::{Cluster, Node};
 use crate::formatting::{duration, plural};
 
 /// The largest number of losses of one kind on one node that get a finding each.
@@ -25,6 +25,16 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
         found
     };
     of_clock(status).into_iter().chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
+}
+
+/// Returns a finding if a node reports that the cluster metadata has lost changes.
+pub fn of_rollback(status: &NodeStatus) -> Option<Finding> {
+    let text = "the cluster's metadata has lost changes, as after a restore from a backup. So nothing is deleted by \
+                retention or compaction, no topic is created automatically, and earlier transactions may wait";
+    let remedy = "repeat the lost changes of configs, users and ACLs, which `ottla events` lists, and restore the stray \
+                  logs that `ottla doctor` finds on each node. Then run `ottla config alter --broker-defaults --unset \
+                  ottla.metadata.rolled.back.ms`";
+    status.is_metadata_rolled_back.then(|| Finding::warning(Cluster, text, remedy))
 }
 
 /// Returns a note if the node has set aside records of which it can't know whether they were acknowledged. That is

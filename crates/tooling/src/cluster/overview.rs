@@ -105,6 +105,7 @@ impl ClusterOverview {
             None => {
                 // First, because a stalled disk explains why its node is out of service.
                 let mut problems = problems::of_stalled_disks(&survey.answers);
+                problems.extend(survey.answers.statuses().find_map(data_risks::of_rollback));
                 problems.extend(problems::of_nodes(&nodes, controllers.len()));
                 problems.extend(survey.answers.statuses().flat_map(problems::of_status));
                 problems.extend(survey.answers.statuses().flat_map(data_risks::findings));

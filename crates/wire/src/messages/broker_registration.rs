@@ -39,6 +39,10 @@ pub struct BrokerRegistrationRequest<'a> {
     /// is an extension of Ottla, which Apache Kafka skips.
     #[kafka(versions = 3.., tag = 20000, default = -1)]
     pub continued_broker_epoch: i64,
+    /// The end offset, epoch and timestamp of the last batch of metadata that the last process has applied, with spaces
+    /// between them; empty if unknown. The field is an extension of Ottla, too.
+    #[kafka(versions = 3.., tag = 20001)]
+    pub applied_metadata: &'a str,
 }
 
 /// The result of a broker's registration.

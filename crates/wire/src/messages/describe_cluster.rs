@@ -134,6 +134,9 @@ pub struct NodeStatus<'a> {
     /// The number of times since the start that a replica has moved records to quarantine, which its leader lacks.
     #[kafka(tag = 11)]
     pub quarantines: i64,
+    /// `true` if the cluster metadata has lost changes, and no operator has accepted that yet.
+    #[kafka(tag = 12)]
+    pub is_metadata_rolled_back: bool,
 }
 
 /// The worst disk of a broker.

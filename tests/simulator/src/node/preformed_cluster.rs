@@ -91,6 +91,8 @@ pub(crate) fn registration(node: MachineId, cluster_id: Uuid, boot: u64) -> Regi
         log_dirs: vec![Uuid([100 + node as u8; 16])],
         previous_epoch: -1,
         continued_epoch: -1,
+        applied: None,
+        rollback_noticed_ms: None,
         rack: None,
         previous_is_gone: false,
         is_other_controller: false,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use cluster::membership::joining_node_ids::is_displaced;
 use metadata::decide::{BrokerEpoch, RegisterBroker};
 use metadata::records::FeatureRange;
+use metadata::rollback::AppliedPosition;
 use metadata::{Endpoint, MetadataOp, Reply, SecurityProtocol};
 use net::Outbox;
 use record::{BrokerId, Uuid};
@@ -66,6 +67,8 @@ fn registration(request: &BrokerRegistrationRequest<'_>) -> Option<RegisterBroke
         log_dirs: request.log_dirs.iter().collect(),
         previous_epoch: request.previous_broker_epoch,
         continued_epoch: request.continued_broker_epoch,
+        applied: AppliedPosition::parse(request.applied_metadata).map(Box::new),
+        rollback_noticed_ms: None,
         rack: request.rack.map(Into::into),
         // The controller knows whether the previous process is gone.
         previous_is_gone: false,

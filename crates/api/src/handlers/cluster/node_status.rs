@@ -130,6 +130,7 @@ pub fn status<'s>(
         quorum_epoch: health.state.status.epoch.0,
         topic_count: i32::try_from(view.image().topics().len()).unwrap_or(i32::MAX),
         stray_logs: i32::try_from(node.metrics.stray_logs.load(Relaxed)).unwrap_or(i32::MAX),
+        is_metadata_rolled_back: view.is_rolled_back(),
         quarantines: i64::try_from(node.metrics.followers.quarantines()).unwrap_or(i64::MAX),
         ..NodeStatus::default()
     }

@@ -21,6 +21,7 @@ enum Condition {
     WrongClock,
     LostSession,
     StrayLogs,
+    RolledBackMetadata,
     /// A voter that is no broker doesn't answer this node's active controller. A broker would be fenced.
     SilentController(BrokerId),
 }
@@ -50,6 +51,7 @@ fn present(node: &Node) -> BTreeSet<Condition> {
     present.extend((node.metrics.stray_logs.load(Relaxed) > 0).then_some(Condition::StrayLogs));
     present.extend(node.cluster.peers.has_lost_session(node.clock.monotonic()).then_some(Condition::LostSession));
     let (view, health) = (node.view(), node.cluster.peers.quorum_health(node.clock.monotonic()));
+    present.extend(view.is_rolled_back().then_some(Condition::RolledBackMetadata));
     let silent = health.silent_voters.into_iter().chain(health.silent_learners);
     let controllers = silent.filter(|id| view.image().is_only_controller(*id));
     present.extend(controllers.map(Condition::SilentController));
@@ -85,6 +87,12 @@ impl Condition {
                 "keeps logs that it doesn't serve",
                 "the metadata lacks their topics; the node's log names them",
             ),
+            (Condition::RolledBackMetadata, true) => {
+                of_node("holds retention and compaction", "the metadata has lost changes; see `ottla cluster`")
+            }
+            (Condition::RolledBackMetadata, false) => {
+                of_node("applies retention and compaction again", "an operator has accepted the metadata")
+            }
             (Condition::LostSession, true) => of_node("has lost its session", "it reaches no active controller"),
             (Condition::LostSession, false) => of_node("has a session again", "it reaches the active controller"),
             (Condition::SilentController(silent), true) => {

@@ -66,6 +66,8 @@ pub struct NodeStatus {
     pub stalled_disks: Vec<StalledDisk>,
     /// The number of logs that the node has found at its start, and whose topics the cluster metadata lacks.
     pub stray_logs: usize,
+    /// `true` if the cluster metadata has lost changes, and no operator has accepted that yet.
+    pub is_metadata_rolled_back: bool,
     /// The brokers in service that this client can't see, because they lack a listener with the name of its own.
     pub unlisted_brokers: Vec<BrokerId>,
     /// The nodes that are only controllers and have no vote, each with the address at which other nodes reach it.
@@ -172,6 +174,7 @@ impl NodeStatus {
             quorum_epoch: status.quorum_epoch,
             hung_log_dirs: status.hung_log_dirs.iter().map(str::to_owned).collect(),
             listener_mistakes: status.listener_mistakes.iter().map(str::to_owned).collect(),
+            is_metadata_rolled_back: status.is_metadata_rolled_back,
             stray_logs: usize::try_from(status.stray_logs).unwrap_or(0),
             quarantines: u64::try_from(status.quarantines).unwrap_or(0),
             topic_count: usize::try_from(status.topic_count).unwrap_or(0),

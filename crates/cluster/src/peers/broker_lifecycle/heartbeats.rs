@@ -195,6 +195,7 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
         };
     }
     let cluster = registration.cluster_id.to_string();
+    let applied = registration.applied.as_ref().map(|position| position.to_string()).unwrap_or_default();
     let request = BrokerRegistrationRequest {
         broker_id: registration.id.0,
         cluster_id: &cluster,
@@ -206,6 +207,7 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
         log_dirs: registration.log_dirs.iter().copied().collect(),
         previous_broker_epoch: registration.previous_epoch,
         continued_broker_epoch: registration.continued_epoch,
+        applied_metadata: &applied,
     };
     let response = peers.call_active(&request, deadline(peers)).await;
     let Some(response) = response else { return BrokerLifecycleResponse::Nothing };

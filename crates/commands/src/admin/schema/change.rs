@@ -6,7 +6,7 @@ use serde_json::json;
 use tokio::time::timeout;
 use tooling::escape::on_one_line;
 use tooling::formatting::plural;
-use tooling::schemas::Registry;
+use tooling::schemas::{Registry, SchemaText};
 
 use super::file::SchemaFileArgs;
 use crate::command_error::CommandError;
@@ -86,6 +86,7 @@ pub async fn register(
         // The schema is registered, so a failure here must not fail the command.
         None => registry.look_up_as(subject, &schema, *normalize).await.ok().flatten(),
     };
+    warn_of_messages_after_maps(&schema, registry).await;
     let version = found.map(|found| found.version);
     let place =
         version.map_or_else(|| format!("in `{subject}`"), |version| format!("as version {version} of `{subject}`"));
@@ -93,6 +94,20 @@ pub async fn register(
     let format = schema.format.name();
     let scripts = json!({"subject": subject, "version": version, "id": id, "format": format, "created": is_new});
     Ok(output.line(&people, &scripts)?)
+}
+
+/// Warns of Protobuf messages that serializers name by different indexes. No id of the schema suits all of them.
+async fn warn_of_messages_after_maps(schema: &SchemaText, registry: &Registry) {
+    if schema.format == schema::Format::Protobuf
+        && let Ok(parsed) = registry.parse(schema).await
+        && let Some(name) = parsed.messages_after_maps().first()
+    {
+        tracing::warn!(
+            "the nested message `{}` follows a map, so the serializers of Java and of Python or Go give it different \
+             indexes. If such a message is the type of whole records, declare it before the maps",
+            on_one_line(name)
+        );
+    }
 }
 
 /// Prints the reasons why the subject would refuse the schema of a file, and fails if there are any.
@@ -104,6 +119,7 @@ pub async fn check(args: &SchemaCheckArgs, registry: &Registry, output: OutputFo
         versions => versions?.is_empty(),
     };
     let reasons = registry.check_as(subject, &schema, *normalize).await?;
+    warn_of_messages_after_maps(&schema, registry).await;
     // Another registry may demand more rights for the level than for the check.
     let level = timeout(LEVEL_PATIENCE, registry.compatibility(Some(subject))).await;
     let level = level.ok().and_then(Result::ok).map(|level| level.value);

@@ -3,6 +3,7 @@
 
 use metadata::balance::settings as balance;
 use metadata::decide::AlterConfigs;
+use metadata::rollback;
 
 use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, list, long, text};
 use crate::definition::value_parsers::{boolean, millis, number, put};
@@ -119,6 +120,11 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.console.is_read_only, boolean(v)))
         .doc("Makes the console refuse all actions, and all records that are produced over HTTP."),
+    long(rollback::NOTICED_MS).scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
+        "The time at which the controller noticed that the cluster's metadata has lost changes. Retention, compaction \
+         and the automatic creation of topics wait until an operator removes it. Counts only as a default of all \
+         brokers.",
+    ),
     long("ottla.metrics.lag.max.series")
         .default("2000")
         .between(0, 1_000_000)

@@ -16,6 +16,7 @@ use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, RemovedLogDirsRecord,
     UnregisterBrokerRecord,
 };
+use crate::rollback::{self, AppliedPosition};
 use crate::{Broker, ConfigResource, Image, Record, Refusal, reserved_directory_ids};
 
 /// A request to register a broker that has started.
@@ -38,6 +39,10 @@ pub struct RegisterBroker {
     /// The epoch of the last registration that all log directories have noted, however its process stopped; otherwise
     /// -1.
     pub continued_epoch: i64,
+    /// The position up to which the broker's last process has applied the metadata; `None` if unknown.
+    pub applied: Option<Box<AppliedPosition>>,
+    /// The present time if the metadata lacks changes that the broker has seen. The controller fills this in.
+    pub rollback_noticed_ms: Option<i64>,
     /// The rack of the broker (`broker.rack`); `None` if not configured.
     pub rack: Option<Arc<str>>,
     /// `true` if the process that registered the broker id before has ended: its session has expired, or it had locked
@@ -45,6 +50,13 @@ pub struct RegisterBroker {
     pub previous_is_gone: bool,
     /// `true` if another node of the cluster, which is only a controller, has the id.
     pub is_other_controller: bool,
+}
+
+impl RegisterBroker {
+    /// Returns whether the broker has had a later registration than the one in `image`.
+    pub fn has_unknown_epoch(&self, image: &Image) -> bool {
+        image.broker(self.id).is_some_and(|known| self.previous_epoch.max(self.continued_epoch) > known.epoch)
+    }
 }
 
 /// The epoch of a broker's registration, which rises with each one. Requests with an earlier epoch are refused.
@@ -136,9 +148,9 @@ pub(crate) fn register(
             let restart =
                 restart.unwrap_or(RestartedBrokerLogState { is_clean: true, ..RestartedBrokerLogState::default() });
             let of_restart = elections::after_restart(rules(), image, intent.id, restart);
-            let last_epoch = intent.previous_epoch.max(intent.continued_epoch);
-            if image.broker(intent.id).is_some_and(|known| last_epoch > known.epoch) {
-                records.extend(quorum_loss_recovery::after_missed_registration(image, &rules(), intent.id, of_restart));
+            if let Some(now_ms) = intent.rollback_noticed_ms {
+                records.extend((!rollback::is_pending(image)).then(|| rollback::mark(now_ms)));
+                records.extend(quorum_loss_recovery::after_rollback(image, &rules(), intent.id, of_restart));
             } else {
                 records.extend(of_restart);
             }

@@ -127,7 +127,7 @@ impl TargetPartitionState {
 /// The rules for one decision, with the cluster metadata on which it is based.
 #[derive(Clone, Copy)]
 pub(crate) struct PartitionChangeRules<'a> {
-    image: &'a Image,
+    pub(super) image: &'a Image,
     defaults: &'a TopicReplicationDefaults,
     has_elr: bool,
     /// A broker that can't lead from now on. The image doesn't show that yet.

@@ -8,7 +8,7 @@ use record::{BrokerId, LeaderEpoch, ProducerId};
 use super::partition_change::{PartitionChangeRules, PartitionRef, TopicReplicationDefaults, partitions};
 use crate::image::partition_record;
 use crate::records::{PartitionRecord, ProducerIdsRecord};
-use crate::{Image, Partition, Record};
+use crate::{Image, Partition, Record, rollback};
 
 /// The step by which the epochs of each partition rise. It is far more than the elections that a controller can have
 /// missed, and an epoch has room for 2,000 such steps.
@@ -32,13 +32,13 @@ pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     )
 }
 
-/// Returns the records for a `broker` that has had a registration which `image` lacks. The epochs of its partitions
+/// Returns the records for a `broker` that has applied changes which `image` lacks. The epochs of its partitions
 /// skip ahead even if their logs have no later one, because clients ignore an epoch below one that they have seen.
 /// A replicated partition skips only once: each further broker would take its leader away again.
 ///
 /// `of_restart` has the changes for the broker's restart, which were decided from `image`. They follow in the result,
 /// unless they would bring back a leader and in-sync replicas that are outdated.
-pub(crate) fn after_missed_registration(
+pub(crate) fn after_rollback(
     image: &Image,
     rules: &PartitionChangeRules<'_>,
     broker: BrokerId,
@@ -46,7 +46,7 @@ pub(crate) fn after_missed_registration(
 ) -> Vec<Record> {
     // The first sign of older metadata concerns all partitions: any may have moved to the broker, which must keep its
     // log.
-    let is_first_sign = !partitions(image).any(|known| has_outlived_a_quorum(known.partition));
+    let is_first_sign = !rollback::is_pending(image);
     let is_stale = |PartitionRef { partition, .. }: &PartitionRef<'_>| {
         let is_due = partition.replicas.len() == 1 || !has_outlived_a_quorum(partition);
         is_due && (is_first_sign || partition.replicas.contains(&broker)) && !planted::is(Bug::RecoveryKeepsEpochs)
@@ -93,4 +93,10 @@ fn corrected(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>, in_log: 
 /// metadata don't know.
 pub fn has_outlived_a_quorum(partition: &Partition) -> bool {
     partition.leader_epoch.0 >= EPOCH_STEP
+}
+
+/// Returns whether `partition` is older than a pending rollback, so that its logs may be on other brokers than `image`
+/// says.
+pub fn may_have_moved(image: &Image, partition: &Partition) -> bool {
+    has_outlived_a_quorum(partition) && rollback::is_pending(image)
 }

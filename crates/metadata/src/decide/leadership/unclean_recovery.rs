@@ -26,7 +26,7 @@ use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 use super::partition_change::{
     ElectedLeader, PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults,
 };
-use super::quorum_loss_recovery::after_missed_decisions;
+use super::quorum_loss_recovery::{after_missed_decisions, may_have_moved};
 use super::replica_log_comparison::ReplicaLog;
 use crate::decide::decision::ControllerDecision;
 use crate::records::{DoubtfulElection, PartitionChangeRecord};
@@ -199,6 +199,11 @@ impl<'a> ReplicaLogComparison<'a> {
         let can_lead = |id: &BrokerId| self.rules.can_lead(*id, partition.directory(*id));
         // A live replica will describe its log soon, and that may be the best one.
         if !is_certain && self.absent().any(|id| can_lead(&id)) {
+            return None;
+        }
+        // All replicas have moved by decisions that are lost. An empty log would give their offsets to new records.
+        let is_missing = |log: &&ReplicaLog| !log.is_intact && log.end == Offset(0);
+        if !accepts_loss && may_have_moved(self.rules.image, partition) && self.logs.iter().all(is_missing) {
             return None;
         }
         let complete = self.best(is_complete);

@@ -15,7 +15,7 @@ use crate::topic_creation::{self, create_internal_topic};
 /// Returns the topic names in the request that are valid and belong to no topic; none if the broker creates no topics
 /// by itself. The name of the schema registry's topic stays free while a deleted one can be undeleted.
 pub fn missing_topics(call: &Call<'_>, query: &MetadataQuery) -> Vec<String> {
-    if !call.node.config.auto_create_topics {
+    if !call.node.config.auto_create_topics || call.view.is_rolled_back() {
         return Vec::new();
     }
     let valid = query.topic_names().filter(|name| metadata::check_topic_name(name).is_ok());

@@ -17,6 +17,8 @@ fn registration(id: i32, incarnation: u8) -> RegisterBroker {
         previous_epoch: -1,
         rack: Some("r1".into()),
         continued_epoch: -1,
+        applied: None,
+        rollback_noticed_ms: None,
         previous_is_gone: false,
         is_other_controller: false,
     }

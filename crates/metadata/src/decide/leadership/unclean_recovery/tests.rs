@@ -226,6 +226,8 @@ fn restarted(image: &Image, id: i32, (previous_epoch, continued_epoch): (i64, i6
         log_dirs: vec![uuid(dir)],
         previous_epoch,
         continued_epoch,
+        applied: None,
+        rollback_noticed_ms: None,
         rack: None,
         previous_is_gone: true,
         is_other_controller: false,
