@@ -550,7 +550,7 @@ impl Controller {
         let is_lost = |applied: AppliedPosition| {
             applied.is_missing_from(&image) || (self.log.end() == image.end() && self.log.contradicts(applied))
         };
-        registration.has_unknown_epoch(&image) || registration.applied.as_deref().copied().is_some_and(is_lost)
+        registration.applied.as_deref().copied().is_some_and(is_lost)
     }
 
     /// Decides on a change, and proposes its records to the quorum.

@@ -91,7 +91,7 @@ impl MetadataLog {
     }
 
     /// Returns whether the log has another batch than the one that a broker has `applied` last. Returns `false` if the
-    /// log no longer has that offset.
+    /// log no longer knows that epoch.
     pub fn contradicts(&self, applied: AppliedPosition) -> bool {
         let (log, LogEnd { offset, epoch }) = (self.reader(), applied.end);
         let stored_ms = || {
@@ -99,13 +99,11 @@ impl MetadataLog {
             log.read(Offset(offset.0 - 1), 0)?.read_into(&mut bytes).ok()?;
             Some(metadata::Batch::decode(&bytes).ok()?.timestamp_ms)
         };
-        match log.locate(offset, epoch) {
-            FetchPositionCheck::Diverging(_) => true,
-            FetchPositionCheck::Here if offset > log.start() && applied.timestamp_ms >= 0 => {
-                stored_ms().is_some_and(|stored| stored != applied.timestamp_ms)
-            }
-            FetchPositionCheck::Here | FetchPositionCheck::Checkpoint(_) => false,
-        }
+        let Some(agreed) = self.lock().end_of(epoch) else { return false };
+        let has_times = offset > log.start() && applied.timestamp_ms >= 0;
+        agreed.epoch != epoch
+            || agreed.offset < offset
+            || (has_times && stored_ms().is_some_and(|stored| stored != applied.timestamp_ms))
     }
 
     /// Appends one finished batch, whose base offset must be the end of the log. After an error the log is unchanged.

@@ -142,10 +142,10 @@ impl HostedLogs {
             dirs.lost.set_rolled_back(true);
         }
         let mut listed = LogsFoundAtStartup(dirs.all().iter().map(|_| Vec::new()).collect());
-        let mut leftovers = Vec::new();
+        let (mut leftovers, mut kept) = (Vec::new(), HashSet::new());
         for (index, dir) in dirs.working() {
             let mut beside_logs = Vec::new();
-            match self.sort_logs(index, known, &mut beside_logs) {
+            match self.sort_logs(index, known, &mut beside_logs, &mut kept) {
                 Ok(logs) => listed.0[index] = logs,
                 Err(error) => {
                     let dir = dir.path().display();
@@ -165,7 +165,7 @@ impl HostedLogs {
         // Renaming the older logs has made the list outdated.
         self.listed = if older.is_empty() { listed } else { LogsFoundAtStartup::default() };
         leftovers.extend(older);
-        let (removed, strays) = stray_logs::handle_leftovers(&dirs, known, leftovers);
+        let (removed, strays) = stray_logs::handle_leftovers(&dirs, known, &kept, leftovers);
         self.stray_topics.extend(strays);
         self.opener.metrics.stray_logs.store(self.stray_topics.len() as u64, Ordering::Relaxed);
         removed.into_iter().for_each(|(path, reason)| self.trash.add_log(path, reason, now));
@@ -181,16 +181,19 @@ impl HostedLogs {
     /// Returns the names of the logs in the log directory `index` that belong to partitions, with their topic ids.
     /// Renames this cluster's other logs, and adds them to `leftovers`, together with the deleted logs, unfinished
     /// copies and strays that the directory had before. Kept and staged logs are no leftovers. Names all other entries.
+    /// Adds the topics with logs that were kept for an undelete to `kept_topics`.
     fn sort_logs(
         &mut self,
         index: usize,
         known: &KnownTopics<'_>,
         leftovers: &mut Vec<LeftoverPartitionDir>,
+        kept_topics: &mut HashSet<Uuid>,
     ) -> std::io::Result<Vec<(String, Uuid)>> {
         let (dir, stop) = (&*self.opener.dirs.all()[index], self.opener.stops[index]);
         let mut contents = dir.contents()?;
         // Later metadata may have the others, so their files stay for an undelete.
         contents.kept.retain(|id| known.contains(*id));
+        kept_topics.extend(&contents.kept);
         // A link with the name of a partition is its log.
         let mut unknown: Vec<String> = contents.unknown.iter().filter(|name| !known.hosts(name)).cloned().collect();
         let (logs, mut deleted) = (&contents.logs, Vec::new());

@@ -372,3 +372,15 @@ fn the_command_of_run_gets_the_temporary_registry_and_no_other() {
     let script = r#"[ "$URL" = "$OTTLA_SCHEMA_REGISTRY" ] && "$OTTLA" schema list && echo "$URL""#;
     assert!(shell("--registry-variable URL", script).contains("http://127.0.0.1:"));
 }
+
+#[test]
+fn a_nested_message_after_a_map_gets_a_warning() {
+    let site = Site::single();
+    let (map, nested) = ("map<string, int32> all = 1;", "message Nested {}");
+    for command in ["check", "register"] {
+        let line = format!("schema {command} events-value - --format protobuf");
+        let with = |body: String| ottla(&site, &line, format!("syntax = 'proto3'; message Event {{ {body} }}"));
+        with(format!("{map} {nested}")).says(0, "`Event.Nested` follows a map");
+        assert_eq!(with(format!("{nested} {map}")).stderr, "");
+    }
+}

@@ -52,6 +52,10 @@ fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverPartitionDir, partitio
     let existing = dirs.iter().find(|dir| dir.has(log).unwrap_or(false)).map(|dir| dir.path().join(log));
     let advice = match existing {
         Some(existing) => replacement(dir.disk(), &path, &dir.path().join(log), &existing),
+        None if dirs.iter().any(|dir| dir.read_loss_notes().is_ok() && dir.noted_missing(log).is_some()) => format!(
+            "the partition waits for a log on this node. Stop the node, and take these steps: {}",
+            placement(&path, &dir.path().join(log))
+        ),
         None => creation(stray.topic(), partitions),
     };
     DoctorFinding::warn("strays", text, advice)
@@ -69,9 +73,9 @@ fn creation(topic: &str, partitions: u64) -> String {
         "if you have a backup of cluster-metadata/ with the topic, restore the backup, and the next start restores the \
          log. Otherwise stop the topic's clients, and create it as it was, with its configs, and at least {partitions} \
          partitions, or as many as another node names (`ottla topic create {topic} --partitions {partitions}{configs}`, \
-         or `ottla topic alter` if it exists). If the partition is then on other nodes, move the log's directory to a \
-         log directory of one of them. Then run this command again on that node. If you do not need the log, delete its \
-         directory"
+         or `ottla topic alter` if it has fewer). Once the partition exists, copy the log's directory to a log directory \
+         of each of its nodes that has no such stray, and run this command again on all of them. If the partition has \
+         all records, or you do not need the log, delete its directory"
     )
 }
 
@@ -87,13 +91,17 @@ fn replacement(disk: &Disk, path: &Path, place: &Path, existing: &Path) -> Strin
     };
     format!(
         "{warning}make sure that the topic has its former configs, and note that its groups begin anew. Stop its \
-         clients and all nodes, and start none before each has had these steps: mv {existing} {existing}.replaced && \
-         mv {path} {place} && rm -f {place}/partition.metadata* {mark}",
-        mark = quoted(&place.with_file_name(".kafka_cleanshutdown")),
+         clients and all nodes, and start none before each replica has had these steps: mv {existing} {existing}.replaced && \
+         {}",
+        placement(path, place),
         existing = quoted(existing),
-        path = quoted(path),
-        place = quoted(place),
     )
+}
+
+/// Returns the commands that make the stray at `path` the log at `place`, whatever id its topic has now.
+fn placement(path: &Path, place: &Path) -> String {
+    let (mark, place) = (quoted(&place.with_file_name(".kafka_cleanshutdown")), quoted(place));
+    format!("mv {} {place} && rm -f {place}/partition.metadata* {mark}", quoted(path))
 }
 
 /// Returns a path for a shell command, in quotes if it has special characters.

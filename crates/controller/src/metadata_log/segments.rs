@@ -184,7 +184,7 @@ impl RetainedSegments {
     }
 
     /// Returns the largest known epoch of the log up to `epoch`, with the offset at which it ends.
-    fn end_of(&self, epoch: LeaderEpoch) -> Option<LogEnd> {
+    pub(super) fn end_of(&self, epoch: LeaderEpoch) -> Option<LogEnd> {
         let after = self.epochs.partition_point(|one| one.epoch <= epoch);
         let found = self.epochs[after.checked_sub(1)?];
         let end = self.epochs.get(after).map_or_else(|| self.end().offset, |next| next.start);

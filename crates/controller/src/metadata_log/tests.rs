@@ -185,3 +185,19 @@ fn the_log_tells_which_voters_it_names_last() {
     fixture.log.begin_at(end(3, 1), &checkpoint(end(3, 1))).unwrap();
     assert!(!fixture.log.has_new_voters());
 }
+
+#[test]
+fn a_position_with_another_epoch_or_time_is_contradicted() {
+    let mut fixture = Fixture::new();
+    fixture.append(&[1, 1, 3]);
+    let verdicts = |log: &MetadataLog| {
+        ["6 1 5", "9 3 -1", "9 1 5", "6 2 5", "6 1 4"]
+            .map(|text| log.contradicts(AppliedPosition::parse(text).unwrap()))
+    };
+    assert_eq!(verdicts(&fixture.log), [false, false, true, true, true]);
+    for _ in 0..2 {
+        fixture.append(&[3]);
+        fixture.log.begin_at(fixture.log.end(), &checkpoint()).unwrap();
+    }
+    assert_eq!(verdicts(&fixture.log), [false, false, true, true, false], "only the times go with the segments");
+}

@@ -7,7 +7,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use coordinator::transactions::{DecidedTransaction, TransactionPartitions};
 use metadata::decide::has_outlived_a_quorum;
-use metadata::rollback;
+use metadata::{Image, rollback};
 use partitions::view::View;
 use record::{BrokerId, PartitionIndex, Timestamp, TransactionMarker, TransactionResult, Uuid};
 use storage::TransactionEnd;
@@ -43,6 +43,12 @@ pub async fn complete_all(coordinators: Arc<TransactionCoordinators>, published:
             }
         }
     }
+}
+
+/// Returns whether a stray may replace the log of `partition` after a rollback of the metadata: the partition was
+/// created anew, or may have moved to another broker.
+fn may_get_another_log(image: &Image, partition: &metadata::Partition) -> bool {
+    !has_outlived_a_quorum(partition) || image.brokers().any(|broker| !partition.replicas.contains(&broker.id))
 }
 
 /// A decided transaction on its way to its end.
@@ -126,8 +132,7 @@ impl TransactionCompletion {
                 continue;
             };
             match found.leader {
-                // The partition was created anew, and a stray is about to replace its log.
-                _ if precedes_rollback && !has_outlived_a_quorum(found) => {}
+                _ if precedes_rollback && may_get_another_log(view.image(), found) => {}
                 Some(leader) if leader == self.coordinators.broker => {
                     let marked = mark(&self.coordinators.groups, &view, (topic, PartitionIndex(index)), end, now);
                     here.push((Arc::clone(topic), index, marked));

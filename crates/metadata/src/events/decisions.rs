@@ -139,9 +139,9 @@ impl Changes {
 
     fn add_config(&mut self, config: &ConfigRecord) {
         let change = format!("{} {}", if config.value.is_some() { "set" } else { "unset" }, short(&config.name));
+        let value = config.value.as_ref().map(|value| format!("={}", short(value))).unwrap_or_default();
         let (owner, group) = match config.resource() {
             Some(ConfigResource::Topic(topic)) => {
-                let value = config.value.as_ref().map(|value| format!("={}", short(value))).unwrap_or_default();
                 return self.event(kind::CONFIG, format!("{change}{value} for topics")).add(&topic, None);
             }
             // The balancer keeps its state in configs of a node that doesn't exist.
@@ -151,7 +151,10 @@ impl Changes {
             Some(ConfigResource::Group(group)) => (format!("group {}", short(&group)), Some(group.to_string())),
             Some(ConfigResource::ClientMetrics(_)) | None => (short(&config.resource_name), None),
         };
-        self.event(kind::CONFIG, format!("{change} for {owner}")).group = group;
+        // Other configs of brokers may be secrets.
+        let is_public = group.is_some() || ["log.retention.", "log.clean"].iter().any(|of| config.name.starts_with(of));
+        let value = if is_public { value.as_str() } else { "" };
+        self.event(kind::CONFIG, format!("{change}{value} for {owner}")).group = group;
     }
 
     fn add_partition(&mut self, image: &Image, change: &PartitionChangeRecord) {

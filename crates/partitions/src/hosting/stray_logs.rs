@@ -15,7 +15,7 @@ use std::path::PathBuf;
 
 use deletion::{Reason, is_log_name};
 use metadata::decide::has_outlived_a_quorum;
-use metadata::{Image, Topic};
+use metadata::{Image, Topic, rollback};
 use record::{BrokerId, LeaderEpoch, PartitionIndex, Uuid};
 use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
@@ -147,10 +147,12 @@ impl KnownTopics<'_> {
 }
 
 /// Restores, removes or keeps the renamed logs in `leftovers`, each with the index of its log directory, and warns
-/// about strays. Returns the paths that the caller must remove with their reasons, and the topic of each stray.
+/// about strays. Returns the paths that the caller must remove with their reasons, and the topic of each stray. `kept`
+/// has the topics whose logs were kept for an undelete.
 pub fn handle_leftovers(
     dirs: &LogDirs,
     known: &KnownTopics<'_>,
+    kept: &HashSet<Uuid>,
     mut leftovers: Vec<(usize, LeftoverPartitionDir)>,
 ) -> (Vec<(PathBuf, Reason)>, Vec<String>) {
     // Complete logs come before unfinished copies, so a partition gets the complete one back.
@@ -158,7 +160,7 @@ pub fn handle_leftovers(
     let (mut removed, mut strays) = (Vec::new(), Vec::new());
     for (index, leftover) in leftovers {
         let dir = &dirs.all()[index];
-        match handle_one(dirs, dir, known, leftover) {
+        match handle_one(dirs, dir, known, kept, leftover) {
             Ok(LeftoverLogDirResult::Remove(path, reason)) => removed.push((path, reason)),
             Ok(LeftoverLogDirResult::Stray(stray)) => strays.push((index, stray)),
             Ok(LeftoverLogDirResult::Done) => {}
@@ -189,9 +191,10 @@ fn handle_one(
     dirs: &LogDirs,
     dir: &LogDir,
     known: &KnownTopics<'_>,
+    kept: &HashSet<Uuid>,
     leftover: LeftoverPartitionDir,
 ) -> io::Result<LeftoverLogDirResult> {
-    match action_for(dirs, dir, known, &leftover)? {
+    match action_for(dirs, dir, known, kept, &leftover)? {
         LeftoverLogDirAction::Remove(reason) => {
             // Renamed first, because the trash removes a directory only if its name ends in -delete.
             let deleted = match leftover.kind {
@@ -222,17 +225,23 @@ fn action_for(
     dirs: &LogDirs,
     dir: &LogDir,
     known: &KnownTopics<'_>,
+    kept: &HashSet<Uuid>,
     leftover: &LeftoverPartitionDir,
 ) -> io::Result<LeftoverLogDirAction> {
     let Some(topic) = dir.leftover_topic_id(leftover)? else { return Ok(LeftoverLogDirAction::Keep) };
     let (owner, log) = known.owner_of_leftover(leftover, topic);
     let is_stray = leftover.kind == LeftoverPartitionDirKind::Stray;
+    let has_moved_away = leftover.kind == LeftoverPartitionDirKind::Deleted && !kept.contains(&topic);
     Ok(match owner {
         LogMetadataMatch::DeletedTopic => LeftoverLogDirAction::Remove(Reason::TopicDeleted),
         // The leftover comes from a move: the old log, or an unfinished copy.
         LogMetadataMatch::Partition if dirs.have(&log)? && !is_stray => LeftoverLogDirAction::Remove(Reason::LogMoved),
         // A restored log could hide a newer one in a directory that is missing or has failed.
         LogMetadataMatch::Partition if dirs.have(&log)? || dir.has(&log)? || dirs.may_hide_logs() => {
+            LeftoverLogDirAction::Keep
+        }
+        // A lost decision has moved the replica to another broker, whose log may have grown since.
+        LogMetadataMatch::Partition if has_moved_away && rollback::is_pending(known.image) => {
             LeftoverLogDirAction::Keep
         }
         LogMetadataMatch::Partition => LeftoverLogDirAction::Restore(log),

@@ -91,13 +91,22 @@ impl Roster {
         if self.is_outdated_by(theirs) {
             RosterComparisonResult::Outdated
         } else if self.has_forked_from(theirs) {
-            let is_outvoted = theirs.standing.has_leader && !self.standing.has_leader;
-            if is_outvoted { RosterComparisonResult::Outvoted } else { RosterComparisonResult::Forked }
+            self.after_fork(theirs)
         } else if is_newer && self.standing.is_settled && !is_same_place(listed, &self.own) && !is_moving_here {
             RosterComparisonResult::Displaced
         } else {
             RosterComparisonResult::Current
         }
+    }
+
+    /// Returns whether most voters of this node have a leader, and lack this node. Only a restore of the voters can
+    /// undo a join, and it takes their terms back too, so that a single roster looks like that of a deposed leader.
+    pub fn is_unknown_to_most(&self, others: &[&Roster]) -> bool {
+        let denies = |theirs: &Roster| {
+            theirs.standing.has_leader && self.has_voters_of(theirs) && theirs.member(self.id()).is_none()
+        };
+        let has_denied = |voter: &&Voter| others.iter().any(|one| one.id() == MemberId::from(*voter) && denies(one));
+        2 * self.voters.iter().filter(has_denied).count() > self.voters.len()
     }
 
     /// Returns the identity of the node in the quorum.
@@ -139,13 +148,28 @@ impl Roster {
         self.voters.iter().map(MemberId::from).eq(other.voters.iter().map(MemberId::from))
     }
 
-    /// Returns whether the logs of two members with the same voters have forked. Where the voters differ, or one
-    /// decides alone, the lists of voters tell who is right.
+    /// Returns whether the logs of two members with the same voters have forked. Where the voters differ, the lists of
+    /// voters tell who is right.
     fn has_forked_from(&self, theirs: &Roster) -> bool {
         let (own, other) = (&self.standing, &theirs.standing);
-        self.voters.len() > 1
-            && self.has_voters_of(theirs)
-            && own.terms.has_forked_from(&other.terms, own.applied.min(other.applied))
+        self.has_voters_of(theirs) && own.terms.has_forked_from(&other.terms, own.applied.min(other.applied))
+    }
+
+    /// Returns what this node must do after its log has forked from that of `theirs`.
+    fn after_fork(&self, theirs: &Roster) -> RosterComparisonResult {
+        if !theirs.standing.has_leader || self.standing.has_leader || self.votes_alone() || theirs.is_outdated_by(self)
+        {
+            RosterComparisonResult::Forked
+        } else if self.is_learner() {
+            // All brokers are in this case after a restore of the controllers. Their registrations show the rollback.
+            RosterComparisonResult::Outdated
+        } else {
+            RosterComparisonResult::Outvoted
+        }
+    }
+
+    fn is_learner(&self) -> bool {
+        self.learners.iter().any(|learner| MemberId::from(learner) == self.id())
     }
 
     fn has_older_voters_than(&self, theirs: &Roster) -> bool {
@@ -195,7 +219,10 @@ impl Roster {
         let is_removed = self.has_voters_of(theirs) && theirs.standing.applied > self.standing.applied;
         let is_stranger = |voter: &Voter| self.member(MemberId::from(voter)).is_none();
         let is_recovered = theirs.is_renewed() && theirs.voters.iter().all(is_stranger);
-        has_older_voters || is_removed || is_recovered
+        // The voters are back in a time before this node joined. A deposed leader would have an earlier term.
+        let terms = theirs.standing.terms.latest().zip(self.standing.terms.latest());
+        let is_unknown = self.has_voters_of(theirs) && terms.is_some_and(|(theirs, own)| theirs >= own);
+        has_older_voters || is_removed || is_recovered || is_unknown
     }
 
     /// Encodes the roster for another node, without [`MemberSyncState::silent`].

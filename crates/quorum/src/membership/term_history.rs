@@ -54,6 +54,11 @@ impl TermHistory {
         self
     }
 
+    /// Returns the term of the last entry; `None` if unknown.
+    pub(crate) fn latest(&self) -> Option<u64> {
+        self.starts.first().map(|start| start.term).or(self.earlier.map(|(term, _)| term))
+    }
+
     /// Returns whether Raft can't bring the two logs together. Both have applied the entries up to `applied`.
     pub(crate) fn has_forked_from(&self, other: &TermHistory, applied: u64) -> bool {
         self.contradicts(other, applied) || other.contradicts(self, applied)

@@ -13,7 +13,8 @@ use super::open::{QuorumFiles, QuorumOptions};
 use crate::membership::change;
 use crate::membership::quorum_status::MemberSyncState;
 use crate::membership::roster::Roster;
-use crate::storage::raft_snapshot_file;
+use crate::membership::term_history::TermHistory;
+use crate::storage::{raft_snapshot_file, terms_file};
 
 impl Roster {
     /// Returns the roster in the directory of cluster metadata `dir`, for a node that has `endpoints` now. Changes no
@@ -26,6 +27,8 @@ impl Roster {
         let (identity, mut applied) = raft_snapshot_file::read_members(disk, &files.state).ok()?;
         let (hard_state, entries) = files.read_journal(applied.position).ok()?;
         let stored = applied.position.index + entries.len() as u64;
+        let compacted = terms_file::read(disk, &files.state, applied.position).unwrap_or_default();
+        let terms = TermHistory::of(&entries, (applied.position.term, applied.position.index)).after(&compacted);
         // A member makes its commit index durable before it applies a change, so no applied change is missed.
         let committed = entries.iter().filter(|entry| entry.index <= hard_state.commit);
         for entry in committed.filter(|entry| entry.entry_type != EntryType::EntryNormal) {
@@ -44,6 +47,7 @@ impl Roster {
                 applied: hard_state.commit,
                 stored,
                 voters_since,
+                terms,
                 ..MemberSyncState::default()
             },
         })

@@ -5,6 +5,8 @@
 
 use std::io;
 
+use deletion::{DirKind, Reason, delete_file};
+
 use super::LogDir;
 use crate::files::{self, Durable, checkpoint};
 
@@ -15,6 +17,11 @@ impl LogDir {
     pub fn applied_metadata(&self) -> Option<String> {
         let bytes = files::read_if_there(&self.disk, &self.path.join(APPLIED_METADATA)).ok()??;
         Some(str::from_utf8(checkpoint::without_checksum(&bytes)?).ok()?.to_owned())
+    }
+
+    /// Removes the note about the applied metadata, if there is one.
+    pub fn forget_applied_metadata(&self) -> io::Result<()> {
+        delete_file(&self.disk, DirKind::Data, &self.path.join(APPLIED_METADATA), &Reason::Outdated)
     }
 
     /// Replaces the note about the applied metadata.

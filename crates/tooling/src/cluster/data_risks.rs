@@ -30,7 +30,8 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
 /// Returns a finding if a node reports that the cluster metadata has lost changes.
 pub fn of_rollback(status: &NodeStatus) -> Option<Finding> {
     let text = "the cluster's metadata has lost changes, as after a restore from a backup. So nothing is deleted by \
-                retention or compaction, no topic is created automatically, and earlier transactions may wait";
+                retention or compaction, no topic is created automatically, and moved partitions and earlier \
+                transactions wait";
     let remedy = "repeat the lost changes of configs, users and ACLs, which `ottla events` lists, and restore the stray \
                   logs that `ottla doctor` finds on each node. Then run `ottla config alter --broker-defaults --unset \
                   ottla.metadata.rolled.back.ms`";

@@ -84,11 +84,29 @@ fn a_moved_log_is_kept_and_no_node_replaces_what_is_lost() {
 
     shell(nodes.node(1), "grep -q kept moved-0.*-stray/*.log");
     let other = nodes.node(2);
-    assert!(said(other, "cluster --check").contains("moved-0 waits"), "{}", said(other, "cluster"));
+    assert!(said(other, "cluster --check").contains("`moved` waits"), "{}", said(other, "cluster"));
     let late = MetadataRequestTopic::default().with_name(Some(topic_name("late")));
     let creation = MetadataRequest::default().with_topics(Some(vec![late])).with_allow_auto_topic_creation(true);
     assert_eq!(Connection::open(other).call(12, &creation).topics[0].error_code, 3);
     assert!(!said(other, "topic list").contains("late"));
+}
+
+#[test]
+fn a_broker_returns_to_a_restored_controller_that_has_gone_on() {
+    let mut nodes = Nodes::start(2);
+    back_up(nodes.node(1));
+    Connection::open(nodes.node(2)).create_topic_on("late", &[2], &[]);
+    nodes.0.iter_mut().rev().for_each(|node| assert!(node.stop().success()));
+    restore(nodes.node(1));
+    // Only the other node can show the rollback, as with a controller that has no broker.
+    shell(nodes.node(1), "rm -f .ottla-metadata");
+    nodes.node_mut(1).start_again_there();
+    (0..10).for_each(|number| Connection::open(nodes.node(1)).create_topic_on(&format!("new{number}"), &[1], &[]));
+    assert!(!said(nodes.node(1), "cluster").contains(FINDING));
+    nodes.node_mut(2).start_again_there();
+    assert!(said(nodes.node(2), "cluster").contains(FINDING));
+    assert!(said(nodes.node(2), "topic list").contains("new0"));
+    shell(nodes.node(2), "test -d late-0.*-stray");
 }
 
 #[test]

@@ -16,6 +16,7 @@ use host::Disk;
 use metadata::Endpoint;
 use net::outgoing::Address;
 use quorum::Roster;
+use storage::LogDir;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
@@ -196,6 +197,11 @@ impl ReturningNode<'_> {
         );
         let dir = &self.seed_query.config.metadata_dir;
         let in_dir = |error| StartError::in_dir(dir, error);
+        // The changes that an old backup has decided alone were never those of the cluster, so they show no rollback.
+        for path in self.seed_query.config.log_dirs.iter().filter(|_| self.own.votes_alone()) {
+            // A directory that has failed shows nothing either.
+            let _ = LogDir::new(self.disk.clone(), path.clone()).forget_applied_metadata();
+        }
         // The marker goes last, so that a crash between these steps never lets the node act on its old metadata.
         MetadataLog::set_aside(self.disk, dir).map_err(in_dir)?;
         quorum::begin_anew(&self.disk.private(), &dir.join(METADATA), node, starting.directory)?;

@@ -29,11 +29,12 @@ pub fn decide(own: &Roster, answers: &[(Address, Roster)], was_outdated: bool) -
         |theirs: &Roster| theirs.member(own.id()).is_some() && own.judge(theirs) == RosterComparisonResult::Current;
     // Two leaders answer while one of them is deposed, or runs on an old backup.
     let is_backed = answers.iter().any(|(_, theirs)| theirs.standing.is_active && confirms(theirs));
+    let is_unknown = own.is_unknown_to_most(&Vec::from_iter(answers.iter().map(|(_, theirs)| theirs)));
     let objects = |theirs: &Roster| match own.judge(theirs) {
         RosterComparisonResult::Outdated => true,
         RosterComparisonResult::Forgotten => !is_backed,
-        RosterComparisonResult::Current
-        | RosterComparisonResult::Displaced
+        RosterComparisonResult::Current => is_unknown && theirs.standing.is_active && !is_backed,
+        RosterComparisonResult::Displaced
         | RosterComparisonResult::Copy
         | RosterComparisonResult::Forked
         | RosterComparisonResult::Outvoted => false,

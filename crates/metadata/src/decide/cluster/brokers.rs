@@ -52,13 +52,6 @@ pub struct RegisterBroker {
     pub is_other_controller: bool,
 }
 
-impl RegisterBroker {
-    /// Returns whether the broker has had a later registration than the one in `image`.
-    pub fn has_unknown_epoch(&self, image: &Image) -> bool {
-        image.broker(self.id).is_some_and(|known| self.previous_epoch.max(self.continued_epoch) > known.epoch)
-    }
-}
-
 /// The epoch of a broker's registration, which rises with each one. Requests with an earlier epoch are refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BrokerEpoch(pub i64);
@@ -148,9 +141,13 @@ pub(crate) fn register(
             let restart =
                 restart.unwrap_or(RestartedBrokerLogState { is_clean: true, ..RestartedBrokerLogState::default() });
             let of_restart = elections::after_restart(rules(), image, intent.id, restart);
-            if let Some(now_ms) = intent.rollback_noticed_ms {
-                records.extend((!rollback::is_pending(image)).then(|| rollback::mark(now_ms)));
-                records.extend(quorum_loss_recovery::after_rollback(image, &rules(), intent.id, of_restart));
+            // Without a position, a later epoch proves no rollback: the node may have run alone on an old backup.
+            let last_epoch = intent.previous_epoch.max(intent.continued_epoch);
+            if intent.rollback_noticed_ms.is_some()
+                || image.broker(intent.id).is_some_and(|known| last_epoch > known.epoch)
+            {
+                let mark = intent.rollback_noticed_ms.filter(|_| !rollback::is_pending(image)).map(rollback::mark);
+                records.extend(quorum_loss_recovery::after_rollback(&rules(), intent.id, mark, of_restart));
             } else {
                 records.extend(of_restart);
             }

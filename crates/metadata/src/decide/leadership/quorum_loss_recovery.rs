@@ -32,31 +32,33 @@ pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     )
 }
 
-/// Returns the records for a `broker` that has applied changes which `image` lacks. The epochs of its partitions
-/// skip ahead even if their logs have no later one, because clients ignore an epoch below one that they have seen.
-/// A replicated partition skips only once: each further broker would take its leader away again.
+/// Returns the records for a `broker` that has applied changes which the metadata lacks. The epochs of its
+/// partitions skip ahead even if their logs have no later one, because clients ignore a lower epoch than they know.
+/// A replicated partition skips once for each rollback: each further broker would take its leader away again.
 ///
-/// `of_restart` has the changes for the broker's restart, which were decided from `image`. They follow in the result,
-/// unless they would bring back a leader and in-sync replicas that are outdated.
+/// `of_restart` has the changes for the broker's restart, which were decided from the same metadata. They follow in
+/// the result, unless they would bring back a leader and in-sync replicas that are outdated. `mark` is the record that
+/// marks a new rollback.
 pub(crate) fn after_rollback(
-    image: &Image,
     rules: &PartitionChangeRules<'_>,
     broker: BrokerId,
+    mark: Option<Record>,
     of_restart: impl Iterator<Item = Record>,
 ) -> Vec<Record> {
+    let image = rules.image;
     // The first sign of older metadata concerns all partitions: any may have moved to the broker, which must keep its
     // log.
-    let is_first_sign = !rollback::is_pending(image);
+    let is_first_sign = mark.is_some() || !partitions(image).any(|known| has_outlived_a_quorum(known.partition));
     let is_stale = |PartitionRef { partition, .. }: &PartitionRef<'_>| {
         let is_due = partition.replicas.len() == 1 || !has_outlived_a_quorum(partition);
-        is_due && (is_first_sign || partition.replicas.contains(&broker)) && !planted::is(Bug::RecoveryKeepsEpochs)
+        (is_first_sign || (is_due && partition.replicas.contains(&broker))) && !planted::is(Bug::RecoveryKeepsEpochs)
     };
     let stale = || partitions(image).filter(is_stale);
     let compared = stale().filter(|known| rules.compares_logs(&known.partition.replicas));
     let compared: HashSet<_> = compared.map(|known| (known.topic.id, known.index)).collect();
     let is_outdated = |record: &Record| matches!(record, Record::PartitionChange(change) if compared.contains(&(change.topic_id, change.partition_id)));
     let mut records = after_missed_decisions(image, rules, stale().map(|known| (known, LeaderEpoch::NONE)));
-    records.extend(of_restart.filter(|record| !is_outdated(record)));
+    records.extend(of_restart.filter(|record| !is_outdated(record)).chain(mark));
     records
 }
 

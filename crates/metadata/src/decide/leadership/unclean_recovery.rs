@@ -201,9 +201,9 @@ impl<'a> ReplicaLogComparison<'a> {
         if !is_certain && self.absent().any(|id| can_lead(&id)) {
             return None;
         }
-        // All replicas have moved by decisions that are lost. An empty log would give their offsets to new records.
+        // A lost decision has moved a replica. The others may have left too while they were down, and be outdated.
         let is_missing = |log: &&ReplicaLog| !log.is_intact && log.end == Offset(0);
-        if !accepts_loss && may_have_moved(self.rules.image, partition) && self.logs.iter().all(is_missing) {
+        if !accepts_loss && may_have_moved(self.rules.image, partition) && self.logs.iter().any(is_missing) {
             return None;
         }
         let complete = self.best(is_complete);

@@ -82,11 +82,14 @@ fn a_stray_is_kept_until_its_topic_exists_again_or_was_deleted() {
     let nothing = Image::restore(Uuid::ZERO, LogEnd::START, &[registration()]).unwrap();
     let stray = || leftover(&dirs, 1, "orders-0", ORDERS, LeftoverPartitionDirKind::Stray);
     let first = stray();
-    assert_eq!(handle_leftovers(&dirs, &known(&nothing, []), vec![first.clone()]), (vec![], vec!["orders".to_owned()]));
-    assert_eq!(handle_leftovers(&dirs, &known(&image, []), vec![first]), (vec![], vec![]));
+    assert_eq!(
+        handle_leftovers(&dirs, &known(&nothing, []), &HashSet::new(), vec![first.clone()]),
+        (vec![], vec!["orders".to_owned()])
+    );
+    assert_eq!(handle_leftovers(&dirs, &known(&image, []), &HashSet::new(), vec![first]), (vec![], vec![]));
     assert!(dirs.all()[1].has("orders-0").unwrap());
     assert_eq!(dirs.all()[1].topic_id("orders-0").unwrap(), None, "without a topic id, the whole log is verified");
-    let (removed, strays) = handle_leftovers(&dirs, &known(&nothing, [ORDERS]), vec![stray()]);
+    let (removed, strays) = handle_leftovers(&dirs, &known(&nothing, [ORDERS]), &HashSet::new(), vec![stray()]);
     assert_eq!((removed.len(), strays.len()), (1, 0));
     assert!(removed[0].0.to_string_lossy().ends_with("-delete") && removed[0].1 == Reason::TopicDeleted);
 }
@@ -97,10 +100,11 @@ fn the_only_log_of_a_partition_is_restored_whatever_its_kind() {
         let (dirs, image) = (dirs(), image());
         let known = known(&image, []);
         let only = leftover(&dirs, 1, "orders-1", ORDERS, kind);
-        assert_eq!(handle_leftovers(&dirs, &known, vec![only]), (vec![], vec![]));
+        assert_eq!(handle_leftovers(&dirs, &known, &HashSet::new(), vec![only]), (vec![], vec![]));
         assert!(dirs.all()[1].has("orders-1").unwrap(), "{kind:?}");
         // The partition has a log now, so another leftover is the older one.
-        let (removed, strays) = handle_leftovers(&dirs, &known, vec![leftover(&dirs, 0, "orders-1", ORDERS, kind)]);
+        let (removed, strays) =
+            handle_leftovers(&dirs, &known, &HashSet::new(), vec![leftover(&dirs, 0, "orders-1", ORDERS, kind)]);
         assert_eq!(
             (removed.len(), strays.len()),
             if kind == LeftoverPartitionDirKind::Stray { (0, 1) } else { (1, 0) }
@@ -113,7 +117,10 @@ fn while_a_directory_is_missing_no_log_is_restored() {
     let (all, image) = (dirs(), image());
     let leftover = leftover(&all, 1, "orders-1", ORDERS, LeftoverPartitionDirKind::Future);
     let incomplete = LogDirs::new(all.all().to_vec(), Some(0), true);
-    assert_eq!(handle_leftovers(&incomplete, &known(&image, []), vec![leftover.clone()]), (vec![], vec![]));
+    assert_eq!(
+        handle_leftovers(&incomplete, &known(&image, []), &HashSet::new(), vec![leftover.clone()]),
+        (vec![], vec![])
+    );
     assert_eq!(incomplete.all()[1].contents().unwrap().leftovers, [leftover.1]);
 }
 
@@ -126,7 +133,7 @@ fn a_leftover_of_a_partition_on_other_brokers_is_removed_unless_it_is_a_stray() 
     ] {
         let (dirs, image) = (dirs(), image());
         let moved = leftover(&dirs, 1, "orders-2", ORDERS, kind);
-        let (removed, strays) = handle_leftovers(&dirs, &known(&image, []), vec![moved]);
+        let (removed, strays) = handle_leftovers(&dirs, &known(&image, []), &HashSet::new(), vec![moved]);
         assert_eq!((removed.len(), strays.len()), expected, "{kind:?}");
     }
 }

@@ -76,3 +76,15 @@ fn a_roster_is_decoded_as_encoded_and_a_part_of_one_is_refused() {
     let taken: Vec<usize> = (0..bytes.len()).filter(|len| Roster::decode(&bytes[..*len]).is_ok()).collect();
     assert_eq!(taken, [bytes.len() - terms.into_bytes().len()]);
 }
+
+#[test]
+fn a_node_that_joined_after_the_backup_of_the_voters_joins_again() {
+    let (mut own, mut leader) = (roster("4|1 2 3|4|22..30"), roster("1|1 2 3||9..20|leads"));
+    assert!(!own.is_unknown_to_most(&[&leader, &leader, &roster("2|1 2 3|4|9..30|follows")]));
+    assert!(own.is_unknown_to_most(&[&leader, &roster("2|1 2 3||9..20|follows")]));
+    own.standing.terms = TermHistory::of(&[], (3, 30));
+    for (term, verdict) in [(2, RosterComparisonResult::Current), (3, RosterComparisonResult::Forgotten)] {
+        leader.standing.terms = TermHistory::of(&[], (term, 20));
+        assert_eq!(own.judge(&leader), verdict);
+    }
+}

@@ -2,6 +2,7 @@
 //! better one.
 
 use super::*;
+use crate::decide::leadership::quorum_loss_recovery::after_rollback;
 use crate::decide::leadership::replica_log_comparison::tests::log;
 use crate::decide::{
     ElectLeaders, ElectionType, FenceBroker, MetadataOp, RegisterBroker, UnfenceBroker, after_lost_quorum, decide,
@@ -312,4 +313,27 @@ fn a_missed_registration_leaves_no_outdated_replica_in_sync() {
 fn a_missed_registration_marks_the_partitions_that_may_have_moved_to_the_broker() {
     let image = restarted(&with_elr(&cluster("on 2 isr 2 leader 2", &[])), 0, (500, 500), 200);
     assert!(crate::decide::has_outlived_a_quorum(&image.topic("t").unwrap().partitions[0]));
+}
+
+#[test]
+fn a_second_rollback_compares_the_logs_again() {
+    let image = with_elr(&cluster("on 0,1,2 isr 0 leader 0", &[]));
+    let image = after(&image, after_lost_quorum(&image));
+    let rules = PartitionChangeRules::new(&image, &DEFAULTS);
+    let image = after(&image, after_rollback(&rules, BrokerId(1), Some(crate::rollback::mark(1)), std::iter::empty()));
+    assert_eq!(image.topic("t").unwrap().partitions[0].leader_epoch, LeaderEpoch(2_000_004));
+}
+
+#[test]
+fn a_missing_log_holds_the_election_only_during_a_rollback() {
+    let image = with_elr(&cluster("on 0,1,2 isr 0 leader 0", &[]));
+    let accepted = after(&image, after_lost_quorum(&image));
+    let pending = after(&accepted, vec![crate::rollback::mark(1)]);
+    let elects = |image: &Image, texts| {
+        let mut logs = logs(texts);
+        logs.values_mut().flatten().for_each(|log| log.leader_epoch = LeaderEpoch(1_000_004));
+        !super::decide(image, &DEFAULTS, &RecoverPartitions { logs, ..Default::default() }).records.is_empty()
+    };
+    assert!(!elects(&pending, [SHORT, NEW_DISK, LONG]));
+    assert!(elects(&pending, [SHORT, LONG, LONG]) && elects(&accepted, [SHORT, NEW_DISK, LONG]));
 }
