@@ -4,7 +4,6 @@
 mod cold_reads;
 mod instructions;
 mod keeping_up;
-mod postponed_fetches;
 pub mod strace;
 
 use std::time::{Duration, Instant};

@@ -20,6 +20,7 @@ use crate::protocol_client::raw::Connection;
 pub const PATIENCE: Duration = Duration::from_secs(600);
 
 /// The binary to measure, and the directory for its data.
+#[derive(Clone)]
 pub struct Setup {
     /// The path of the `ottla` binary to measure.
     pub ottla: PathBuf,
@@ -27,6 +28,8 @@ pub struct Setup {
     pub dir: PathBuf,
     /// `true` if a broker that is no longer needed gets a clean stop instead of SIGKILL.
     pub stops_cleanly: bool,
+    /// The environment variables that Ottla gets besides those of this program.
+    pub variables: Vec<(&'static str, String)>,
 }
 
 /// The program to start as a broker: Ottla or Apache Kafka.
@@ -49,6 +52,7 @@ pub struct Broker {
     /// The id of the group in which the process runs; `None` for that of the program.
     group: Option<u32>,
     home: TempDir,
+    variables: Vec<(&'static str, String)>,
     stops_cleanly: bool,
 }
 
@@ -119,7 +123,16 @@ impl Broker {
         // Kafka runs in its own directory and needs absolute paths.
         let home = tempfile::Builder::new().prefix("ottla-bench-").tempdir_in(setup.dir.canonicalize()?)?;
         let (bootstrap, stops_cleanly) = (free_address()?, setup.stops_cleanly);
-        Ok(Broker { launch, bootstrap, second: None, process: None, group: None, home, stops_cleanly })
+        Ok(Broker {
+            launch,
+            bootstrap,
+            second: None,
+            process: None,
+            group: None,
+            home,
+            variables: setup.variables.clone(),
+            stops_cleanly,
+        })
     }
 
     /// Returns the broker's name for the tables, `ottla` or `kafka`.
@@ -141,7 +154,7 @@ impl Broker {
         let (mut command, stdout) = match &self.launch {
             BrokerKind::Ottla(binary, options) => {
                 let mut command = Command::new(binary);
-                command.args(["serve", "--data"]).arg(self.data()).args(options);
+                command.args(["serve", "--data"]).arg(self.data()).args(options).envs(self.variables.clone());
                 command.args(["--set", &format!("listeners={}", self.listeners())]);
                 (command, Stdio::piped())
             }

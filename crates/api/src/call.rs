@@ -139,6 +139,8 @@ pub struct Connection {
     pub lane: Lane,
     /// The bytes that the client has produced lately.
     pub produce_rate: ProduceRate,
+    /// `true` if further Produce requests may join those that the latest turn has parked (ADR 32).
+    pub is_joinable: bool,
     /// The counters of the connection's traffic and errors, which operators can ask for.
     pub tracker: ConnectionTracker,
 }

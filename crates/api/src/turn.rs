@@ -1,6 +1,6 @@
 //! Serves one turn of a connection: all complete requests of one read, in order.
 //!
-//! The Produce requests of a turn are gathered and their batches appended together, at the end of the turn or before
+//! The Produce requests of a turn are collected and their batches appended together, at the end of the turn or before
 //! the next request of another API, which must see the records. When their responses have to wait, the turn ends there,
 //! and the next turn takes the rest. So it does before a request that must be served in another lane. Only further
 //! Produce requests of a bulk producer may join those that wait (ADR 32).
@@ -12,10 +12,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use access::Principal;
+use host::Shortcut;
 use metrics::requests;
 use net::{
-    CloseReason, ConnectedClient, ConnectionEnd, ConnectionLimits, DeferredResponse, Frames, JoinedRequests, Lane,
-    Outbox, PendingResponse, RequestHandlingResult, ResponseNotes, Server, Service,
+    CloseReason, ConnectedClient, ConnectionEnd, ConnectionLimits, DeferredResponse, Frames, Lane, Outbox,
+    PendingResponse, RequestHandlingResult, ResponseNotes, Server, Service, Timer,
 };
 use partitions::view::View;
 use queues::ConnectionSessions;
@@ -34,7 +35,7 @@ use crate::clients::connection_limits::within_descriptors;
 use crate::clients::produce_rate::ProduceRate;
 use crate::handlers::clients::api_versions;
 use crate::handlers::records::fetch;
-use crate::handlers::records::produce::{BatchedProduce, ProduceValidationContext};
+use crate::handlers::records::produce::{BatchedProduce, ProduceValidationContext, gathering};
 use crate::node::Node;
 use crate::refused_request::{invalid_body, invalid_header, not_served};
 use crate::{cluster_authorization, lanes, login, table};
@@ -78,11 +79,12 @@ impl RequestService {
             has_early_login,
             next_lane,
             produce_rate,
+            is_joinable: false,
         };
         let result = work(&mut turn);
         let pause = turn.limits.take().map(|limits| limits.was_busy(requests::arrival()));
-        (connection.has_early_login, connection.lane, connection.produce_rate) =
-            (turn.has_early_login, turn.next_lane, turn.produce_rate);
+        (connection.has_early_login, connection.lane, connection.produce_rate, connection.is_joinable) =
+            (turn.has_early_login, turn.next_lane, turn.produce_rate, turn.is_joinable);
         (result, pause)
     }
 }
@@ -126,6 +128,7 @@ impl Service for RequestService {
             share_sessions: ConnectionSessions::default(),
             lane: Lane::COMMON,
             produce_rate: ProduceRate::default(),
+            is_joinable: false,
         };
         self.0.clients.refusals.install();
         login::note_certificate(&self.0, &connection);
@@ -165,7 +168,7 @@ impl Service for RequestService {
             RequestHandlingResult::Close(reason)
         });
         // After a request that waits, the client pauses when it gets the response.
-        if let Some(pause) = pause.filter(|_| !result.is_parked()) {
+        if let Some(pause) = pause.filter(|_| !matches!(result, RequestHandlingResult::Parked(_))) {
             requests::throttled(outbox.pause_client(pause));
         }
         if let Some(user) = connection.next_user.get_mut().take() {
@@ -174,7 +177,11 @@ impl Service for RequestService {
         result
     }
 
-    fn join(&self, connection: &mut Connection, frames: &mut Frames<'_>) -> Option<JoinedRequests> {
+    fn may_join(&self, connection: &Connection) -> bool {
+        connection.is_joinable
+    }
+
+    fn join(&self, connection: &mut Connection, frames: &mut Frames<'_>) -> Option<PendingResponse> {
         self.in_turn(connection, |turn| turn.join(frames)).0
     }
 }
@@ -218,6 +225,8 @@ struct TurnState<'t, 'f> {
     next_lane: Lane,
     /// The value that [`Connection::produce_rate`] gets after the turn.
     produce_rate: ProduceRate,
+    /// The value that [`Connection::is_joinable`] gets after the turn.
+    is_joinable: bool,
 }
 
 /// The length of the size field before each request, in bytes.
@@ -227,7 +236,7 @@ const SIZE_FIELD_LEN: usize = 4;
 /// others, or another one.
 enum DecodedRequest<'f> {
     /// A Produce request. It is in [`TurnState::produce`] now, to be appended together with others.
-    Gathered,
+    Produce,
     /// A request of another API than Produce, with its body not decoded yet.
     Other(RequestHeader<'f>, Reader<'f>),
 }
@@ -269,8 +278,13 @@ impl<'f> TurnState<'_, 'f> {
                     .map_or(RequestHandlingResult::Move, RequestHandlingResult::Parked));
             }
             let request = self.decode(frame);
-            if let Ok(DecodedRequest::Gathered) = request {
-                self.take_gathered(frames, frame);
+            if let Ok(DecodedRequest::Produce) = request {
+                self.take_produce(frames, frame);
+                if !Shortcut::CommonAppends.is_on()
+                    && let Some(wait) = self.produce.flush(self.node, outbox)?
+                {
+                    return Ok(RequestHandlingResult::Parked(wait));
+                }
                 continue;
             }
             // Flushes even if this request is invalid, because those before it were valid. If they have to wait, this
@@ -280,7 +294,7 @@ impl<'f> TurnState<'_, 'f> {
             }
             frames.next();
             let DecodedRequest::Other(header, body) = request? else {
-                unreachable!("gathered requests end the iteration above")
+                unreachable!("Produce requests end the iteration above")
             };
             self.count_request(&header, frame);
             self.connection.tracker.note_group(ApiKey(header.api_key), &body);
@@ -297,37 +311,37 @@ impl<'f> TurnState<'_, 'f> {
     /// Appends the batches of the Produce requests with which the turn ends, if there are any.
     fn flush_last_requests(&mut self, outbox: &mut Outbox) -> Result<RequestHandlingResult, CloseReason> {
         let time = self.node.config.gathering_time;
-        let (may_gather, may_be_joined) = (self.produce.may_gather(time, self.now), self.may_be_joined());
+        let may_gather = self.produce.may_gather(time, self.now);
+        self.is_joinable = self.may_be_joined();
         Ok(match self.produce.flush(self.node, outbox)? {
             None => RequestHandlingResult::Done,
-            Some(wait) if may_gather => RequestHandlingResult::Gathering(wait, time),
-            Some(wait) if may_be_joined => RequestHandlingResult::Joinable(wait),
+            Some(wait) if may_gather => RequestHandlingResult::Parked(gathering::then_wait(wait, Timer::after(time))),
             Some(wait) => RequestHandlingResult::Parked(wait),
         })
     }
 
     /// Appends the batches of the Produce requests with which `frames` begin, while earlier responses still wait.
     /// Leaves each request that needs more than that, or that closes the connection, to the next turn.
-    fn join(&mut self, frames: &mut Frames<'f>) -> Option<JoinedRequests> {
+    fn join(&mut self, frames: &mut Frames<'f>) -> Option<PendingResponse> {
         while let Some(frame) = frames.peek()
             && matches!(login::admit(self.connection, frame), Ok(RequestAuthenticationCheck::Serve))
             && self.other_lane(frame).is_none()
-            && let Ok(DecodedRequest::Gathered) = self.decode(frame)
+            && let Ok(DecodedRequest::Produce) = self.decode(frame)
         {
-            self.take_gathered(frames, frame);
+            self.take_produce(frames, frame);
         }
-        let is_joinable = self.may_be_joined();
-        self.produce.flush_behind_others(self.node).map(|response| JoinedRequests { response, is_joinable })
+        self.is_joinable = self.may_be_joined();
+        self.produce.flush_behind_others(self.node)
     }
 
     /// Returns whether further requests may [join](TurnState::join) the Produce requests of this turn. A client with
     /// limits may have to pause first.
     fn may_be_joined(&self) -> bool {
-        self.produce.may_be_joined() && self.limits.borrow().is_none()
+        self.produce.may_be_joined() && self.limits.borrow().is_none() && Shortcut::Joining.is_on()
     }
 
     /// Takes `frame`, a Produce request that [`TurnState::decode`] has put aside, out of `frames`.
-    fn take_gathered(&mut self, frames: &mut Frames<'f>, frame: &[u8]) {
+    fn take_produce(&mut self, frames: &mut Frames<'f>, frame: &[u8]) {
         frames.next();
         self.produce_rate.add(frame.len(), host::coarse_monotonic_ms(), &self.node.clients.small_producers);
     }
@@ -368,7 +382,7 @@ impl<'f> TurnState<'_, 'f> {
                 tracker,
             };
             let added = self.produce.add(&context, &header, body);
-            return added.map(|()| DecodedRequest::Gathered).map_err(|error| invalid_body(&header, &error));
+            return added.map(|()| DecodedRequest::Produce).map_err(|error| invalid_body(&header, &error));
         }
         Ok(DecodedRequest::Other(header, body))
     }

@@ -623,7 +623,6 @@ fn net_config(config: &Config) -> net::Config {
         login_frame_bytes: config.login_bytes_max,
         budget_bytes: config.request_budget_bytes,
         idle: config.connections_max_idle,
-        postponement: config.fetch_postponement,
         // As in Kafka, the key also limits the time of the handshake.
         handshake: config.connections_max_idle.min(net::Config::default().handshake),
         ..net::Config::default()

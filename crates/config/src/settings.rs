@@ -103,9 +103,6 @@ pub struct Config {
     pub slow_disk: Duration,
     /// The time for which the requests of a producer that lingers may gather (`ottla.produce.gather.ms`).
     pub gathering_time: Duration,
-    /// The longest time for which the next fetch of a consumer that has all records stays unread
-    /// (`ottla.fetch.postpone.ms`).
-    pub fetch_postponement: Duration,
     /// The largest number of pairs of a group and a topic with metrics of lag (`ottla.metrics.lag.max.series`).
     pub lag_series_max: usize,
     /// The settings of replication between brokers.
@@ -182,8 +179,7 @@ impl Default for Config {
             cleaner: CleanerConfig::default(),
             scrub_interval: Duration::from_secs(14 * 24 * 60 * 60),
             slow_disk: Duration::from_millis(20),
-            gathering_time: Duration::from_millis(2),
-            fetch_postponement: Duration::from_millis(20),
+            gathering_time: Duration::ZERO,
             lag_series_max: 2000,
             replication: ReplicationConfig::default(),
             groups: GroupCoordinatorConfig::default(),

@@ -10,11 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use crate::clock::coarse_monotonic_ms;
 use crate::descriptor_wait;
 use crate::filesystem_types::{DirEntry, FileTimes, OpenMode};
-use crate::fresh_write::FreshWrite;
-use crate::last_writes::{self, LastCachedWrite};
 use crate::os_filesystem::FilePermissions;
 use crate::sim::{SimDisk, SimFile, SimLock};
 use crate::{os_filesystem, page_cache};
@@ -357,8 +354,6 @@ impl Filesystem {
 pub struct File {
     kind: FileBackend,
     misses: Option<PageCacheMissCounter>,
-    last_write: LastCachedWrite,
-    fresh_write: FreshWrite,
 }
 
 /// A counter of the bytes that were not in the page cache when they were to be sent. Several files may add to it.
@@ -381,7 +376,7 @@ enum FileBackend {
 
 impl File {
     fn new(kind: FileBackend) -> File {
-        File { kind, misses: None, last_write: LastCachedWrite::default(), fresh_write: FreshWrite::default() }
+        File { kind, misses: None }
     }
 
     /// Returns the file with `misses` as the counter to which [`File::count_cache_miss`] adds.
@@ -421,27 +416,6 @@ impl File {
             position += written as u64;
         }
         Ok(())
-    }
-
-    /// Appends like [`File::write_all_vectored_at`] bytes that nobody changes as long as this value is used to read
-    /// them. [`File::read_cached_at`] may then take them from a copy: see [`crate::keep_last_writes`].
-    pub fn write_final_at(&self, slices: &mut [IoSlice<'_>], position: u64) -> io::Result<()> {
-        // A simulation must not depend on the real clock.
-        if !last_writes::is_small(slices) && matches!(self.kind, FileBackend::Real(_)) {
-            self.fresh_write.note(position, coarse_monotonic_ms());
-        }
-        self.last_write.keep(slices, position, |slices| self.write_all_vectored_at(slices, position))
-    }
-
-    /// Returns whether this thread has a copy of `len` bytes from `position` on, as [`File::write_final_at`] got them.
-    pub fn has_copy_of(&self, position: u64, len: usize) -> bool {
-        self.last_write.with_copy(position, len, |_| ()).is_some()
-    }
-
-    /// Returns whether [`File::write_final_at`] wrote all bytes from `position` on a moment ago, so that they are in
-    /// the page cache and have not come from the disk. Only large writes count.
-    pub fn is_fresh(&self, position: u64) -> bool {
-        self.fresh_write.covers(position, coarse_monotonic_ms())
     }
 
     fn write_vectored_at(&self, slices: &[IoSlice<'_>], position: u64) -> io::Result<usize> {
@@ -513,9 +487,6 @@ impl File {
     /// # Errors
     /// Those of [`File::read_exact_at`].
     pub fn read_cached_at(&self, buffer: &mut [u8], position: u64) -> io::Result<bool> {
-        if self.last_write.read(buffer, position) {
-            return Ok(true);
-        }
         if let FileBackend::Real(file) = &self.kind
             && let Some(is_whole) = page_cache::read_cached(file.as_fd(), buffer, position)
         {

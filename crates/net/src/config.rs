@@ -29,9 +29,6 @@ pub struct Config {
     pub sweep: Duration,
     /// The longest time that [`Server::shutdown`](crate::Server::shutdown) waits for responses that are not sent yet.
     pub drain: Duration,
-    /// The longest time for which a connection postpones reading an [`ExpectedRequest`](crate::ExpectedRequest)
-    /// (`ottla.fetch.postpone.ms`). With zero, no read is postponed.
-    pub postponement: Duration,
 }
 
 impl Default for Config {
@@ -46,7 +43,6 @@ impl Default for Config {
             write_deadline: Duration::from_secs(60),
             sweep: Duration::from_secs(1),
             drain: Duration::from_secs(5),
-            postponement: Duration::ZERO,
         }
     }
 }

@@ -12,7 +12,6 @@ pub(crate) mod cold_reads;
 pub(crate) mod deadlines;
 mod joining;
 pub(crate) mod loop_context;
-mod postponed_reads;
 mod send_responses;
 mod transfer;
 
@@ -34,7 +33,6 @@ use crate::admission::connection_counts::{AcceptedConnection, ConnectionPermit};
 use crate::connection::cold_reads::ColdRead;
 use crate::connection::deadlines::{ConnectionMonitor, ConnectionPhase, EventLoopCloseCause};
 use crate::connection::loop_context::EventLoopContext;
-use crate::connection::postponed_reads::predictor::{PostponementEnd, PostponementPredictor};
 use crate::connection::send_responses::poll_send_outbox;
 use crate::connection::transfer::{MovingConnection, Placement};
 use crate::frames::{BadFrameSize, Frames, UnhandledRequestBytes, split};
@@ -48,8 +46,8 @@ use crate::socket::task_yield::yield_to_others;
 use crate::socket::tls_error::{HandshakeFailure, TlsError};
 use crate::socket::tls_stream::TlsStream;
 use crate::{
-    CloseReason, Config, ConnectedClient, ConnectionEnd, DeferredResponse, ExpectedRequest, NewClient, Outbox,
-    PendingResponse, RequestHandlingResult, Service, Timer,
+    CloseReason, Config, ConnectedClient, ConnectionEnd, DeferredResponse, NewClient, Outbox, PendingResponse,
+    RequestHandlingResult, Service,
 };
 
 /// The number of turns that a connection takes before the other tasks of its event loop run.
@@ -328,11 +326,6 @@ struct Connection<'r, S: Service> {
     cold_read: Option<ColdRead>,
     /// The time for which the client must pause now, because it has used up a quota; zero without a pause.
     pause: Duration,
-    /// The request that will probably follow the responses of this turn; `None` unless it would wait for an event.
-    expected: Option<ExpectedRequest>,
-    /// The end of the postponement before this turn; `None` without one.
-    postponement: Option<PostponementEnd>,
-    predictor: PostponementPredictor,
     turns_in_a_row: u32,
     placement: Placement,
 }
@@ -370,9 +363,6 @@ impl<'r, S: Service> Connection<'r, S> {
             unsent: None,
             cold_read: None,
             pause: Duration::ZERO,
-            expected: None,
-            postponement: None,
-            predictor: PostponementPredictor::default(),
             turns_in_a_row: 0,
             placement: Placement::default(),
         }
@@ -380,12 +370,11 @@ impl<'r, S: Service> Connection<'r, S> {
 
     async fn run(&mut self) -> Result<Infallible, ConnectionEndReason> {
         loop {
-            let was_parked = self.take_turn().await?;
+            self.take_turn().await?;
             // Here no response is pending, so the next event loop can't send one out of order.
             if self.service.lane(&self.session) != self.placement.lane() {
                 return Err(ConnectionEndReason::Moved);
             }
-            self.postpone_read(was_parked).await?;
         }
     }
 
@@ -408,8 +397,8 @@ impl<'r, S: Service> Connection<'r, S> {
         ConnectionEndReason::Moved
     }
 
-    /// Takes one turn, and waits for the response to a parked request if there is one. Returns whether there was one.
-    async fn take_turn(&mut self) -> Result<bool, ConnectionEndReason> {
+    /// Takes one turn, and waits for the response to a parked request if there is one.
+    async fn take_turn(&mut self) -> Result<(), ConnectionEndReason> {
         // The service does not report the end of a login, so each turn asks until the client is trusted.
         if !self.is_trusted {
             self.check_trust();
@@ -419,19 +408,19 @@ impl<'r, S: Service> Connection<'r, S> {
         let result = if is_ready { self.handle_frames(&[]) } else { poll_fn(|cx| self.poll_turn(cx)).await };
         // The responses to the valid frames before an invalid one leave before the connection ends.
         self.flush().await?;
-        let was_parked = result.as_ref().is_ok_and(RequestHandlingResult::is_parked);
         match result? {
             RequestHandlingResult::Done => self.yield_sometimes().await,
             RequestHandlingResult::Move => {}
             RequestHandlingResult::Close(reason) => return Err(ConnectionEndReason::Refused(reason)),
+            RequestHandlingResult::Parked(response) if self.service.may_join(&self.session) => {
+                // Boxed, because the future would take memory in each idle connection.
+                Box::pin(self.join_and_respond(response)).await?;
+            }
             RequestHandlingResult::Parked(response) => {
                 // No frame is handled meanwhile, which keeps the responses in the order of their requests.
-                self.wait_for_response(response).await?;
+                self.respond_later(response).await?;
                 self.flush().await?;
             }
-            // Both are boxed, because their futures would take memory in each idle connection.
-            RequestHandlingResult::Joinable(response) => Box::pin(self.join_and_respond(response)).await?,
-            RequestHandlingResult::Gathering(response, time) => Box::pin(self.gather_requests(response, time)).await?,
         }
         // After the flush: the response tells the client how long it is throttled, and the pause follows (KIP-219).
         let pause = std::mem::take(&mut self.pause);
@@ -439,18 +428,6 @@ impl<'r, S: Service> Connection<'r, S> {
             // Boxed, because the timer would take memory in each idle connection.
             Box::pin(self.let_client_pause(pause)).await?;
         }
-        Ok(was_parked)
-    }
-
-    /// Sends the response to a parked request when it comes, and reads nothing until `time` is over. Small requests
-    /// that arrive meanwhile don't wake the event loop.
-    async fn gather_requests(&mut self, response: PendingResponse, time: Duration) -> Result<(), ConnectionEndReason> {
-        let timer = Timer::after(time);
-        self.socket.ignore_small_arrivals()?;
-        self.wait_for_response(response).await?;
-        self.flush().await?;
-        timer.await;
-        self.socket.read_without_event();
         Ok(())
     }
 
@@ -594,9 +571,30 @@ impl<'r, S: Service> Connection<'r, S> {
         self.received.append(&fresh[fresh.len() - left.second..]);
     }
 
-    /// Waits for the response to a parked request and writes it to the outbox. Fails if the connection ends before the
-    /// response comes.
-    async fn wait_for_response(&mut self, mut response: PendingResponse) -> Result<(), ConnectionEndReason> {
+    /// Writes the responses to parked requests to the outbox as they come. Sends the outbox before each wait, so that
+    /// no response waits for a later one, and those that are ready together leave together.
+    async fn respond_later(&mut self, first: PendingResponse) -> Result<(), ConnectionEndReason> {
+        let mut next = Some(first);
+        while let Some(mut pending) = next {
+            let has_unsent = self.outbox.is_some();
+            let at_once = poll_fn(|cx| Poll::Ready(if has_unsent { pending.as_mut().poll(cx) } else { Poll::Pending }));
+            let response = match at_once.await {
+                Poll::Ready(response) => response,
+                Poll::Pending => {
+                    self.flush().await?;
+                    self.wait_for_response(pending).await?
+                }
+            };
+            next = self.take_response(response).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits for the response to a parked request. Fails if the connection ends before the response comes.
+    async fn wait_for_response(
+        &mut self,
+        mut response: PendingResponse,
+    ) -> Result<DeferredResponse, ConnectionEndReason> {
         self.registration.start_phase(ConnectionPhase::Waiting);
         let response = poll_fn(|cx| match response.as_mut().poll(cx) {
             Poll::Ready(response) => Poll::Ready(Some(response)),
@@ -610,16 +608,23 @@ impl<'r, S: Service> Connection<'r, S> {
                 gone
             }
         });
-        let response = response.await.ok_or_else(closed_by_peer)?;
-        self.take_response(response).await
+        response.await.ok_or_else(closed_by_peer)
     }
 
-    /// Writes the response to a parked request to the outbox. Fails if the connection ends with that response.
-    async fn take_response(&mut self, response: DeferredResponse) -> Result<(), ConnectionEndReason> {
+    /// Writes the response to a parked request to the outbox, and returns the responses that follow it. Fails if the
+    /// connection ends with that response.
+    async fn take_response(
+        &mut self,
+        response: DeferredResponse,
+    ) -> Result<Option<PendingResponse>, ConnectionEndReason> {
         match response {
             DeferredResponse::Write(write) => {
                 self.write_deferred(write);
-                Ok(())
+                Ok(None)
+            }
+            DeferredResponse::WriteAndWait(write, rest) => {
+                self.write_deferred(write);
+                Ok(Some(rest))
             }
             DeferredResponse::WriteAndClose(write, reason) => {
                 self.write_deferred(write);
@@ -628,11 +633,11 @@ impl<'r, S: Service> Connection<'r, S> {
                 Err(ConnectionEndReason::Refused(reason))
             }
             DeferredResponse::ChangeClient(client) => {
-                let Err(reason) = self.change_client(*client) else { return Ok(()) };
+                let Err(reason) = self.change_client(*client) else { return Ok(None) };
                 self.flush().await?;
                 Err(ConnectionEndReason::Refused(reason))
             }
-            DeferredResponse::None => Ok(()),
+            DeferredResponse::None => Ok(None),
             DeferredResponse::Close(reason) => {
                 // The responses to the requests that this one has joined.
                 self.flush().await?;
@@ -712,7 +717,6 @@ impl<'r, S: Service> Connection<'r, S> {
         // An idle connection owns no outbox. The pause is taken first, because giving the outbox back clears it.
         if let Some(mut outbox) = self.outbox.take() {
             self.pause = self.pause.max(outbox.take_pause());
-            self.expected = outbox.take_expected();
             self.registration.context.buffers.give_outbox(outbox);
         }
         Poll::Ready(Ok(()))

@@ -30,9 +30,7 @@
 //! # Invariants
 //!
 //! * In steady state a request costs `epoll_wait`, `recv` and `send` (with `sendfile` for large bodies), and neither a
-//!   futex nor an eventfd nor a timer. A peer that sends ahead is read without `epoll_wait` (`read_predictor`), and so
-//!   is a request that would only wait (`postponed_reads`). One periodic sweep per event loop checks all deadlines
-//!   (`deadlines`).
+//!   futex nor an eventfd nor a timer. One periodic sweep per event loop checks all deadlines (`deadlines`).
 //! * Responses leave in the order of their requests. The service gets a frame only after the responses to earlier
 //!   frames are in the outbox.
 //! * Another thread wakes a task through the inbox of the task's event loop (`wake`), with at most one eventfd write
@@ -69,7 +67,6 @@ pub use lanes::Lane;
 pub use listener::{Listener, bind, is_listening};
 pub use loop_stats::{Counter, EventLoopStats, HandshakeFailures};
 pub use outbox::Outbox;
-pub use outbox::expected_request::{AwaitedEvent, ExpectedRequest};
 pub use outbox::response_notes::{NotedError, ResponseNotes};
 pub use sd_notify::notify;
 pub use server::Server;
@@ -77,8 +74,7 @@ pub use server::disconnector::Disconnector;
 pub use server::local_connections::LocalConnections;
 pub use server::loop_observer::{EventLoopObserver, LoopObservers};
 pub use service::{
-    ConnectedClient, ConnectionEnd, DeferredResponse, JoinedRequests, NewClient, PendingResponse,
-    RequestHandlingResult, Service,
+    ConnectedClient, ConnectionEnd, DeferredResponse, NewClient, PendingResponse, RequestHandlingResult, Service,
 };
 pub use socket::tls_error::HandshakeFailure;
 pub use timer::Timer;

@@ -1,6 +1,5 @@
 //! The responses of one connection, in order: encoded bytes, and the file ranges that belong between them.
 
-pub(crate) mod expected_request;
 pub(crate) mod page_cache_probe;
 pub(crate) mod response_notes;
 
@@ -13,7 +12,6 @@ use host::FileSlice;
 use wire::RecordsHole;
 
 use crate::CloseReason;
-use crate::outbox::expected_request::ExpectedRequest;
 use crate::outbox::page_cache_probe::PageCacheProbe;
 use crate::outbox::response_notes::ResponseNotes;
 
@@ -56,8 +54,6 @@ pub struct Outbox {
     pause: Duration,
     /// The index in `encoded` of the field `throttle_time_ms` of the latest response; `None` if the response has none.
     throttle_time_at: Option<usize>,
-    /// The request that will probably follow the latest response; `None` unless it would wait for an event.
-    expected: Option<ExpectedRequest>,
     notes: ResponseNotes,
 }
 
@@ -93,7 +89,6 @@ impl Outbox {
     ) {
         // The index belongs to the previous response, which a later pause must not change.
         self.throttle_time_at = None;
-        self.expected = None;
         encode(&mut self.encoded, &mut self.new_cuts);
         self.pair(files);
         if !self.new_bodies.is_empty() {
@@ -141,19 +136,6 @@ impl Outbox {
         // The requests that have arrived already must wait, too.
         self.is_full.set(true);
         added
-    }
-
-    /// Announces the request that will probably follow the latest response. The connection may then postpone reading
-    /// it until its event has happened (ADR 33).
-    #[inline]
-    pub fn expect_request(&mut self, request: ExpectedRequest) {
-        self.expected = Some(request);
-    }
-
-    /// Takes the request that was announced after the latest response, if any.
-    #[inline]
-    pub(crate) fn take_expected(&mut self) -> Option<ExpectedRequest> {
-        self.expected.take()
     }
 
     /// Returns the facts about the latest responses, to which the writer of a response adds.
@@ -293,7 +275,6 @@ impl Outbox {
         self.failure = None;
         self.pause = Duration::ZERO;
         self.throttle_time_at = None;
-        self.expected = None;
     }
 
     /// Pairs the gaps of the response that is being added with their `files`, and moves them to `new_bodies`.
@@ -362,7 +343,8 @@ impl ResponseFileRange {
     /// Returns whether the file range is copied between the encoded bytes instead of sent by `sendfile`: a small one in
     /// the page cache, or one of a file without a descriptor, as on the simulated disk.
     fn is_copied(&self) -> bool {
-        (self.len() <= COPY_MAX && !self.is_cold) || self.slice.file.fd().is_none()
+        (self.len() <= COPY_MAX && host::Shortcut::SmallBodies.is_on() && !self.is_cold)
+            || self.slice.file.fd().is_none()
     }
 }
 

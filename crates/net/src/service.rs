@@ -57,9 +57,15 @@ pub trait Service: Send + Sync + 'static {
     /// is left, when a response has to be waited for, or when the connection must move or close.
     fn turn(&self, session: &mut Self::Session, frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult;
 
-    /// Handles request frames that have arrived behind a [`RequestHandlingResult::Joinable`], up to the first one that
-    /// must wait for the earlier responses. Returns `None` if it has taken no frame.
-    fn join(&self, _session: &mut Self::Session, _frames: &mut Frames<'_>) -> Option<JoinedRequests> {
+    /// Returns whether frames that have arrived behind the parked requests are offered to [`Service::join`] at once,
+    /// before any other task of the event loop runs.
+    fn may_join(&self, _session: &Self::Session) -> bool {
+        false
+    }
+
+    /// Handles request frames that have arrived behind parked requests, up to the first one that must wait for the
+    /// earlier responses. Returns their responses; `None` if it has taken no frame.
+    fn join(&self, _session: &mut Self::Session, _frames: &mut Frames<'_>) -> Option<PendingResponse> {
         None
     }
 
@@ -103,31 +109,10 @@ pub enum RequestHandlingResult {
     /// The last frame that was taken gets its response later. The connection handles no further frames until then, as
     /// Kafka mutes the channel.
     Parked(PendingResponse),
-    /// The last frame that was taken gets its response later. Further requests gather in the socket until then, and for
-    /// at least this time, so that one turn takes them all.
-    Gathering(PendingResponse, Duration),
-    /// The last frame that was taken gets its response later. Frames that have arrived by now are first offered to
-    /// [`Service::join`], before any other task of the event loop runs.
-    Joinable(PendingResponse),
     /// The frames that are left must be handled in another lane, which [`Service::lane`] returns from now on.
     Move,
     /// The connection closes after the responses in the outbox have left.
     Close(CloseReason),
-}
-
-impl RequestHandlingResult {
-    /// Returns whether the last frame that was taken gets its response later.
-    pub fn is_parked(&self) -> bool {
-        matches!(self, Self::Parked(_) | Self::Gathering(..) | Self::Joinable(_))
-    }
-}
-
-/// The requests that [`Service::join`] has taken.
-pub struct JoinedRequests {
-    /// The responses, which leave after those of the earlier requests.
-    pub response: PendingResponse,
-    /// `true` if further requests may join these.
-    pub is_joinable: bool,
 }
 
 /// The future response to a parked request, such as a fetch that waits for records or the creation of a topic. The
@@ -139,6 +124,9 @@ pub type PendingResponse = Pin<Box<dyn Future<Output = DeferredResponse>>>;
 pub enum DeferredResponse {
     /// The function writes the response to the outbox. It is called at once.
     Write(Box<dyn FnOnce(&mut Outbox)>),
+    /// The function writes the first responses of several parked requests. They leave while the future waits for the
+    /// rest.
+    WriteAndWait(Box<dyn FnOnce(&mut Outbox)>, PendingResponse),
     /// The function writes the response to the outbox, and the connection closes after the response has left.
     WriteAndClose(Box<dyn FnOnce(&mut Outbox)>, CloseReason),
     /// The connection continues for another client, if the limits on open connections have room for that client.

@@ -1,13 +1,11 @@
 //! One client's socket on its event loop: decides when to call the stream, so that few system calls are in vain.
 //!
 //! The runtime reports readiness edge-triggered. A short read or write shows that the socket is drained or full;
-//! clearing the readiness then saves the call that would only return `EAGAIN`. A peer that has probably sent its next
-//! request already is read again without waiting for an event ([`SpeculativeReadPredictor`]).
+//! clearing the readiness then saves the call that would only return `EAGAIN`.
 
 pub(crate) mod accepted;
 mod byte_queue;
 pub(crate) mod plain_stream;
-mod read_predictor;
 pub(crate) mod stream;
 pub(crate) mod task_yield;
 pub(crate) mod tls_buffers;
@@ -21,24 +19,15 @@ use std::task::{Context, Poll, ready};
 
 use rustls::pki_types::CertificateDer;
 
-use crate::socket::read_predictor::SpeculativeReadPredictor;
 use crate::socket::stream::Stream;
 use crate::socket::task_yield::yield_to_others;
 use crate::socket::tls_error::TlsError;
-
-/// The number of unread bytes that wake the event loop even while it ignores small arrivals.
-const SMALL_ARRIVALS_BYTES: u16 = 16 << 10;
 
 /// The socket of one client, which calls the stream only when it is likely to have or take bytes.
 pub(crate) struct Socket {
     stream: Stream,
     /// `true` while the stream may have unread bytes although its readiness was cleared.
     may_have_unread: bool,
-    /// `true` if the last read took all bytes from the socket and no read was attempted since.
-    is_drained: bool,
-    predictor: SpeculativeReadPredictor,
-    /// `true` while the kernel reports no event for fewer than [`SMALL_ARRIVALS_BYTES`].
-    ignores_small_arrivals: bool,
     has_peer_finished_sending: bool,
 }
 
@@ -56,14 +45,7 @@ pub(crate) enum NextSendAction {
 
 impl Socket {
     pub fn new(stream: Stream) -> Socket {
-        Socket {
-            stream,
-            may_have_unread: false,
-            is_drained: false,
-            predictor: SpeculativeReadPredictor::default(),
-            ignores_small_arrivals: false,
-            has_peer_finished_sending: false,
-        }
+        Socket { stream, may_have_unread: false, has_peer_finished_sending: false }
     }
 
     /// Completes the TLS handshake of an encrypted stream. An unencrypted one has none.
@@ -97,24 +79,14 @@ impl Socket {
     /// closed.
     pub fn poll_recv(&mut self, cx: &mut Context<'_>, first: &mut [u8], second: &mut [u8]) -> Poll<io::Result<usize>> {
         loop {
-            if self.ignores_small_arrivals && !self.may_have_unread {
-                self.notice_all_arrivals()?;
-            }
-            let is_early =
-                std::mem::take(&mut self.is_drained) && !self.may_have_unread && self.predictor.should_read_early();
-            if !self.may_have_unread && !is_early {
+            if !self.may_have_unread {
                 ready!(self.stream.poll_readable(cx))?;
             }
-            let received = self.stream.receive(first, second);
-            if is_early {
-                self.predictor.record(received.is_ok());
-            }
-            match received {
+            match self.stream.receive(first, second) {
                 Ok(received) => {
-                    self.is_drained = received.is_drained;
-                    self.may_have_unread &= !self.is_drained;
+                    self.may_have_unread &= !received.is_drained;
                     // Not at the end of the stream: no further event would come.
-                    if self.is_drained && received.len > 0 {
+                    if received.is_drained && received.len > 0 {
                         self.stream.clear_readable();
                     }
                     return Poll::Ready(Ok(received.len));
@@ -132,38 +104,6 @@ impl Socket {
     /// Has the next read ask the kernel, even if no event has announced bytes.
     pub fn read_without_event(&mut self) {
         self.may_have_unread = true;
-    }
-
-    /// Returns whether the next read asks the kernel without waiting for an event.
-    pub fn may_have_unread(&self) -> bool {
-        self.may_have_unread
-    }
-
-    /// Waits until the kernel reports bytes, or the end of the connection.
-    pub fn poll_readable(&self, cx: &mut Context<'_>) -> Poll<()> {
-        // The next read reports an error.
-        self.stream.poll_readable(cx).map(drop)
-    }
-
-    /// Has the kernel report no event while only a few bytes have arrived. It still reports the connection's end. That
-    /// lasts until a read would have to wait for an event, so a call for each request costs no system call.
-    pub fn ignore_small_arrivals(&mut self) -> io::Result<()> {
-        match std::mem::replace(&mut self.ignores_small_arrivals, true) {
-            true => Ok(()),
-            false => self.stream.tcp().set_receive_low_water_mark(SMALL_ARRIVALS_BYTES),
-        }
-    }
-
-    /// Returns whether no read has had to wait since [`Socket::ignore_small_arrivals`].
-    pub fn ignores_small_arrivals(&self) -> bool {
-        self.ignores_small_arrivals
-    }
-
-    /// Undoes [`Socket::ignore_small_arrivals`]. The next read doesn't wait for an event.
-    fn notice_all_arrivals(&mut self) -> io::Result<()> {
-        self.ignores_small_arrivals = false;
-        self.read_without_event();
-        self.stream.tcp().set_receive_low_water_mark(1)
     }
 
     /// Waits until the connection is reset or closed, while no request is read. Further requests that arrive cost

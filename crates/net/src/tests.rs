@@ -26,8 +26,8 @@ use tokio::time::Instant;
 
 use crate::wake::Wake;
 use crate::{
-    Config, ConnectedClient, ConnectionLimits, DeferredResponse, EventLoopStats, Frames, JoinedRequests, Lane, Outbox,
-    PendingResponse, RequestHandlingResult, Server, Service, bind,
+    Config, ConnectedClient, ConnectionLimits, DeferredResponse, EventLoopStats, Frames, Lane, Outbox, PendingResponse,
+    RequestHandlingResult, Server, Service, bind,
 };
 
 /// The time after which a test fails that waits for an event.
@@ -47,27 +47,34 @@ struct TestService {
 }
 
 impl Service for TestService {
-    type Session = Lane;
+    /// The lane of the connection, and whether requests may join its parked one.
+    type Session = (Lane, bool);
 
     fn connection_limits(&self) -> Arc<ConnectionLimits> {
         Arc::clone(&self.limits)
     }
 
-    fn connect(&self, _: ConnectedClient) -> Lane {
-        Lane::COMMON
+    fn connect(&self, _: ConnectedClient) -> Self::Session {
+        (Lane::COMMON, false)
     }
 
-    fn lane(&self, lane: &Lane) -> Lane {
+    fn lane(&self, (lane, _): &Self::Session) -> Lane {
         *lane
     }
 
-    fn turn(&self, lane: &mut Lane, frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult {
+    fn turn(
+        &self,
+        (lane, may_join): &mut Self::Session,
+        frames: &mut Frames<'_>,
+        outbox: &mut Outbox,
+    ) -> RequestHandlingResult {
         while let Some(frame) = frames.peek() {
             if let Some(wanted) = char::from(frame[0]).to_digit(10).map(Lane).filter(|wanted| wanted != lane) {
                 *lane = wanted;
                 return RequestHandlingResult::Move;
             }
             frames.next();
+            *may_join = frame[0] == b'j';
             match frame[0] {
                 b'e' | b'0'..=b'9' => echo(outbox, frame),
                 b'b' => {
@@ -82,7 +89,7 @@ impl Service for TestService {
                 b'j' => {
                     self.gate.held.store(true, Ordering::SeqCst);
                     until(|| !self.gate.held.load(Ordering::SeqCst));
-                    return RequestHandlingResult::Joinable(Box::pin(self.gate.wait(frame.to_vec())));
+                    return RequestHandlingResult::Parked(Box::pin(self.gate.wait(frame.to_vec())));
                 }
                 b'o' => {
                     self.gate.open();
@@ -94,14 +101,18 @@ impl Service for TestService {
         RequestHandlingResult::Done
     }
 
-    fn join(&self, _: &mut Lane, frames: &mut Frames<'_>) -> Option<JoinedRequests> {
+    fn may_join(&self, (_, may_join): &Self::Session) -> bool {
+        *may_join
+    }
+
+    fn join(&self, _: &mut Self::Session, frames: &mut Frames<'_>) -> Option<PendingResponse> {
         let frame = frames.peek().filter(|frame| matches!(frame[0], b'w' | b'c'))?;
         frames.next();
         let response: PendingResponse = match frame[0] {
             b'c' => Box::pin(async { DeferredResponse::Close("the client wants it".into()) }),
             _ => Box::pin(self.gate.wait(frame.to_vec())),
         };
-        Some(JoinedRequests { response, is_joinable: true })
+        Some(response)
     }
 }
 

@@ -36,6 +36,7 @@ mod batch;
 mod codec;
 mod crc;
 mod ids;
+pub mod invariants;
 pub mod planted;
 mod replicated_batches;
 #[cfg(test)]

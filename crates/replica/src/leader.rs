@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use record::planted::{self, Bug};
-use record::{BrokerId, LeaderEpoch, Offset};
+use record::{BrokerId, LeaderEpoch, Offset, invariant};
 use storage::LogPosition;
 
 use crate::follower_progress::{FetchError, Follower, FollowerFetch, FollowerProgress};
@@ -234,6 +234,11 @@ impl Leader {
             partition_epoch: self.term.partition_epoch,
             isr: isr.into_iter().map(|id| (id, epoch_of(id))).collect(),
         };
+        invariant!(
+            !alteration.isr.is_empty()
+                && alteration.isr.iter().all(|(id, _)| self.term.replicas.contains(id) || self.term.isr.contains(id)),
+            "an in-sync set consists of replicas: {alteration:?}"
+        );
         self.request = Some(PendingIsrAlteration { alteration: alteration.clone(), is_sent: true });
         Some(alteration)
     }

@@ -288,9 +288,6 @@ fn read_in(
 ) -> Result<Option<(LogPosition, FileSlice)>, ReadError> {
     for segment in segments {
         let end = segment.bytes_before(options.upper);
-        if let Some(just_written) = read_just_written(segment, from, end, options.max_bytes) {
-            return Ok(Some(just_written));
-        }
         let found = match find(segment, from, end, options) {
             Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => continue,
             found => found?,
@@ -301,18 +298,6 @@ fn read_in(
         }
     }
     Ok(None)
-}
-
-/// Returns the batches from the offset `from` to the position `end` without a look at any file, if they were just
-/// written and fit into `max_bytes`. That holds for a reader that an append has woken.
-fn read_just_written(segment: &Segment, from: Offset, end: u32, max_bytes: u32) -> Option<(LogPosition, FileSlice)> {
-    let position = segment.recent_position(from)?;
-    let len = end.checked_sub(position).filter(|len| (1..=max_bytes).contains(len))?;
-    // Bytes that may come from the disk need a check of their header: no checksum covers its offset and length.
-    let at = u64::from(position);
-    let file = segment.log_if_open().filter(|file| file.has_copy_of(at, len as usize) || file.is_fresh(at))?;
-    let start = LogPosition { offset: from, segment: segment.base_offset, position };
-    Some((start, FileSlice { file, position: at, len }))
 }
 
 /// Returns the position of `batch`, which was found by a search for `offset`. If there are no records between the two,

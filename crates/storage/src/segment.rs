@@ -218,14 +218,12 @@ impl Segment {
         self.log.file()
     }
 
-    /// Returns the segment's file of batches if it is open.
-    pub(crate) fn log_if_open(&self) -> Option<Arc<File>> {
-        self.log.if_open()
-    }
-
     /// Returns the position of the batch that begins at `offset`, if one of the latest writes began with it. Reads
     /// nothing.
     pub(crate) fn recent_position(&self, offset: Offset) -> Option<u32> {
+        if !host::Shortcut::RecentPositions.is_on() {
+            return None;
+        }
         self.recent.find(offset.0.checked_sub(self.base_offset.0)?)
     }
 

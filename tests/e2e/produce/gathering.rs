@@ -9,7 +9,7 @@ use crate::calls::{PRODUCE, base_offset, produce_request};
 use crate::harness::{Broker, unique};
 use crate::raw::{Connection, framed};
 
-/// Much longer than the default, so that a busy machine changes neither the linger nor the wait by much.
+/// Much longer than a useful value, so that a busy machine changes neither the linger nor the wait by much.
 const GATHERING: Duration = Duration::from_millis(500);
 
 #[test]

@@ -342,6 +342,9 @@ impl Drop for Broker {
                 self.home.disable_cleanup(true);
                 eprintln!("files of the failed test: {}", self.home.path().display());
             }
+        } else if let Some((_, panic)) = self.stderr().split_once("panicked at ") {
+            // A panic may end only a connection, which the client opens again.
+            panic!("the broker panicked at {panic:.1000}");
         }
     }
 }

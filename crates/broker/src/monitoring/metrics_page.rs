@@ -112,6 +112,8 @@ fn node(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSources<
     text.single("ottla_clock_in_doubt", Gauge, help, u8::from(is_wrong));
     let help = "1 while the cluster metadata has lost changes, so that retention and compaction wait for an operator.";
     text.single("ottla_metadata_rolled_back", Gauge, help, u8::from(of.view.is_rolled_back()));
+    let help = "Checks of Ottla's own rules that have failed. Each is a bug, which the log names.";
+    text.single("ottla_broken_invariants_total", Counter, help, record::invariants::broken_count());
     // A partition whose log is still missing counts as offline.
     let notes = of.dirs.iter().flat_map(|dir| dir.loss_notes()).filter(|note| note.kind.awaits_operator());
     let help = "Number of notes in quarantine/ about records that partitions have lost, which nobody has dealt with.";

@@ -4,6 +4,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 
+use record::invariant;
 use wire::ErrorCode;
 
 use crate::group_history::GroupHistories;
@@ -57,6 +58,13 @@ impl ClassicGroupContext<'_, '_> {
     }
 
     pub(super) fn set_state(&mut self, state: GroupState) {
+        let may_enter = match state {
+            GroupState::CompletingRebalance => self.group.state == GroupState::PreparingRebalance,
+            GroupState::Stable => self.group.state == GroupState::CompletingRebalance,
+            GroupState::Empty => self.group.members.is_empty(),
+            _ => true,
+        };
+        invariant!(may_enter, "a group goes from {:?} to {state:?} only by a whole rebalance", self.group.state);
         self.group.state = state;
         self.group.state_since = Some(self.step.now.wall.0);
         self.group.phase_began = self.step.now.monotonic;

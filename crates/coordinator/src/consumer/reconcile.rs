@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use record::TopicId;
+use record::{TopicId, invariant};
 
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
@@ -51,7 +51,21 @@ pub(super) fn next(
         }
         MemberState::Unknown => Some(advance(member, input.epoch, input)),
     };
+    invariant!(next.iter().all(|next| takes_only_free(member, next, input)), "a partition has one owner in a group");
     Ok(next.filter(|next| !is_at(member, next)))
+}
+
+/// Returns whether each partition in `next` belongs to `member` already, or to nobody.
+fn takes_only_free(
+    member: &ConsumerGroupMember,
+    next: &CurrentMemberAssignment,
+    input: &ReconciliationInput<'_>,
+) -> bool {
+    next.assigned.iter().all(|(topic, partitions)| {
+        let own = [member.assigned.get(topic), member.pending_revocation.get(topic)];
+        let is_owned = |index: &&i32| input.partition_epochs.get(topic).is_some_and(|owned| owned.contains_key(index));
+        partitions.iter().filter(is_owned).all(|index| own.iter().flatten().any(|own| own.contains(index)))
+    })
 }
 
 fn is_at(member: &ConsumerGroupMember, next: &CurrentMemberAssignment) -> bool {

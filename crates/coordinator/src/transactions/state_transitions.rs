@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use metadata::Image;
-use record::{ProducerEpoch, ProducerId, TransactionResult};
+use record::{ProducerEpoch, ProducerId, TransactionResult, invariant};
 use wire::ErrorCode;
 
 use super::records::{Transaction, TransactionRecord, TransactionState};
@@ -33,6 +33,24 @@ impl Transaction {
         (has_ended && self.has_own_epoch).then_some(before)
     }
 
+    /// Checks the invariants of a change from this state to `next`.
+    fn check_change_to(&self, next: &Transaction) {
+        use TransactionState::*;
+        let may_follow = match self.state {
+            PrepareCommit => next.state == CompleteCommit,
+            PrepareAbort => next.state == CompleteAbort,
+            // Without a decision, its partitions would get no markers.
+            Ongoing => next.state == Ongoing || next.state.is_ending() || self.partitions.is_empty(),
+            Empty | CompleteCommit | CompleteAbort => next.state != PrepareCommit,
+        };
+        invariant!(may_follow, "a transaction never goes from {:?} to {:?}", self.state, next.state);
+        invariant!(
+            next.producer_id != self.producer_id || next.epoch >= self.epoch,
+            "the epoch of the producer {} never falls",
+            self.producer_id.0
+        );
+    }
+
     /// Checks that a request comes from the present instance of the producer.
     pub(super) fn check_producer(&self, producer: ProducerIdentity) -> Result<(), ErrorCode> {
         if producer.id != self.producer_id {
@@ -60,6 +78,9 @@ impl TransactionalIdStates {
 
     /// Writes the new state of a transactional id.
     pub(super) fn write(&mut self, step: &mut TransactionStep<'_>, id: &Arc<str>, transaction: Transaction) {
+        if let Ok((_, before)) = self.known(id) {
+            before.check_change_to(&transaction);
+        }
         let transaction = Transaction { updated_at: step.now.wall.0, ..transaction };
         self.apply_record(step, TransactionRecord::State { id: Arc::clone(id), value: Some(transaction) });
     }

@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 
 use super::{Connection, ConnectionEndReason};
 use crate::frames::Frames;
-use crate::{JoinedRequests, PendingResponse, Service};
+use crate::{PendingResponse, Service};
 
 /// The largest number of reads that follow a turn. Kafka's producers have at most five requests under way.
 const READS_MAX: usize = 4;
@@ -18,15 +18,8 @@ impl<S: Service> Connection<'_, S> {
     pub(super) async fn join_and_respond(&mut self, first: PendingResponse) -> Result<(), ConnectionEndReason> {
         let mut joined = Vec::new();
         let received = poll_fn(|cx| Poll::Ready(self.join_arrived(cx, &mut joined))).await;
-        self.wait_for_response(first).await?;
-        for mut response in joined {
-            // Mostly all are ready at once, and leave with one send.
-            if let Poll::Ready(ready) = poll_fn(|cx| Poll::Ready(response.as_mut().poll(cx))).await {
-                self.take_response(ready).await?;
-            } else {
-                self.flush().await?;
-                self.wait_for_response(response).await?;
-            }
+        for response in std::iter::once(first).chain(joined) {
+            self.respond_later(response).await?;
         }
         self.flush().await?;
         // Only now: a peer that has finished sending, or has sent an invalid size, still gets the earlier responses.
@@ -54,9 +47,9 @@ impl<S: Service> Connection<'_, S> {
                 self.received.append(fresh);
                 continue;
             }
-            let Some(JoinedRequests { response, is_joinable }) = self.join_frames(fresh) else { break };
+            let Some(response) = self.join_frames(fresh) else { break };
             responses.push(response);
-            if !is_joinable {
+            if !self.service.may_join(&self.session) {
                 break;
             }
         }
@@ -64,7 +57,7 @@ impl<S: Service> Connection<'_, S> {
     }
 
     /// Offers the frames in the receive buffer and then those in `fresh` to the service, and keeps the bytes left over.
-    fn join_frames(&mut self, fresh: &[u8]) -> Option<JoinedRequests> {
+    fn join_frames(&mut self, fresh: &[u8]) -> Option<PendingResponse> {
         let is_outbox_full = Cell::new(false);
         let mut frames = Frames::new(self.received.unhandled(), fresh, &is_outbox_full, self.max_frame_bytes);
         let joined = self.service.join(&mut self.session, &mut frames);

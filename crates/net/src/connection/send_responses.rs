@@ -27,7 +27,7 @@ pub(crate) fn poll_send_outbox(
     // No other task of the loop runs during this call, so the growth of its counter is what this connection sent.
     let start = stats.bytes_out.value();
     // `sendfile` ends with a packet. The few bytes after it would need another one, and wake the peer a second time.
-    let needs_cork = outbox.has_bytes_after_file();
+    let needs_cork = outbox.has_bytes_after_file() && host::Shortcut::Cork.is_on();
     let send = |stream: &mut Stream| {
         let before = stats.bytes_out.value();
         if before - start > BYTES_PER_POLL {

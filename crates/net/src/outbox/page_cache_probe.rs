@@ -20,7 +20,7 @@ impl PageCacheProbe {
     /// Returns the number of the `len` bytes from `position` that must be read from the disk before they are sent; 0
     /// where the filesystem does not report it.
     pub fn missing_bytes(&self, file: &File, position: u64, len: u32) -> u32 {
-        if file.is_fresh(position) || self.useless_reads.load(Relaxed) >= USELESS_READS_MAX {
+        if self.useless_reads.load(Relaxed) >= USELESS_READS_MAX {
             return 0;
         }
         // If the kernel cannot tell, the bytes count as cached and `sendfile` reads them itself.

@@ -19,7 +19,6 @@ use crate::lanes::{EventLoopHandle, SideLoops};
 use crate::loop_inbox::{EventLoopInbox, EventLoopMessages, ShutdownMode};
 use crate::memory::budget::MemoryBudget;
 use crate::memory::buffer_pool::BufferPool;
-use crate::timer::TimerReuseGuard;
 use crate::{Config, EventLoopStats, Lane, Service};
 
 /// The parts of a server that all its event loops share.
@@ -65,8 +64,6 @@ pub(crate) fn spawn<S: Service>(
                 });
                 // Before any task runs, so that each `Wake` made on this thread finds the inbox.
                 inbox.install();
-                host::keep_last_writes();
-                let _spare_timers = TimerReuseGuard::keep();
                 let _close_at_end = InboxCloseGuard(Arc::clone(&inbox));
                 runtime.block_on(EventLoop { context, inbox, service, acceptors: Vec::new() }.run());
             }

@@ -8,7 +8,6 @@
 mod transfer;
 
 use std::io::{self, ErrorKind, IoSliceMut};
-use std::os::fd::AsRawFd;
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
@@ -71,18 +70,6 @@ impl PlainStream {
     /// Records that the socket is full, so that [`PlainStream::poll_writable`] waits for the next event of the kernel.
     pub fn clear_writable(&self) {
         let _: io::Result<()> = self.0.try_io(Interest::WRITABLE, || Err(ErrorKind::WouldBlock.into()));
-    }
-
-    /// Sets the number of unread bytes from which on the kernel reports the socket as readable (`SO_RCVLOWAT`).
-    #[allow(unsafe_code)]
-    pub fn set_receive_low_water_mark(&self, bytes: u16) -> io::Result<()> {
-        let (socket, value) = (self.0.as_raw_fd(), libc::c_int::from(bytes));
-        let len = size_of_val(&value) as libc::socklen_t;
-        // SAFETY: the descriptor is open, and the kernel reads `len` bytes from `value`, which outlives the call.
-        match unsafe { libc::setsockopt(socket, libc::SOL_SOCKET, libc::SO_RCVLOWAT, (&raw const value).cast(), len) } {
-            0 => Ok(()),
-            _ => Err(io::Error::last_os_error()),
-        }
     }
 
     /// Has the kernel keep incomplete packets back, or send them now (`TCP_CORK`).

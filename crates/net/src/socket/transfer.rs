@@ -20,10 +20,7 @@ pub(crate) enum DetachedSocket {
 
 impl Socket {
     /// Ends the registration of the socket with its event loop.
-    pub fn detach(mut self) -> io::Result<DetachedSocket> {
-        if self.ignores_small_arrivals {
-            self.notice_all_arrivals()?;
-        }
+    pub fn detach(self) -> io::Result<DetachedSocket> {
         Ok(match self.stream {
             Stream::Plain(stream) => DetachedSocket::Plain(stream.detach()?),
             Stream::Tls(stream) => DetachedSocket::Tls(Box::new(stream.detach()?)),

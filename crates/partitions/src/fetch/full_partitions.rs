@@ -225,11 +225,6 @@ impl FullFetchPartitions {
         self.changes.wake_on_change(cx, responds_soon);
     }
 
-    /// Returns the partitions that have changed since the latest read attempt. Later changes are added.
-    pub fn changes(&self) -> &Arc<ChangedPartitions> {
-        &self.changes
-    }
-
     /// Returns the topics of the fetch in the order of the request, each with the number of its partitions there.
     pub fn topics(&self) -> impl Iterator<Item = (&FetchedTopic, usize)> {
         self.topics.iter().map(|named| (&named.topic, named.len))

@@ -110,8 +110,6 @@ pub struct PartitionRead {
     has_offsets: bool,
     /// `true` when the follower gets no records now because its replica is throttled.
     is_throttled: bool,
-    /// `true` when the read begins at the end that the client's last read has reached.
-    is_continuation: bool,
     /// `true` when the partition was not read because the read would have blocked on the disk.
     pub needs_disk: bool,
 }
@@ -137,9 +135,6 @@ pub struct FetchReadTotals {
     is_urgent: bool,
     /// `true` when a follower gets to know a higher high watermark or log start offset.
     has_offsets: bool,
-    /// `true` when a partition has records behind those in the response, or returns some that were there before the
-    /// client's last response, as after a seek.
-    has_backlog: bool,
 }
 
 impl FetchedTopic {
@@ -440,7 +435,6 @@ impl PartitionRead {
             preferred_read_replica,
             has_offsets: request.waits_for(high_watermark, log_start_offset),
             is_throttled,
-            is_continuation: position.is_some_and(|position| position.offset == from),
             needs_disk: false,
         }
     }
@@ -467,7 +461,6 @@ impl PartitionRead {
             preferred_read_replica: None,
             has_offsets: false,
             is_throttled: false,
-            is_continuation: false,
             needs_disk: false,
         }
     }
@@ -594,14 +587,6 @@ impl FetchReadTotals {
         self.available = self.available.saturating_add(read.available(request, max_bytes));
         self.is_urgent |= read.is_urgent();
         self.has_offsets |= read.has_offsets;
-        self.has_backlog |= read.next_position(request.fetch_offset).is_none();
-        self.has_backlog |= read.records.is_some() && !read.is_continuation;
-    }
-
-    /// Returns whether `sender` is a consumer that had all records after its last response, and has them again after
-    /// this one. Its next fetch will then probably wait for a change of its partitions.
-    pub fn keeps_up(&self, sender: &FetchRequester) -> bool {
-        !self.has_backlog && !self.is_urgent && sender.may_reuse_reads()
     }
 
     /// Returns whether the fetch responds before its deadline: at once, or soon with new offsets.

@@ -129,11 +129,6 @@ impl FetchSessionRead {
     pub fn has_only_offsets(&self, limits: &FetchLimits) -> bool {
         self.totals.has_only_offsets(limits)
     }
-
-    /// Returns whether the next fetch of `sender` will probably wait; see [`FetchReadTotals::keeps_up`].
-    pub fn keeps_up(&self, sender: &FetchRequester) -> bool {
-        self.totals.keeps_up(sender)
-    }
 }
 
 impl LastReportedOffsets {
@@ -367,11 +362,6 @@ impl SessionPartitions {
     /// [`ChangedPartitions::wake_on_change`].
     pub fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool) {
         self.changes.wake_on_change(cx, responds_soon);
-    }
-
-    /// Returns the partitions that have changed since the latest read attempt. Later changes are added.
-    pub fn changes(&self) -> &Arc<ChangedPartitions> {
-        &self.changes
     }
 }
 

@@ -28,7 +28,7 @@ impl Partition {
         }
         // The high watermark is loaded first: that of a later tenure says nothing about records of this one.
         let high_watermark = self.high_watermark().offset;
-        let is_same_tenure = self.leadership.tenure() == point.tenure;
+        let is_same_tenure = self.has_led_since(point);
         let is_committed = point.committed.is_none_or(|until| is_same_tenure && high_watermark >= until);
         if is_durable && is_committed {
             return Some(Ok(()));
@@ -44,6 +44,11 @@ impl Partition {
         // A failed sync is final: the kernel may have dropped the pages, and a later sync would not say so.
         let failed = !is_durable && point.durable.0 <= self.flush_failed_below.load(Ordering::Acquire);
         failed.then_some(Err(PartitionAppendError::NotDurable))
+    }
+
+    /// Returns whether this node has led the partition without a break since `point` was taken.
+    pub fn has_led_since(&self, point: &AckCondition) -> bool {
+        self.leadership.tenure() == point.tenure
     }
 
     /// Registers the task of `cx`, which is woken when the partition may have reached `point`. The caller must call

@@ -2,9 +2,8 @@
 //! waits for a change. The client is a fetch session (KIP-227), or a connection with full fetches.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Poll};
+use std::task::Context;
 
-use net::AwaitedEvent;
 use net::wake::Wake;
 
 /// The partitions of one client that have changed, with the waiting fetch that the next change wakes.
@@ -70,17 +69,6 @@ impl ChangedPartitions {
     fn lock(&self) -> MutexGuard<'_, CollectedPartitionChanges> {
         // No statement under this lock can panic half-way through a change.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl AwaitedEvent for ChangedPartitions {
-    fn poll_happened(&self, cx: &Context<'_>) -> Poll<()> {
-        let state = self.lock();
-        if !state.changed.is_empty() {
-            return Poll::Ready(());
-        }
-        register(state, cx);
-        Poll::Pending
     }
 }
 

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use record::{BrokerId, LeaderEpoch, Offset};
+use record::{BrokerId, LeaderEpoch, Offset, invariant};
 use replica::{Leader, PartitionState};
 use storage::{AtomicLogPosition, LogPosition, LogReader, ReadError, ReadMode};
 
@@ -107,10 +107,12 @@ impl ReplicationState {
             let mut leader = self.lock();
             let Some(leader) = &mut *leader else { return };
             // The end is loaded under the lock, because a later leader may remove the end of this log.
-            let next = leader.high_watermark(own_end(), min_in_sync(leader));
+            let own_end = own_end();
+            let next = leader.high_watermark(own_end, min_in_sync(leader));
             // A leader's high watermark never goes back: consumers may have read up to it.
             let is_higher = next.offset > self.high_watermark().offset;
             if is_higher {
+                invariant!(next.offset <= own_end.offset, "the high watermark {} lies within the log", next.offset);
                 self.high_watermark.store(next);
             }
             is_higher

@@ -10,7 +10,7 @@ use metadata::records::VoterEndpoint;
 use metadata::{Batch, Image, LogEnd, Record, Voter};
 use raft::eraftpb::{self, Entry, EntryType, HardState, MessageType};
 use raft::{RawNode, Ready, SnapshotStatus, StateRole};
-use record::{BrokerId, LeaderEpoch, Offset, Uuid};
+use record::{BrokerId, LeaderEpoch, Offset, Uuid, invariant};
 
 use super::lagging_member_holdoff::LaggingMemberElectionHold;
 use super::leadership_rounds::LeadershipRounds;
@@ -531,6 +531,11 @@ impl Quorum {
     }
 
     fn apply(&mut self, entry: &Entry) -> Result<Option<CommittedBatch>, QuorumError> {
+        invariant!(
+            entry.index == self.applied().position.index + 1,
+            "the entry {} is applied in its turn",
+            entry.index
+        );
         let committed = match entry.entry_type {
             EntryType::EntryNormal if entry.data.is_empty() => None, // A new leader's first entry.
             EntryType::EntryNormal => Some(self.apply_batch(entry)?),

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use record::Offset;
+use record::{Offset, invariant};
 use smallvec::SmallVec;
 
 use super::SharePartition;
@@ -72,7 +72,14 @@ impl SharePartition {
         }
         let until = now.monotonic.saturating_add(self.settings.lock_duration);
         for range in &acquired.ranges {
-            for run in self.runs.take(range.offsets.clone()) {
+            let runs = self.runs.take(range.offsets.clone());
+            let available = runs.iter().filter(|run| run.state == RunState::Available).map(Run::len).sum::<i64>();
+            invariant!(
+                available == range.offsets.end - range.offsets.start,
+                "no record of {:?} is finished or held when it is delivered",
+                range.offsets
+            );
+            for run in runs {
                 self.runs.insert(Run {
                     state: RunState::Acquired { member: Arc::clone(member), until },
                     delivery_count: range.delivery_count,

@@ -167,6 +167,7 @@ impl UnfinishedRuns {
 
     /// Adds a run whose offsets no other run has, and joins it with equal neighbours.
     pub fn insert(&mut self, mut run: Run) {
+        debug_assert!(self.overlapping(run.offsets.clone()).next().is_none(), "a record has one state");
         if let Some((&first, before)) = self.by_first.range(..run.offsets.start).next_back()
             && before.is_continued_by(&run)
         {

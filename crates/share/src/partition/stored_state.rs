@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use coordinator::share_state::{DeliveryState, StateBatch};
-use record::Offset;
+use record::{Offset, invariant};
 
 use super::delivery_delay::DeliveryDelay;
 use super::runs::{GiveUpCause, Run, RunState, UnfinishedRuns};
@@ -61,6 +61,7 @@ impl SharePartition {
         let start = self.start();
         let (id, changed) = self.writes.begin(start, self.runs.run_count());
         let finished = self.end - start - self.runs.counts().total();
+        invariant!(finished >= 0, "all unfinished records lie between {start} and {}", self.end);
         let delivery_complete_count = i32::try_from(finished).unwrap_or(i32::MAX);
         Some(StateWrite { id, start, delivery_complete_count, batches: changed.unwrap_or_else(|| self.whole_state()) })
     }

@@ -370,7 +370,7 @@ impl LazyFile {
     }
 
     /// Returns this file if it is open, which counts as a use.
-    pub(crate) fn if_open(&self) -> Option<Arc<File>> {
+    fn if_open(&self) -> Option<Arc<File>> {
         let file = self.0.file.load_full()?;
         // A store on each use would move the cache line between the cores that read this file.
         if !self.0.is_used.load(Ordering::Relaxed) {

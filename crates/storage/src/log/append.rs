@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use deletion::Reason;
-use record::{Batch, BatchHeader, LeaderEpoch, Offset, ProducedBatch, Timestamp, TransactionMarker};
+use record::{Batch, BatchHeader, LeaderEpoch, Offset, ProducedBatch, Timestamp, TransactionMarker, invariant};
 use smallvec::SmallVec;
 
 use super::Log;
@@ -106,6 +106,7 @@ impl Log {
 
     /// Shows readers what was written since the log ended at the offset `before`.
     pub(super) fn publish_appended(&mut self, before: Offset, now: Timestamp) {
+        invariant!(self.next_offset >= self.shared.end.load().offset, "an append never shortens {}", self.name());
         self.shared.end.store(self.active.end(self.next_offset));
         if self.next_offset > before {
             self.unflushed.appended(now);
@@ -178,6 +179,7 @@ impl Log {
         now: Timestamp,
         group: &mut PendingBatches<'b>,
     ) -> io::Result<Offset> {
+        assert!(batch.header().last_offset_delta >= 0, "each batch takes an offset");
         let base_offset = self.next_offset;
         if self.active.is_full_for(group.len(), batch.header(), base_offset, &self.config, now) {
             // The batches so far belong to the old segment, and the snapshot of the roll covers them.
@@ -203,7 +205,8 @@ impl Log {
     /// Writes the leader epoch of the batch at `base_offset` to the checkpoint of epochs if the epoch is new. Must be
     /// called before the batch is written to the log.
     pub(super) fn assign_epoch(&mut self, epoch: LeaderEpoch, base_offset: Offset) -> io::Result<()> {
-        if epoch <= self.epochs.latest() {
+        assert!(epoch >= self.epochs.latest(), "the leader epochs of a log rise between truncations");
+        if epoch == self.epochs.latest() {
             return Ok(());
         }
         // A copy, so that a failed write leaves the epochs in memory as they are in the file.

@@ -132,6 +132,7 @@ impl Log {
         let mut len = 0;
         for batch in whole_batches(batches) {
             let header = *batch.header();
+            assert!(header.base_offset >= self.next_offset, "the offsets of a log are in order");
             // Durable before the batch is written. Otherwise recovery would doubt the offset of that batch.
             if header.base_offset > self.next_offset {
                 self.allow_gaps()?;

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use host::File;
-use record::Timestamp;
+use record::{Timestamp, invariant};
 
 use super::Log;
 use crate::files::open_files::LogFiles;
@@ -135,6 +135,7 @@ impl Log {
     }
 
     pub(super) fn publish_durable(&mut self, end: LogPosition) {
+        invariant!(end.offset <= self.shared.end.load().offset, "the durable end lies within {}", self.name());
         self.shared.durable_end.store(end);
         // The checkpoint was read when the log was opened, so this only changes memory and can't fail.
         let _ = self.dir.note_recovery_point(self.name(), end.offset);

@@ -154,6 +154,7 @@ impl ActiveSegment {
         let file = self.file();
         self.held = None;
         let Some(first) = headers.clone().next() else { return Ok(()) };
+        assert!(first.base_offset >= self.segment.base_offset, "a segment has no offset below its name");
         if self.position == 0 {
             self.birth.first_timestamp = Some(first.max_timestamp).filter(|timestamp| timestamp.0 >= 0);
         }
@@ -171,8 +172,7 @@ impl ActiveSegment {
         if crate::planted_bugs::is(crate::planted_bugs::PlantedBug::AckBeforeWrite) {
             return crate::planted_bugs::write_later(file, slices, position);
         }
-        // Whoever removes batches from the end of a segment opens its file anew.
-        file.write_final_at(slices, position)
+        file.write_all_vectored_at(slices, position)
     }
 
     /// Collects the index entries of the batches that were just written, and writes the entries if they are due.

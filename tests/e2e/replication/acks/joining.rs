@@ -61,3 +61,24 @@ fn requests_that_have_arrived_share_a_round_of_replication_and_keep_their_order(
     assert_eq!(producer.answer::<ApiVersionsRequest>(0).unwrap().0, BATCHES + 2);
     assert_eq!(answer(&mut producer), (BATCHES + 3, Ok(i64::from(BATCHES) + 1)));
 }
+
+#[test]
+fn no_response_waits_for_a_later_request() {
+    let nodes = Nodes::start_with(3, &LONG_SESSION);
+    let (stalled, index, leader, follower) = pair(&nodes);
+    let (mut producer, healthy) = (Connection::open(nodes.node(leader)), "healthy");
+    let third = (1..=3).find(|id| ![leader, follower].contains(id)).unwrap();
+    producer.create_topic_on(healthy, &[leader, third], &[]);
+    let batch = batch::encode(Identity::NONE, &[Record::of("x")]);
+    assert_eq!(producer.produce(healthy, 0, batch.clone()), Ok(0));
+    let produce = |topic: &str, index, timeout_ms| {
+        framed(PRODUCE, 1, &produce_request(topic, index, batch.clone()).with_timeout_ms(timeout_ms))
+    };
+    freeze(nodes.node(follower));
+    let requests = [produce(healthy, 0, 600_000), produce(&stalled, index, 10), produce(&stalled, index, 600_000)];
+    producer.send(&requests.concat()).unwrap();
+    let mut answer = || base_offset(&producer.answer::<ProduceRequest>(PRODUCE).unwrap().1);
+    assert_eq!([answer(), answer()], [Ok(1), Err("RequestTimedOut".to_owned())]);
+    signal(nodes.node(follower), Signal::CONT);
+    assert_eq!(answer(), Ok(1));
+}

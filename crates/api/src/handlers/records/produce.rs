@@ -19,7 +19,7 @@ mod batch_error;
 mod batch_position;
 mod decode;
 mod decompress;
-mod gathering;
+pub mod gathering;
 mod offload;
 mod pending_verifications;
 mod requests;

@@ -138,14 +138,9 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .default("20")
         .between(0, 1000)
         .internal()
-        .obeyed(|c: &mut Config, v| put(&mut c.fetch_postponement, millis(v)))
-        .doc(
-            "The longest time for which the next request of a consumer that has all records stays unread. New records \
-             end that time at once. It applies only while they arrive at shorter intervals, and saves the node one \
-             wake-up for each fetch. 0 turns this off.",
-        ),
+        .no_effect("Ottla reads each fetch when it arrives"),
     long("ottla.produce.gather.ms")
-        .default("2")
+        .default("0")
         .between(0, 1000)
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.gathering_time, millis(v)))

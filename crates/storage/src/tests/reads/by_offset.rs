@@ -2,7 +2,6 @@
 //! returned bytes with those of a plain list of the batches. Also tests how many writes an append needs, and when a
 //! segment ends.
 
-use host::sim::DiskOperationKind;
 use host::{Disk, OpenMode, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -145,19 +144,15 @@ fn a_segment_ends_by_size_by_time_and_by_its_index() {
 
 /// No checksum covers the offset of a batch, so bytes from the file are never sent without a look at their header.
 #[test]
-fn a_recent_write_is_read_from_its_copy_or_checked_in_the_file() {
-    host::keep_last_writes();
+fn a_recent_write_is_checked_in_the_file() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &[batch(Compression::None, &[1], 100)]);
     let reader = log.reader();
     let read = || reader.read(Offset(0), crate::ReadOptions::up_to(reader.end()));
-    let reads = sim.call_count(DiskOperationKind::Read);
     assert!(read().unwrap().is_some());
-    assert_eq!(sim.call_count(DiskOperationKind::Read), reads);
 
     let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], OpenMode::ReadWrite).unwrap();
     file.write_all_at(&[1], 2).unwrap();
-    let elsewhere = std::thread::scope(|scope| scope.spawn(read).join().unwrap());
-    assert!(matches!(elsewhere, Err(ReadError::Corrupt { .. })), "{elsewhere:?}");
+    assert!(matches!(read(), Err(ReadError::Corrupt { .. })));
 }

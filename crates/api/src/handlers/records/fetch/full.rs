@@ -7,7 +7,6 @@ use net::Outbox;
 use partitions::fetch::{
     FetchLimits, FetchRequester, FetchSessionOwner, FullFetchPartitions, FullFetchRead, TOPIC_IDS_FROM,
 };
-use partitions::partition::ChangedPartitions;
 use smallvec::SmallVec;
 use storage::ReadMode;
 use wire::Array;
@@ -36,7 +35,7 @@ impl FullFetch {
     /// Looks up the topics and partitions of `request`, which comes from `sender`, in the view of the cluster that
     /// belongs to `call`. With `opens_session`, the fetch also opens a fetch session.
     pub fn new(call: &Call<'_>, request: &FetchRequest<'_>, sender: FetchRequester, opens_session: bool) -> FullFetch {
-        let partitions = match sender.may_reuse_reads() {
+        let partitions = match sender.may_reuse_reads() && host::Shortcut::KeptFetches.is_on() {
             true => Arc::clone(call.connection.fetched.get_or_init(Arc::default)),
             false => Arc::default(),
         };
@@ -128,15 +127,9 @@ impl ParkableFetch for FullFetch {
         self.partitions().wake_on_change(cx, responds_soon);
     }
 
-    fn respond(
-        &self,
-        result: Option<FullFetchRead>,
-        node: &Arc<Node>,
-        outbox: &mut Outbox,
-    ) -> Option<Arc<ChangedPartitions>> {
+    fn respond(&self, result: Option<FullFetchRead>, node: &Arc<Node>, outbox: &mut Outbox) {
         let Some(result) = result else {
-            self.responder.respond_in_debt(0, outbox);
-            return None;
+            return self.responder.respond_in_debt(0, outbox);
         };
         let mut partitions = self.partitions();
         // Only now, because a session remembers what this response tells the client about each partition.
@@ -146,9 +139,7 @@ impl ParkableFetch for FullFetch {
         if session_id != 0 {
             // The session watches the partitions from now on.
             *partitions = FullFetchPartitions::default();
-            return None;
         }
-        result.totals.keeps_up(&self.sender).then(|| Arc::clone(partitions.changes()))
     }
 }
 

@@ -8,7 +8,6 @@ use net::Outbox;
 use partitions::fetch::{
     FetchLimits, FetchRequester, FetchSession, SessionPartitionChange, SessionPartitions, UpdatedFetchSession,
 };
-use partitions::partition::ChangedPartitions;
 use storage::ReadMode;
 use wire::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
 use wire::{Array, ErrorCode};
@@ -43,13 +42,8 @@ pub enum SessionFetchKind {
 
 /// The content of the response to an incremental fetch.
 pub enum IncrementalFetchResponse {
-    /// The news of the fetch session.
-    Changes {
-        /// The partitions that have changed since the latest response.
-        changes: Vec<SessionPartitionChange>,
-        /// The later changes, for which the next fetch has to wait; `None` if it doesn't have to.
-        awaited: Option<Arc<ChangedPartitions>>,
-    },
+    /// The partitions that have changed since the latest response.
+    Changes(Vec<SessionPartitionChange>),
     /// The error for a fetch that a later one of the same fetch session has overtaken.
     Overtaken,
     /// The pause for a client in debt. The session keeps its changes for a later fetch.
@@ -104,10 +98,9 @@ impl IncrementalFetch {
             _ if result.needs_disk => FetchAttemptResult::NeedsDisk,
             true if !is_expired && result.has_only_offsets(&self.limits) => FetchAttemptResult::OnlyOffsets,
             // Only a completing attempt takes the changes: the session counts them as sent from then on.
-            true => FetchAttemptResult::Complete(IncrementalFetchResponse::Changes {
-                awaited: result.keeps_up(&self.sender).then(|| Arc::clone(partitions.changes())),
-                changes: partitions.take_changes(result, &self.sender),
-            }),
+            true => FetchAttemptResult::Complete(IncrementalFetchResponse::Changes(
+                partitions.take_changes(result, &self.sender),
+            )),
             false => FetchAttemptResult::Incomplete,
         }
     }
@@ -174,19 +167,15 @@ impl ParkableFetch for IncrementalFetch {
         }
     }
 
-    fn respond(&self, reply: IncrementalFetchResponse, (): &(), outbox: &mut Outbox) -> Option<Arc<ChangedPartitions>> {
+    fn respond(&self, reply: IncrementalFetchResponse, (): &(), outbox: &mut Outbox) {
         let session_id = self.session.id();
         match reply {
-            IncrementalFetchResponse::Changes { changes, awaited } => {
-                self.write_changes(&changes, outbox);
-                return awaited;
-            }
+            IncrementalFetchResponse::Changes(changes) => self.write_changes(&changes, outbox),
             IncrementalFetchResponse::InDebt => self.responder.respond_in_debt(session_id, outbox),
             IncrementalFetchResponse::Overtaken => {
                 let error_code = ErrorCode::INVALID_FETCH_SESSION_EPOCH;
                 self.responder.respond(outbox, &FetchResponse { error_code, session_id, ..Default::default() });
             }
         }
-        None
     }
 }

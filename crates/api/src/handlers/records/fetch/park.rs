@@ -6,13 +6,11 @@
 
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use metrics::requests::WaitingRequestTimer;
-use net::{BlockingPool, BlockingWorkFailed, DeferredResponse, ExpectedRequest, Outbox, Timer};
-use partitions::partition::ChangedPartitions;
+use net::{BlockingPool, BlockingWorkFailed, DeferredResponse, Outbox, Timer};
 use storage::ReadMode;
 use wire::ApiKey;
 
@@ -37,10 +35,8 @@ pub trait ParkableFetch: Send + 'static {
     /// be at once. With `responds_soon`, higher high watermarks wake nobody: the response will have them.
     fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool);
 
-    /// Writes the response with the content `data` to the outbox. Returns the changes for which the client's next fetch
-    /// has to wait; `None` unless the client is a consumer that keeps up.
-    fn respond(&self, data: Self::Data, context: &Self::Context, outbox: &mut Outbox)
-    -> Option<Arc<ChangedPartitions>>;
+    /// Writes the response with the content `data` to the outbox.
+    fn respond(&self, data: Self::Data, context: &Self::Context, outbox: &mut Outbox);
 }
 
 /// The result of one attempt to read the partitions of a fetch.
@@ -67,7 +63,7 @@ pub fn serve<F: ParkableFetch>(
 ) -> HandlerResult {
     let first = match fetch.attempt(max_wait.is_zero(), ReadMode::CachedOnly) {
         FetchAttemptResult::Complete(data) => {
-            respond(&fetch, data, max_wait, context, outbox);
+            fetch.respond(data, context, outbox);
             return HandlerResult::Done;
         }
         first => first,
@@ -75,19 +71,10 @@ pub fn serve<F: ParkableFetch>(
     let (deadline, context, lookups) = (FetchDeadline::after(max_wait), context.clone(), lookups.clone());
     HandlerResult::Later(Box::pin(async move {
         match complete(fetch, first, deadline, lookups).await {
-            Ok((fetch, data)) => {
-                DeferredResponse::write(move |outbox| respond(&fetch, data, max_wait, &context, outbox))
-            }
+            Ok((fetch, data)) => DeferredResponse::write(move |outbox| fetch.respond(data, &context, outbox)),
             Err(unfinished) => unfinished.close(),
         }
     }))
-}
-
-/// Writes the response of a completed fetch, and announces the next fetch if that one will wait, too.
-fn respond<F: ParkableFetch>(fetch: &F, data: F::Data, max_wait: Duration, context: &F::Context, outbox: &mut Outbox) {
-    if let Some(event) = fetch.respond(data, context, outbox) {
-        outbox.expect_request(ExpectedRequest { event, max_wait });
-    }
 }
 
 /// Makes read attempts until one completes the fetch, which waits in between. `latest` is the result of the attempt
@@ -122,6 +109,7 @@ async fn complete<F: ParkableFetch>(
         parked.get_or_insert_with(|| WaitingRequestTimer::begin(ApiKey::FETCH));
         if has_offsets {
             deadline.bring_forward();
+            deadline.is_expired |= !host::Shortcut::OffsetsWait.is_on();
         }
         until_woken(&fetch, &mut deadline).await;
         latest = fetch.attempt(deadline.is_expired, ReadMode::CachedOnly);

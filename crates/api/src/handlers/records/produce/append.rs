@@ -283,6 +283,11 @@ impl PartitionAppendResult {
         Some(reached.and_then(|()| if has_too_few() { Err(PartitionAppendError::TooFewInSync) } else { Ok(()) }))
     }
 
+    /// Returns whether this node has led the partition ever since the append. Another leader may have cut the log.
+    pub fn is_same_leader(&self) -> bool {
+        self.ack_point.as_ref().is_ok_and(|point| self.partition.has_led_since(point))
+    }
+
     /// Returns the state that the partition must reach before the batches are acknowledged to a producer that needs
     /// this `required_acks`; `None` when the append failed.
     pub fn ack_point(&self, required_acks: RequiredAcks) -> Option<AckCondition> {

@@ -84,7 +84,7 @@ pub fn request<'f>(
         let (pending, mut written) = (pushed(&mut call.topics, pending), WrittenBatches::default());
         for data in data.partition_data.iter() {
             let gathered = gather(context, &fields, &topic, &data, appends, &mut written);
-            let batch = gathered.map_or_else(ProducedBatchState::refused, ProducedBatchState::Gathered);
+            let batch = gathered.map_or_else(ProducedBatchState::refused, ProducedBatchState::Checked);
             pending.partitions.push(PendingProducePartition { index: data.index, batch });
         }
         // Before the append, because the client may be gone when the response is due.

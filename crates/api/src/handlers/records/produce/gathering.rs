@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use net::{DeferredResponse, PendingResponse, Timer};
+
 /// The size of a turn's batches from which on a round of replication is cheap beside them, in bytes.
 pub(super) const BYTES_MAX: usize = 16 << 10;
 /// The longest linger that is believed, as a multiple of the gathering time. Older records have waited in a backlog,
@@ -27,6 +29,25 @@ impl ProducedInTurn {
         let lingers = self.linger.is_some_and(|linger| (2 * time..=LINGER_FACTOR_MAX * time).contains(&linger));
         !time.is_zero() && self.requests > 1 && self.bytes < BYTES_MAX && lingers
     }
+}
+
+/// Returns `responses`, followed by a wait for `timer`. The connection reads no request before both have ended.
+pub fn then_wait(responses: PendingResponse, timer: Timer) -> PendingResponse {
+    Box::pin(async move {
+        match responses.await {
+            DeferredResponse::WriteAndWait(write, rest) => {
+                DeferredResponse::WriteAndWait(write, then_wait(rest, timer))
+            }
+            DeferredResponse::Write(write) => {
+                let wait = async {
+                    timer.await;
+                    DeferredResponse::None
+                };
+                DeferredResponse::WriteAndWait(write, Box::pin(wait))
+            }
+            last => last,
+        }
+    })
 }
 
 #[cfg(test)]

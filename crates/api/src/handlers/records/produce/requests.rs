@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use net::{CloseReason, Outbox};
 use partitions::partition::PartitionAppendError;
-use record::{PartitionIndex, Uuid};
+use record::{PartitionIndex, Uuid, invariant};
 use smallvec::SmallVec;
 use wire::messages::produce::{PartitionProduceResponse, ProduceResponse, TopicProduceResponse};
 use wire::{ApiKey, Array, ErrorCode, KafkaError};
@@ -61,7 +61,7 @@ pub struct PendingProducePartition {
 /// The state of one produced batch on its way to the log.
 pub enum ProducedBatchState {
     /// The batch is valid, and waits to be appended together with the others of its turn.
-    Gathered(BatchPosition),
+    Checked(BatchPosition),
     /// The batch is in the log of its partition.
     Stored {
         /// The offset and time of the batch, for the response.
@@ -80,23 +80,21 @@ pub enum ProducedBatchState {
 pub fn settle(requests: &mut [ProduceCall<'_>], appended: &[PartitionAppendResult]) -> Option<CloseReason> {
     for request in requests.iter_mut() {
         request.batches_mut().for_each(|state| state.settle(appended));
+        request.check_safety(appended, false);
     }
-    check_safety(requests, appended, false);
     // As in Apache Kafka, a closed connection is what makes a producer with `acks=0` refresh its metadata.
     let failed = requests.iter().find_map(ProduceCall::unanswerable_error);
     failed.map(|error| format!("a produce request with acks=0 failed: {error}").into())
 }
 
-/// Marks the stored batches that are as safe as their producers want, and refuses those that never will be. With
-/// `is_over`, the wait has ended, and batches that may still become safe are refused, too.
-pub fn check_safety(requests: &mut [ProduceCall<'_>], appended: &[PartitionAppendResult], is_over: bool) {
-    for request in requests {
-        let required_acks = request.required_acks;
-        request.batches_mut().for_each(|state| state.check_safety(appended, required_acks, is_over));
-    }
-}
-
 impl ProduceCall<'_> {
+    /// Marks the stored batches that are as safe as their producer wants, and refuses those that never will be. With
+    /// `is_over`, the wait has ended, and batches that may still become safe are refused, too.
+    pub fn check_safety(&mut self, appended: &[PartitionAppendResult], is_over: bool) {
+        let required_acks = self.required_acks;
+        self.batches_mut().for_each(|state| state.check_safety(appended, required_acks, is_over));
+    }
+
     /// Returns the first error of a Produce request with `acks=0`, which has no response to report it; `None` for other
     /// requests.
     fn unanswerable_error(&self) -> Option<&KafkaError> {
@@ -104,17 +102,17 @@ impl ProduceCall<'_> {
     }
 
     /// Returns whether the response to this Produce request has to wait until the records are safe, as of the last
-    /// [`check_safety`]. A partition that has failed since has nothing to wait for, but its batch isn't refused yet.
+    /// check. A partition that has failed since has nothing to wait for, but its batch isn't refused yet.
     pub fn waits(&self) -> bool {
         self.acks != 0 && self.batches().any(ProducedBatchState::is_undecided)
     }
 
     /// Returns the partitions whose records the response to this Produce request depends on, by their index among those
     /// of the turn. There are none if the request has `acks=0`, and so no response.
-    pub fn appends(&self) -> impl Iterator<Item = usize> {
+    pub fn appends(&self) -> impl DoubleEndedIterator<Item = usize> {
         let stored = self.batches().filter_map(|state| match state {
             ProducedBatchState::Stored { append, .. } => Some(*append),
-            ProducedBatchState::Gathered(_) | ProducedBatchState::Refused(_) => None,
+            ProducedBatchState::Checked(_) | ProducedBatchState::Refused(_) => None,
         });
         stored.filter(|_| self.acks != 0)
     }
@@ -184,7 +182,7 @@ impl ProduceCall<'_> {
         ProduceCall { responder, listener, acks, required_acks, timeout, topics }
     }
 
-    fn batches(&self) -> impl Iterator<Item = &ProducedBatchState> {
+    fn batches(&self) -> impl DoubleEndedIterator<Item = &ProducedBatchState> {
         self.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| &partition.batch)
     }
 
@@ -214,7 +212,7 @@ impl ProducedBatchState {
     }
 
     fn settle(&mut self, appended: &[PartitionAppendResult]) {
-        if let ProducedBatchState::Gathered(position) = *self {
+        if let ProducedBatchState::Checked(position) = *self {
             *self = match appended[position.append].outcome(position) {
                 Ok(batch) => ProducedBatchState::Stored { batch, append: position.append, is_safe: false },
                 Err(refusal) => ProducedBatchState::refused(refusal),
@@ -227,7 +225,16 @@ impl ProducedBatchState {
         let (result, timed_out) = (&appended[*append], || is_over.then_some(Err(PartitionAppendError::TimedOut)));
         match result.acknowledgement(required_acks).or_else(timed_out) {
             None => {}
-            Some(Ok(())) => *is_safe = true,
+            Some(Ok(())) => {
+                let (partition, offset) = (&result.partition, batch.base_offset);
+                invariant!(
+                    required_acks != RequiredAcks::InSync
+                        || offset < partition.high_watermark().offset
+                        || !result.is_same_leader(),
+                    "acks=all acknowledges the offset {offset} only below the high watermark"
+                );
+                *is_safe = true;
+            }
             Some(Err(failure)) => {
                 let refusal =
                     BatchError::unsafe_batch(&failure, &result.partition, batch.base_offset, batch.append_time);
@@ -257,7 +264,7 @@ impl PendingProducePartition {
                 ..Default::default()
             },
             ProducedBatchState::Refused(refusal) => refusal.response(self.index),
-            ProducedBatchState::Gathered(_) | ProducedBatchState::Stored { is_safe: false, .. } => {
+            ProducedBatchState::Checked(_) | ProducedBatchState::Stored { is_safe: false, .. } => {
                 unreachable!("a response waits until `check_safety` has decided on each batch")
             }
         }

@@ -1,126 +1,157 @@
 //! Delays Produce responses until the records are safe, where an acknowledgement guarantees that: on the disk of this
 //! node, or on all replicas in sync. This is the last step of Produce.
 
-use std::future::Future;
-use std::pin::Pin;
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::rc::Rc;
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
+use std::task::Poll;
+use std::time::Duration;
 
 use metrics::requests::WaitingRequestTimer;
-use net::{CloseReason, DeferredResponse, Outbox, Timer};
-use partitions::partition::{AckCondition, AckWaiter};
+use net::{CloseReason, DeferredResponse, Outbox, PendingResponse, Timer};
+use partitions::partition::{AckCondition, AckWaiter, Partition};
 use smallvec::SmallVec;
 use wire::ApiKey;
 
 use super::append::PartitionAppendResult;
-use super::requests::{ProduceRequests, check_safety};
+use super::requests::{ProduceCall, ProduceRequests};
 use super::required_acks::RequiredAcks;
 use crate::node::Node;
 
-/// Responds to `requests` in order, when all appended batches are as safe as their producers want, or have failed.
-/// After the longest timeout of the requests, the other batches get REQUEST_TIMED_OUT, although they may become safe
-/// later. Closes the connection after the responses if there is a `close_reason`.
+/// Responds to `requests` in order, to each as soon as its batches are as safe as its producer wants, or have failed.
+/// After the timeout of a request, its other batches get REQUEST_TIMED_OUT, although they may become safe later. Closes
+/// the connection after the last response if there is a `close_reason`.
 pub fn respond_when_safe(
     node: Arc<Node>,
-    mut requests: ProduceRequests<'static>,
+    requests: ProduceRequests<'static>,
     appended: SmallVec<[PartitionAppendResult; 1]>,
     close_reason: Option<CloseReason>,
-) -> net::PendingResponse {
-    let timeout = requests.iter().map(|request| request.timeout).max().unwrap_or_default();
-    let mut safe = AcksFuture {
-        missing: ack_points(&requests, &appended),
-        appended,
-        deadline: Timer::after(timeout),
-        registration: None,
-        _waiting: WaitingRequestTimer::begin(ApiKey::PRODUCE),
+) -> PendingResponse {
+    let timeout = requests.first().map_or(Duration::ZERO, |first| first.timeout);
+    let waiting = WaitingRequests {
+        requests: requests.into_vec().into(),
+        appended: Rc::new(appended),
+        close_reason,
+        began: node.clock.monotonic(),
+        deadline: (timeout, Timer::after(timeout)),
+        node,
+        _counted: WaitingRequestTimer::begin(ApiKey::PRODUCE),
     };
-    Box::pin(async move {
-        let lacks_lease = requests.iter().any(|request| request.required_acks == RequiredAcks::Followers);
-        let appended = tokio::select! {
-            biased;
-            appended = &mut safe => appended,
-            () = node.cluster.peers.lease().held(&node.clock), if lacks_lease => {
+    waiting.next_responses()
+}
+
+/// The requests of a turn whose batches are appended, and that have no response yet.
+struct WaitingRequests {
+    node: Arc<Node>,
+    requests: VecDeque<ProduceCall<'static>>,
+    /// The results of the appends, one for each partition.
+    appended: Rc<SmallVec<[PartitionAppendResult; 1]>>,
+    close_reason: Option<CloseReason>,
+    /// The time of the appends on the monotonic clock. All timeouts count from there.
+    began: Duration,
+    /// A timeout with the timer for its end. The requests of a producer usually have the same one.
+    deadline: (Duration, Timer),
+    _counted: WaitingRequestTimer,
+}
+
+impl WaitingRequests {
+    /// Returns the response to the first request, together with those behind it that are ready by then.
+    fn next_responses(mut self) -> PendingResponse {
+        Box::pin(async move {
+            self.decide_first().await;
+            let (ready, appended, node) = (self.take_decided(), Rc::clone(&self.appended), Arc::clone(&self.node));
+            let write = Box::new(move |outbox: &mut Outbox| {
+                ready.iter().for_each(|request| request.respond(&appended, &node, outbox));
+            });
+            if !self.requests.is_empty() {
+                return DeferredResponse::WriteAndWait(write, self.next_responses());
+            }
+            match self.close_reason {
+                Some(reason) => DeferredResponse::WriteAndClose(write, reason),
+                None => DeferredResponse::Write(write),
+            }
+        })
+    }
+
+    /// Waits until the first request has its result.
+    async fn decide_first(&mut self) {
+        let WaitingRequests { node, requests, appended, began, deadline, .. } = self;
+        let Some(first) = requests.front_mut() else { return };
+        if deadline.0 != first.timeout {
+            *deadline = (first.timeout, Timer::after((*began + first.timeout).saturating_sub(node.clock.monotonic())));
+        }
+        loop {
+            let lacks_lease = first.required_acks == RequiredAcks::Followers;
+            tokio::select! {
+                biased;
+                () = until_all_decided(first, appended) => break,
                 // With the lease back, `acks=1` needs no followers any more, if this node still leads.
-                for request in requests.iter_mut().filter(|request| request.required_acks == RequiredAcks::Followers) {
-                    request.required_acks = RequiredAcks::SameLeader;
+                () = node.cluster.peers.lease().held(&node.clock), if lacks_lease => {
+                    first.required_acks = RequiredAcks::SameLeader;
                 }
-                safe.missing = ack_points(&requests, &safe.appended);
-                (&mut safe).await
+                () = &mut deadline.1 => break,
             }
-        };
+        }
         // The wait may have ended by its timeout or by a change of leader, so each batch is checked again.
-        check_safety(&mut requests, &appended, true);
-        let write = Box::new(move |outbox: &mut Outbox| {
-            requests.iter().for_each(|request| request.respond(&appended, &node, outbox));
-        });
-        match close_reason {
-            Some(reason) => DeferredResponse::WriteAndClose(write, reason),
-            None => DeferredResponse::Write(write),
-        }
-    })
-}
-
-/// Returns the states for which the responses have to wait, each with the index of the partition in `appended`.
-fn ack_points(requests: &ProduceRequests<'_>, appended: &[PartitionAppendResult]) -> Vec<(usize, AckCondition)> {
-    let mut points = Vec::with_capacity(appended.len());
-    for request in requests {
-        let point = |append: usize| Some((append, appended[append].ack_point(request.required_acks)?));
-        points.extend(request.appends().filter_map(point));
+        first.check_safety(appended, true);
     }
-    points
-}
 
-/// A future that completes when all batches that were appended together are safe or have failed, or at the deadline.
-struct AcksFuture {
-    /// The results of the appends, one for each partition; empty after completion.
-    appended: SmallVec<[PartitionAppendResult; 1]>,
-    /// The states that partitions have not reached yet, each with the partition's index in `appended`.
-    missing: Vec<(usize, AckCondition)>,
-    deadline: Timer,
-    /// The registration with the last partition in `missing`, with its index in `appended`. One is enough, because the
-    /// responses wait for all partitions, and the one that was appended last is mostly the last to be safe.
-    registration: Option<(usize, AckWaiter)>,
-    _waiting: WaitingRequestTimer,
-}
-
-impl Future for AcksFuture {
-    type Output = SmallVec<[PartitionAppendResult; 1]>;
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        if self.poll_decided(cx).is_pending() {
-            ready!(Pin::new(&mut self.deadline).poll(cx));
+    /// Removes the first request, and those behind it up to one that still waits.
+    fn take_decided(&mut self) -> VecDeque<ProduceCall<'static>> {
+        let waits = |request: &mut ProduceCall<'_>| {
+            request.check_safety(&self.appended, false);
+            request.waits()
+        };
+        match self.requests.iter_mut().skip(1).position(waits) {
+            Some(further) => self.requests.drain(..=further).collect(),
+            None => std::mem::take(&mut self.requests),
         }
-        self.withdraw();
-        Poll::Ready(std::mem::take(&mut self.appended))
     }
 }
 
-impl AcksFuture {
-    /// Waits until each partition has reached its state in `missing`, or never will.
-    fn poll_decided(&mut self, cx: &Context<'_>) -> Poll<()> {
-        while let Some(&(append, point)) = self.missing.last() {
-            self.withdraw();
-            let partition = &self.appended[append].partition;
+/// Waits until each batch of `request` is safe, or never will be. The last partition comes first, because it is mostly
+/// the last to be safe.
+async fn until_all_decided(request: &ProduceCall<'_>, appended: &[PartitionAppendResult]) {
+    for result in request.appends().rev().map(|append| &appended[append]) {
+        if let Some(point) = result.ack_point(request.required_acks) {
+            until_decided(&result.partition, point).await;
+        }
+    }
+}
+
+/// Waits until `partition` has reached `point`, or never will.
+async fn until_decided(partition: &Partition, point: AckCondition) {
+    let mut registration = Registration { partition, waiter: None };
+    poll_fn(|cx| {
+        registration.withdraw();
+        if partition.acknowledgement(&point).is_none() {
+            registration.waiter = Some(partition.wake_at(&point, cx));
+            // Checked again after the registration, so that no change is missed.
             if partition.acknowledgement(&point).is_none() {
-                self.registration = Some((append, partition.wake_at(&point, cx)));
-                // Checked again after the registration, so that no change is missed.
-                if partition.acknowledgement(&point).is_none() {
-                    return Poll::Pending;
-                }
+                return Poll::Pending;
             }
-            self.missing.pop();
         }
         Poll::Ready(())
-    }
+    })
+    .await;
+}
 
+/// The place of a request among the waiters of a partition. A request whose connection closes must leave them.
+struct Registration<'p> {
+    partition: &'p Partition,
+    waiter: Option<AckWaiter>,
+}
+
+impl Registration<'_> {
     fn withdraw(&mut self) {
-        if let Some((append, waiter)) = self.registration.take() {
-            self.appended[append].partition.withdraw(waiter);
+        if let Some(waiter) = self.waiter.take() {
+            self.partition.withdraw(waiter);
         }
     }
 }
 
-impl Drop for AcksFuture {
+impl Drop for Registration<'_> {
     fn drop(&mut self) {
         self.withdraw();
     }

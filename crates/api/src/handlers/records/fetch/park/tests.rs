@@ -83,9 +83,7 @@ impl ParkableFetch for ScriptedFetch {
         }
     }
 
-    fn respond(&self, _data: u32, _context: &(), _outbox: &mut Outbox) -> Option<Arc<ChangedPartitions>> {
-        None
-    }
+    fn respond(&self, _data: u32, _context: &(), _outbox: &mut Outbox) {}
 }
 
 struct Sender(mpsc::SyncSender<()>);

@@ -34,7 +34,7 @@ fn a_batch_is_not_acknowledged_if_its_leader_changes_right_after_the_first_check
     let (bytes, rules) = (builder.build(), partition.rules(now));
     let mut appends = BulkAppends::default();
     let added = appends.add(&partition, record::validate(&bytes, &rules).unwrap(), &rules);
-    let mut state = added.map_or_else(ProducedBatchState::refused, ProducedBatchState::Gathered);
+    let mut state = added.map_or_else(ProducedBatchState::refused, ProducedBatchState::Checked);
     let appended = appends.append_all();
     state.settle(&appended);
     state.check_safety(&appended, RequiredAcks::InSync, false);
