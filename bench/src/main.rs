@@ -21,8 +21,8 @@ use clap::{Parser, Subcommand};
 
 use programs::{
     balance_plan, cluster, cold_reads, compaction, console, durable_writes, encryption, everyday, fetch_sessions, fork,
-    groups, headline, idle, lookups, metadata, queue, recovery, registry, scale, security, shortcuts, soak, speed,
-    transactions, unfinished_handshakes,
+    groups, headline, idle, lookups, metadata, queue, recovery, registry, scale, security, soak, speed, transactions,
+    unfinished_handshakes,
 };
 use protocol_client::{batch, calls, raw};
 use report::run_conditions::RunConditions;
@@ -129,7 +129,7 @@ enum Program {
         with_kafka: Option<PathBuf>,
     },
     /// Measures what the shortcuts of the data path save, each alone.
-    Shortcuts(shortcuts::Options),
+    Shortcuts(headline::shortcuts::Options),
     /// Measures fetches of many partitions with and without fetch sessions.
     Sessions {
         /// The number of partitions in each fetch.
@@ -345,7 +345,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
                 scale::Options { only, connections, partitions, kafka_partitions_max, consumers, sizes, kafka };
             scale::run(setup, &options, outputs)?
         }
-        Program::Shortcuts(options) => shortcuts::run(setup, &options)?,
+        Program::Shortcuts(options) => headline::shortcuts::run(setup, &options)?,
         Program::Sessions { partitions } => fetch_sessions::run(setup, partitions)?,
         Program::Transactions { records, count, beside } => transactions::run(setup, &records, count, &beside)?,
         Program::Metadata { partitions } => metadata::run(setup, partitions)?,

@@ -21,7 +21,6 @@ pub mod recovery;
 pub mod registry;
 pub mod scale;
 pub mod security;
-pub mod shortcuts;
 pub mod soak;
 pub mod speed;
 pub mod transactions;

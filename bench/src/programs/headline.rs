@@ -10,6 +10,7 @@ mod one_node;
 mod page;
 mod recorder;
 mod results;
+pub mod shortcuts;
 mod starts;
 mod steady_loads;
 #[cfg(test)]

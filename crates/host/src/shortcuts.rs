@@ -1,4 +1,4 @@
-//! Lists the shortcuts of the data path, which save CPU time and change no result (ADR 33).
+//! Lists the shortcuts of the data path, which save CPU time. A client can tell them only by timing (ADR 33).
 //!
 //! Tests and measurements switch them off by the variable `OTTLA_SHORTCUTS_OFF`: `all`, or names with commas between.
 

@@ -30,9 +30,10 @@
 //! # Invariants
 //!
 //! * In steady state a request costs `epoll_wait`, `recv` and `send` (with `sendfile` for large bodies), and neither a
-//!   futex nor an eventfd nor a timer. One periodic sweep per event loop checks all deadlines (`deadlines`).
-//! * Responses leave in the order of their requests. The service gets a frame only after the responses to earlier
-//!   frames are in the outbox.
+//!   futex nor an eventfd nor a timer, unless it is parked. One periodic sweep per event loop checks all deadlines
+//!   (`deadlines`).
+//! * Responses leave in the order of their requests. A turn begins only after the responses to earlier frames are in
+//!   the outbox.
 //! * Another thread wakes a task through the inbox of the task's event loop (`wake`), with at most one eventfd write
 //!   per batch.
 

@@ -3,6 +3,7 @@
 
 mod kept_topics;
 mod log_dir_move;
+mod log_dir_shutdown;
 mod log_opener;
 mod logs_open_flag;
 mod only_replicas;
@@ -26,7 +27,7 @@ use metadata::topic_copy::check_support;
 use metadata::{Configs, Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
 use storage::{
-    FlushEveryMessageTopics, LeftoverPartitionDir, LeftoverPartitionDirKind, Log, LogDir, LogDirMoveResult, StagedLog,
+    FlushEveryMessageTopics, LeftoverPartitionDir, LeftoverPartitionDirKind, Log, LogDirMoveResult, StagedLog,
 };
 
 use crate::internal_topics::{SHARE_STATE_TOPIC, is_internal};
@@ -37,6 +38,7 @@ use crate::replication_throttle::ReplicationThrottles;
 use crate::view::{HostedPartition, HostedTopic, View};
 pub use kept_topics::KeptTopics;
 pub use log_dir_move::{FinishedFutureLog, LogDirMove};
+use log_dir_shutdown::LogDirShutdown;
 pub use log_opener::LogOpener;
 use log_opener::{LogToOpen, LogUnavailableError};
 pub use logs_open_flag::LogsLoadedFlag;
@@ -762,35 +764,6 @@ impl HostedLogs {
 
 /// A partition that was taken out of service, with its topic and its log.
 type RetiredPartition<'v> = (&'v HostedTopic, &'v Arc<Partition>, OutOfServiceLog);
-
-/// The closing of one log directory: its logs, and whether the directory gets the mark of a clean shutdown.
-struct LogDirShutdown<'d> {
-    dir: &'d LogDir,
-    logs: Vec<Log>,
-    /// `false` when a log of the directory cannot be closed, so the next start must recover the directory's logs.
-    is_clean: bool,
-}
-
-impl LogDirShutdown<'_> {
-    fn new(dir: &LogDir) -> LogDirShutdown<'_> {
-        LogDirShutdown { dir, logs: Vec::new(), is_clean: !dir.failed() }
-    }
-
-    fn run(self, threads: usize) {
-        let mut is_clean = self.is_clean;
-        for error in self.dir.close_logs(self.logs, threads).into_iter().filter_map(Result::err) {
-            tracing::error!(%error, "a log could not be closed; the next start recovers it");
-            is_clean = false;
-        }
-        // The mark comes last, and only if all logs are on disk: with it, the next start skips their recovery.
-        if is_clean && let Err(error) = self.dir.mark_clean_shutdown() {
-            tracing::error!(
-                %error,
-                "the mark of a clean shutdown could not be written; the next start recovers the logs"
-            );
-        }
-    }
-}
 
 /// Returns whether the metadata of `topic` is the same as in `view`. Images share the topics that have not changed.
 fn is_unchanged(view: &View, topic: &Arc<Topic>) -> bool {

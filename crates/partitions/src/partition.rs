@@ -331,10 +331,12 @@ impl Partition {
     fn ack_point_in(self: &Arc<Self>, tenure: LeadershipTenure) -> AckCondition {
         let end = self.reader.end().offset;
         let durable = self.settings.load().log.durable_before_ack(end);
-        if durable > self.reader.durable_end().offset {
+        let needs_flush = durable > self.reader.durable_end().offset;
+        if needs_flush {
             self.flush_queue.add(self);
         }
-        AckCondition { durable, committed: self.replication.get().map(|_| end), tenure }
+        // During a flush, an only replica may get a follower that is in sync without these records.
+        AckCondition { durable, committed: (needs_flush || self.replication.get().is_some()).then_some(end), tenure }
     }
 
     /// Syncs all records of the log to the disk, and wakes the requests that wait for that. Blocks. The threads of the

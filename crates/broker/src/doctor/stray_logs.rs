@@ -91,8 +91,8 @@ fn replacement(disk: &Disk, path: &Path, place: &Path, existing: &Path) -> Strin
     };
     format!(
         "{warning}make sure that the topic has its former configs, and note that its groups begin anew. Stop its \
-         clients and all nodes, and start none before each replica has had these steps: mv {existing} {existing}.replaced && \
-         {}",
+         clients and all nodes, and start none before each replica has had these steps: mv {existing} \
+         {existing}.replaced && {}",
         placement(path, place),
         existing = quoted(existing),
     )

@@ -264,3 +264,15 @@ fn requests_that_wait_learn_of_a_new_leader_at_once() {
     produce_woken.recv().unwrap();
     assert!(matches!(partition.acknowledgement(&until), Some(Err(PartitionAppendError::NotLeader))));
 }
+
+#[test]
+fn a_follower_that_joins_during_a_flush_is_awaited() {
+    let partition = held_partition(&SimDisk::new(), flush_messages(1));
+    let until = append(&partition, 1);
+    let both = [testing::THIS, 2];
+    testing::follow(&partition, &testing::assignment(&both, &both, Some(testing::THIS), 0));
+    partition.flush();
+    assert_eq!(is_safe(&partition, until), None);
+    testing::fetched(&partition, 2, 1, 0).unwrap();
+    assert_eq!(is_safe(&partition, until), Some(true));
+}

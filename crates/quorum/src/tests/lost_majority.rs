@@ -21,9 +21,9 @@ fn the_last_member_continues_with_everything_in_its_log() {
     disk.forget_history();
 
     let recovered = recover_node(&disk).unwrap();
-    // One more record lets the producer ids skip ahead.
+    // Two more records let the producer ids skip ahead, and note the recovery.
     let epoch = record::LeaderEpoch(unconfirmed.epoch.0 + 1_000_000);
-    let end = metadata::LogEnd { offset: unconfirmed.offset + 1, epoch };
+    let end = metadata::LogEnd { offset: unconfirmed.offset + 2, epoch };
     assert_eq!((recovered.node, recovered.end, recovered.cluster), (BrokerId(2), end, cluster));
     assert_eq!(recovered.lost, others);
     assert!(recovered.unconfirmed >= 1);

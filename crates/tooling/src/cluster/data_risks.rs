@@ -1,8 +1,9 @@
 //! The findings about data that nodes report: a wrong clock, lost records, and lost changes of the metadata.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
-use client::{BrokerId, NodeStatus, RecordLoss, RecordLossKind};
+use client::{BrokerId, NodeStatus, RecordLoss, RecordLossKind, Topic};
 
 use super::finding::Finding;
 use super::finding::FindingSubject::{Cluster, Node};
@@ -25,6 +26,16 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
         found
     };
     of_clock(status).into_iter().chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
+}
+
+/// Removes the leader of each partition that waits for its log on the node of `status`. Other nodes still name it.
+pub fn clear_waiting_leaders(status: &NodeStatus, topics: &mut [Topic]) {
+    let missing = status.losses.iter().filter(|loss| loss.kind == RecordLossKind::Missing);
+    let waiting: HashSet<_> = missing.map(|loss| (&*loss.partition.topic, loss.partition.partition)).collect();
+    for Topic { name, partitions, .. } in topics {
+        let led = partitions.iter_mut().filter(|partition| partition.leader == status.node);
+        led.filter(|one| waiting.contains(&(&**name, one.index))).for_each(|one| one.leader = BrokerId::NONE);
+    }
 }
 
 /// Returns a finding if a node reports that the cluster metadata has lost changes.

@@ -77,7 +77,8 @@ impl ClusterOverview {
     pub async fn load(survey: &ClusterStatus) -> Result<ClusterOverview, RequestError> {
         let (admin, status, outage) = (&survey.admin, survey.description.status.as_ref(), survey.outage());
         let is_waiting = outage.is_some() && status.is_some_and(|status| status.is_starting);
-        let topics = if is_waiting { Vec::new() } else { admin.list_topics().await? };
+        let mut topics = if is_waiting { Vec::new() } else { admin.list_topics().await? };
+        survey.answers.statuses().for_each(|status| data_risks::clear_waiting_leaders(status, &mut topics));
         let nodes = NodeSummary::all(survey, &topics);
         let mut with_disks = running_brokers(&nodes);
         with_disks.retain(|id| !is_waiting && survey.denial().is_none() && survey.is_responsive(*id));

@@ -85,6 +85,7 @@ fn a_moved_log_is_kept_and_no_node_replaces_what_is_lost() {
     shell(nodes.node(1), "grep -q kept moved-0.*-stray/*.log");
     let other = nodes.node(2);
     assert!(said(other, "cluster --check").contains("`moved` waits"), "{}", said(other, "cluster"));
+    assert!(nodes.0.iter().all(|node| said(node, "cluster").contains("1 without a leader")));
     let late = MetadataRequestTopic::default().with_name(Some(topic_name("late")));
     let creation = MetadataRequest::default().with_topics(Some(vec![late])).with_allow_auto_topic_creation(true);
     assert_eq!(Connection::open(other).call(12, &creation).topics[0].error_code, 3);

@@ -138,7 +138,8 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .default("20")
         .between(0, 1000)
         .internal()
-        .no_effect("Ottla reads each fetch when it arrives"),
+        .no_effect("Ottla reads each fetch when it arrives")
+        .doc("The longest time for which versions before 0.20 left the next fetch of a consumer unread."),
     long("ottla.produce.gather.ms")
         .default("0")
         .between(0, 1000)

@@ -21,7 +21,7 @@ use crate::node::Node;
 
 /// Responds to `requests` in order, to each as soon as its batches are as safe as its producer wants, or have failed.
 /// After the timeout of a request, its other batches get REQUEST_TIMED_OUT, although they may become safe later. Closes
-/// the connection after the last response if there is a `close_reason`.
+/// the connection after the last response if there is a `close_reason`. The batches of one append become safe together.
 pub fn respond_when_safe(
     node: Arc<Node>,
     requests: ProduceRequests<'static>,
