@@ -122,7 +122,9 @@ impl LeaderOffsets {
             self.background.runtime().spawn(async move { timeout_at(deadline, this.ask(leader, wanted)).await })
         };
         for answer in by_leader.into_iter().map(ask).collect::<Vec<_>>() {
-            for (id, result) in answer.await.ok().and_then(Result::ok).unwrap_or_default() {
+            // The task's own deadline never comes while its thread waits for a shard whose disk hangs.
+            let Ok(Ok(Ok(answer))) = timeout_at(deadline, answer).await else { continue };
+            for (id, result) in answer {
                 listed.entry(id).and_modify(|known| *known = result);
             }
         }

@@ -368,11 +368,15 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         }
     }
 
+    /// Returns whether the shard is locked while its disk is slow, so that a caller may have to wait long.
+    pub fn is_stalled(&self) -> bool {
+        self.partition.dir().is_slow() && matches!(self.inner.try_lock(), Err(TryLockError::WouldBlock))
+    }
+
     /// Runs `count` on the state like [`HostedShard::if_active`], for the metrics. Skips a shard that is locked while
     /// its disk is slow: the metrics and the health check must not wait for that write.
     pub fn count_unless_stalled(&self, count: impl FnOnce(&mut S)) {
-        let is_locked = || matches!(self.inner.try_lock(), Err(TryLockError::WouldBlock));
-        if !(self.partition.dir().is_slow() && is_locked()) {
+        if !self.is_stalled() {
             self.if_active(count);
         }
     }

@@ -71,8 +71,8 @@ impl ShareGroupOperations {
     }
 
     async fn resume_shard(self: Arc<Self>, partition: PartitionIndex) {
-        // A shard may finish its load a moment before the coordinators list it.
-        while self.groups.shard(partition).is_none() && self.leads(partition) {
+        // A shard may finish its load a moment before the coordinators list it. A stalled one would block this thread.
+        while self.groups.shard(partition).is_none_or(|shard| shard.is_stalled()) && self.leads(partition) {
             sleep(FIRST_PAUSE).await;
         }
         let (view, mut groups) = (self.groups.context().published.load_full(), Vec::new());
