@@ -124,8 +124,7 @@ pub type PendingResponse = Pin<Box<dyn Future<Output = DeferredResponse>>>;
 pub enum DeferredResponse {
     /// The function writes the response to the outbox. It is called at once.
     Write(Box<dyn FnOnce(&mut Outbox)>),
-    /// The function writes the first responses of several parked requests. They leave while the future waits for the
-    /// rest.
+    /// The function writes the responses that are ready. The connection sends them, and awaits the future for more.
     WriteAndWait(Box<dyn FnOnce(&mut Outbox)>, PendingResponse),
     /// The function writes the response to the outbox, and the connection closes after the response has left.
     WriteAndClose(Box<dyn FnOnce(&mut Outbox)>, CloseReason),

@@ -97,8 +97,7 @@ pub fn has_outlived_a_quorum(partition: &Partition) -> bool {
     partition.leader_epoch.0 >= EPOCH_STEP
 }
 
-/// Returns whether `partition` is older than a pending rollback, so that its logs may be on other brokers than `image`
-/// says.
+/// Returns whether a pending rollback of `image` may have lost a move of `partition` to other brokers.
 pub fn may_have_moved(image: &Image, partition: &Partition) -> bool {
     has_outlived_a_quorum(partition) && rollback::is_pending(image)
 }
