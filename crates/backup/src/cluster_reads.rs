@@ -21,6 +21,12 @@ pub async fn read_settings(admin: &Admin, group: Option<&str>) -> Result<Vec<Set
     Ok(own.filter_map(|config| Some(Setting { group: group.clone(), key: config.key, value: config.value? })).collect())
 }
 
+/// Returns whether the cluster says that its metadata has lost changes; `false` if the user may not ask.
+pub async fn is_rolled_back(admin: &Admin) -> bool {
+    let configs = admin.describe_configs(&ConfigResource::AllBrokers).await.unwrap_or_default();
+    configs.iter().any(|config| config.key == ROLLBACK_MARK && config.origin == ConfigOrigin::AllBrokers)
+}
+
 /// Returns all quotas, with the properties of each owner sorted.
 pub async fn read_quotas(admin: &Admin) -> Result<Vec<Quota>, RequestError> {
     let mut quotas = Vec::new();

@@ -22,6 +22,7 @@ use client::{Admin, IdentifiedPartition, TopicPartition};
 use host::{Clock, Disk};
 use record::{Offset, PartitionIndex, Timestamp};
 
+use crate::cluster_reads::is_rolled_back;
 use crate::completion;
 use crate::directory::BackupDir;
 use crate::error::BackupError;
@@ -58,6 +59,11 @@ pub async fn copy(
     let earlier = opened.as_ref().map(|(_, manifest)| manifest);
     if let Some(earlier) = earlier.filter(|earlier| earlier.cluster_id != cluster_id) {
         return Err(BackupError::OtherCluster { backup: earlier.cluster_id.clone(), cluster: cluster_id });
+    }
+    // Topics that the metadata has lost would count as deleted, and a plain restore would leave them out.
+    let names_its_topics = earlier.is_none_or(|earlier| earlier.run == 0) && !options.topics.is_empty();
+    if !names_its_topics && is_rolled_back(admin).await {
+        return Err(BackupError::RolledBack);
     }
     let clock = Clock::real();
     let time = Timestamp(clock.now_ms());

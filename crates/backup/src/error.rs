@@ -52,6 +52,12 @@ pub enum BackupError {
     /// Another process holds the lock on this directory.
     #[error("another command is using the backup in {}", .0.display())]
     Locked(PathBuf),
+    /// The cluster's metadata has lost changes, and no operator has accepted that yet.
+    #[error(
+        "the cluster's metadata has lost changes, so a run would take missing topics for deleted ones; follow the \
+         steps of `ottla cluster` first, or back up single topics with --topic into a new directory"
+    )]
+    RolledBack,
     /// The directory has the backup of another cluster.
     #[error("the backup is of cluster {backup}, but this is cluster {cluster}; each cluster needs its own directory")]
     OtherCluster {

@@ -4,6 +4,7 @@ pub mod acl;
 pub mod clients;
 pub mod cluster;
 pub mod config;
+mod coordinators;
 pub mod events;
 pub mod group;
 pub mod quota;

@@ -99,6 +99,8 @@ pub struct Config {
     pub cleaner: CleanerConfig,
     /// The time in which each old segment is checked once for damage (`ottla.scrub.interval.ms`); 0 for never.
     pub scrub_interval: Duration,
+    /// `true` if the operator says at this start that the metadata has lost changes (`ottla.metadata.rolled.back.ms`).
+    pub reports_rollback: bool,
     /// The duration of an operation on a log from which on its log directory counts as slow (`ottla.slow.disk.ms`).
     pub slow_disk: Duration,
     /// The time for which the requests of a producer that lingers may gather (`ottla.produce.gather.ms`).
@@ -177,6 +179,7 @@ impl Default for Config {
             recovery_threads: cores(),
             tasks: LogTaskIntervals::default(),
             cleaner: CleanerConfig::default(),
+            reports_rollback: false,
             scrub_interval: Duration::from_secs(14 * 24 * 60 * 60),
             slow_disk: Duration::from_millis(20),
             gathering_time: Duration::ZERO,

@@ -19,7 +19,7 @@ mod state_transitions;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,7 +41,7 @@ pub use records::{KeptMarker, Transaction, TransactionRecord, TransactionState};
 pub use settings::TransactionSettings;
 
 /// The partitions of a transaction: the partition numbers by topic name.
-pub type TransactionPartitions = BTreeMap<Arc<str>, std::collections::BTreeSet<i32>>;
+pub type TransactionPartitions = BTreeMap<Arc<str>, BTreeSet<i32>>;
 
 /// The reason why a request of a transactional producer has changed nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +67,8 @@ pub struct TransactionalIdStates {
     transactions: BTreeMap<Arc<str>, TransactionalIdEntry>,
     /// The markers that deleted topics have missed, by the ids of the topic and of the producer.
     kept_markers: BTreeMap<(TopicId, ProducerId), KeptMarker>,
+    /// The keys of the kept markers that are being written, because the metadata has lost the deletion of their topic.
+    taken_markers: BTreeSet<(TopicId, ProducerId)>,
     timers: Timers<TransactionTimer>,
     clock: JumpLimitedWallClock,
     /// The transactional ids whose transactions were decided since the last call of
@@ -135,6 +137,7 @@ impl CoordinatorStateMachine for TransactionalIdStates {
             settings,
             transactions: BTreeMap::new(),
             kept_markers: BTreeMap::new(),
+            taken_markers: BTreeSet::new(),
             timers: Timers::default(),
             clock: JumpLimitedWallClock::default(),
             decided: Vec::new(),

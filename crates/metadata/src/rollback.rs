@@ -29,6 +29,10 @@ pub struct AppliedPosition {
 }
 
 impl AppliedPosition {
+    /// A position that all metadata lacks. A broker names it if it knows of a rollback in another way.
+    pub const LOST: AppliedPosition =
+        AppliedPosition { end: LogEnd { offset: Offset(i64::MAX), epoch: LeaderEpoch(0) }, timestamp_ms: -1 };
+
     /// Returns the position of a broker that has applied `image`.
     pub fn of(image: &Image) -> AppliedPosition {
         AppliedPosition { end: image.end(), timestamp_ms: image.last_batch_ms().unwrap_or(-1) }

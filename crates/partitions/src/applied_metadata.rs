@@ -1,6 +1,8 @@
 //! Notes in the log directories how much metadata the broker has applied, so that its next registration shows a
 //! [rollback](metadata::rollback).
 
+use std::io;
+
 use metadata::rollback::AppliedPosition;
 use metadata::{Image, LogEnd};
 use record::Uuid;
@@ -15,6 +17,11 @@ pub fn read(dirs: &LogDirs, cluster: Uuid) -> Option<AppliedPosition> {
     positions.max_by_key(|position| position.end.offset)
 }
 
+/// Notes `position` of the metadata of `cluster` in `dir`.
+pub fn store(dir: &LogDir, cluster: Uuid, position: AppliedPosition) -> io::Result<()> {
+    dir.store_applied_metadata(&format!("{cluster} {position}\n"))
+}
+
 /// The writer of the note in one log directory.
 #[derive(Debug, Default)]
 pub(crate) struct AppliedMetadataNote {
@@ -27,7 +34,7 @@ impl AppliedMetadataNote {
         if self.stored == Some(image.end()) || dir.failed() {
             return;
         }
-        match dir.store_applied_metadata(&format!("{} {}\n", image.cluster_id(), AppliedPosition::of(image))) {
+        match store(dir, image.cluster_id(), AppliedPosition::of(image)) {
             Ok(()) => self.stored = Some(image.end()),
             Err(error) => {
                 tracing::debug!(%error, "the position in the metadata was not stored; the broker tries again")

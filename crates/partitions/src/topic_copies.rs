@@ -135,7 +135,8 @@ impl TopicCopies {
             return topic.replica(index)?.copy_source().map_err(|error| append_failure(&error));
         }
         let kept = self.dirs.working().find_map(|(_, dir)| dir.open_kept(topic, index).transpose());
-        let missing = "the broker keeps no log of the partition; its disk may have been short of room";
+        let missing = "the broker keeps no log of the partition: it is a stray (see `ottla doctor`), or is gone, \
+                       for example because the disk was short of room";
         let kept = kept.ok_or_else(|| KafkaError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, missing))?;
         kept.map_err(|error| KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, error.to_string()))
     }

@@ -163,14 +163,15 @@ fn refuses(data: &Path, word: &str) {
 }
 
 /// Returns all files below `dir` with their bytes, and all directories with `None`, so that a test can see whether
-/// anything has changed. The file of events is left out, because a thread writes those of the start at its own pace.
+/// anything has changed. Leaves out the files that threads write after the start, at their own pace.
 pub fn tree(dir: &Path) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
+    let written_late = [".ottla-events", ".ottla-metadata", ".ottla-metadata.tmp"];
     let mut found = BTreeMap::new();
     for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
         if path.is_dir() {
             found.extend(tree(&path));
             found.insert(path, None);
-        } else if !path.ends_with(".ottla-events") {
+        } else if !written_late.iter().any(|name| path.ends_with(name)) {
             found.insert(path.clone(), Some(fs::read(path).unwrap()));
         }
     }

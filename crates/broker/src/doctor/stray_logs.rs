@@ -90,7 +90,8 @@ fn replacement(disk: &Disk, path: &Path, place: &Path, existing: &Path) -> Strin
         bytes => format!("the new log has {bytes} bytes of records, which will leave the topic: copy them first; "),
     };
     format!(
-        "{warning}make sure that the topic has its former configs, and note that its groups begin anew. Stop its \
+        "{warning}make sure that the topic has its former configs. Its groups and queues keep any positions that \
+         they have in the replaced log, so set them all with `ottla group reset` before their clients start. Stop its \
          clients and all nodes, and start none before each replica has had these steps: mv {existing} \
          {existing}.replaced && {}",
         placement(path, place),

@@ -19,6 +19,7 @@ use host::{Clock, Disk, Pool};
 use metadata::decide::RegisterBroker;
 use metadata::features::ONLY_CONTROLLER;
 use metadata::records::{FeatureRange, RegisterControllerRecord};
+use metadata::rollback::AppliedPosition;
 use metrics::Metrics;
 use net::outgoing::ClientSecurity;
 use observer::BrokerLifecycleTimeouts;
@@ -109,7 +110,8 @@ pub fn start_threads(
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
     // By the epoch of its last process the controller tells whether the broker may have lost records (KIP-966).
     let (previous_epoch, continued_epoch) = (log_dirs.last_broker_epoch(), integrity.continued_epoch());
-    let applied = partitions::applied_metadata::read(&log_dirs, joined.cluster).map(Box::new);
+    let noted = partitions::applied_metadata::read(&log_dirs, joined.cluster);
+    let applied = config.reports_rollback.then_some(AppliedPosition::LOST).or(noted).map(Box::new);
     let (registration, doubts) =
         (RegisterBroker { previous_epoch, continued_epoch, applied, ..registration }, integrity.doubts());
     let replicas = ReplicaDirs { dirs: Arc::clone(&log_dirs), published: Arc::clone(&published) };

@@ -14,7 +14,7 @@ use metadata::Image;
 use metrics::{Metrics, ThreadExitFlagGuard};
 use partitions::hosting::{FinishedFutureLog, HostedLogs, KnownTopics, LogsLoadedFlag, ReplicaDataLossTracker};
 use partitions::log_dirs::DuplicateLogError;
-use partitions::maintenance::periodic_tasks::PeriodicTasksSignal;
+use partitions::maintenance::periodic_tasks::{PeriodicTasksSignal, signal_changed_settings};
 use partitions::view::View;
 use queues::Queues;
 use record::{BrokerId, Uuid};
@@ -181,9 +181,8 @@ impl MetadataApplier {
         let next = view.next(Arc::clone(&image), opened);
         self.integrity.after_opening(&next);
         self.publish_view(&view, next);
-        for tasks in self.tasks.iter().filter(|_| has_new_settings) {
-            // Fails when an earlier signal is still waiting, which has the same effect.
-            let _ = tasks.try_send(PeriodicTasksSignal::SettingsChanged);
+        if has_new_settings {
+            signal_changed_settings(&self.tasks);
         }
         self.integrity.update(&image, synced);
     }

@@ -4,7 +4,7 @@
 //! leader also calls all nodes that it knows of, because it may have a new address, or its cluster may have gone on
 //! without it.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -43,6 +43,7 @@ pub struct RosterExchangeContext {
     /// The addresses of the nodes that the settings name.
     named: Vec<Address>,
     has_broker: bool,
+    reports_rollback: bool,
 }
 
 /// The side of this node in exchanges of rosters. It doesn't keep the connections alive that use it.
@@ -69,6 +70,7 @@ impl RosterExchangeContext {
             directory,
             named: named.map(|named| Address { host: named.host.clone(), port: named.port }).collect(),
             has_broker: config.cluster.roles.broker,
+            reports_rollback: config.reports_rollback,
         }
     }
 }
@@ -77,7 +79,11 @@ impl QuorumRosterExchange {
     /// Returns the present roster of this node.
     pub fn roster(&self) -> Roster {
         let roster = Roster::of(&self.quorum.borrow().status, self.own.clone(), self.origin.directory);
-        Roster { has_vacated: self.has_vacated.load(Ordering::Relaxed), ..roster }
+        Roster {
+            has_vacated: self.has_vacated.load(Ordering::Relaxed),
+            is_restored: self.origin.reports_rollback,
+            ..roster
+        }
     }
 
     /// Returns the ACLs on the cluster that this node has last got from a member that it called.
@@ -113,6 +119,7 @@ impl QuorumRosterExchange {
     pub(crate) async fn keep_calling(self: Arc<Self>, options: ConnectOptions) {
         let (mut calls, mut under_way) = (JoinSet::new(), HashSet::new());
         let (mut told, mut next_look) = (HashSet::new(), Instant::now());
+        let mut answers = HashMap::new();
         loop {
             let own = self.roster();
             while let Some(Ok((address, answer))) = calls.try_join_next() {
@@ -121,6 +128,15 @@ impl QuorumRosterExchange {
                 told.extend(
                     theirs.flat_map(|theirs| quorum_roster_request::worth_asking(&own, theirs, &self.listener)),
                 );
+                answers.insert(address, answer);
+            }
+            // A new member has no voters yet, and may get answers from before it joined.
+            if own.standing.has_leader || own.voters.is_empty() || !self.origin.has_broker {
+                answers.clear();
+            }
+            let rosters = Vec::from_iter(answers.values().filter_map(QuorumRosterAnswer::roster));
+            if let Some(leader) = own.disowning_leader(&rosters) {
+                self.stop(ClusterError::Outdated(leader.own.node), &own, leader);
             }
             let mut due: Vec<Address> = told.drain().collect();
             if !own.standing.has_leader || !own.standing.is_settled {
@@ -190,16 +206,21 @@ impl QuorumRosterExchange {
             RosterComparisonResult::Outvoted => ClusterError::Forked(theirs.own.node),
             RosterComparisonResult::Copy => ClusterError::Twin(place(&theirs.own).unwrap_or_default()),
         };
+        self.stop(error, &own, theirs);
+        false
+    }
+
+    /// Stops this node with the `error` that follows from `theirs`, unless it stops already.
+    fn stop(&self, error: ClusterError, own: &Roster, theirs: &Roster) {
         self.errors.send_if_modified(|known| {
             let is_first = known.is_none();
             // The marker is on disk before anybody sees the error and stops the node.
             if is_first && matches!(error, ClusterError::Outdated(_)) {
-                self.remember(&own, theirs);
+                self.remember(own, theirs);
             }
             known.get_or_insert(error);
             is_first
         });
-        false
     }
 
     /// Tells the next start that this node is outdated, and where its cluster is.

@@ -17,6 +17,7 @@ use serde_json::json;
 use tooling::formatting::{or_dash, plural};
 use tooling::groups::removal::check_deletable;
 
+use super::coordinators::check_all_groups_listed;
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
@@ -100,13 +101,15 @@ async fn list(args: &GroupListArgs, admin: &Admin, output: OutputFormat) -> Resu
     let types: Vec<&str> = args.types.iter().map(String::as_str).collect();
     let groups = admin.list_groups(&states, &types).await?;
     if output.json {
-        return Ok(groups.iter().try_for_each(|group| output.line("", &listed(group)))?);
+        groups.iter().try_for_each(|group| output.line("", &listed(group)))?;
+    } else {
+        let mut table = table(&["GROUP", "TYPE", "PROTOCOL", "STATE"], &[]);
+        for GroupListing { group_id, protocol_type, state, group_type } in groups {
+            table.add_row([group_id, or_dash(&group_type), or_dash(&protocol_type), or_dash(&state)]);
+        }
+        output.table(&table)?;
     }
-    let mut table = table(&["GROUP", "TYPE", "PROTOCOL", "STATE"], &[]);
-    for GroupListing { group_id, protocol_type, state, group_type } in groups {
-        table.add_row([group_id, or_dash(&group_type), or_dash(&protocol_type), or_dash(&state)]);
-    }
-    Ok(output.table(&table)?)
+    check_all_groups_listed(admin).await
 }
 
 fn listed(group: &GroupListing) -> serde_json::Value {

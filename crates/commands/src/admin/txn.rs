@@ -9,6 +9,7 @@ use serde_json::json;
 use tooling::formatting::{duration, time};
 use tooling::transactions::{NotHanging, hanging_at, open_in_topic, sees_all_ids};
 
+use super::coordinators::check_all_transactions_listed;
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
@@ -114,7 +115,10 @@ async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
         }
         table.add_row([transactional_id, state, producer_id.to_string(), coordinator.to_string()]);
     }
-    if output.json { Ok(()) } else { Ok(output.table(&table)?) }
+    if !output.json {
+        output.table(&table)?;
+    }
+    check_all_transactions_listed(admin).await
 }
 
 /// Lists the open transactions of a topic, each with its transactional id if a coordinator knows it.

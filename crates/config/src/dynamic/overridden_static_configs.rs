@@ -35,7 +35,9 @@ pub fn overridden(config: &Config, image: &Image) -> Vec<OverriddenConfigValue> 
         image.broker_configs(config.node_id).map(|configs| (ConfigResource::Broker(config.node_id), &**configs)),
         Some((ConfigResource::DefaultBroker, &**image.default_broker_configs())),
     ];
-    let of_brokers = config.originals.iter().filter_map(|(key, value)| {
+    // At a start that key only reports a rollback. The controller chooses the stored value.
+    let settings = config.originals.iter().filter(|(key, _)| *key != metadata::rollback::NOTICED_MS);
+    let of_brokers = settings.filter_map(|(key, value)| {
         // Stored configs of TLS and SASL replace only the stores.
         let found = keys::find_for_listener(key).filter(|found| !(is_protection(key) && found.is_read_at_start()))?;
         let kind = found.info().kind;

@@ -29,14 +29,18 @@ pub async fn complete_all(coordinators: Arc<TransactionCoordinators>, published:
     loop {
         let partitions = coordinators.completion_queue.next().await;
         for shard in partitions.into_iter().filter_map(|partition| coordinators.shards.shard(partition)) {
-            let mut endings = Vec::new();
-            shard.if_active(|state| endings = state.take_decided());
-            for ending in endings {
+            let (mut endings, view) = (Vec::new(), published.load_full());
+            shard.if_active(|state| {
+                endings.extend(state.take_decided().into_iter().map(|ending| (None, ending)));
+                endings.extend(state.take_revived_markers(view.image()).into_iter().map(|(id, one)| (Some(id), one)));
+            });
+            for (revived, ending) in endings {
                 let completion = TransactionCompletion {
                     coordinators: Arc::clone(&coordinators),
                     published: Arc::clone(&published),
                     shard: Arc::clone(&shard),
                     ending,
+                    revived,
                 };
                 // A task of its own, so that a partition without a leader delays no other transaction.
                 tokio::spawn(completion.run());
@@ -57,6 +61,8 @@ struct TransactionCompletion {
     published: Arc<ArcSwap<View>>,
     shard: Arc<TransactionShard>,
     ending: DecidedTransaction,
+    /// The id of the one topic that lacks the marker, if the transaction has ended while that topic was deleted.
+    revived: Option<Uuid>,
 }
 
 impl TransactionCompletion {
@@ -90,6 +96,12 @@ impl TransactionCompletion {
             }
             remove(&mut left, &marked);
             if left.is_empty() {
+                if let Some(topic) = self.revived {
+                    // After a failure the next coordinator writes the markers again.
+                    let _ = self
+                        .shard
+                        .run(Uuid::ZERO, |state, step| state.revived_topic_marked(step, (topic, producer.id)));
+                }
                 return self.coordinators.ended.notify_waiters();
             }
             sleep(pause).await;

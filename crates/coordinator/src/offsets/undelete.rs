@@ -8,7 +8,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{Image, Topic};
+use metadata::decide::has_outlived_a_quorum;
+use metadata::{Image, Topic, rollback};
 use record::TopicId;
 
 use super::expiry::{DELETED_PER_STEP_MAX, STEP_INTERVAL};
@@ -36,6 +37,8 @@ enum DeletedTopicFate<'i> {
     /// The topic can be undeleted. Its offsets stay until this time, in milliseconds since 1970.
     KeptUntil(i64),
     Undeleted(&'i Topic),
+    /// The topic is back, because the metadata has lost its deletion.
+    Revived(&'i Topic),
     Gone,
 }
 
@@ -48,9 +51,10 @@ impl<'i> DeletedTopicFates<'i> {
         if let Some(kept) = self.image.deleted_topics().by_id(id) {
             return DeletedTopicFate::KeptUntil(kept.expires_ms.saturating_add(GRACE_MS));
         }
-        // The previous coordinator had newer metadata than this one.
-        if self.image.topic_by_id(id).is_some() {
-            return DeletedTopicFate::KeptUntil(i64::MAX);
+        if let Some(topic) = self.image.topic_by_id(id) {
+            let is_revived = topic.partitions.iter().any(has_outlived_a_quorum);
+            // Otherwise the previous coordinator had newer metadata than this one.
+            return if is_revived { DeletedTopicFate::Revived(topic) } else { DeletedTopicFate::KeptUntil(i64::MAX) };
         }
         let by_source = |topic: &'i Arc<Topic>| Some((topic.undeleted_from()?, &**topic));
         let undeleted = self.undeleted.get_or_init(|| self.image.topics().iter().filter_map(by_source).collect());
@@ -124,7 +128,9 @@ impl Shard {
                 }
                 // The end of the transaction decides which offset comes back, and sets the timer.
                 DeletedTopicFate::Undeleted(_) if self.offsets.deleted.awaits_transaction(topic_id) => continue,
-                DeletedTopicFate::Undeleted(topic) => Some(topic),
+                DeletedTopicFate::Undeleted(topic) | DeletedTopicFate::Revived(topic) => Some(topic),
+                // A later backup of the metadata may have the topic.
+                DeletedTopicFate::Gone if rollback::is_pending(step.image) => continue,
                 DeletedTopicFate::KeptUntil(_) | DeletedTopicFate::Gone => None,
             };
             let offsets = self.offsets.kept.of_topic(topic_id).take(room);

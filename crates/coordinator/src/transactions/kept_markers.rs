@@ -6,8 +6,10 @@
 
 use std::sync::Arc;
 
+use metadata::decide::has_outlived_a_quorum;
 use metadata::records::KeptTopicRecord;
-use record::{ProducerEpoch, ProducerId, TransactionResult};
+use metadata::{Image, rollback};
+use record::{ProducerEpoch, ProducerId, Timestamp, TopicId, TransactionResult};
 
 use super::end_txn::DecidedTransaction;
 use super::records::{KeptMarker, Transaction, TransactionRecord, TransactionState};
@@ -68,9 +70,42 @@ impl TransactionalIdStates {
         }
     }
 
+    /// Returns the markers that topics lack whose deletion the metadata has lost, each once. The caller writes them to
+    /// all partitions, and then calls [`TransactionalIdStates::revived_topic_marked`].
+    pub fn take_revived_markers(&mut self, image: &Image) -> Vec<(TopicId, DecidedTransaction)> {
+        let ending = |(&(topic_id, id), marker): (&(TopicId, ProducerId), &KeptMarker)| {
+            let topic =
+                image.topic_by_id(topic_id).filter(|topic| topic.partitions.iter().any(has_outlived_a_quorum))?;
+            let partitions = [(Arc::clone(&topic.name), topic.partitions().map(|(index, _)| index.0).collect())];
+            let ending = DecidedTransaction {
+                // No transactional id is empty, so the progress of these markers completes no transaction.
+                transactional_id: "".into(),
+                producer: ProducerIdentity { id, epoch: marker.epoch },
+                result: marker.result,
+                has_own_epoch: false,
+                started_at: Timestamp(0),
+                partitions: partitions.into(),
+            };
+            self.taken_markers.insert((topic_id, id)).then_some((topic_id, ending))
+        };
+        self.kept_markers.iter().filter_map(ending).collect()
+    }
+
+    /// Removes a marker of [`TransactionalIdStates::take_revived_markers`], unless its topic is deleted again.
+    pub fn revived_topic_marked(&mut self, step: &mut TransactionStep<'_>, key: (TopicId, ProducerId)) {
+        self.taken_markers.remove(&key);
+        if step.image.topic_by_id(key.0).is_some() {
+            self.apply_record(step, TransactionRecord::KeptMarker { key, value: None });
+        }
+    }
+
     /// Removes the markers of the topics that were undeleted or discarded.
     pub(super) fn remove_unused_markers(&mut self, step: &mut TransactionStep<'_>) {
         let image = step.image;
+        // A later backup of the metadata may have the topics.
+        if rollback::is_pending(image) {
+            return;
+        }
         // The topic still exists in metadata that is older than that of the previous coordinator.
         let is_used = |id| image.deleted_topics().by_id(id).is_some() || image.topic_by_id(id).is_some();
         let unused: Vec<_> = self.kept_markers.keys().copied().filter(|(topic, _)| !is_used(*topic)).collect();

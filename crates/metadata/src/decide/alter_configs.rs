@@ -10,7 +10,7 @@ use super::decision::ControllerDecision;
 use super::leadership::eligible_leaders;
 use super::leadership::partition_change::MIN_IN_SYNC;
 use crate::records::ConfigRecord;
-use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name};
+use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name, rollback};
 
 /// The maximum number of configs that one request may change, which limits the size of its batch in the metadata log.
 pub const MAX_CONFIGS_PER_BATCH: usize = 10_000;
@@ -189,7 +189,9 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -
     let mut next: BTreeMap<&str, Option<String>> = BTreeMap::new();
     // AlterConfigs resets every key that it doesn't name. IncrementalAlterConfigs keeps them (KIP-339).
     if intent.replace {
-        next.extend(current.iter().map(|(key, _)| (&**key, None)));
+        // Removing the mark of a rollback lets retention delete records, so an operator must name it.
+        let keys = current.iter().map(|(key, _)| &**key).filter(|key| *key != rollback::NOTICED_MS);
+        next.extend(keys.map(|key| (key, None)));
     }
     for change in &wanted.changes {
         let value = new_value(intent, &wanted.resource, change, current.value(&change.key))?;

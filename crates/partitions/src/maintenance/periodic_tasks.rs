@@ -33,7 +33,7 @@ use crate::view::{HostedTopic, View};
 use clock_jumps::ClockJumpDetector;
 pub use node_wide_task::SharedTaskDeadline;
 use schedule::{OPEN_OFFLINE_INTERVAL, PeriodicTaskKind, TaskSchedule};
-pub use signal::{PeriodicTasksSignal, signal_channel};
+pub use signal::{PeriodicTasksSignal, signal_changed_settings, signal_channel};
 
 /// The time for which a staged log waits for its topic. The broker that asked for the log may have died.
 const STAGED_LOG_LIFETIME: Duration = Duration::from_secs(10 * 60);
@@ -124,7 +124,8 @@ impl PeriodicTasks {
                 applied.update(&self.dir, self.published.load_full().image());
             }
             match signal {
-                Ok(PeriodicTasksSignal::SettingsChanged) => {
+                Ok(PeriodicTasksSignal::SettingsChanged(noted)) => {
+                    let _ = noted.try_send(());
                     schedule.run_now(PeriodicTaskKind::Retention, self.clock.monotonic())
                 }
                 Ok(PeriodicTasksSignal::Stop) | Err(RecvTimeoutError::Disconnected) => return,

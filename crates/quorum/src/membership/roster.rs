@@ -26,6 +26,8 @@ pub struct Roster {
     pub first_directory: Uuid,
     /// `true` if the node has moved, and has found that no process with its identity listens at its old address.
     pub has_vacated: bool,
+    /// `true` if the operator has said at this start that all controllers are back from a backup.
+    pub is_restored: bool,
     /// The members that vote.
     pub voters: Vec<Voter>,
     /// The members that replicate the log but don't vote.
@@ -60,7 +62,7 @@ impl Roster {
     pub fn of(status: &QuorumStatus, own: Voter, first_directory: Uuid) -> Roster {
         let members = |replicas: &[QuorumReplica]| replicas.iter().map(|replica| replica.member.clone()).collect();
         let (voters, learners) = (members(&status.voters), members(&status.learners));
-        Roster { own, first_directory, has_vacated: false, voters, learners, standing: status.standing.clone() }
+        Roster { own, first_directory, voters, learners, standing: status.standing.clone(), ..Roster::default() }
     }
 
     /// Returns what the node with this roster must conclude from `theirs`.
@@ -107,6 +109,18 @@ impl Roster {
         };
         let has_denied = |voter: &&Voter| others.iter().any(|one| one.id() == MemberId::from(*voter) && denies(one));
         2 * self.voters.iter().filter(has_denied).count() > self.voters.len()
+    }
+
+    /// Returns the active leader among `others` whose quorum is back in a time before this node joined.
+    pub fn disowning_leader<'r>(&self, others: &[&'r Roster]) -> Option<&'r Roster> {
+        let mut leaders = others.iter().copied().filter(|theirs| theirs.standing.is_active);
+        let is_backed = leaders.clone().any(|theirs| theirs.member(self.id()).is_some());
+        leaders.next().filter(|_| !is_backed && self.is_unknown_to_most(others))
+    }
+
+    /// Returns whether the voters have gone on with `theirs` from an older state than this node without a vote has.
+    pub fn shows_rollback_of(&self, theirs: &Roster) -> bool {
+        self.is_learner() && theirs.standing.has_leader && self.has_forked_from(theirs)
     }
 
     /// Returns the identity of the node in the quorum.
@@ -157,8 +171,10 @@ impl Roster {
 
     /// Returns what this node must do after its log has forked from that of `theirs`.
     fn after_fork(&self, theirs: &Roster) -> RosterComparisonResult {
-        if !theirs.standing.has_leader || self.standing.has_leader || self.votes_alone() || theirs.is_outdated_by(self)
-        {
+        // A learner hears the leader of the restored voters, too. Only a sole voter could be a copy beside its own one.
+        let is_only_quorum = self.is_learner() && (theirs.voters.len() > 1 || theirs.is_restored);
+        let has_other_leader = self.standing.has_leader && !is_only_quorum;
+        if !theirs.standing.has_leader || has_other_leader || self.votes_alone() || theirs.is_outdated_by(self) {
             RosterComparisonResult::Forked
         } else if self.is_learner() {
             // All brokers are in this case after a restore of the controllers. Their registrations show the rollback.
@@ -189,8 +205,9 @@ impl Roster {
     fn is_outdated_by(&self, theirs: &Roster) -> bool {
         let (own, other) = (&self.standing, &theirs.standing);
         match (self.votes_alone(), self.has_voters_of(theirs)) {
-            // Everything that a sole voter has ever committed is in its log, unless the log went back in time.
-            (true, true) => other.applied > own.stored,
+            // Everything that a sole voter has ever committed is in its log, unless the log went back in time. If the
+            // operator wants that, the learners give way.
+            (true, true) => other.applied > own.stored && !self.is_restored,
             // A member that is only behind has its list from before this node's.
             (true, false) => other.applied >= own.voters_since,
             // Two lists for one index of the log: both sides have decided apart.
@@ -236,6 +253,7 @@ impl Roster {
         [applied, stored, voters_since].into_iter().for_each(|index| w.u64(*index));
         [&self.has_vacated, is_active, has_leader, is_settled].into_iter().for_each(|flag| w.bool(*flag));
         self.standing.terms.encode(&mut w);
+        w.bool(self.is_restored);
         w.into_bytes()
     }
 
@@ -248,9 +266,10 @@ impl Roster {
         let (has_vacated, is_active, has_leader, is_settled) = (r.bool()?, r.bool()?, r.bool()?, r.bool()?);
         // Releases before 0.19 send no terms.
         let terms = if r.rest().is_empty() { TermHistory::default() } else { TermHistory::decode(&mut r)? };
+        let is_restored = !r.rest().is_empty() && r.bool()?;
         let silent = Vec::new();
         let standing =
             MemberSyncState { applied, stored, voters_since, is_active, has_leader, is_settled, moved, silent, terms };
-        Ok(Roster { own, first_directory, has_vacated, voters, learners, standing })
+        Ok(Roster { own, first_directory, has_vacated, is_restored, voters, learners, standing })
     }
 }

@@ -41,6 +41,7 @@ impl Roster {
             own: open::member(&QuorumOptions::new(identity.node, endpoints), identity.directory),
             first_directory,
             has_vacated: false,
+            is_restored: false,
             voters: applied.voters().map(|voter| Voter::clone(voter)).collect(),
             learners: applied.learners().map(|learner| Voter::clone(learner)).collect(),
             standing: MemberSyncState {

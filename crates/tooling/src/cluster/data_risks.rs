@@ -45,7 +45,8 @@ pub fn of_rollback(status: &NodeStatus) -> Option<Finding> {
                 transactions wait";
     let remedy = "repeat the lost changes of configs, users and ACLs, which `ottla events` lists, and restore the stray \
                   logs that `ottla doctor` finds on each node. Then run `ottla config alter --broker-defaults --unset \
-                  ottla.metadata.rolled.back.ms`";
+                  ottla.metadata.rolled.back.ms`. Partitions that wait only for a replica without a log get their \
+                  leaders by that";
     status.is_metadata_rolled_back.then(|| Finding::warning(Cluster, text, remedy))
 }
 

@@ -51,8 +51,9 @@ pub fn prospect(kept: &DeletedTopic, incomplete: usize, undelete: &str) -> Strin
     match incomplete {
         0 => format!("{undelete} brings it back until {until}, unless a disk gets short"),
         count => format!(
-            "it can't be undeleted at present: no broker offers the records of {}, because a disk is short of room or \
-             a broker doesn't respond; such a broker may keep them until {until}",
+            "it can't be undeleted at present: no broker offers the records of {}, because a disk is short of room, \
+             the logs are strays (see `ottla doctor`), or a broker doesn't respond; such a broker may keep them until \
+             {until}",
             plural(count as u64, "partition")
         ),
     }

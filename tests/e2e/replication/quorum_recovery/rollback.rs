@@ -2,8 +2,9 @@
 
 use std::process::Command;
 
-use kafka_protocol::messages::MetadataRequest;
+use kafka_protocol::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::{AlterConfigsRequest, MetadataRequest};
 
 use crate::batch::Record;
 use crate::calls::topic_name;
@@ -15,6 +16,7 @@ use crate::tools::output_of;
 use crate::transactions::writer::Writer;
 
 const FINDING: &str = "the cluster's metadata has lost changes";
+const MARK: &str = "ottla.metadata.rolled.back.ms";
 const ACCEPT: &str = "config alter --broker-defaults --unset ottla.metadata.rolled.back.ms";
 
 fn shell(node: &Broker, script: &str) {
@@ -99,8 +101,8 @@ fn a_broker_returns_to_a_restored_controller_that_has_gone_on() {
     Connection::open(nodes.node(2)).create_topic_on("late", &[2], &[]);
     nodes.0.iter_mut().rev().for_each(|node| assert!(node.stop().success()));
     restore(nodes.node(1));
-    // Only the other node can show the rollback, as with a controller that has no broker.
-    shell(nodes.node(1), "rm -f .ottla-metadata");
+    // Only the forked metadata of the other node can show the rollback, as in directories of earlier releases.
+    nodes.0.iter().for_each(|node| shell(node, "rm -f .ottla-metadata"));
     nodes.node_mut(1).start_again_there();
     (0..10).for_each(|number| Connection::open(nodes.node(1)).create_topic_on(&format!("new{number}"), &[1], &[]));
     assert!(!said(nodes.node(1), "cluster").contains(FINDING));
@@ -129,4 +131,110 @@ fn a_commit_reaches_a_stray_that_was_put_back_by_hand() {
     succeed(&node, ACCEPT);
     assert_eventually!(Connection::open(&node).last_stable_offset("late", 0) == 2, "the transaction hangs");
     assert!(said(&node, "consume late --read-committed").contains("committed\n"));
+}
+
+#[test]
+fn a_rollback_shows_although_the_node_died_right_after_the_lost_change() {
+    let mut node = Broker::own(&[]);
+    Connection::open(&node).create_topic("t", 1);
+    back_up(&node);
+    succeed(&node, "config alter --topic t --set retention.ms=-1");
+    node.kill();
+    restore(&node);
+    node.start_again();
+    assert!(said(&node, "cluster --check").contains(FINDING));
+}
+
+#[test]
+fn an_operator_reports_a_rollback_that_no_node_can_notice() {
+    let node = Broker::own(&["--set", "ottla.metadata.rolled.back.ms=1"]);
+    assert!(said(&node, "cluster --check").contains(FINDING));
+    assert!(!said(&node, "cluster").contains("not in force"));
+    // AlterConfigs resets all keys that it doesn't name.
+    let other = AlterableConfig::default().with_name("log.cleaner.threads".into()).with_value(Some("2".into()));
+    let defaults = AlterConfigsResource::default().with_resource_type(4).with_configs(vec![other]);
+    let response = Connection::open(&node).call(2, &AlterConfigsRequest::default().with_resources(vec![defaults]));
+    assert_eq!(response.responses[0].error_code, 0);
+    assert!(said(&node, "cluster --check").contains(FINDING));
+    succeed(&node, ACCEPT);
+    succeed(&node, "cluster --check");
+}
+
+#[test]
+fn a_restored_sole_controller_goes_on_beside_a_broker_with_newer_metadata() {
+    let mut nodes = Nodes::start(2);
+    back_up(nodes.node(1));
+    (0..10).for_each(|number| Connection::open(nodes.node(2)).create_topic_on(&format!("late{number}"), &[2], &[]));
+    nodes.node_mut(1).kill();
+    restore(nodes.node(1));
+    let options = nodes.node_mut(1).set_options(Vec::new());
+    nodes.node_mut(1).set_options([options, vec!["--set".into(), format!("{MARK}=1")]].concat());
+    nodes.node_mut(1).start_again_there();
+    assert_eq!(nodes.node_mut(2).wait().code(), Some(1));
+    nodes.node_mut(2).start_again_there();
+    assert!(said(nodes.node(2), "cluster").contains(FINDING));
+    shell(nodes.node(2), "test -d late0-0.*-stray");
+}
+
+#[test]
+fn a_topic_whose_deletion_is_lost_has_its_offsets_and_the_end_of_its_transaction() {
+    let options = ["--set", "transaction.state.log.num.partitions=1", "--set", "offsets.topic.num.partitions=1"];
+    let mut node = Broker::own(&options);
+    Connection::open(&node).create_topic("gone", 1);
+    let mut writer = Writer::start(&node, "writer", 600_000);
+    writer.write("gone", 0, &[Record::of("read"), Record::of("committed")]);
+    succeed(&node, "group reset readers --topic gone --to-earliest --execute");
+    assert!(said(&node, "consume gone --group readers --max 1").contains("read\n"));
+    back_up(&node);
+    succeed(&node, "topic delete gone");
+    assert_eq!(writer.end(true), "None");
+    assert_eventually!(said(&node, "txn list").contains("CompleteCommit"), "the transaction doesn't end");
+    assert!(node.stop().success());
+    restore(&node);
+    node.start_again();
+    succeed(&node, ACCEPT);
+    assert_eventually!(Connection::open(&node).last_stable_offset("gone", 0) == 3, "the transaction hangs");
+    assert_eventually!(said(&node, "group lag readers").contains("gone"), "the group has no offset");
+    let rest = said(&node, "consume gone --group readers --read-committed");
+    assert!(rest.contains("committed\n") && !rest.contains("read\n"), "{rest}");
+}
+
+#[test]
+fn older_metadata_takes_no_topic_from_a_backup_and_no_offsets_from_an_undelete() {
+    let mut node = Broker::own(&["--set", "offsets.topic.num.partitions=1"]);
+    Connection::open(&node).create_topic("old", 1);
+    succeed(&node, "group reset others --topic old --to-earliest --execute");
+    back_up(&node);
+    Connection::open(&node).create_topic("late", 1);
+    succeed(&node, "group reset readers --topic late --to-earliest --execute");
+    let backup = format!("backup {}/records", node.home().display());
+    succeed(&node, &backup);
+    succeed(&node, "topic delete late");
+    assert_eventually!(!said(&node, "group lag readers").contains("late"), "the offset stays");
+    assert!(node.stop().success());
+    shell(&node, "mkdir $BACKUP/newest; cp -a cluster-metadata __cluster_metadata-0 $BACKUP/newest");
+    restore(&node);
+    node.start_again();
+    succeed(&node, "group lag others");
+    assert!(said(&node, &backup).contains("would take missing topics for deleted ones"));
+    succeed(&node, &format!("{backup}-new --topic old"));
+    assert!(node.stop().success());
+    shell(&node, "cd $BACKUP; rm -r cluster-metadata __cluster_metadata-0; mv newest/* .");
+    restore(&node);
+    node.start_again();
+    succeed(&node, "topic undelete late");
+    assert_eventually!(said(&node, "group lag readers").contains("late"), "the offset is lost");
+}
+
+#[test]
+fn lists_of_groups_and_transactions_say_that_coordinators_are_missing() {
+    let mut nodes = Nodes::start(2);
+    for topic in ["__consumer_offsets", "__transaction_state"] {
+        Connection::open(nodes.node(2)).create_topic_on(topic, &[2], &[]);
+    }
+    assert!(nodes.node_mut(2).stop().success());
+    for command in ["group list", "group lag", "txn list"] {
+        let (code, said) = ended(nodes.node(1), &command.split(' ').collect::<Vec<_>>());
+        assert!(code == Some(1) && said.contains("has 1 partition without a leader"), "{command}: {said}");
+    }
 }

@@ -204,7 +204,9 @@ fn named_nodes(config: &Config, own: &OwnAddresses) -> Vec<SeedNode> {
 /// has none.
 fn stored_roster(search: &ClusterDiscoveryContext<'_>, directory: Uuid) -> Option<Roster> {
     let endpoints = voter_endpoints(&endpoints_for_nodes(search.config, search.addresses));
-    Roster::stored(search.disk, &search.config.metadata_dir.join(meta_properties::METADATA), endpoints, directory)
+    let dir = search.config.metadata_dir.join(meta_properties::METADATA);
+    let stored = Roster::stored(search.disk, &dir, endpoints, directory)?;
+    Some(Roster { is_restored: search.config.reports_rollback, ..stored })
 }
 
 /// Returns whether the files of the node name other nodes of its cluster.

@@ -14,6 +14,7 @@ use cluster::membership::stale_node_marker_file;
 use controller::MetadataLog;
 use host::Disk;
 use metadata::Endpoint;
+use metadata::rollback::AppliedPosition;
 use net::outgoing::Address;
 use quorum::Roster;
 use storage::LogDir;
@@ -90,7 +91,7 @@ impl ReturningNode<'_> {
                 RejoinStep::Wait => self.reason_to_wait(&answers),
                 RejoinStep::JoinAgain(through) => {
                     match join(self.seed_query, starting, self.endpoints, (self.membership.cluster, &through)).await {
-                        JoinResult::Taken { .. } => return self.begin_anew(starting).map(|()| true),
+                        JoinResult::Taken { .. } => return self.begin_anew(starting, &answers).map(|()| true),
                         JoinResult::Refused { reason, is_retriable } => {
                             refusals.endure(self.seed_query.config, reason, is_retriable)?
                         }
@@ -181,7 +182,9 @@ impl ReturningNode<'_> {
             ),
             false => format!(
                 "the metadata of this node are older than those at {}, so it waits for an active controller there: \
-                 start the other controllers, or if none is left, run `ottla cluster recover` on one of these nodes",
+                 start the other controllers, or if none is left, run `ottla cluster recover` on one of these nodes. \
+                 If this is the only controller, and its backup is to count, start it with `--set \
+                 ottla.metadata.rolled.back.ms=1`",
                 list(&running)
             ),
         }
@@ -189,7 +192,7 @@ impl ReturningNode<'_> {
 
     /// Sets the metadata of this node aside, after the cluster has taken it as a new member. After a crash before that,
     /// the next start joins again.
-    fn begin_anew(&self, starting: &BootstrapFacts) -> Result<(), StartError> {
+    fn begin_anew(&self, starting: &BootstrapFacts, answers: &CollectedQuorumRosters) -> Result<(), StartError> {
         let StoredClusterMembership { cluster, node } = self.membership;
         tracing::warn!(
             %cluster,
@@ -197,15 +200,26 @@ impl ReturningNode<'_> {
         );
         let dir = &self.seed_query.config.metadata_dir;
         let in_dir = |error| StartError::in_dir(dir, error);
-        // The changes that an old backup has decided alone were never those of the cluster, so they show no rollback.
-        for path in self.seed_query.config.log_dirs.iter().filter(|_| self.own.votes_alone()) {
-            // A directory that has failed shows nothing either.
-            let _ = LogDir::new(self.disk.clone(), path.clone()).forget_applied_metadata();
-        }
+        self.correct_applied_metadata(answers);
         // The marker goes last, so that a crash between these steps never lets the node act on its old metadata.
         MetadataLog::set_aside(self.disk, dir).map_err(in_dir)?;
         quorum::begin_anew(&self.disk.private(), &dir.join(METADATA), node, starting.directory)?;
         stale_node_marker_file::remove(self.disk, dir).map_err(in_dir)
+    }
+
+    /// Corrects the notes by which the node's registration shows a rollback, while it still has its old metadata.
+    fn correct_applied_metadata(&self, answers: &CollectedQuorumRosters) {
+        let is_rolled_back = answers.rosters.iter().any(|(_, theirs)| self.own.shows_rollback_of(theirs));
+        // Errors are ignored, because the note of a failed directory isn't read.
+        for dir in self.seed_query.config.log_dirs.iter().map(|path| LogDir::new(self.disk.clone(), path.clone())) {
+            if self.own.votes_alone() {
+                // The changes that an old backup has decided alone were never those of the cluster.
+                let _ = dir.forget_applied_metadata();
+            } else if is_rolled_back {
+                // The controller's log may no longer reach back to the noted position.
+                let _ = partitions::applied_metadata::store(&dir, self.membership.cluster, AppliedPosition::LOST);
+            }
+        }
     }
 }
 

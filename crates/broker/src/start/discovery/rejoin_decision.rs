@@ -25,6 +25,8 @@ pub fn decide(own: &Roster, answers: &[(Address, Roster)], was_outdated: bool) -
     if let Some((address, _)) = answers.iter().find(|(_, theirs)| own.judge(theirs) == RosterComparisonResult::Copy) {
         return RejoinStep::Refuse(address.clone());
     }
+    // The operator may have reported the restore only after this node had waited for its learners.
+    let was_outdated = was_outdated && !(own.is_restored && own.votes_alone());
     let confirms =
         |theirs: &Roster| theirs.member(own.id()).is_some() && own.judge(theirs) == RosterComparisonResult::Current;
     // Two leaders answer while one of them is deposed, or runs on an old backup.

@@ -12,6 +12,7 @@ use tooling::formatting::{duration, or_dash};
 
 use super::lag_columns::{number, reader_name, total};
 use super::{lag_trend, share_lag};
+use crate::admin::coordinators::check_all_groups_listed;
 use crate::command_error::CommandError;
 use crate::output::{OutputFormat, table};
 
@@ -41,6 +42,7 @@ pub struct GroupLagArgs {
 
 /// Prints for each group the number of unread records in each partition, and the trend.
 pub async fn run(args: &GroupLagArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let mut failed = Vec::new();
     let mut names = args.groups.clone();
     if names.is_empty() {
         let is_consumer = |group: &client::GroupListing| {
@@ -48,12 +50,13 @@ pub async fn run(args: &GroupLagArgs, admin: &Admin, output: OutputFormat) -> Re
         };
         let listed = admin.list_groups(&[], &[]).await?;
         names.extend(listed.into_iter().filter(is_consumer).map(|group| group.group_id));
-        if names.is_empty() && !output.json {
+        failed.extend(check_all_groups_listed(admin).await.err());
+        if names.is_empty() && failed.is_empty() && !output.json {
             return Ok(output.line("the cluster has no consumer groups that this user may describe", &Value::Null)?);
         }
     }
     let borrowed: Vec<&str> = names.iter().map(String::as_str).collect();
-    let (mut groups, mut failed) = (Vec::new(), Vec::new());
+    let mut groups = Vec::new();
     for (_, described) in admin.describe_any_groups(&borrowed).await? {
         match described {
             Ok(described) => groups.push(described),

@@ -120,10 +120,10 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.console.is_read_only, boolean(v)))
         .doc("Makes the console refuse all actions, and all records that are produced over HTTP."),
-    long(rollback::NOTICED_MS).scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
+    long(rollback::NOTICED_MS).scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|c: &mut Config, v| put(&mut c.reports_rollback, Ok(!v.trim().is_empty()))).doc(
         "The time at which the controller noticed that the cluster's metadata has lost changes. Retention, compaction \
-         and the automatic creation of topics wait until an operator removes it. Counts only as a default of all \
-         brokers.",
+         and the automatic creation of topics wait until an operator removes it from the defaults of all brokers. \
+         A broker that starts with any value for this key makes the controller set it.",
     ),
     long("ottla.metrics.lag.max.series")
         .default("2000")

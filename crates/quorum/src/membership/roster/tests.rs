@@ -23,6 +23,7 @@ fn roster(text: &str) -> Roster {
         own: member(parts[0]),
         first_directory: member(&parts[0][..1]).directory,
         has_vacated: false,
+        is_restored: false,
         voters: members(parts[1]),
         learners: members(parts[2]),
         standing: MemberSyncState {
@@ -65,16 +66,31 @@ fn the_side_that_went_back_in_time_gives_way() {
 
 #[test]
 fn a_roster_is_decoded_as_encoded_and_a_part_of_one_is_refused() {
-    let mut sent = Roster { has_vacated: true, ..roster("2'|1 2' 3|4|9..20|follows") };
+    let mut sent = Roster { has_vacated: true, is_restored: true, ..roster("2'|1 2' 3|4|9..20|follows") };
     sent.standing.moved.push(member("3"));
     let bytes = sent.encode();
     assert_eq!(Roster::decode(&bytes), Ok(sent.clone()));
     assert_eq!(Roster::decode(&[&bytes[..], b"later fields"].concat()), Ok(sent.clone()));
-    // The roster of a release before 0.19 ends where the terms begin.
+    // The roster of a release before 0.19 ends where the terms begin, and that of 0.19 after them.
     let mut terms = Writer::new();
     sent.standing.terms.encode(&mut terms);
     let taken: Vec<usize> = (0..bytes.len()).filter(|len| Roster::decode(&bytes[..*len]).is_ok()).collect();
-    assert_eq!(taken, [bytes.len() - terms.into_bytes().len()]);
+    assert_eq!(taken, [bytes.len() - 1 - terms.into_bytes().len(), bytes.len() - 1]);
+}
+
+#[test]
+fn a_learner_gives_way_to_restored_voters_although_it_hears_their_leader() {
+    for (voters, is_restored, verdict) in [
+        ("1 2 3", false, RosterComparisonResult::Outdated),
+        ("1", true, RosterComparisonResult::Outdated),
+        ("1", false, RosterComparisonResult::Forked),
+    ] {
+        let mut own = roster(&format!("4|{voters}|4|9..30|follows"));
+        let mut leader = Roster { is_restored, ..roster(&format!("1|{voters}|4|9..20|leads")) };
+        let begins = |term| TermHistory::of(&[raft::eraftpb::Entry { term, index: 10, ..Default::default() }], (2, 9));
+        (own.standing.terms, leader.standing.terms) = (begins(3), begins(4));
+        assert_eq!(own.judge(&leader), verdict, "{voters}");
+    }
 }
 
 #[test]
