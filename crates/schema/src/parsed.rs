@@ -181,6 +181,12 @@ impl Schema {
         }
     }
 
+    /// Returns the full name of another Protobuf message that `data` may be, because writers count maps differently.
+    pub fn other_message_name(&self, data: &Framed<'_>) -> Option<&str> {
+        let Parsed::Protobuf(schema) = &self.0 else { return None };
+        schema.other_message_name(data.indexes, data.payload)
+    }
+
     /// Returns the payload for `json`, which follows the id. `message` names a message of a Protobuf schema; without it
     /// the first one is taken. What [`Schema::decode`] returns is valid input.
     ///

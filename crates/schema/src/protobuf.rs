@@ -61,16 +61,20 @@ impl ProtobufSchema {
     pub fn parse(text: &str, references: &[Source<'_>]) -> Result<ProtobufSchema, InvalidSchema> {
         let mut loaded = loader::load(text, references)?;
         let messages_after_maps = messages_after_maps(&loaded);
-        let canonical = printer::print(&loaded, Style::Canonical, Maps::AsCounted)?;
+        let canonical = printer::print(&loaded, Style::Canonical, Maps::AsDeclared)?;
+        // The records of a text from an earlier release count each entry at the position of its field.
+        let is_former = !loaded.implied_entries.is_empty() && former_texts(&loaded).any(|old| old == text);
         // A registry stores the canonical text, so that text must be valid. The grammar also refuses what only a
         // descriptor can express, such as a required field in proto3.
-        // The records of a text from an earlier release count each entry at the position of its field.
-        if canonical != text && (loaded.implied_entries.is_empty() || !former_texts(&loaded).any(|old| old == text)) {
+        if canonical != text && !is_former {
             drop(loaded);
             loaded = loader::load(&canonical, references)
                 .map_err(|error| InvalidSchema::new(format!("the schema is invalid in its canonical form: {error}")))?;
         }
-        let model = Model::of(&loaded)?;
+        let mut model = Model::of(&loaded)?;
+        for message in model.messages.iter_mut().filter(|_| !is_former) {
+            message.is_counted = !loaded.implied_entries.contains(&message.name);
+        }
         Ok(ProtobufSchema { loaded, canonical, model, messages_after_maps })
     }
 
@@ -82,13 +86,14 @@ impl ProtobufSchema {
     /// Returns the schema as `.proto` text with full type names, and with everything sorted but the messages.
     pub fn normalized(&self) -> String {
         // Full names can take a text beyond the limits, and nobody could parse that text again.
-        printer::print(&self.loaded, Style::Normalized, Maps::AsCounted)
+        printer::print(&self.loaded, Style::Normalized, Maps::AsDeclared)
             .ok()
             .filter(|text| source_text::clean(text, &mut Budget::default()).is_ok())
             .unwrap_or_else(|| self.canonical())
     }
 
-    /// Returns the canonical and the normalized text of earlier releases, if they differ from those of this one.
+    /// Returns the canonical and the normalized texts of earlier releases, if they differ from those of this one. The
+    /// last one has each map as a `map<>` field at its position.
     pub fn former_texts(&self) -> Vec<String> {
         former_texts(&self.loaded).collect()
     }
@@ -110,13 +115,18 @@ impl ProtobufSchema {
 
     /// Returns `payload` as JSON. Without `indexes` from a header, the message indexes begin the payload.
     pub fn decode(&self, indexes: Option<&[u8]>, mut payload: &[u8]) -> Result<String, Mismatch> {
-        let message = self.take_message(indexes, &mut payload)?;
+        let message = self.take_messages(indexes, &mut payload)?[0];
         decoder::decode(&self.model, message, payload).map_err(|fault| fault.into_mismatch(&message.name))
     }
 
     /// Returns the full name of the message that the indexes of a record choose; `None` if they choose no message.
     pub fn message_name(&self, indexes: Option<&[u8]>, mut payload: &[u8]) -> Option<&str> {
-        Some(&self.take_message(indexes, &mut payload).ok()?.name)
+        Some(&self.take_messages(indexes, &mut payload).ok()?[0].name)
+    }
+
+    /// Returns the full name of another message that a record may be, because writers count maps differently.
+    pub fn other_message_name(&self, indexes: Option<&[u8]>, mut payload: &[u8]) -> Option<&str> {
+        Some(&self.take_messages(indexes, &mut payload).ok()?.get(1)?.name)
     }
 
     /// Returns the indexes of `message`, or of the first message, followed by `json` in Protobuf's encoding.
@@ -127,13 +137,20 @@ impl ProtobufSchema {
         Ok(out)
     }
 
-    /// Returns the message that `indexes` choose, or else those that are taken from `payload`.
-    fn take_message(&self, indexes: Option<&[u8]>, payload: &mut &[u8]) -> Result<&Message, Mismatch> {
-        match indexes {
+    /// Returns the one or more messages that `indexes` may choose, or else those that are taken from `payload`. Leaves
+    /// out the messages that the payload doesn't fit, unless it fits none.
+    fn take_messages(&self, indexes: Option<&[u8]>, payload: &mut &[u8]) -> Result<Vec<&Message>, Mismatch> {
+        let mut named = match indexes {
             Some([]) => indexes::read(&self.model, &mut &[0][..]),
             Some(mut header) => indexes::read(&self.model, &mut header),
             None => indexes::read(&self.model, payload),
+        }?;
+        if named.len() > 1 {
+            let first = named[0];
+            named.retain(|message| decoder::fits(&self.model, message, payload));
+            named.extend(named.is_empty().then_some(first));
         }
+        Ok(named)
     }
 }
 
@@ -148,8 +165,9 @@ fn messages_after_maps(loaded: &Loaded) -> Vec<String> {
 
 fn former_texts(loaded: &Loaded) -> impl Iterator<Item = String> {
     let has_message_after_map = !messages_after_maps(loaded).is_empty();
-    [Style::Canonical, Style::Normalized].into_iter().filter(move |_| has_message_after_map).filter_map(|style| {
-        let [former, present] = [Maps::AsFields, Maps::AsCounted].map(|maps| printer::print(loaded, style, maps).ok());
+    let forms = [Maps::FieldsLast, Maps::AsFields].map(|maps| [(Style::Canonical, maps), (Style::Normalized, maps)]);
+    forms.into_iter().flatten().filter(move |_| has_message_after_map).filter_map(|(style, maps)| {
+        let [former, present] = [maps, Maps::AsDeclared].map(|maps| printer::print(loaded, style, maps).ok());
         if former == present { None } else { former }
     })
 }

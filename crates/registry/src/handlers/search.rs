@@ -59,6 +59,11 @@ pub(super) fn search<'a>(call: &Call<'a>, proposal: &Proposal, among: Among) -> 
     let mut comparison = Comparison::new(call, proposal, &parsed);
     let mut found = comparison.best_of(&mut versions())?;
     found = found.or_else(|| comparison.with_former_text(&parsed.schema, versions()));
+    // Java normalizes by putting all fields first, so it must also find a version that has its maps last.
+    for text in if found.is_none() && proposal.normalizes { parsed.schema.former_texts() } else { Vec::new() } {
+        comparison = comparison.with_text(text);
+        found = found.map_or_else(|| comparison.best_of(&mut versions()), |found| Ok(Some(found)))?;
+    }
     if found.is_none()
         && versions().next().is_some()
         && let Some(mut resolved) = comparison.into_resolved(&parsed.schema)
@@ -114,8 +119,12 @@ impl<'a> Comparison<'a> {
 
     /// Continues in the resolved form, if the proposed `schema` has one.
     fn into_resolved(self, schema: &Schema) -> Option<Comparison<'a>> {
-        let text = Form::Resolved.text_of(schema)?;
-        Some(Comparison { form: Form::Resolved, wanted_hash: hash(&text), wanted_text: text.into(), ..self })
+        Some(Comparison { form: Form::Resolved, ..self.with_text(Form::Resolved.text_of(schema)?) })
+    }
+
+    /// Continues with another `text` of the proposed schema.
+    fn with_text(self, text: String) -> Comparison<'a> {
+        Comparison { wanted_hash: hash(&text), wanted_text: text.into(), ..self }
     }
 
     /// Returns the first of `versions` that is equivalent to the proposal, or else the first that has more annotations.

@@ -30,6 +30,13 @@ pub fn decode(model: &Model, message: &Message, payload: &[u8]) -> Result<String
     Ok(String::from_utf8(decoder.out).expect("each string has been checked"))
 }
 
+/// Returns whether `payload` is a valid `message`, and has no field that the message lacks.
+pub fn fits(model: &Model, message: &Message, payload: &[u8]) -> bool {
+    let mut rest = payload;
+    let mut items = std::iter::from_fn(|| Item::read(&mut rest));
+    items.all(|item| message.field(item.number).is_some()) && decode(model, message, payload).is_ok()
+}
+
 struct Decoder<'m> {
     model: &'m Model,
     out: Vec<u8>,

@@ -9,25 +9,31 @@ use super::budget::NESTING_MAX;
 use super::model::{Form, Message, Model};
 use crate::error::Mismatch;
 
-/// Takes the indexes from `rest`, and returns the message that they name.
-pub fn read<'m>(model: &'m Model, rest: &mut &[u8]) -> Result<&'m Message, Mismatch> {
+/// Takes the indexes from `rest`, and returns the one or more messages that they may name, the likeliest first.
+pub fn read<'m>(model: &'m Model, rest: &mut &[u8]) -> Result<Vec<&'m Message>, Mismatch> {
     let mut next = || {
         let zigzag = decode_varint(rest).ok().filter(|zigzag| zigzag.is_multiple_of(2));
         zigzag.and_then(|zigzag| usize::try_from(zigzag / 2).ok()).ok_or_else(malformed)
     };
     let count = next()?;
     if count == 0 {
-        return first(model);
+        return Ok(vec![first(model)?]);
     } else if count > NESTING_MAX {
         return Err(malformed());
     }
     let indexes = (0..count).map(|_| next()).collect::<Result<Vec<usize>, _>>()?;
-    // The stored text has each entry of a map where its writer counts it. Only the JavaScript serializer declares
-    // entries that it doesn't count.
-    follow(model, &indexes, |_| true)
-        .filter(|message| message.form != Form::MapEntry)
-        .or_else(|| follow(model, &indexes, |message| message.form != Form::MapEntry))
-        .ok_or_else(|| Mismatch::new(format!("the schema has no message with the indexes {indexes:?}")))
+    // Java counts the entries that a text declares, Go and Python all, and JavaScript none.
+    let ways: [fn(&Message) -> bool; 3] = [|one| one.is_counted, |_| true, |one| one.form != Form::MapEntry];
+    let mut named: Vec<&Message> = Vec::new();
+    for message in ways.into_iter().filter_map(|counts| follow(model, &indexes, counts)) {
+        if message.form != Form::MapEntry && named.iter().all(|known| known.name != message.name) {
+            named.push(message);
+        }
+    }
+    if named.is_empty() {
+        return Err(Mismatch::new(format!("the schema has no message with the indexes {indexes:?}")));
+    }
+    Ok(named)
 }
 
 fn malformed() -> Mismatch {
@@ -85,8 +91,8 @@ fn search<'m>(
     path: &mut Vec<usize>,
     found: &mut Vec<(&'m Message, Vec<usize>)>,
 ) {
-    for (index, position) in siblings.iter().enumerate() {
-        let message = &model.messages[*position];
+    let messages = siblings.iter().map(|position| &model.messages[*position]);
+    for (index, message) in messages.filter(|message| message.is_counted).enumerate() {
         path.push(index);
         let has_name = message.name.strip_suffix(name).is_some_and(|scope| scope.is_empty() || scope.ends_with('.'));
         if has_name && message.form != Form::MapEntry {

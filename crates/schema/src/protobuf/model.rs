@@ -42,6 +42,8 @@ pub struct Message {
     pub oneofs: Vec<String>,
     /// The positions in [`Model::messages`] of the messages that are declared in this one.
     pub nested: Vec<usize>,
+    /// `false` for the entry of a map that Java's message indexes skip.
+    pub is_counted: bool,
     /// The form of the message in JSON.
     pub form: Form,
 }
@@ -277,6 +279,7 @@ impl Builder<'_> {
             always_present,
             oneofs,
             nested,
+            is_counted: true,
             form,
         })
     }

@@ -2,10 +2,9 @@
 //!
 //! Registries compare these texts to find a schema again, so a change of the layout gives old schemas new ids.
 //!
-//! A record names its message by its position among its siblings. Writers count the entry of a map if their schema
-//! declares it as a message, as each descriptor does, and count nothing for a `map<>` field. Readers differ in what
-//! they count for a `map<>` field. So no message is printed after such a field: an entry that precedes a message is
-//! printed as a message, and the other messages come before the first `map<>`.
+//! A record names its message by its position among its siblings. All clients count the entry of a map that their
+//! schema declares as a message, as each descriptor does. For a `map<>` field, Go's and Python's count an entry and
+//! Java's none. So a map that precedes a message keeps its form and its position, and each client reads its own records.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
@@ -25,6 +24,8 @@ use super::unknown_options;
 use crate::error::InvalidSchema;
 
 const FIELD_NUMBER_MAX: i64 = (1 << 29) - 1;
+/// The comment that tells a text from one of [`Maps::AsFields`], whose writers may have declared the entries.
+const UNCOUNTED: &str = " // Java's message indexes don't count this map.";
 
 /// The form of a printed text.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -38,10 +39,12 @@ pub enum Style {
 /// The form of maps in a printed text.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Maps {
-    /// Each message has the position that the writers of the schema count, for all readers.
-    AsCounted,
-    /// Each map is a `map<>` field at the position of its entry. Earlier releases have stored this form.
+    /// A map that precedes a message is as the source declares it. As a `map<>` field it has [`UNCOUNTED`].
+    AsDeclared,
+    /// Each map is a `map<>` field at the position of its entry. Releases before 0.19 have stored this form.
     AsFields,
+    /// The `map<>` fields of the source follow all messages. Release 0.19 has stored this form.
+    FieldsLast,
 }
 
 /// Returns the text of `loaded`, or an error if the file has none, or a too large one.
@@ -136,20 +139,31 @@ struct Scope<'a> {
     messages: VecDeque<MessageDescriptor>,
     /// The full names of the messages that are printed as a group or a `map<>` field.
     of_fields: HashSet<String>,
+    /// The number of `map<>` fields that are still to be printed before a message.
+    uncounted: usize,
 }
 
 impl<'a> Scope<'a> {
     fn new(name: &'a str, messages: VecDeque<MessageDescriptor>, fields: &[Field], extensions: &[Field]) -> Scope<'a> {
         let declared = fields.iter().chain(extensions).filter_map(|field| field.declared_message(name));
-        Scope { name, messages, of_fields: declared.map(|message| message.full_name().to_owned()).collect() }
+        Scope {
+            name,
+            messages,
+            uncounted: 0,
+            of_fields: declared.map(|message| message.full_name().to_owned()).collect(),
+        }
     }
 
-    /// Arranges the messages so that none follows a `map<>` field. The source had such fields for `implied_entries`.
-    fn put_map_fields_last(&mut self, implied_entries: &HashSet<String>) {
-        self.messages.make_contiguous().sort_by_cached_key(|message| implied_entries.contains(message.full_name()));
+    /// Has each entry that precedes a message printed as a message, unless it is among the `implied_entries` of the
+    /// source's `map<>` fields.
+    fn keep_declared_entries(&mut self, implied_entries: &HashSet<String>) {
         let last = self.messages.iter().rposition(|message| !self.of_fields.contains(message.full_name()));
-        for counted in self.messages.range(..last.unwrap_or(0)) {
-            self.of_fields.remove(counted.full_name());
+        for entry in self.messages.range(..last.unwrap_or(0)) {
+            if implied_entries.contains(entry.full_name()) {
+                self.uncounted += 1;
+            } else {
+                self.of_fields.remove(entry.full_name());
+            }
         }
     }
 
@@ -233,8 +247,12 @@ impl Printer<'_> {
         let extensions: Vec<Field> = message.child_extensions().map(Field::of_extension).collect();
         let mut scope = Scope::new(message.full_name(), message.child_messages().collect(), &fields, &extensions);
         // A group can't move without its field. Only readers of descriptors know groups, and they count all entries.
-        if self.maps == Maps::AsCounted && !fields.iter().chain(&extensions).any(Field::is_group) {
-            scope.put_map_fields_last(&self.loaded.implied_entries);
+        if self.maps != Maps::AsFields && !fields.iter().chain(&extensions).any(Field::is_group) {
+            let implied = &self.loaded.implied_entries;
+            if self.maps == Maps::FieldsLast {
+                scope.messages.make_contiguous().sort_by_cached_key(|message| implied.contains(message.full_name()));
+            }
+            scope.keep_declared_entries(implied);
         }
         let oneofs: Vec<_> = message.oneofs().collect();
         for block in fields.chunk_by(|a, b| a.oneof().is_some() && a.oneof() == b.oneof()) {
@@ -292,7 +310,9 @@ impl Printer<'_> {
             return self.body(declared);
         }
         let types: Vec<String> = declared.fields().map(|part| self.kind(scope.name, &part.kind())).collect();
-        self.line(&format!("map<{}> {name} = {number}{options};", types.join(", ")))
+        let comment = if scope.uncounted > 0 { UNCOUNTED } else { "" };
+        scope.uncounted = scope.uncounted.saturating_sub(1);
+        self.line(&format!("map<{}> {name} = {number}{options};{comment}", types.join(", ")))
     }
 
     fn field_options(&self, scope: &str, field: &Field) -> Result<String, InvalidSchema> {

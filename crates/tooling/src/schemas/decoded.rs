@@ -18,6 +18,8 @@ pub struct Decoded {
     pub format: Option<Format>,
     /// The full name of the Protobuf message that the data is; `None` for the other formats.
     pub message: Option<String>,
+    /// The full name of another message that the data may be, because writers count maps differently.
+    pub or_message: Option<String>,
     /// The data as JSON on one line, or the reason why the bytes are shown instead.
     pub json: Result<String, NotDecoded>,
 }
@@ -88,6 +90,10 @@ impl Decoded {
         }
         if let Some(message) = &self.message {
             write!(out, ",\"message\":")?;
+            serde_json::to_writer(&mut *out, message)?;
+        }
+        if let Some(message) = &self.or_message {
+            write!(out, ",\"or_message\":")?;
             serde_json::to_writer(&mut *out, message)?;
         }
         if let Err(reason) = &self.json {

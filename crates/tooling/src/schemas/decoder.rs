@@ -77,10 +77,17 @@ impl Decoder {
         loop {
             if let Some(schema) = self.schemas.get(&id) {
                 let (format, message) = (Some(schema.format()), schema.message_name(framed).map(str::to_owned));
-                return Decoded { id, format, message, json: schema.decode(framed).map_err(NotDecoded::Mismatch) };
+                let or_message = schema.other_message_name(framed).map(str::to_owned);
+                return Decoded {
+                    id,
+                    format,
+                    message,
+                    or_message,
+                    json: schema.decode(framed).map_err(NotDecoded::Mismatch),
+                };
             }
             if let Some(reason) = self.failures.of(side, id, Instant::now()) {
-                return Decoded { id, format: None, message: None, json: Err(reason) };
+                return Decoded { id, format: None, message: None, or_message: None, json: Err(reason) };
             }
             Box::pin(self.load(side, id)).await;
         }

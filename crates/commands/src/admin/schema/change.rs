@@ -104,7 +104,7 @@ async fn warn_of_messages_after_maps(schema: &SchemaText, registry: &Registry) {
     {
         tracing::warn!(
             "the nested message `{}` follows a map, so the serializers of Java and of Python or Go give it different \
-             indexes. If such a message is the type of whole records, declare it before the maps",
+             indexes. If such a message is the type of whole records, declare it at the top level",
             on_one_line(name)
         );
     }

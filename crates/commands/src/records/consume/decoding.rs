@@ -117,7 +117,7 @@ impl RecordDecoding {
         let decoded = self.decoder.load_and_decode_record(&framed).await;
         for (side, one) in decoded.sides() {
             match &one.json {
-                Ok(_) => {}
+                Ok(_) => self.warn_of_other_message(one),
                 // Small numbers in eight bytes begin like the id 0, which registries don't give.
                 Err(_) if one.id == SchemaId::Number(0) && one.format.is_none() => {}
                 Err(NotDecoded::NoSchema(error)) if self.plan.mode == DecodingMode::Demanded && error.is_outage() => {
@@ -130,6 +130,19 @@ impl RecordDecoding {
     }
 
     /// Writes the reason why a part of `record` stays bytes to stderr, unless an earlier record had the same reason.
+    fn warn_of_other_message(&mut self, decoded: &Decoded) {
+        let (Some(shown), Some(other)) = (&decoded.message, &decoded.or_message) else { return };
+        if self.warnings.len() < WARNINGS_MAX && self.warnings.insert(format!("{shown} or {other}")) {
+            tracing::warn!(
+                "records that are shown as `{}` may be `{}`: both follow a map in schema {}, which writers count \
+                 differently",
+                on_one_line(shown),
+                on_one_line(other),
+                decoded.id
+            );
+        }
+    }
+
     fn warn(&mut self, record: &ConsumerRecord, side: Side, id: SchemaId, reason: &NotDecoded) {
         let is_absent = matches!(reason, NotDecoded::NoSchema(error) if matches!(**error, RegistryError::Absent));
         let is_expected = is_absent && self.plan.mode != DecodingMode::ForTerminal;

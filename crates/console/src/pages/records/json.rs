@@ -71,7 +71,10 @@ impl JsonSchema for RecordJson {
         let named = json_schema!({
             "description": "The schema that the bytes name, if the registry gives it. `error` says why they don't fit.",
             "type": "object",
-            "properties": {"id": {"type": "integer"}, "guid": text, "format": text, "message": text, "error": text}
+            "properties": {
+                "id": {"type": "integer"}, "guid": text, "format": text, "message": text, "or_message": text,
+                "error": text
+            }
         });
         json_schema!({
             "description": "A record as `ottla consume --json` prints it. Bytes that aren't UTF-8 are in a field whose \

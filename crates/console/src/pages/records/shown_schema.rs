@@ -24,7 +24,7 @@ pub(super) fn mark(decoded: Option<&Decoded>) -> Markup {
 pub(super) fn note(decoded: Option<&Decoded>) -> Markup {
     // Small numbers in eight bytes begin like the id 0, which registries don't give.
     let decoded = decoded.filter(|decoded| decoded.format.is_some() || decoded.id != SchemaId::Number(0));
-    let Some(Decoded { id, format, message, json }) = decoded else { return Markup::default() };
+    let Some(Decoded { id, format, message, or_message, json }) = decoded else { return Markup::default() };
     let link = html! { a href=(links::schema(*id)) { "schema " (id.to_string()) } };
     let schema = html! { (link) @if let Some(format) = format { " (" (ui::format_name(*format)) ")" } };
     html! {
@@ -32,6 +32,9 @@ pub(super) fn note(decoded: Option<&Decoded>) -> Markup {
             Ok(_) => {
                 p.note.record-schema {
                     "Decoded " @if let Some(message) = message { "as " (ui::name(message)) " " } "with " (schema) "."
+                    @if let Some(other) = or_message {
+                        " It may also be " (ui::name(other)) ", because writers count the maps before it differently."
+                    }
                 }
             }
             Err(why) => {
