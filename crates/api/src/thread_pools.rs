@@ -30,15 +30,23 @@ impl ThreadPools {
     /// # Errors
     /// The operating system refuses another thread.
     pub fn start() -> io::Result<ThreadPools> {
-        let general = Arc::new(Pool::new("pool", THREADS_PER_POOL)?);
-        let lookups = Arc::new(Pool::new("look-up", THREADS_PER_POOL)?);
-        Ok(ThreadPools {
+        Ok(ThreadPools::of(Pool::new("pool", THREADS_PER_POOL)?, Pool::new("look-up", THREADS_PER_POOL)?))
+    }
+
+    /// Returns pools without threads, which do all work at once. Only simulations use them.
+    pub fn inline() -> ThreadPools {
+        ThreadPools::of(Pool::inline(), Pool::inline())
+    }
+
+    fn of(general: Pool, lookups: Pool) -> ThreadPools {
+        let (general, lookups) = (Arc::new(general), Arc::new(lookups));
+        ThreadPools {
             blocking_work: BlockingPool::new(&general, BLOCKING_CALLS_MAX),
             page_cache_queries: BlockingPool::new(&general, 1),
             lag_searches: BlockingPool::new(&general, 1),
             disk_lookups: BlockingPool::new(&lookups, BLOCKING_CALLS_MAX),
             topic_copies: BlockingPool::new(&general, 1),
             general,
-        })
+        }
     }
 }

@@ -44,6 +44,11 @@ use crate::{cluster_authorization, lanes, login, table};
 pub struct RequestService(Arc<Node>);
 
 impl RequestService {
+    /// Returns the service of `node`.
+    pub fn new(node: &Arc<Node>) -> RequestService {
+        RequestService(Arc::clone(node))
+    }
+
     /// Starts the event loops that serve the requests to `node`. Their generic code is compiled where they start, so
     /// that happens in this crate, which is optimized for speed (ADR 21).
     ///
@@ -51,7 +56,7 @@ impl RequestService {
     /// Those of [`Server::start`].
     #[inline(never)]
     pub fn start(node: &Arc<Node>, config: net::Config, listeners: Vec<net::Listener>) -> io::Result<Server> {
-        Server::start(config, listeners, Arc::new(RequestService(Arc::clone(node))))
+        Server::start(config, listeners, Arc::new(RequestService::new(node)))
     }
 
     /// Calls `work` with the state of a new turn of `connection`. Returns its result, and the pause that the time of

@@ -8,14 +8,20 @@
 //! | `simulated/startup.rs` | founds or joins a cluster, and opens the controller |
 //! | `simulated/rejoin.rs` | finds out whether the cluster has gone on without a node |
 //! | `simulated/replicas.rs` | the partitions of the broker, which follow the cluster metadata |
-//! | `simulated/log_writes.rs` | batches of producers, markers of transactions, compactions |
-//! | `simulated/leader.rs` | fetches of followers, which wait for records |
+//! | `simulated/node.rs` | the node in which the real handlers of Produce and Fetch run |
+//! | `simulated/frames.rs`, `simulated/follower_fetch.rs` | their requests and responses |
+//! | `simulated/log_writes.rs` | the work of transaction coordinators and of the cleaner |
 //! | `simulated/follower.rs` | copies partitions from their leaders |
 //! | `simulated/topic_copies.rs` | the kept and staged logs of forks and undeletes |
+//! | `simulated/races.rs` | tests that interleave the threads of the data path |
 
 mod follower;
-mod leader;
+mod follower_fetch;
+pub mod frames;
 mod log_writes;
+mod node;
+#[cfg(test)]
+mod races;
 mod rejoin;
 mod replicas;
 mod startup;
@@ -23,11 +29,12 @@ mod topic_copies;
 
 pub use crate::start::bootstrap_decision::{BootstrapStep, NO_ANSWER, SeedNodeState, StoredClusterMembership};
 pub use cluster::membership::join_decision::ClusterJoinError;
-pub use leader::{FollowerFetchResponse, ParkedFetch};
-pub use log_writes::UnacknowledgedBatch;
+pub use follower_fetch::FollowerFetchResponse;
+pub use log_writes::{UnacknowledgedMarker, confirm_transaction};
+pub use partitions::leadership_lease::QUICK_LEASE;
 pub use partitions::partition::Partition;
 pub use partitions::replica_fetcher::PartitionKey;
 pub use rejoin::{RejoinOutcome, SimulatedRosterContext, worth_asking};
-pub use replicas::SimulatedReplicas;
+pub use replicas::{SimulatedConnection, SimulatedReplicas};
 pub use startup::{AdmittedNodes, ClusterJoinRequest, SimulatedStartedNode, SimulatedStartingNode};
 pub use topic_copies::SimulatedTopicCopies;

@@ -3,15 +3,15 @@
 
 pub mod bootstrap_decision;
 mod config_files_and_initial_users;
-mod connection_security;
-mod coordinators;
+pub mod connection_security;
+pub mod coordinators;
 pub mod directories;
 pub mod discovery;
 pub mod error;
 pub mod kafka_data_dir_takeover;
 pub mod meta_properties;
 pub mod metadata_source;
-mod replication;
+pub mod replication;
 mod sockets;
 pub mod threads;
 

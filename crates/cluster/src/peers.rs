@@ -274,6 +274,11 @@ impl Peers {
         now.as_millis() >= u128::from(self.0.fenced_from.load(Ordering::Relaxed))
     }
 
+    /// Sets the time on the monotonic clock at which the broker's session ends, unless another heartbeat is accepted.
+    pub fn set_session_end(&self, fenced_from: Duration) {
+        self.0.fenced_from.store(fenced_from.as_millis() as u64, Ordering::Relaxed);
+    }
+
     /// Takes the time in a heartbeat that this node's controller has accepted from `broker`, and checks `clock`, that
     /// of this node. Returns the middle times of the nodes, for the response.
     pub fn compare_clocks(&self, broker: BrokerId, clock_ms: i64, clock: &Clock, image: &Image) -> [i64; 2] {

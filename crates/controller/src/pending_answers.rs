@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use metadata::Reply;
 use quorum::{LeadershipCheck, LeadershipCheckResult, Quorum};
 use record::BrokerId;
+use record::planted::{self, Bug};
 
 use crate::failure_detection::broker_sessions::Heartbeat;
 use crate::request::ControllerRequestId;
@@ -56,6 +57,7 @@ impl UnconfirmedRequests {
     /// Removes the oldest request if its check has ended. Returns it, and whether the leadership was confirmed.
     pub(crate) fn release(&mut self, quorum: &Quorum) -> Option<(PendingRequest, bool)> {
         let is_confirmed = match quorum.result_of(self.0.front()?.0) {
+            _ if planted::is(Bug::WokenControllersGiveLeases) => true,
             LeadershipCheckResult::Pending => return None,
             LeadershipCheckResult::Confirmed => true,
             LeadershipCheckResult::Lost => false,

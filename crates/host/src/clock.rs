@@ -44,6 +44,12 @@ impl Clock {
         Clock { source: TimeSource::Sim(clock), check: None }
     }
 
+    /// Returns the simulated clock whose time this one shows; `None` for the clock of the system.
+    #[inline]
+    pub fn simulated(&self) -> Option<&SimClock> {
+        if let TimeSource::Sim(clock) = &self.source { Some(clock) } else { None }
+    }
+
     /// Returns the wall-clock time in milliseconds since the Unix epoch. It may jump in both directions.
     pub fn now_ms(&self) -> i64 {
         self.source.wall_ms()

@@ -74,6 +74,7 @@ pub use server::Server;
 pub use server::disconnector::Disconnector;
 pub use server::local_connections::LocalConnections;
 pub use server::loop_observer::{EventLoopObserver, LoopObservers};
+pub use server::sim_connection::SimConnection;
 pub use service::{
     ConnectedClient, ConnectionEnd, DeferredResponse, NewClient, PendingResponse, RequestHandlingResult, Service,
 };

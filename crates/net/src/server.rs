@@ -6,6 +6,7 @@ pub(crate) mod disconnector;
 pub(crate) mod event_loop;
 pub(crate) mod local_connections;
 pub(crate) mod loop_observer;
+pub(crate) mod sim_connection;
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};

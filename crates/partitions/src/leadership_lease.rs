@@ -15,6 +15,8 @@ use host::Clock;
 use record::{Offset, PartitionIndex, Uuid};
 use tokio::sync::Notify;
 
+/// The duration of a lease from a controller that suspects silent nodes. It replaces a silent broker no earlier.
+pub const QUICK_LEASE: Duration = Duration::from_secs(2);
 /// The time for which a leader without a lease waits until its followers copy a record. After this time, the leader
 /// counts the followers as lost and refuses new records.
 const FOLLOWERS_LOST: Duration = Duration::from_secs(1);

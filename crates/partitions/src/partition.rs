@@ -34,8 +34,8 @@ mod restore;
 pub mod testing;
 mod transactions;
 
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -43,6 +43,7 @@ use config::TopicConfig;
 use config::topic::CleanupPolicy;
 use metrics::page_cache::PageCacheBytesGauge;
 use metrics::partition_traffic::PartitionTraffic;
+use record::sync::{AtomicBool, AtomicI64, AtomicU64, Mutex};
 use record::{LeaderEpoch, Offset, PartitionIndex, ProduceRules, ProducedBatch, Timestamp, TopicId};
 use storage::{ActiveProducer, AppendOutcomes, CloseError, Flush, Log, LogConfig, LogDir, LogPosition, LogReader};
 use wire::ErrorCode;

@@ -39,6 +39,7 @@ mod ids;
 pub mod invariants;
 pub mod planted;
 mod replicated_batches;
+pub mod sync;
 #[cfg(test)]
 mod test_batches;
 mod uuid;

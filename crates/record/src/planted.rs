@@ -44,6 +44,14 @@ pub enum Bug {
     FencedBrokersJoin,
     /// The controller takes a broker into an in-sync set that has registered again since it fetched (KIP-903).
     RestartedBrokersJoin,
+    /// A controller answers heartbeats without asking a majority, so a node that was frozen gives itself a lease.
+    WokenControllersGiveLeases,
+    /// Produce asks a partition twice, and acknowledges a batch whose leader has changed in between.
+    DecidedBatchesAreAcknowledged,
+    /// A request that registers for its acknowledgement doesn't look at the partition again.
+    WaitersCheckOnce,
+    /// A higher high watermark wakes no request.
+    CommitsWakeNobody,
 }
 
 #[cfg(feature = "planted")]

@@ -1,8 +1,9 @@
 //! Positions in a log, such as its end, which one thread publishes for readers that take no lock.
 
-use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering, fence};
+use std::sync::atomic::{Ordering, fence};
 
 use record::Offset;
+use record::sync::{AtomicI64, AtomicU32, AtomicU64};
 
 /// A position between two batches of a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! The client: it asks for changes of the cluster, writes records, and remembers every answer.
+//! The client: it asks for changes of the cluster, writes and reads records, and remembers every answer.
 
 pub(crate) mod transactional_producers;
 
@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::PartitionKey;
+use broker::simulated::{PartitionKey, frames};
 use controller::{ControllerResponse, Request as ControllerRequest, RequestError};
 use host::Rng;
 use metadata::decide::{
@@ -16,6 +16,7 @@ use metadata::{Image, MetadataOp, Refusal, Reply};
 use record::{Offset, Uuid};
 
 use crate::client::transactional_producers::TransactionalProducers;
+use crate::invariants::committed_records::CommittedRecords;
 use crate::invariants::violation::Violation;
 use crate::network::packet::{KeyedRecord, MachineId, NewRecord, Packet, RecordContent, Request, Response};
 use crate::node::preformed_cluster::CONTROLLERS;
@@ -27,6 +28,9 @@ const BUSY_TOPICS: usize = 3;
 const TOPICS_MAX: usize = 6;
 /// The beginning of the names of topics whose records are acknowledged before they are on disk.
 const CACHED: char = 'c';
+
+/// The time for which a consumer waits for records.
+const FETCH_WAIT: Duration = Duration::from_millis(500);
 
 /// The client with its ledger.
 #[derive(Debug, Default)]
@@ -55,6 +59,7 @@ enum PendingRequest {
     ProducerIds,
     Unregister,
     Write(NewRecord),
+    Read(PartitionKey),
 }
 
 /// The answers that the client got about a topic.
@@ -124,13 +129,38 @@ impl Client {
         ))
     }
 
-    /// Returns a record for one of the first partitions, and its receiver; `None` if the partition has no leader.
+    /// Returns a few records for busy partitions with one leader, and that leader; `None` if a partition has none.
     pub(crate) fn write(&mut self, rng: &Rng, image: &Image) -> Option<(MachineId, Packet)> {
-        let plain = image.topics().iter().filter(|topic| !is_compacted(&topic.name));
-        let busy = plain.enumerate().filter(|(at, topic)| *at < BUSY_TOPICS || topic.name.contains('.'));
-        let (_, topic) = any(rng, busy)?;
-        let (index, _) = any(rng, topic.partitions())?;
-        self.write_to(image, (topic.id, index), RecordContent::Plain(rng.next_u64()))
+        let keys: Vec<PartitionKey> = (0..=rng.below(3)).filter_map(|_| busy_partition(rng, image)).collect();
+        let leader = leader_of(image, *keys.first()?)?;
+        let record = |partition| NewRecord {
+            partition,
+            content: RecordContent::Plain(rng.next_u64()),
+            waits_for_all: rng.below(4) > 0,
+        };
+        let records = keys.into_iter().filter(|key| leader_of(image, *key) == Some(leader)).map(record).collect();
+        Some((leader, self.produce(records)))
+    }
+
+    /// Returns the requests for `records`, which arrive together.
+    pub(crate) fn produce(&mut self, records: Vec<NewRecord>) -> Packet {
+        let first = self.request_ids + 1;
+        self.open.extend((first..).zip(records.iter().copied().map(PendingRequest::Write)));
+        self.request_ids += records.len() as u64;
+        Packet::Request(first, Request::Produce(records))
+    }
+
+    /// Returns a fetch at or near the end of a busy partition, and its receiver; `None` if the partition has no leader.
+    pub(crate) fn read(
+        &mut self,
+        rng: &Rng,
+        image: &Image,
+        committed: &CommittedRecords,
+    ) -> Option<(MachineId, Packet)> {
+        let key = busy_partition(rng, image)?;
+        let offset = Offset((committed.end(&key).0 - rng.below(2) as i64).max(0));
+        let fetch = Request::Consume(frames::consumer_fetch(key, offset, FETCH_WAIT));
+        Some((leader_of(image, key)?, self.send(PendingRequest::Read(key), fetch)))
     }
 
     /// Returns a record or a marker for a compacted topic, and its receiver; `None` if the partition has no leader.
@@ -146,27 +176,35 @@ impl Client {
         key: PartitionKey,
         content: RecordContent,
     ) -> Option<(MachineId, Packet)> {
-        let leader = image.broker(image.topic_by_id(key.0)?.partition(key.1)?.leader?)?;
-        let record = NewRecord { partition: key, content };
-        Some((
-            MachineId::from(leader.endpoints[0].port),
-            self.send(PendingRequest::Write(record), Request::Produce(record)),
-        ))
+        let (leader, record) = (leader_of(image, key)?, NewRecord { partition: key, content, waits_for_all: true });
+        let RecordContent::Keyed(KeyedRecord::Marker(producer, result)) = content else {
+            return Some((leader, self.produce(vec![record])));
+        };
+        Some((leader, self.send(PendingRequest::Write(record), Request::Marker(key, producer, result))))
     }
 
     /// Takes the response to a request.
-    pub(crate) fn receive(&mut self, id: u64, response: &Response) -> Result<(), Violation> {
+    pub(crate) fn receive(
+        &mut self,
+        id: u64,
+        response: &Response,
+        committed: &CommittedRecords,
+    ) -> Result<(), Violation> {
         // The operator's requests and abandoned writes have no entry.
         let Some(pending) = self.open.remove(&id) else { return Ok(()) };
         match (pending, response) {
             (PendingRequest::Write(record), Response::Produce(Some(offset))) => {
                 self.written += 1;
                 match record.content {
-                    RecordContent::Plain(value) => self.records.push((record.partition, *offset, value)),
+                    RecordContent::Plain(value) if record.waits_for_all => {
+                        committed.check_acknowledged(&record.partition, *offset)?;
+                        self.records.push((record.partition, *offset, value));
+                    }
                     RecordContent::Keyed(KeyedRecord::Marker(producer, _)) => self.transactions.ended(producer),
-                    RecordContent::Keyed(_) => {}
+                    RecordContent::Plain(_) | RecordContent::Keyed(_) => {}
                 }
             }
+            (PendingRequest::Read(key), Response::Consume(batches)) => committed.check_fetched(&key, batches)?,
             (_, Response::Controller(Err(RequestError::NotController))) => self.target = self.target % 3 + 1,
             (pending, Response::Controller(Ok(ControllerResponse::Change(reply)))) => self.confirm(&pending, reply)?,
             _ => {}
@@ -257,6 +295,19 @@ pub(crate) fn creation(rng: &Rng, name: &str, num_partitions: i32, replication_f
     };
     let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
     CreateTopics { topics: vec![topic], validate_only: false, unfit: Vec::new(), defaults, check_configs: |_| Ok(()) }
+}
+
+/// Returns a partition of one of the topics to which the client writes records without keys all the time.
+fn busy_partition(rng: &Rng, image: &Image) -> Option<PartitionKey> {
+    let plain = image.topics().iter().filter(|topic| !is_compacted(&topic.name));
+    let (_, topic) = any(rng, plain.enumerate().filter(|(at, topic)| *at < BUSY_TOPICS || topic.name.contains('.')))?;
+    Some((topic.id, any(rng, topic.partitions())?.0))
+}
+
+/// Returns the address of a partition's leader.
+fn leader_of(image: &Image, key: PartitionKey) -> Option<MachineId> {
+    let leader = image.broker(image.topic_by_id(key.0)?.partition(key.1)?.leader?)?;
+    Some(MachineId::from(leader.endpoints[0].port))
 }
 
 /// Requests a block of producer ids for a broker.

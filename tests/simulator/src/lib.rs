@@ -1,7 +1,7 @@
 //! Simulates clusters in virtual time. One seed decides everything that happens.
 //!
-//! The controllers, the observers, the broker lifecycles, the partitions with their logs, and the followers are the
-//! real ones; machines, disks, clocks and the network are simulated.
+//! The controllers, the observers, the broker lifecycles, the partitions with their logs, the followers, and the
+//! handlers of Produce and Fetch are the real ones; machines, disks, clocks and the network are simulated.
 //!
 //! [`simulate`] has three controllers and five brokers. For [`CHAOS`] processes are killed, lose power, stand still and
 //! stop in order; disks get slow and fail, and one controller loses its metadata; links break in one direction or both;
@@ -20,7 +20,10 @@
 //! * all readable logs have the same batches, and images at the same offset are equal;
 //! * no node sets a log aside that it needs, and no node ends itself because of what others tell it;
 //! * replicas have the same records below their high watermarks, and a leader, or who may become one, has all committed
-//!   records (KIP-966). Records may get lost on one replica of a partition at a time.
+//!   records (KIP-966). Records may get lost on one replica of a partition at a time;
+//! * `acks=all` is acknowledged only for committed records, and consumers get no others;
+//! * a leader that was replaced longer ago than a lease lasts acknowledges nothing;
+//! * a parked request is woken when its response is due.
 //!
 //! And at the end:
 //!

@@ -12,5 +12,6 @@ pub(crate) mod process;
 pub(crate) mod process_exit;
 pub(crate) mod quorum_membership;
 pub(crate) mod replication;
+pub(crate) mod request_handlers;
 pub(crate) mod request_ids;
 pub(crate) mod roster_exchange;

@@ -18,9 +18,10 @@ use record::Uuid;
 use crate::client::Client;
 use crate::invariants::committed_records::{CommittedRecords, describe};
 use crate::invariants::metadata_history::MetadataHistory;
+use crate::invariants::replaced_leaders::ReplacedLeaders;
 use crate::invariants::unclean_stops::{RecordLoss, UncleanStops};
 use crate::invariants::violation::Violation;
-use crate::network::packet::{CLIENT, KeyedRecord, MachineId, Outbox, Packet, RecordContent};
+use crate::network::packet::{CLIENT, KeyedRecord, MachineId, Outbox, Packet, RecordContent, Response};
 use crate::network::{Network, PacketFilters, refusal};
 use crate::node::cluster_discovery::ClusterDiscovery;
 use crate::node::machine::{Machine, socket_address};
@@ -94,6 +95,7 @@ pub(crate) struct World {
     pub(crate) report: SimulationReport,
     pub(crate) committed: CommittedRecords,
     pub(crate) stops: UncleanStops,
+    pub(crate) replaced: ReplacedLeaders,
     /// The newest metadata whose partitions were checked.
     pub(crate) checked: Option<Arc<Image>>,
     /// The last notable events, in words.
@@ -128,6 +130,7 @@ impl World {
             report: SimulationReport::default(),
             committed: CommittedRecords::default(),
             stops: UncleanStops::default(),
+            replaced: ReplacedLeaders::default(),
             checked: None,
             recent_events: VecDeque::new(),
             has_faults: false,
@@ -225,12 +228,18 @@ impl World {
         match event {
             Event::Arrive { to: CLIENT, packet, .. } => {
                 if let Packet::Response(id, response) = *packet {
-                    self.client.receive(id, &response)?;
+                    if let Response::Produce(Some(_)) = response {
+                        self.replaced.check_acknowledged(id)?;
+                    }
+                    self.client.receive(id, &response, &self.committed)?;
                 }
             }
             Event::Arrive { from, to, packet } => match self.frozen_for(to) {
                 Some(pause) => self.after(pause, Event::Arrive { from, to, packet }),
-                None => self.let_work(to, Some((from, *packet)))?,
+                None => {
+                    self.note_late_records(to, &packet);
+                    self.let_work(to, Some((from, *packet)))?;
+                }
             },
             Event::Turn { node, boot } if self.machines.get(&node).is_some_and(|at| at.boot == boot && at.runs()) => {
                 match self.frozen_for(node) {
@@ -282,7 +291,8 @@ impl World {
             true => self.client.write_keyed(&self.rng, &image, self.now),
             false => self.client.write(&self.rng, &image),
         };
-        self.send(CLIENT, request.into_iter().collect());
+        let fetch = (self.rng.below(4) == 0).then(|| self.client.read(&self.rng, &image, &self.committed)).flatten();
+        self.send(CLIENT, request.into_iter().chain(fetch).collect());
     }
 
     /// Writes a record to a partition of `topic`, if the partition has a leader.

@@ -155,6 +155,8 @@ const BUGS: &[(Bug, Operation)] = &[
     (Bug::OutdatedAlterationsCount, Operation::SilenceFollowers),
     (Bug::FencedBrokersJoin, Operation::DelayAlterations),
     (Bug::RestartedBrokersJoin, Operation::DelayAlterations),
+    (Bug::WokenControllersGiveLeases, Operation::FreezeController),
+    (Bug::CommitsWakeNobody, Operation::Storm),
 ];
 
 #[test(long, needs_optimized)]

@@ -8,10 +8,9 @@ use partitions::replica_fetcher::{
     fetch_request,
 };
 use record::BrokerId;
-use wire::messages::fetch::{FetchRequest, FetchResponse};
-use wire::{Api, decode_body, decode_response_header};
+use wire::messages::fetch::FetchRequest;
 
-use super::leader::{FollowerFetchResponse, VERSION};
+use super::follower_fetch::FollowerFetchResponse;
 
 /// The leaders from which a broker copies partitions.
 #[derive(Default)]
@@ -129,9 +128,7 @@ impl SimulatedFetchers {
             |fetch_loop: &&mut SimulatedFetchLoop| fetch_loop.call.is_some_and(|(awaited, _)| awaited == number);
         let Some(fetch_loop) = loops.find(is_awaited) else { return };
         fetch_loop.call = None;
-        let body = decode_response_header(&answer.frame[4..], FetchRequest::API_KEY, VERSION);
-        let response: FetchResponse<'_> =
-            body.and_then(|(_, body)| decode_body(body, VERSION)).expect("simulated leaders send valid responses");
+        let response = answer.decoded();
         let Ok(out_of_range) = partitions::replica_fetcher::apply(&mut fetch_loop.work, &response, appender) else {
             return fetch_loop.fail(now);
         };

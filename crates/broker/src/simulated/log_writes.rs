@@ -1,4 +1,4 @@
-//! Changes the logs of a simulated broker: batches of producers, markers of transactions, and compactions.
+//! Changes the logs of a simulated broker: the work of transaction coordinators, and compactions.
 
 use std::sync::{Arc, Mutex};
 
@@ -11,50 +11,34 @@ use partitions::partition::{AckCondition, Partition};
 use partitions::replica_fetcher::FollowerAppender;
 use partitions::replication_throttle::Throttle;
 use partitions::view::View;
-use record::{Offset, Timestamp};
-use storage::{AppendOutcome, AppendOutcomes, TransactionEnd};
+use record::{Offset, ProducerEpoch, ProducerId, Timestamp};
+use storage::TransactionEnd;
 
-/// A batch that was appended, and is not acknowledged yet.
-pub struct UnacknowledgedBatch {
-    /// The offset of the batch.
+/// Lets `producer` begin a transaction in `partition`, as the answer of its coordinator does (KIP-890).
+pub fn confirm_transaction(partition: &Partition, producer: ProducerId, now: Timestamp) {
+    if let Ok(Some(guard)) = partition.begin_verification(producer, ProducerEpoch(0), 0, now) {
+        partition.complete_verification(producer, guard);
+    }
+}
+
+/// A marker that was appended, and is not acknowledged yet.
+pub struct UnacknowledgedMarker {
+    /// The offset of the marker.
     pub offset: Offset,
     partition: Arc<Partition>,
     point: AckCondition,
 }
 
-impl UnacknowledgedBatch {
-    /// Appends a batch of a producer with `acks=all`. A batch of a transaction begins it. Returns `None` if the
-    /// partition refuses.
-    pub fn batch(partition: &Arc<Partition>, batch: &[u8], now: Timestamp) -> Option<UnacknowledgedBatch> {
-        partition.check_in_sync().ok()?;
-        let header = *record::Batch::parse(batch).expect("the simulator makes valid batches").header();
-        if header.attributes.is_transactional() {
-            let verification_guard =
-                partition.begin_verification(header.producer_id, header.producer_epoch, 0, now).ok()?;
-            verification_guard
-                .into_iter()
-                .for_each(|verification_guard| partition.complete_verification(header.producer_id, verification_guard));
-        }
-        let batch = record::validate(batch, &partition.rules(now)).expect("the simulator makes valid batches");
-        let mut outcomes = AppendOutcomes::new();
-        let point = partition.append(&[batch], now, &mut outcomes).ok()?;
-        match outcomes.first() {
-            Some(AppendOutcome::Appended { base_offset }) => {
-                Some(UnacknowledgedBatch { offset: *base_offset, partition: Arc::clone(partition), point })
-            }
-            _ => None,
-        }
-    }
-
+impl UnacknowledgedMarker {
     /// Appends the marker that ends a transaction. Returns `None` if the partition refuses.
-    pub fn marker(partition: &Arc<Partition>, end: &TransactionEnd, now: Timestamp) -> Option<UnacknowledgedBatch> {
+    pub fn append(partition: &Arc<Partition>, end: &TransactionEnd, now: Timestamp) -> Option<UnacknowledgedMarker> {
         partition.check_in_sync().ok()?;
         let offset = partition.reader().end().offset;
         let point = partition.end_transaction(end, now).ok()?;
-        Some(UnacknowledgedBatch { offset, partition: Arc::clone(partition), point })
+        Some(UnacknowledgedMarker { offset, partition: Arc::clone(partition), point })
     }
 
-    /// Returns `true` once the batch may be acknowledged, `false` if it never may, and `None` while neither is known.
+    /// Returns `true` once the marker may be acknowledged, `false` if it never may, and `None` while neither is known.
     pub fn acknowledgement(&self) -> Option<bool> {
         let reached = self.partition.acknowledgement(&self.point)?;
         Some(reached.is_ok() && self.partition.check_in_sync().is_ok())

@@ -1,4 +1,4 @@
-//! The replicas of a simulated broker: the real partitions, fetch sessions and followers, without threads and sockets.
+//! The replicas of a simulated broker: the real partitions, handlers and followers, without threads and sockets.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -6,16 +6,16 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use api::node::Node;
+use api::turn::RequestService;
 use cluster::peers::replica_reports::isr_changes;
-use cluster::peers::{IsrChange, IsrChangeResults as Alterations};
+use cluster::peers::{IsrChange, IsrChangeResults as Alterations, Peers};
 use config::{ReplicationConfig, TopicConfig};
-use host::{Clock, Pool, Rng};
+use host::{Clock, Rng};
 use metadata::decide::{AlterPartitions, AlteredPartition, ReplicaLogs};
 use metadata::{Image, Refusal, Topic};
-use metrics::Metrics;
-use partitions::fetch::LeaderFetchContext;
+use net::SimConnection;
 use partitions::hosting::{ReplicaDataLossTracker, inherited_end};
-use partitions::log_dirs::Trash;
 use partitions::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 use partitions::replica_fetcher::{FollowedPartition, FollowerAppender, PartitionKey};
 use partitions::view::{HostedPartition, HostedTopic, View};
@@ -25,18 +25,21 @@ use storage::{FlushEveryMessageTopics, LastShutdown, Log, LogConfig, LogDir};
 use wire::messages::fetch::FetchRequest;
 
 use super::follower::SimulatedFetchers;
-use super::leader::{self, FollowerFetchResponse, FollowerFetchSessions, ParkedFetch};
-use super::log_writes;
+use super::follower_fetch::FollowerFetchResponse;
+use super::{log_writes, node};
+
+/// A connection to the real handlers of a simulated broker.
+pub type SimulatedConnection = SimConnection<RequestService>;
 
 /// The replicas on one simulated broker.
 pub struct SimulatedReplicas {
-    view: View,
+    node: Arc<Node>,
+    /// The view that `node` has published.
+    view: Arc<View>,
     appender: FollowerAppender,
     integrity: ReplicaDataLossTracker,
     /// `true` once the logs were opened for the first time.
     is_open: bool,
-    /// The threads that flush logs, of which there are none: the pool flushes at once.
-    _flush_pool: Arc<Pool>,
     flush_queue: FlushQueue<Partition>,
     alterations: IsrChangeQueue<Partition>,
     /// The changes of in-sync sets that are requested at the moment.
@@ -44,7 +47,6 @@ pub struct SimulatedReplicas {
     /// The time of the next search for followers that have fallen behind.
     next_look: Duration,
     leaders: SimulatedFetchers,
-    sessions: FollowerFetchSessions,
 }
 
 /// The shortest time between two searches for followers that have fallen behind.
@@ -54,22 +56,21 @@ impl SimulatedReplicas {
     /// Creates the replicas of the broker `this`, which has none yet. A follower that has not caught up for `max_lag`
     /// is out of sync. `dir` is the log directory, with the way in which the last process stopped.
     pub fn new(this: BrokerId, dir: (Arc<LogDir>, LastShutdown), clock: Clock, max_lag: Duration) -> SimulatedReplicas {
-        let (metrics, flush_pool) = (Metrics::new(clock), Arc::new(Pool::inline()));
-        let flush_queue = FlushQueue::new(&flush_pool, Arc::clone(&metrics), Partition::flush);
-        let settings = ReplicationConfig { max_lag, ..ReplicationConfig::default() };
-        let trash = Trash::new(dir.0.disk().clone(), Arc::new(Pool::inline()));
+        let node = node::assemble(this, Arc::clone(&dir.0), clock);
+        let (metrics, settings) = (Arc::clone(&node.metrics), ReplicationConfig { max_lag, ..Default::default() });
+        let flush_queue = FlushQueue::new(&node.pools.general, Arc::clone(&metrics), Partition::flush);
+        let (trash, throttles) = (node.partitions.trash.clone(), Arc::clone(&node.partitions.throttles));
         SimulatedReplicas {
-            view: View::default(),
-            appender: FollowerAppender { this, settings, trash, throttles: Arc::default(), metrics },
+            node,
+            view: Arc::default(),
+            appender: FollowerAppender { this, settings, trash, throttles, metrics },
             integrity: ReplicaDataLossTracker::read(this, [dir]),
             is_open: false,
-            _flush_pool: flush_pool,
             flush_queue,
             alterations: IsrChangeQueue::default(),
             requested: Vec::new(),
             next_look: Duration::ZERO,
             leaders: SimulatedFetchers::default(),
-            sessions: FollowerFetchSessions::default(),
         }
     }
 
@@ -91,7 +92,7 @@ impl SimulatedReplicas {
         let durable = image.topics().iter().filter(|topic| settings(topic).flush_messages == 1);
         let synced = FlushEveryMessageTopics { by_default: false, exceptions: durable.map(|topic| topic.id).collect() };
         self.integrity.before_settings(&synced);
-        let before = self.view.clone();
+        let before = Arc::clone(&self.view);
         let mut changed = Vec::new();
         for topic in image.topics().iter() {
             let known = before.image().topic_by_id(topic.id);
@@ -114,10 +115,11 @@ impl SimulatedReplicas {
             changed.push(HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions });
         }
         let ids: Vec<Uuid> = changed.iter().map(|topic| topic.id).collect();
-        self.view = before.next(Arc::clone(image), changed);
+        self.publish(before.next(Arc::clone(image), changed));
         self.integrity.after_opening(&self.view);
         ids.into_iter().for_each(|id| self.follow_leaders(&before, id));
         self.integrity.update(image, synced);
+        self.node.partitions.logs_open.set();
         // A broker may have become active, whose followers can join now.
         self.next_look = self.next_look.min(self.now() + PAUSE);
         let is_gone = |open: &Arc<Partition>| self.partition((open.topic_id(), open.index())).is_none();
@@ -191,7 +193,12 @@ impl SimulatedReplicas {
             });
             Some(HostedTopic { name: Arc::clone(&hosted.name), id: hosted.id, partitions: partitions.collect() })
         });
-        self.view = self.view.next(Arc::clone(&image), moved.collect());
+        self.publish(self.view.next(Arc::clone(&image), moved.collect()));
+    }
+
+    fn publish(&mut self, next: View) {
+        self.view = Arc::new(next);
+        self.node.partitions.published.store(Arc::clone(&self.view));
     }
 
     fn open(&self, topic: &Topic, index: PartitionIndex, settings: Arc<TopicSettings>, mut log: Log) -> Arc<Partition> {
@@ -225,19 +232,16 @@ impl SimulatedReplicas {
         self.leaders.fetched(&self.appender, number, answer);
     }
 
-    /// Begins to serve a fetch of a follower. [`SimulatedReplicas::answer`] returns the response.
-    ///
-    /// # Errors
-    /// The response, if the fetch doesn't fit its session.
-    pub fn park(&mut self, request: &FetchRequest<'_>) -> Result<ParkedFetch, FollowerFetchResponse> {
-        let (id, clock) = (self.appender.this, self.appender.clock().clone());
-        let leader = LeaderFetchContext { id, clock, throttles: Arc::clone(&self.appender.throttles) };
-        self.sessions.park(&self.view, leader, request)
+    /// Returns a new connection that has received these request `frames`, and has not served them yet.
+    pub fn connect(&self, frames: &[u8]) -> SimulatedConnection {
+        let mut connection = SimConnection::open(RequestService::new(&self.node), node::ADDRESS);
+        connection.receive(frames);
+        connection
     }
 
-    /// Returns the response to a fetch once there are records or other news, or at once if `is_expired`.
-    pub fn answer(&self, fetch: &ParkedFetch, is_expired: bool) -> Option<FollowerFetchResponse> {
-        leader::answer(&self.view, fetch, is_expired)
+    /// Returns the part of the node that has the lease and the session of its broker.
+    pub fn peers(&self) -> &Peers {
+        &self.node.cluster.peers
     }
 
     /// Returns the next request to change in-sync sets. Only one is under way at a time; pass its result to

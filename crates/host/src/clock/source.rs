@@ -1,7 +1,9 @@
 //! The sources of the time: the system, or a simulation.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant, SystemTime};
 
 /// The source from which a clock reads the time.
@@ -27,7 +29,7 @@ impl TimeSource {
     pub(super) fn monotonic(&self) -> Duration {
         match self {
             TimeSource::Real { start } => start.elapsed(),
-            TimeSource::Sim(clock) => Duration::from_nanos(clock.0.monotonic_ns.load(Relaxed)),
+            TimeSource::Sim(clock) => clock.monotonic(),
         }
     }
 
@@ -74,27 +76,55 @@ pub struct SimClock(Arc<SimTime>);
 struct SimTime {
     wall_ms: AtomicI64,
     monotonic_ns: AtomicU64,
+    /// The tasks that wait for a monotonic time.
+    sleepers: Mutex<BTreeMap<Duration, Vec<Waker>>>,
 }
 
 impl SimClock {
     /// Returns a simulated clock that stands at `wall_ms`, in milliseconds since the Unix epoch.
     pub fn at(wall_ms: i64) -> SimClock {
-        SimClock(Arc::new(SimTime { wall_ms: AtomicI64::new(wall_ms), monotonic_ns: AtomicU64::new(0) }))
+        SimClock(Arc::new(SimTime {
+            wall_ms: AtomicI64::new(wall_ms),
+            monotonic_ns: AtomicU64::new(0),
+            sleepers: Mutex::default(),
+        }))
     }
 
-    /// Moves the clock forward by `by`. The wall clock moves in whole milliseconds.
+    /// Returns the time by which the clock has been moved forward.
+    pub fn monotonic(&self) -> Duration {
+        Duration::from_nanos(self.0.monotonic_ns.load(Relaxed))
+    }
+
+    /// Moves the clock forward by `by`, and wakes the tasks that are due. The wall clock moves in whole milliseconds.
     pub fn advance(&self, by: Duration) {
         let by_ns = u64::try_from(by.as_nanos()).expect("simulations end within 584 years");
         let before_ns = self.0.monotonic_ns.fetch_add(by_ns, Relaxed);
         // Computed from the totals, so that steps below a millisecond add up.
         let passed_ms = (before_ns + by_ns) / NS_PER_MS - before_ns / NS_PER_MS;
         self.0.wall_ms.fetch_add(passed_ms.cast_signed(), Relaxed);
+        let (mut sleepers, now) = (self.sleepers(), self.monotonic());
+        while let Some(due) = sleepers.first_entry().filter(|first| *first.key() <= now) {
+            due.remove().into_iter().for_each(Waker::wake);
+        }
+    }
+
+    /// Returns whether the monotonic time has reached `due`. If not, the task of `cx` is woken when it does.
+    pub fn poll_until(&self, due: Duration, cx: &Context<'_>) -> Poll<()> {
+        if self.monotonic() >= due {
+            return Poll::Ready(());
+        }
+        self.sleepers().entry(due).or_default().push(cx.waker().clone());
+        Poll::Pending
     }
 
     /// Sets the wall clock to `wall_ms`, in milliseconds since the Unix epoch, as an administrator or NTP does. The
     /// monotonic time stays.
     pub fn set_wall_ms(&self, wall_ms: i64) {
         self.0.wall_ms.store(wall_ms, Relaxed);
+    }
+
+    fn sleepers(&self) -> MutexGuard<'_, BTreeMap<Duration, Vec<Waker>>> {
+        self.0.sleepers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

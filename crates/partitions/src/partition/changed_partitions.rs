@@ -1,10 +1,11 @@
 //! Collects the partitions of one client that have changed since its latest read attempt, and wakes the fetch that
 //! waits for a change. The client is a fetch session (KIP-227), or a connection with full fetches.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{MutexGuard, PoisonError};
 use std::task::Context;
 
 use net::wake::Wake;
+use record::sync::Mutex;
 
 /// The partitions of one client that have changed, with the waiting fetch that the next change wakes.
 #[derive(Default)]

@@ -5,11 +5,12 @@
 //! so one `fdatasync` serves many of them.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicU8, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, MutexGuard, PoisonError, Weak};
 
 use host::Pool;
 use metrics::Metrics;
+use record::sync::{AtomicU8, Mutex};
 
 /// The largest number of partitions that are flushed at the same time in one log directory.
 pub const FLUSHES_MAX: usize = 8;

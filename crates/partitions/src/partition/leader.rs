@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metadata::Image;
+use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, Offset};
 use replica::{
     FetchError, FollowerFetch, FollowerProgress, IsrAlteration, IsrAlterationOutcome, Leader, PartitionState,
@@ -135,7 +136,9 @@ impl Partition {
         // A transaction holds the last stable offset back until its marker is committed. Done before consumers are
         // woken.
         self.reader.forget_ended(high_watermark);
-        self.fetch_waiters.notify(high_watermark);
+        if !planted::is(Bug::CommitsWakeNobody) {
+            self.fetch_waiters.notify(high_watermark);
+        }
     }
 
     /// Applies the leader's high watermark to this follower, which never shows clients more than its own log has. Must

@@ -1,7 +1,8 @@
 //! Keeps whether this node leads a partition, and in which leader epoch. Event loops read it without a lock.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 
+use record::sync::AtomicU64;
 use record::{BrokerId, LeaderEpoch};
 use wire::ErrorCode;
 

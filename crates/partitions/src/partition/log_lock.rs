@@ -7,9 +7,10 @@
 //! Broken --> Moved, Retired
 //! ```
 
-use std::sync::atomic::{AtomicU8, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, MutexGuard};
 
+use record::sync::{AtomicU8, Mutex};
 use storage::{EpochReader, Log, LogDir};
 
 use super::errors::PartitionAppendError;

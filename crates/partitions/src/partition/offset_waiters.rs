@@ -4,12 +4,13 @@
 //! waiters. Each side stores before it loads, with a full fence between, so at least one of them sees the other and no
 //! wake-up is lost. An append that wakes nobody reads `wake_at` and skips the lock.
 
-use std::sync::atomic::{AtomicI64, Ordering, fence};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{Ordering, fence};
+use std::sync::{Arc, MutexGuard, PoisonError};
 use std::task::Waker;
 
 use net::wake::Wake;
 use record::Offset;
+use record::sync::{AtomicI64, Mutex};
 
 use super::changed_partitions::{ChangedPartitions, PartitionChangeKind};
 

@@ -7,9 +7,10 @@
 mod follower_state;
 
 use std::sync::atomic::{AtomicI32, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
+use record::sync::Mutex;
 use record::{BrokerId, LeaderEpoch, Offset, invariant};
 use replica::{Leader, PartitionState};
 use storage::{AtomicLogPosition, LogPosition, LogReader, ReadError, ReadMode};

@@ -122,6 +122,33 @@ impl CommittedRecords {
         }
     }
 
+    /// Checks that a record which was acknowledged for `acks=all` is committed.
+    pub(crate) fn check_acknowledged(&self, key: &PartitionKey, offset: Offset) -> Result<(), Violation> {
+        match self.promised(key).filter(|batches| offset >= batches.end) {
+            Some(batches) => {
+                Err(Violation(format!("{offset} is acknowledged, and committed records end at {}", batches.end)))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that a consumer of a partition without compaction has `fetched` only committed batches.
+    pub(crate) fn check_fetched(&self, key: &PartitionKey, fetched: &[u8]) -> Result<(), Violation> {
+        let Some(batches) = self.promised(key) else { return Ok(()) };
+        for batch in record::batches(fetched).flatten() {
+            let offset = batch.header().base_offset;
+            if batches.sums.get(&offset) != Some(&record::crc32c(batch.bytes())) {
+                return Err(Violation(format!("a consumer gets a batch at {offset} that is not committed")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the committed batches of a partition that is watched, and that has never been given up.
+    fn promised(&self, key: &PartitionKey) -> Option<&CommittedBatches> {
+        self.partitions.get(key).filter(|_| !self.given_up.contains(key) && !self.adopted.contains(key))
+    }
+
     /// Returns the end of a partition's committed records.
     pub(crate) fn end(&self, key: &PartitionKey) -> Offset {
         self.partitions.get(key).map_or(Offset(0), |batches| batches.end)

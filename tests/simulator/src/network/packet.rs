@@ -35,11 +35,11 @@ pub(crate) enum Packet {
 impl Packet {
     /// Returns whether the message is about records, so that it doesn't concern the controllers.
     pub(crate) fn is_data(&self) -> bool {
-        matches!(
-            self,
-            Packet::Request(_, Request::Produce(_) | Request::Replicate(_))
-                | Packet::Response(_, Response::Replicate(_))
-        )
+        match self {
+            Packet::Request(_, request) => request.is_data(),
+            Packet::Response(_, response) => matches!(response, Response::Replicate(_)),
+            Packet::Quorum(_) => false,
+        }
     }
 
     /// Returns whether the message is a probe or a good answer to one, after which a process has nothing more to do.
@@ -69,7 +69,12 @@ impl Packet {
 pub(crate) enum Request {
     Fetch(NextMetadataFetch),
     Controller(controller::Request),
-    Produce(NewRecord),
+    /// Produce requests that arrive together, one for each record. They have successive numbers.
+    Produce(Vec<NewRecord>),
+    /// The end of a producer's transaction in a partition.
+    Marker(PartitionKey, ProducerId, TransactionResult),
+    /// A fetch of a consumer.
+    Consume(FetchRequest<'static>),
     /// A fetch of a follower.
     Replicate(FetchRequest<'static>),
     /// The question for the state of a node. A running node sends its greeting with it.
@@ -78,11 +83,20 @@ pub(crate) enum Request {
     Join(ClusterJoinRequest),
 }
 
+impl Request {
+    /// Returns whether the request is about records.
+    pub(crate) fn is_data(&self) -> bool {
+        matches!(self, Request::Produce(_) | Request::Marker(..) | Request::Consume(_) | Request::Replicate(_))
+    }
+}
+
 /// A record that a client sends to the leader of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct NewRecord {
     pub(crate) partition: PartitionKey,
     pub(crate) content: RecordContent,
+    /// `false` for `acks=1`.
+    pub(crate) waits_for_all: bool,
 }
 
 /// The content of a record.
@@ -107,8 +121,10 @@ pub(crate) enum KeyedRecord {
 pub(crate) enum Response {
     Fetch(MetadataFetchResponse),
     Controller(Result<controller::ControllerResponse, RequestError>),
-    /// The offset of the record, which all replicas in sync have; `None` if the node refuses it.
+    /// The offset of the acknowledged record or marker; `None` if the node refuses it.
     Produce(Option<Offset>),
+    /// The batches that a consumer gets.
+    Consume(Vec<u8>),
     /// The response of a leader to a follower.
     Replicate(FollowerFetchResponse),
     /// The state of a node, with its greeting if it has a cluster.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::FollowerFetchResponse;
+use broker::simulated::{FollowerFetchResponse, QUICK_LEASE};
 use controller::{ControllerResponse, Heartbeat, LogSize, RequestError, SizeReport};
 use metadata::balance::{DiskSpace, marks};
 use metadata::decide::{AssignReplicasToDirs, DirAssignment, RecoverPartitions, RegisterBroker};
@@ -13,15 +13,15 @@ use observer::{
     BrokerLifecycleTimeouts, Registration,
 };
 use record::BrokerId;
-use wire::messages::fetch::FetchRequest;
 
 use super::hosted_logs::HostedLogs;
 use super::process_exit::ProcessExit;
 use super::replication::Replication;
+use super::request_handlers::{RequestHandlers, RequestKind};
 use super::request_ids::RequestIds;
 use crate::invariants::balancer_moves::{SMALL_DISK_NODE, SMALL_DISK_REPLICAS, replicas_on};
 use crate::invariants::metadata_history::MetadataHistory;
-use crate::network::packet::{MachineId, NewRecord, Outbox, Packet, Request};
+use crate::network::packet::{MachineId, Outbox, Packet, Request};
 use crate::protocol_rules;
 use crate::protocol_rules::ProtocolRule;
 
@@ -42,6 +42,7 @@ pub(crate) struct SimBroker {
     pub(crate) image: Arc<Image>,
     pub(crate) logs: HostedLogs,
     replication: Replication,
+    handlers: RequestHandlers,
     /// `true` if the logs don't follow `image` yet.
     is_behind: bool,
     call: Option<LifecycleRequest>,
@@ -74,7 +75,17 @@ impl SimBroker {
             now,
         );
         let (image, replication) = (Arc::new(Image::new(registration.cluster_id)), Replication::default());
-        SimBroker { registration, lifecycle, image, logs, replication, is_behind: false, call: None, reports_at: now }
+        SimBroker {
+            registration,
+            lifecycle,
+            image,
+            logs,
+            replication,
+            handlers: RequestHandlers::default(),
+            is_behind: false,
+            call: None,
+            reports_at: now,
+        }
     }
 
     pub(crate) fn id(&self) -> BrokerId {
@@ -151,6 +162,7 @@ impl SimBroker {
             return;
         }
         let Some(call) = self.call.take_if(|call| call.id == id) else { return };
+        self.renew_lease(response, call.sent_at);
         let answer = match (response, call.epoch) {
             (Ok(ControllerResponse::Change(Reply::RegisterBroker(epoch))), None) => {
                 BrokerLifecycleResponse::Registration { error_code: 0, epoch: epoch.0 }
@@ -177,6 +189,17 @@ impl SimBroker {
         self.lifecycle.received(answer, now);
     }
 
+    /// Renews or ends the lease by the response to a heartbeat. With each setting, a real lease is at least as long.
+    fn renew_lease(&self, response: &Result<ControllerResponse, RequestError>, sent_at: Duration) {
+        let lease = self.logs.replicas.peers().lease();
+        match response {
+            Ok(ControllerResponse::Heartbeat(reply)) if reply.is_caught_up && !reply.is_fenced => {
+                lease.renew(sent_at + QUICK_LEASE);
+            }
+            _ => lease.end(),
+        }
+    }
+
     /// Does what is due for the replicas of partitions.
     pub(crate) fn replicate(
         &mut self,
@@ -184,17 +207,24 @@ impl SimBroker {
         request_ids: &mut RequestIds,
         out: &mut Outbox,
     ) -> Result<(), ProcessExit> {
+        self.logs.replicas.peers().set_session_end(self.lifecycle.fenced_from());
+        self.handlers.work(&self.logs, out)?;
+        self.replication.respond(self.logs.now(), out);
         self.replication.work(&mut self.logs, active, request_ids, out)
     }
 
-    /// Takes a record of a client.
-    pub(crate) fn append(&mut self, call: (MachineId, u64), record: NewRecord, out: &mut Outbox) {
-        self.replication.append(&self.logs, call, record, out);
-    }
-
-    /// Takes the fetch of a follower.
-    pub(crate) fn serve(&mut self, call: (MachineId, u64), request: &FetchRequest<'_>, out: &mut Outbox) {
-        self.replication.serve(&mut self.logs, call, request, out);
+    /// Takes a request of a producer, a transaction coordinator, a consumer or a follower.
+    pub(crate) fn serve(&mut self, call: (MachineId, u64), request: Request, out: &mut Outbox) {
+        match request {
+            Request::Produce(records) => self.handlers.produce(&self.logs, call, &records),
+            Request::Consume(fetch) => self.handlers.fetch(&self.logs, call, RequestKind::Consume, &fetch),
+            Request::Replicate(fetch) => self.handlers.fetch(&self.logs, call, RequestKind::Replicate, &fetch),
+            Request::Marker(key, producer, result) => {
+                let appended = self.logs.append_marker(key, producer, result);
+                self.replication.await_marker(appended, call, self.logs.now(), out);
+            }
+            other => unreachable!("{other:?} is no request about records"),
+        }
     }
 
     /// Takes the response of a leader to the fetch with the number `id`.

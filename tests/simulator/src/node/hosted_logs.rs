@@ -5,12 +5,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::{PartitionKey, SimulatedReplicas, SimulatedTopicCopies, UnacknowledgedBatch};
+use broker::simulated::{
+    PartitionKey, SimulatedReplicas, SimulatedTopicCopies, UnacknowledgedMarker, confirm_transaction, frames,
+};
 use host::{Clock, Disk, SimClock};
 use metadata::{Image, Topic};
 use record::{
-    BatchBuilder, BrokerId, Compression, DecompressionLimits, Offset, PartitionIndex, ProducerEpoch, Timestamp,
-    TransactionMarker, Uuid,
+    BatchBuilder, BrokerId, Compression, DecompressionLimits, Offset, PartitionIndex, ProducerEpoch, ProducerId,
+    Timestamp, TransactionMarker, TransactionResult, Uuid,
 };
 use storage::{LastShutdown, LeftoverPartitionDirKind, Log, LogDir, ReadOptions, TransactionEnd};
 
@@ -18,6 +20,7 @@ use super::process_exit::ProcessExit;
 use crate::invariants::metadata_history::MetadataHistory;
 use crate::invariants::watched_replica::WatchedReplica;
 use crate::network::packet::{KeyedRecord, NewRecord, RecordContent};
+use crate::protocol_rules::{self, ProtocolRule};
 use crate::topic_settings::{MAX_LAG, topic_config};
 
 /// The open logs of a broker.
@@ -151,32 +154,44 @@ impl HostedLogs {
         Ok(closed)
     }
 
-    /// Appends a record. Returns `None` if the broker refuses it.
-    pub(crate) fn append(&self, record: NewRecord) -> Option<UnacknowledgedBatch> {
-        let (partition, now) =
-            (self.replicas.partition(record.partition)?, Timestamp(NOW.0 + self.now.as_millis() as i64));
-        let mut batch = BatchBuilder::new(Compression::None);
+    /// Returns the frame of the request for a record. Confirms its transaction, because there is no coordinator.
+    pub(crate) fn produce_request(&self, record: &NewRecord) -> Vec<u8> {
+        let (mut batch, now) = (BatchBuilder::new(Compression::None), self.timestamp());
         match record.content {
             RecordContent::Plain(value) => batch.append(now, None, Some(&value.to_be_bytes()), &[]),
             RecordContent::Keyed(KeyedRecord::Value { key, value, transaction }) => {
                 if let Some(producer) = transaction {
+                    let partition = self.replicas.partition(record.partition);
+                    partition.into_iter().for_each(|partition| confirm_transaction(partition, producer, now));
                     batch.producer(producer, ProducerEpoch(0), 0).transactional(true);
                 }
                 batch.append(now, Some(&[key]), value.map(u64::to_be_bytes).as_ref().map(|value| &value[..]), &[])
             }
-            RecordContent::Keyed(KeyedRecord::Marker(producer_id, result)) => {
-                let marker = TransactionMarker { result, coordinator_epoch: 0 };
-                let end = TransactionEnd {
-                    producer_id,
-                    producer_epoch: ProducerEpoch(0),
-                    marker,
-                    has_own_epoch: false,
-                    base_timestamp: Timestamp::NONE,
-                };
-                return UnacknowledgedBatch::marker(partition, &end, now);
-            }
+            RecordContent::Keyed(KeyedRecord::Marker(..)) => unreachable!("markers have a request of their own"),
         };
-        UnacknowledgedBatch::batch(partition, &batch.build(), now)
+        let waits = record.waits_for_all && !protocol_rules::is_broken(ProtocolRule::AcknowledgementsWaitForReplicas);
+        frames::produce(record.partition, &batch.build(), if waits { -1 } else { 1 })
+    }
+
+    /// Appends the marker that ends a transaction. Returns `None` if the broker refuses it.
+    pub(crate) fn append_marker(
+        &self,
+        key: PartitionKey,
+        producer_id: ProducerId,
+        result: TransactionResult,
+    ) -> Option<UnacknowledgedMarker> {
+        let end = TransactionEnd {
+            producer_id,
+            producer_epoch: ProducerEpoch(0),
+            marker: TransactionMarker { result, coordinator_epoch: 0 },
+            has_own_epoch: false,
+            base_timestamp: Timestamp::NONE,
+        };
+        UnacknowledgedMarker::append(self.replicas.partition(key)?, &end, self.timestamp())
+    }
+
+    fn timestamp(&self) -> Timestamp {
+        Timestamp(NOW.0 + self.now.as_millis() as i64)
     }
 
     /// Returns the value of a record; `None` if the log doesn't have it.

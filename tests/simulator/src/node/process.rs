@@ -193,8 +193,7 @@ impl Process {
                 self.parked.push(ParkedMetadataFetch { from, id, position, until: now.monotonic + LONG_POLL });
             }
             Packet::Request(id, Request::Controller(request)) => self.decide(from, id, request, out),
-            Packet::Request(id, Request::Produce(record)) => self.broker.append((from, id), record, out),
-            Packet::Request(id, Request::Replicate(request)) => self.broker.serve((from, id), &request, out),
+            Packet::Request(id, request) if request.is_data() => self.broker.serve((from, id), request, out),
             Packet::Response(id, Response::Replicate(answer)) => self.broker.fetched(id, &answer),
             Packet::Response(id, Response::Controller(response)) => self.broker.receive(id, &response, now.monotonic),
             Packet::Response(id, Response::Fetch(fetched)) => {

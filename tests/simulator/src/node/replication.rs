@@ -1,10 +1,10 @@
-//! The requests of a broker that replicates partitions: fetches from their leaders, those of its own followers, changes
-//! of in-sync sets, and records of clients that wait until all replicas have them.
+//! The work of a broker that replicates partitions: fetches from their leaders, changes of in-sync sets, and markers
+//! that wait until all replicas have them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::simulated::{FollowerFetchResponse, ParkedFetch, PartitionKey, UnacknowledgedBatch};
+use broker::simulated::{FollowerFetchResponse, PartitionKey, UnacknowledgedMarker};
 use controller::{ControllerResponse, Request as ControllerRequest, RequestError};
 use host::Rng;
 use metadata::{MetadataOp, Reply};
@@ -14,14 +14,14 @@ use wire::messages::fetch::FetchRequest;
 use super::hosted_logs::HostedLogs;
 use super::process_exit::ProcessExit;
 use super::request_ids::RequestIds;
-use crate::network::packet::{MachineId, NewRecord, Outbox, Packet, Request, Response};
+use crate::network::packet::{MachineId, Outbox, Packet, Request, Response};
 use crate::protocol_rules;
 use crate::protocol_rules::ProtocolRule;
 
 /// The time after which a request to the controllers without a response counts as lost.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// The time after which a client no longer waits for its record.
-const PRODUCE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time after which a coordinator no longer waits for its marker.
+const MARKER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time between two checkpoints of the log directory.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(5);
 /// The time between two searches for a log to compact.
@@ -30,8 +30,7 @@ const COMPACTION_INTERVAL: Duration = Duration::from_millis(400);
 /// The requests that a broker has sent or received to replicate its partitions.
 #[derive(Default)]
 pub(crate) struct Replication {
-    fetches: Vec<ParkedReplicaFetch>,
-    appended: Vec<PendingProduce>,
+    markers: Vec<PendingMarker>,
     /// The number and the time of the request to change in-sync sets.
     altering: Option<(u64, Duration)>,
     next_checkpoint: Duration,
@@ -40,50 +39,25 @@ pub(crate) struct Replication {
     epochs: BTreeMap<PartitionKey, LeaderEpoch>,
 }
 
-/// A fetch of a follower that waits for records.
-struct ParkedReplicaFetch {
+/// A marker that waits until all replicas in sync have it.
+struct PendingMarker {
     from: MachineId,
     id: u64,
-    fetch: ParkedFetch,
-    until: Duration,
-}
-
-/// A record that waits until all replicas in sync have it.
-struct PendingProduce {
-    from: MachineId,
-    id: u64,
-    appended: UnacknowledgedBatch,
+    appended: UnacknowledgedMarker,
     until: Duration,
 }
 
 impl Replication {
-    /// Takes the fetch of a follower.
-    pub(crate) fn serve(
+    /// Lets a marker wait that was `appended` at the time `now`; `None` if the partition has refused it.
+    pub(crate) fn await_marker(
         &mut self,
-        logs: &mut HostedLogs,
+        appended: Option<UnacknowledgedMarker>,
         (from, id): (MachineId, u64),
-        request: &FetchRequest<'_>,
+        now: Duration,
         out: &mut Outbox,
     ) {
-        let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
-        match logs.replicas.park(request) {
-            Ok(fetch) => self.fetches.push(ParkedReplicaFetch { from, id, fetch, until: logs.now() + wait }),
-            Err(answer) => out.push((from, Packet::Response(id, Response::Replicate(answer)))),
-        }
-    }
-
-    /// Takes a record of a client.
-    pub(crate) fn append(
-        &mut self,
-        logs: &HostedLogs,
-        (from, id): (MachineId, u64),
-        record: NewRecord,
-        out: &mut Outbox,
-    ) {
-        match logs.append(record) {
-            Some(appended) => {
-                self.appended.push(PendingProduce { from, id, appended, until: logs.now() + PRODUCE_TIMEOUT })
-            }
+        match appended {
+            Some(appended) => self.markers.push(PendingMarker { from, id, appended, until: now + MARKER_TIMEOUT }),
             None => out.push((from, Packet::Response(id, Response::Produce(None)))),
         }
     }
@@ -139,7 +113,6 @@ impl Replication {
             let request = ControllerRequest::Change(MetadataOp::AlterPartitions(alterations));
             out.push((node, Packet::Request(id, Request::Controller(request))));
         }
-        self.respond(logs, out);
         if now >= self.next_compaction {
             self.next_compaction = now + COMPACTION_INTERVAL;
             logs.replicas.compact(&Rng::seeded(now.as_secs()));
@@ -151,23 +124,15 @@ impl Replication {
         logs.check()
     }
 
-    /// Responds to the fetches and records that have waited long enough.
-    fn respond(&mut self, logs: &HostedLogs, out: &mut Outbox) {
-        let now = logs.now();
-        let is_patient = !protocol_rules::is_broken(ProtocolRule::AcknowledgementsWaitForReplicas);
-        self.appended.retain(|waiting| {
-            let is_safe = if is_patient { waiting.appended.acknowledgement() } else { Some(true) };
+    /// Responds to the markers whose result is known.
+    pub(crate) fn respond(&mut self, now: Duration, out: &mut Outbox) {
+        self.markers.retain(|waiting| {
+            let is_safe = waiting.appended.acknowledgement();
             if let Some(is_safe) = is_safe {
                 let offset = is_safe.then_some(waiting.appended.offset);
                 out.push((waiting.from, Packet::Response(waiting.id, Response::Produce(offset))));
             }
             is_safe.is_none() && now < waiting.until
-        });
-        self.fetches.retain(|parked| {
-            let answer = logs.replicas.answer(&parked.fetch, now >= parked.until);
-            let is_parked = answer.is_none();
-            out.extend(answer.map(|answer| (parked.from, Packet::Response(parked.id, Response::Replicate(answer)))));
-            is_parked
         });
     }
 

@@ -113,6 +113,7 @@ fn carry_out(world: &mut World, operation: Operation) -> Result<(), Violation> {
         Operation::Recover => recover(world),
         Operation::Storm => partial_faults::storm(world),
         Operation::LoseMajority => partial_faults::lose_majority(world),
+        Operation::FreezeController => partial_faults::freeze_controller(world),
         Operation::SilenceFollowers => partial_faults::silence_followers(world, node),
         Operation::DelayAlterations => partial_faults::delay_alterations(world, node),
         Operation::MoveLogs => partial_faults::move_logs(world, node),

@@ -39,6 +39,8 @@ pub enum Operation {
     Storm,
     /// The active controller loses its majority for some seconds.
     LoseMajority,
+    /// The active controller is frozen until it is replaced. It wakes without its links, and gets records with `acks=1`.
+    FreezeController,
     /// The followers on all nodes but one reach the controllers, but not their leaders.
     SilenceFollowers,
     /// Requests to change in-sync sets are held back while a follower dies and gets an older disk.
@@ -57,7 +59,7 @@ impl Operation {
         [Operation::GrowBesideDeadNode, Operation::GrowOverRacks, Operation::NameFiveVoters, Operation::RestoreFounder];
 
     /// The operations on a cluster that runs.
-    pub const LATER: [Operation; 18] = [
+    pub const LATER: [Operation; 19] = [
         Operation::JoinOrLeave,
         Operation::ReplaceDisk,
         Operation::RestoreDisk,
@@ -71,6 +73,7 @@ impl Operation {
         Operation::Recover,
         Operation::Storm,
         Operation::LoseMajority,
+        Operation::FreezeController,
         Operation::SilenceFollowers,
         Operation::DelayAlterations,
         Operation::MoveLogs,

@@ -10,8 +10,8 @@ use metadata::decide::CreateTopics;
 
 use crate::client::creation;
 use crate::invariants::violation::Violation;
-use crate::network::packet::{CLIENT, MachineId, Packet, Request};
-use crate::topic_settings::MAX_LAG;
+use crate::network::packet::{CLIENT, MachineId, NewRecord, Packet, RecordContent, Request};
+use crate::topic_settings::{MAX_LAG, is_compacted};
 use crate::world::World;
 use crate::world::health_checks::partitions;
 
@@ -21,6 +21,8 @@ const STORM: Duration = Duration::from_secs(10);
 const CLIENTS: usize = 8;
 /// The time at the start of a storm in which the messages between the controllers are lost.
 const LOSS: Duration = Duration::from_millis(200);
+/// The time for which a controller is frozen. The others replace it and its broker in far less.
+const FREEZE: Duration = Duration::from_secs(8);
 
 /// Keeps the active controller busy. All nodes must keep following it, and it must fence nobody.
 pub(crate) fn storm(world: &mut World) -> Result<(), Violation> {
@@ -59,6 +61,29 @@ pub(crate) fn lose_majority(world: &mut World) -> Result<(), Violation> {
         world.filters.cuts_quorum = cuts_quorum;
         world.watch(Duration::from_secs(seconds), |world| fences_nobody(world, Some(active)))?;
     }
+    Ok(())
+}
+
+/// Freezes the active controller until others lead its partitions. It wakes before its connections to them are back,
+/// and producers with old metadata send it records with `acks=1`.
+pub(crate) fn freeze_controller(world: &mut World) -> Result<(), Violation> {
+    let (active, _) = world.quorum().expect("a healthy cluster has an active controller");
+    let (id, image) = (world.machine(active).id, world.history.newest().expect("the cluster has metadata"));
+    let led = partitions(image).filter(|(_, topic, partition)| partition.leader == id && !is_compacted(&topic.name));
+    let led: Vec<_> = led.map(|(key, ..)| key).collect();
+    world.note(&format!("node {active} is frozen"));
+    world.machine(active).frozen_until = world.now + FREEZE;
+    world.network.cut.extend(world.nodes().into_iter().flat_map(|other| [(active, other), (other, active)]));
+    world.wait(FREEZE)?;
+    world.watch(Duration::from_secs(2), |world| {
+        for partition in led.iter().copied() {
+            let content = RecordContent::Plain(world.rng.next_u64());
+            let packet = world.client.produce(vec![NewRecord { partition, content, waits_for_all: false }]);
+            world.send(CLIENT, vec![(active, packet)]);
+        }
+        Ok(())
+    })?;
+    world.network.cut.clear();
     Ok(())
 }
 

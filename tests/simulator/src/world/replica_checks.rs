@@ -9,7 +9,7 @@ use record::BrokerId;
 use crate::invariants::balancer_moves;
 use crate::invariants::committed_records::{check_metadata, describe};
 use crate::invariants::violation::Violation;
-use crate::network::packet::MachineId;
+use crate::network::packet::{MachineId, Packet, Request};
 use crate::node::process::Process;
 use crate::world::World;
 
@@ -25,6 +25,7 @@ impl World {
         if self.checked.as_ref().is_none_or(|checked| checked.end() != image.end()) {
             let before = self.checked.replace(Arc::clone(&image));
             check_metadata(before.as_deref(), &image)?;
+            self.replaced.update(&image, self.now);
             before.iter().filter(|_| self.balances).try_for_each(|before| balancer_moves::check(before, &image))?;
             let mut stops = std::mem::take(&mut self.stops);
             stops.forget(&image, |id| self.registered(&image, id).is_some());
@@ -33,6 +34,18 @@ impl World {
             changed = topics.flat_map(|topic| topic.partitions().map(|(index, _)| (topic.id, index))).collect();
         }
         changed.iter().try_for_each(|key| self.check_members(&image, key))
+    }
+
+    /// Notes the records in `packet` that reach `node` while it takes itself for their leader, which it may not be.
+    pub(crate) fn note_late_records(&mut self, node: MachineId, packet: &Packet) {
+        let Packet::Request(first, Request::Produce(records)) = packet else { return };
+        let Some(process) = self.machines.get(&node).and_then(|machine| machine.process.as_ref()) else { return };
+        for (id, record) in (*first..).zip(records) {
+            let leads = process.broker.logs.replicas.partition(record.partition).is_some_and(|one| one.is_led_here());
+            if leads && !self.committed.given_up.contains(&record.partition) {
+                self.replaced.arrives(id, record.partition, process.broker.id(), self.now);
+            }
+        }
     }
 
     /// Checks that all replicas which are in sync, or may lead, have the committed records of a partition.

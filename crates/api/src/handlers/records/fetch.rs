@@ -80,18 +80,17 @@ pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -
         }
     }
     let max_wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
-    let lookups = &call.node.pools.disk_lookups;
     if let INITIAL_EPOCH | FINAL_EPOCH = request.session_epoch {
         // Both epochs end the session that the request names, and epoch 0 asks for a new one (KIP-227).
         call.node.partitions.fetch_sessions.close(request.session_id);
         let opens_session = request.session_epoch == INITIAL_EPOCH && sender.may_open_session();
         let fetch = FullFetch::new(call, &request, sender, opens_session);
-        return park::serve(fetch, max_wait, call.node, lookups, outbox);
+        return park::serve(fetch, max_wait, call.node, call.node, outbox);
     }
     match incremental::resume(call, &request, &sender) {
-        Ok(SessionFetchKind::Fetch(fetch)) => park::serve(fetch, max_wait, &(), lookups, outbox),
+        Ok(SessionFetchKind::Fetch(fetch)) => park::serve(fetch, max_wait, &(), call.node, outbox),
         Ok(SessionFetchKind::Closed) => {
-            park::serve(FullFetch::new(call, &request, sender, false), max_wait, call.node, lookups, outbox)
+            park::serve(FullFetch::new(call, &request, sender, false), max_wait, call.node, call.node, outbox)
         }
         Err(error_code) => reject(call, error_code, outbox),
     }

@@ -1,7 +1,6 @@
 //! Keeps this node's broker registered with the active controller, which may be this node's own.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use controller::{Heartbeat, HeartbeatReply};
@@ -9,6 +8,7 @@ use metadata::decide::{BrokerEpoch, RegisterBroker, ReportLogDirs};
 use metadata::{Image, LogEnd, MetadataOp, Reply};
 use net::outgoing::Connection;
 use observer::{BrokerLifecycleAction, BrokerLifecycleResponse, BrokerLifecycleStateMachine, Registration};
+use partitions::leadership_lease::QUICK_LEASE;
 use record::Offset;
 use tokio::time::{Instant, sleep, timeout_at};
 use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
@@ -22,8 +22,6 @@ use crate::peers::{Peers, clock_comparison};
 const DIRS_CHECK: Duration = Duration::from_millis(500);
 /// The longest time between two heartbeats to a controller that suspects silent nodes.
 const QUICK_INTERVAL: Duration = Duration::from_millis(500);
-/// The duration of a lease from such a controller, which replaces a silent broker no earlier.
-const QUICK_LEASE: Duration = Duration::from_secs(2);
 
 struct HeartbeatResult {
     answer: BrokerLifecycleResponse,
@@ -73,7 +71,7 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
             peers.0.freshness.confirm(sent_at, lifecycle.clock.monotonic());
         }
         tell_of_dirs(&mut manager, &mut lifecycle);
-        peers.0.fenced_from.store(manager.fenced_from().as_millis() as u64, Ordering::Relaxed);
+        peers.set_session_end(manager.fenced_from());
         let now = lifecycle.clock.monotonic();
         if *stopping.borrow_and_update() {
             manager.stop(now);

@@ -9,12 +9,14 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use host::SimClock;
 use metrics::requests::WaitingRequestTimer;
 use net::{BlockingPool, BlockingWorkFailed, DeferredResponse, Outbox, Timer};
 use storage::ReadMode;
 use wire::ApiKey;
 
 use crate::call::HandlerResult;
+use crate::node::Node;
 
 /// The longest time that a follower waits for records once there are new offsets for it, above all a higher high
 /// watermark. Under load the next records come sooner, and bring the offsets without a response of their own.
@@ -58,7 +60,7 @@ pub fn serve<F: ParkableFetch>(
     fetch: F,
     max_wait: Duration,
     context: &F::Context,
-    lookups: &BlockingPool,
+    node: &Node,
     outbox: &mut Outbox,
 ) -> HandlerResult {
     let first = match fetch.attempt(max_wait.is_zero(), ReadMode::CachedOnly) {
@@ -68,7 +70,8 @@ pub fn serve<F: ParkableFetch>(
         }
         first => first,
     };
-    let (deadline, context, lookups) = (FetchDeadline::after(max_wait), context.clone(), lookups.clone());
+    let deadline = FetchDeadline::after(max_wait, node.clock.simulated());
+    let (context, lookups) = (context.clone(), node.pools.disk_lookups.clone());
     HandlerResult::Later(Box::pin(async move {
         match complete(fetch, first, deadline, lookups).await {
             Ok((fetch, data)) => DeferredResponse::write(move |outbox| fetch.respond(data, &context, outbox)),
@@ -139,18 +142,20 @@ struct FetchDeadline {
     /// `true` if the fetch responds within [`OFFSETS_MAX_WAIT`].
     is_near: bool,
     is_expired: bool,
+    simulated: Option<SimClock>,
 }
 
 impl FetchDeadline {
-    fn after(max_wait: Duration) -> FetchDeadline {
+    fn after(max_wait: Duration, simulated: Option<&SimClock>) -> FetchDeadline {
         let (is_near, is_expired) = (max_wait <= OFFSETS_MAX_WAIT, max_wait.is_zero());
-        FetchDeadline { longest: Timer::after(max_wait), for_offsets: None, is_near, is_expired }
+        let longest = Timer::on(simulated, max_wait);
+        FetchDeadline { longest, for_offsets: None, is_near, is_expired, simulated: simulated.cloned() }
     }
 
     /// Ends the wait after at most [`OFFSETS_MAX_WAIT`] from now. Later calls change nothing.
     fn bring_forward(&mut self) {
         if !std::mem::replace(&mut self.is_near, true) {
-            self.for_offsets = Some(Timer::after(OFFSETS_MAX_WAIT));
+            self.for_offsets = Some(Timer::on(self.simulated.as_ref(), OFFSETS_MAX_WAIT));
         }
     }
 

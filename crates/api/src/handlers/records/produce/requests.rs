@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use net::{CloseReason, Outbox};
 use partitions::partition::PartitionAppendError;
+use record::planted::{self, Bug};
 use record::{PartitionIndex, Uuid, invariant};
 use smallvec::SmallVec;
 use wire::messages::produce::{PartitionProduceResponse, ProduceResponse, TopicProduceResponse};
@@ -224,6 +225,9 @@ impl ProducedBatchState {
         let ProducedBatchState::Stored { batch, append, is_safe } = self else { return };
         let (result, timed_out) = (&appended[*append], || is_over.then_some(Err(PartitionAppendError::TimedOut)));
         match result.acknowledgement(required_acks).or_else(timed_out) {
+            None if planted::is(Bug::DecidedBatchesAreAcknowledged) => {
+                *is_safe = result.acknowledgement(required_acks).is_some();
+            }
             None => {}
             Some(Ok(())) => {
                 let (partition, offset) = (&result.partition, batch.base_offset);

@@ -11,6 +11,7 @@ use std::time::Duration;
 use metrics::requests::WaitingRequestTimer;
 use net::{CloseReason, DeferredResponse, Outbox, PendingResponse, Timer};
 use partitions::partition::{AckCondition, AckWaiter, Partition};
+use record::planted::{self, Bug};
 use smallvec::SmallVec;
 use wire::ApiKey;
 
@@ -34,7 +35,7 @@ pub fn respond_when_safe(
         appended: Rc::new(appended),
         close_reason,
         began: node.clock.monotonic(),
-        deadline: (timeout, Timer::after(timeout)),
+        deadline: (timeout, Timer::on(node.clock.simulated(), timeout)),
         node,
         _counted: WaitingRequestTimer::begin(ApiKey::PRODUCE),
     };
@@ -79,7 +80,8 @@ impl WaitingRequests {
         let WaitingRequests { node, requests, appended, began, deadline, .. } = self;
         let Some(first) = requests.front_mut() else { return };
         if deadline.0 != first.timeout {
-            *deadline = (first.timeout, Timer::after((*began + first.timeout).saturating_sub(node.clock.monotonic())));
+            let left = (*began + first.timeout).saturating_sub(node.clock.monotonic());
+            *deadline = (first.timeout, Timer::on(node.clock.simulated(), left));
         }
         loop {
             let lacks_lease = first.required_acks == RequiredAcks::Followers;
@@ -128,7 +130,7 @@ async fn until_decided(partition: &Partition, point: AckCondition) {
         if partition.acknowledgement(&point).is_none() {
             registration.waiter = Some(partition.wake_at(&point, cx));
             // Checked again after the registration, so that no change is missed.
-            if partition.acknowledgement(&point).is_none() {
+            if planted::is(Bug::WaitersCheckOnce) || partition.acknowledgement(&point).is_none() {
                 return Poll::Pending;
             }
         }

@@ -98,7 +98,7 @@ impl Wake for Sender {
 async fn completed(fetch: &ScriptedFetch, max_wait: Duration) -> Option<u32> {
     let lookups = BlockingPool::new(&Arc::new(Pool::new("lookups", 1).unwrap()), 8);
     let first = fetch.attempt(max_wait.is_zero(), ReadMode::CachedOnly);
-    let completed = complete(fetch.clone(), first, FetchDeadline::after(max_wait), lookups).await;
+    let completed = complete(fetch.clone(), first, FetchDeadline::after(max_wait, None), lookups).await;
     completed.ok().map(|(_, data)| data)
 }
 
