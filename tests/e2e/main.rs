@@ -38,6 +38,7 @@ mod bad_input;
 mod cli;
 mod client_library;
 mod cluster;
+mod cluster_life;
 mod configs;
 mod durability;
 mod fetch;

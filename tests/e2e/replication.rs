@@ -23,7 +23,7 @@ mod quorum_recovery;
 mod racks;
 mod reassignment;
 mod safe_stop;
-mod sick_nodes;
+pub mod sick_nodes;
 mod transactions;
 
 use std::path::Path;

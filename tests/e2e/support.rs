@@ -6,6 +6,7 @@
 
 pub mod batch;
 pub mod calls;
+pub mod clocks;
 pub mod codecs;
 pub mod harness;
 pub mod random;

@@ -11,7 +11,7 @@
 
 mod content;
 mod node;
-mod revision;
+pub mod revision;
 mod rolling;
 
 use std::fs;

@@ -592,7 +592,8 @@ impl Controller {
         let events = events::describe(image, &records, cause);
         let proposed = self.quorum.propose(records, now.unix_ms).map_err(|error| match error {
             ProposeError::StorageFull => RequestError::StorageFull,
-            ProposeError::NotLeader => RequestError::NotController,
+            // The engine takes no batch while it hands the leadership over, as before a stop.
+            ProposeError::NotLeader | ProposeError::Engine(_) => RequestError::NotController,
             error => RequestError::NotCommitted(error.to_string()),
         })?;
         for election in &unclean {

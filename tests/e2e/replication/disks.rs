@@ -1,7 +1,10 @@
-//! The two disks of a machine, which fill up, fail, and lose power.
+//! The two disks of a machine, which fill up, hang, fail, and lose power.
 
 use std::fs::File;
+use std::io::Read;
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
 
 use rustix::fs::{FallocateFlags, fallocate};
 
@@ -18,6 +21,9 @@ pub struct Disks {
 
 /// A file that takes all space of a disk. Dropping the value removes it.
 pub struct Ballast(PathBuf);
+
+/// The process that keeps a filesystem frozen. Dropping the value thaws it.
+pub struct Frozen(Child);
 
 impl Disks {
     /// Mounts two empty disks. The error is the reason why this machine can't do that.
@@ -46,6 +52,17 @@ impl Disks {
         ballast
     }
 
+    /// Makes every write to a disk hang until the returned value is dropped.
+    pub fn freeze(&self, disk: usize) -> Frozen {
+        // The shell thaws when its stdin is closed, so not later than the test ends, even if that is killed.
+        let script = r#"trap '' INT TERM; fsfreeze --freeze "$0" && echo && { read -r _; fsfreeze --unfreeze "$0"; }"#;
+        let mut shell = Command::new("sh");
+        shell.args(["-c", script]).arg(self.path(disk)).process_group(0);
+        let mut child = shell.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        child.stdout.take().unwrap().read_exact(&mut [0]).expect("fsfreeze works");
+        Frozen(child)
+    }
+
     /// Makes every read and write of a disk fail with EIO until [`Disks::reboot`]. What was not synced is lost.
     pub fn fail(&mut self, disk: usize) {
         self.images[disk].cut_power(|| ());
@@ -59,6 +76,13 @@ impl Disks {
                 image.reboot();
             }
         }
+    }
+}
+
+impl Drop for Frozen {
+    fn drop(&mut self) {
+        // `wait` closes stdin.
+        let _ = self.0.wait();
     }
 }
 

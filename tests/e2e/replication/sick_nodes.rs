@@ -187,7 +187,7 @@ fn nobody_steps_aside_while_all_disks_hang() {
 }
 
 /// Lets `node` open no further file or connection. Returns the function that ends this.
-fn take_descriptors(node: &Broker) -> impl FnOnce() + use<> {
+pub fn take_descriptors(node: &Broker) -> impl FnOnce() + use<> {
     let pid = Pid::from_raw(node.pid().try_into().unwrap());
     let before = prlimit(pid, Resource::Nofile, Rlimit { current: Some(0), ..getrlimit(Resource::Nofile) }).unwrap();
     move || assert!(prlimit(pid, Resource::Nofile, before).is_ok())

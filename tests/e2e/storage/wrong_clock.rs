@@ -1,10 +1,6 @@
 //! Tests that a wrong clock is a finding, and deletes nothing.
 
-use std::fs::{self, File};
-use std::os::unix::fs::FileExt;
-use std::process::Command;
-
-use tempfile::TempDir;
+use std::fs;
 
 use crate::batch::{self, Identity, Record};
 use crate::calls::commit_request;
@@ -15,6 +11,7 @@ use crate::harness::{Broker, BrokerPlacement};
 use crate::raw::Connection;
 use crate::replication::Nodes;
 use crate::replication::disks::Disks;
+use crate::support::clocks::Clocks;
 use crate::tools::output_of;
 
 /// Options with which everything that expires is checked many times a second.
@@ -35,33 +32,12 @@ const EAGER: [&str; 12] = [
 const HOUR: i64 = 3600;
 const MONTH: i64 = 30 * 24 * HOUR;
 
-/// The clocks of one node, which a test sets.
-struct Clocks {
-    shifts: File,
-    _dir: TempDir,
-}
-
-impl Clocks {
-    /// Restarts `node` with a wall clock that is `seconds` ahead.
-    fn install(node: &mut Broker, seconds: i64) -> Clocks {
-        let dir = TempDir::new().unwrap();
-        let (library, path) = (dir.path().join("shift.so"), dir.path().join("shifts"));
-        let mut compile = Command::new("cc");
-        output_of(compile.args(["-shared", "-fPIC", "-xc", "-", "-o"]).arg(&library), include_bytes!("wrong_clock.c"));
-        fs::write(&path, [seconds.to_ne_bytes(), [0; 8]].concat()).unwrap();
-        let shifts = File::options().write(true).open(&path).unwrap();
-        node.set_environment(vec![("LD_PRELOAD", library), ("CLOCK_SHIFTS", path)]);
-        restart(node);
-        Clocks { shifts, _dir: dir }
-    }
-
-    fn set_ahead(&self, seconds: i64) {
-        self.shifts.write_all_at(&seconds.to_ne_bytes(), 0).unwrap();
-    }
-
-    fn pass(&self, seconds: i64) {
-        self.shifts.write_all_at(&seconds.to_ne_bytes(), 8).unwrap();
-    }
+/// Restarts `node` with a wall clock that is `seconds` ahead.
+fn install_clocks(node: &mut Broker, seconds: i64) -> Clocks {
+    let clocks = Clocks::of(node);
+    clocks.set_ahead(seconds);
+    restart(node);
+    clocks
 }
 
 fn restart(node: &mut Broker) {
@@ -105,7 +81,7 @@ const SIZED: [(&str, &str); 2] = [("segment.bytes", "1048576"), ("retention.byte
 #[test]
 fn a_lone_node_expires_nothing_for_an_hour_after_a_jump_even_if_it_is_restarted() {
     let mut node = Broker::own(&EAGER);
-    let clocks = Clocks::install(&mut node, 0);
+    let clocks = install_clocks(&mut node, 0);
     let mut connection = Connection::open(&node);
     connection.create_topic_with("sized", 1, &SIZED);
     ["orders", "deleted"].into_iter().for_each(|topic| connection.create_topic(topic, 1));
@@ -144,7 +120,7 @@ fn a_lone_node_expires_nothing_for_an_hour_after_a_jump_even_if_it_is_restarted(
 #[test]
 fn a_jump_removes_no_tombstone_and_holds_no_compaction() {
     let mut node = Broker::own(&EAGER);
-    let clocks = Clocks::install(&mut node, 0);
+    let clocks = install_clocks(&mut node, 0);
     let mut connection = Connection::open(&node);
     let configs = [("cleanup.policy", "compact"), ("segment.bytes", "1048576"), ("min.cleanable.dirty.ratio", "0.01")];
     connection.create_topic_with("table", 1, &configs);
@@ -176,7 +152,7 @@ fn a_node_whose_clock_differs_from_the_majority_expires_nothing_and_the_others_g
     let leader = nodes.partitions(&topic)[0].leader;
     let wrong = nodes.others(leader)[0];
     let _ = fs::remove_file(nodes.node(wrong).data_dir().join(".ottla-clock"));
-    let clocks = Clocks::install(nodes.node_mut(wrong), MONTH);
+    let clocks = install_clocks(nodes.node_mut(wrong), MONTH);
     clocks.pass(2 * HOUR);
     await_finding(
         nodes.node(leader),
@@ -202,7 +178,7 @@ fn a_node_whose_clock_differs_from_the_majority_expires_nothing_and_the_others_g
 #[test]
 fn a_leader_whose_clock_is_behind_stamps_records_with_the_time_of_the_majority() {
     let mut nodes = Nodes::start(3);
-    let clocks = Clocks::install(nodes.node_mut(2), 0);
+    let clocks = install_clocks(nodes.node_mut(2), 0);
     let mut connection = Connection::open(nodes.node(2));
     connection.create_topic_on("stamped", &[2], &[("message.timestamp.type", "LogAppendTime")]);
     connection.produce("stamped", 0, record("before", None)).unwrap();
@@ -219,7 +195,7 @@ fn a_lone_node_believes_a_jump_as_soon_as_its_disk_is_short() {
     let disks = Disks::mount().unwrap_or_else(|reason| testkit::cannot_run(reason));
     let mut node =
         Broker::own_at(BrokerPlacement { log_dirs: vec![disks.path(0).join("data")], network: None }, &EAGER);
-    let clocks = Clocks::install(&mut node, 0);
+    let clocks = install_clocks(&mut node, 0);
     let mut connection = Connection::open(&node);
     connection.create_topic("orders", 1);
     connection.produce("orders", 0, record("key", None)).unwrap();

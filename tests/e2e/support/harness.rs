@@ -30,6 +30,8 @@ pub const NEEDS_OPERATOR: i32 = 78;
 pub struct Broker {
     bootstrap: String,
     ready_line: String,
+    /// The path of the `ottla` binary that the next start runs.
+    binary: PathBuf,
     options: Vec<String>,
     /// The variables that the process gets besides those of the test.
     environment: Vec<(&'static str, PathBuf)>,
@@ -101,6 +103,12 @@ impl Broker {
         Broker::launch_in(home(), place, options.iter().map(|&option| option.to_owned()).collect())
     }
 
+    /// Returns a broker at `place` without a process. [`Broker::start_again`] starts it.
+    pub fn unstarted(place: BrokerPlacement) -> Broker {
+        require_own_broker();
+        Broker::stopped(home(), place, Vec::new())
+    }
+
     /// Starts a broker like [`Broker::own`], with one log directory for each of `names` below [`Broker::home`].
     pub fn with_dirs(names: &[&str], options: &[&str]) -> Broker {
         require_own_broker();
@@ -134,6 +142,7 @@ impl Broker {
         Broker {
             bootstrap,
             ready_line,
+            binary: ottla_binary().into(),
             options,
             environment: Vec::new(),
             process: None,
@@ -161,7 +170,7 @@ impl Broker {
         if self.other_program.is_some() {
             return self.start_other_program();
         }
-        let mut command = serve(&self.data_dir(), &self.options);
+        let mut command = serve_with(&self.binary, &self.data_dir(), &self.options);
         for dir in self.place.log_dirs.iter().skip(1) {
             command.arg("--data").arg(dir);
         }
@@ -203,6 +212,11 @@ impl Broker {
     /// A running process keeps its options.
     pub fn set_options(&mut self, options: Vec<String>) -> Vec<String> {
         std::mem::replace(&mut self.options, options)
+    }
+
+    /// Sets the `ottla` binary for the next starts of the broker, such as that of an earlier release.
+    pub fn set_binary(&mut self, binary: PathBuf) {
+        self.binary = binary;
     }
 
     /// Sets variables for the next starts of the broker.
@@ -428,7 +442,11 @@ pub fn unique(prefix: &str) -> String {
 
 /// Returns the command `ottla serve` for the log directory `data` with `options`, not started yet.
 pub fn serve<S: AsRef<OsStr>>(data: &Path, options: &[S]) -> Command {
-    let mut command = Command::new(ottla_binary());
+    serve_with(Path::new(ottla_binary()), data, options)
+}
+
+fn serve_with<S: AsRef<OsStr>>(binary: &Path, data: &Path, options: &[S]) -> Command {
+    let mut command = Command::new(binary);
     command.args(["serve", "--data"]).arg(data).args(options).stdin(Stdio::null());
     command
 }

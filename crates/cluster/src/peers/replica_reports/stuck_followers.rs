@@ -10,7 +10,7 @@ use std::time::Duration;
 use metadata::Image;
 use metadata::events::{Event, kind};
 use partitions::partition::Partition;
-use record::{BrokerId, Uuid};
+use record::{BrokerId, Offset, PartitionIndex, Uuid};
 use tokio::time::sleep;
 
 use super::alter_partition::IsrUpdateContext;
@@ -27,14 +27,21 @@ type FollowerDir = (BrokerId, Option<Uuid>);
 /// The state of the replicas in sync that one [`FollowerDir`] has of this node's partitions.
 #[derive(Default)]
 struct DirProgress {
-    /// The sum of their log end offsets, which changes whenever one of them gets on.
-    ends: i64,
+    /// The log end offsets that their fetches have shown.
+    ends: HashMap<(Uuid, PartitionIndex), Offset>,
     /// The partitions in which they lack records.
     behind: Vec<Arc<Partition>>,
     /// The number of checks since they have had all records, or have got on.
     idle_checks: u32,
     /// The number of checks since they have got on.
     quiet_checks: u32,
+}
+
+impl DirProgress {
+    /// Returns whether a replica has got on since `then`. A partition that has come or gone meanwhile shows nothing.
+    fn has_got_on(&self, then: &DirProgress) -> bool {
+        self.ends.iter().any(|(partition, end)| then.ends.get(partition).is_some_and(|before| before != end))
+    }
 }
 
 /// Has stuck followers leave the in-sync sets, until the node stops.
@@ -46,7 +53,7 @@ pub async fn watch(led: IsrUpdateContext) {
         let partitions = led.all();
         let mut dirs = progress(&partitions, led.published.load().image());
         for (dir, now) in &mut dirs {
-            let unchanged = before.get(dir).filter(|then| then.ends == now.ends);
+            let unchanged = before.get(dir).filter(|then| !now.has_got_on(then));
             now.quiet_checks = unchanged.map_or(0, |then| then.quiet_checks.saturating_add(1));
             now.idle_checks = unchanged.filter(|then| !then.behind.is_empty()).map_or(0, |then| then.idle_checks + 1);
         }
@@ -68,7 +75,7 @@ fn progress(led: &[Arc<Partition>], image: &Image) -> HashMap<FollowerDir, DirPr
         for follower in partition.followers().into_iter().filter(|follower| follower.is_in_sync) {
             let (id, end) = (follower.follower, follower.end.unwrap_or_default());
             let dir = dirs.entry((id, known.and_then(|known| known.directory(id)))).or_default();
-            dir.ends = dir.ends.wrapping_add(end.0);
+            dir.ends.extend(follower.end.map(|end| ((partition.topic_id(), partition.index()), end)));
             dir.behind.extend((end < own_end).then(|| Arc::clone(partition)));
         }
     }
@@ -101,6 +108,17 @@ fn give_up_on(broker: BrokerId, dir: &DirProgress, led: &IsrUpdateContext) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_topic_that_comes_or_goes_is_no_progress() {
+        let at = |ends: &[(u8, i64)]| {
+            let ends = ends.iter().map(|&(topic, end)| ((Uuid([topic; 16]), PartitionIndex(0)), Offset(end)));
+            DirProgress { ends: ends.collect(), ..DirProgress::default() }
+        };
+        let then = at(&[(1, 5), (2, 7)]);
+        assert!(!at(&[(1, 5), (3, 9)]).has_got_on(&then));
+        assert!(at(&[(1, 6), (3, 9)]).has_got_on(&then));
+    }
 
     #[test]
     fn followers_are_stuck_unless_several_stand_still_and_none_gets_on() {
