@@ -10,8 +10,8 @@
 //! | `cluster_life/site.rs` | the machines, and the operations on nodes |
 //! | `cluster_life/faults.rs` | the faults, and what `ottla cluster --check` must say of them |
 //!
-//! - `OTTLA_LIFE_SECONDS` sets the time in which faults and operations begin.
-//! - `OTTLA_SEED` repeats the choices of each actor. Their timing differs from run to run.
+//! - `OTTLA_LIFE_SECONDS` sets the time in which faults and operations begin, and makes the seed random.
+//! - `OTTLA_SEED` then repeats the choices of each actor. Their timing differs from run to run.
 //! - `OTTLA_UPGRADE_FROM` founds the cluster with that release. A node runs the present one from its next roll on.
 
 mod clients;
@@ -33,8 +33,9 @@ use faults::Fault;
 use life::Life;
 use site::{MACHINES, Site};
 
-/// The time in which faults and operations begin in CI. The whole test then takes about three minutes.
-const SECONDS: u64 = 150;
+/// The seed and the seconds of a run without `OTTLA_LIFE_SECONDS`. It begins with a pause, a fourth node, late
+/// metadata, a cut and a full disk.
+const SLICE: (u64, u64) = (3, 45);
 
 /// One step of the thread that has the machines. Only one node is harmed at a time, so all promises hold.
 #[derive(Clone, Copy, Debug)]
@@ -48,9 +49,10 @@ enum Step {
 
 #[test(long, needs_root, needs_tools)]
 fn a_cluster_keeps_its_promises_all_its_life() {
-    let seconds = std::env::var("OTTLA_LIFE_SECONDS").map_or(SECONDS, |text| text.parse().expect("a number"));
+    let seconds = std::env::var("OTTLA_LIFE_SECONDS").map(|text| text.parse().expect("a number"));
     Network::run(MACHINES, |network| {
-        let mut random = Random(seed("cluster-life"));
+        let (seed, seconds) = seconds.map_or(SLICE, |seconds| (seed("cluster-life"), seconds));
+        let mut random = Random(seed);
         let life = Life::new(random.0);
         let mut site = Site::found(network, &life);
         operators::set_up(&life);

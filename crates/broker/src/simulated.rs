@@ -13,18 +13,18 @@
 //! | `simulated/log_writes.rs` | the work of transaction coordinators and of the cleaner |
 //! | `simulated/follower.rs` | copies partitions from their leaders |
 //! | `simulated/topic_copies.rs` | the kept and staged logs of forks and undeletes |
-//! | `simulated/races.rs` | tests that interleave the threads of the data path |
+//! | `simulated/tests.rs` | tests that interleave the threads of the data path |
 
 mod follower;
 mod follower_fetch;
 pub mod frames;
 mod log_writes;
 mod node;
-#[cfg(test)]
-mod races;
 mod rejoin;
 mod replicas;
 mod startup;
+#[cfg(test)]
+mod tests;
 mod topic_copies;
 
 pub use crate::start::bootstrap_decision::{BootstrapStep, NO_ANSWER, SeedNodeState, StoredClusterMembership};

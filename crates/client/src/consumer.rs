@@ -27,7 +27,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use crate::topic_partition::no_such_partition;
-use crate::{Client, RequestError, TopicPartition};
+use crate::{Client, CommittedOffset, RequestError, TopicPartition};
 use background_task_result::ConsumerTaskResult;
 use fetch_session::FetchSession;
 use partition_reader::PartitionReader;
@@ -143,22 +143,21 @@ impl Consumer {
         true
     }
 
-    /// Assigns partitions, each with the offset from which to read. Without an offset, the setting `reset` decides
-    /// where to start when the partition is read.
-    pub(crate) fn add(&mut self, partitions: &[(TopicPartition, Option<Offset>)]) {
+    /// Assigns partitions, each with the committed offset from which to read. Without an offset, the setting `reset`
+    /// decides where to start when the partition is read.
+    pub(crate) fn add(&mut self, partitions: &[(TopicPartition, Option<CommittedOffset>)]) {
         let names: Vec<TopicPartition> = partitions.iter().map(|(partition, _)| partition.clone()).collect();
         self.remove(&names);
-        for (partition, from) in partitions {
+        for (partition, committed) in partitions {
             let token = self.token();
             // Neighbouring partitions of one topic share its name.
             let last = self.partitions.last().filter(|last| *last.topic == *partition.topic);
             let topic = last.map_or_else(|| partition.topic.as_str().into(), |last| Arc::clone(&last.topic));
-            self.partitions.push(PartitionReader::new(
-                token,
-                topic,
-                partition.partition,
-                from.unwrap_or(partition_reader::NO_POSITION),
-            ));
+            let none = partition_reader::NO_POSITION.into();
+            let from = committed.as_ref().unwrap_or(&none);
+            let mut reader = PartitionReader::new(token, topic, partition.partition, from.offset);
+            reader.committed_epoch = from.leader_epoch;
+            self.partitions.push(reader);
         }
     }
 
@@ -174,10 +173,14 @@ impl Consumer {
         }
     }
 
-    /// Returns the offset of the next record to return for each partition whose start offset is known.
-    pub(crate) fn known_positions(&self) -> impl Iterator<Item = (TopicPartition, Offset)> {
-        let position = |index: usize| (self.partitions[index].topic_partition(), self.position_of(index));
-        (0..self.partitions.len()).map(position).filter(|(_, offset)| *offset != partition_reader::NO_POSITION)
+    /// Returns the offset of the next record to return for each partition whose start offset is known, as a commit has
+    /// it.
+    pub(crate) fn known_positions(&self) -> impl Iterator<Item = (TopicPartition, CommittedOffset)> {
+        let position = |(index, reader): (usize, &PartitionReader)| {
+            let position = CommittedOffset { leader_epoch: reader.position_epoch(), ..self.position_of(index).into() };
+            (reader.topic_partition(), position)
+        };
+        self.partitions.iter().enumerate().map(position).filter(|(_, at)| at.offset != partition_reader::NO_POSITION)
     }
 
     /// Returns whether there are records to wait for: some are decoded already, or a partition is neither paused nor at

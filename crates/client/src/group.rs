@@ -231,13 +231,10 @@ impl GroupConsumer {
     }
 
     fn add(&mut self, partitions: Vec<(TopicPartition, Option<CommittedOffset>)>) -> GroupEvent {
-        let offset = |committed: &Option<CommittedOffset>| committed.as_ref().map(|committed| committed.offset);
-        let from: Vec<_> =
-            partitions.iter().map(|(partition, committed)| (partition.clone(), offset(committed))).collect();
-        self.consumer.add(&from);
-        let known = from.iter().filter_map(|(partition, offset)| Some((partition.clone(), (*offset)?)));
+        self.consumer.add(&partitions);
+        let known = partitions.iter().filter_map(|(partition, at)| Some((partition.clone(), at.as_ref()?.offset)));
         self.queued.extend(known);
-        let names = from.into_iter().map(|(partition, _)| partition).collect();
+        let names = partitions.into_iter().map(|(partition, _)| partition).collect();
         self.shared.update(|_| ());
         GroupEvent::Assigned(names)
     }
@@ -253,25 +250,26 @@ impl GroupConsumer {
     /// Queues a commit of all positions that have changed since the last commit, or only of those of the partitions
     /// `of`.
     fn queue_positions(&mut self, of: Option<&[TopicPartition]>) {
-        let changed = self.changed_positions(of);
-        self.queued.extend(changed.iter().cloned());
+        let changed = self.take_changed_positions(of);
         if !changed.is_empty() {
-            let offsets = changed.into_iter().map(|(partition, offset)| (partition, offset.into()));
-            self.shared.update(|state| state.queue_commit(offsets, None));
+            self.shared.update(|state| state.queue_commit(changed, None));
         }
     }
 
-    fn changed_positions(&self, of: Option<&[TopicPartition]>) -> Vec<(TopicPartition, Offset)> {
+    /// Returns the positions that need a commit, and notes them as queued.
+    fn take_changed_positions(&mut self, of: Option<&[TopicPartition]>) -> Vec<(TopicPartition, CommittedOffset)> {
         let wanted: Option<std::collections::HashSet<&TopicPartition>> = of.map(|of| of.iter().collect());
         let is_wanted = |partition: &TopicPartition| wanted.as_ref().is_none_or(|wanted| wanted.contains(partition));
         let known = self.consumer.known_positions();
         let known = known.filter(|(partition, _)| is_wanted(partition));
-        self.shared.with_state(|state| {
-            let is_changed = |(partition, offset): &(TopicPartition, Offset)| {
-                self.queued.get(partition) != Some(offset) || state.is_uncommitted(partition)
+        let changed: Vec<_> = self.shared.with_state(|state| {
+            let is_changed = |(partition, at): &(TopicPartition, CommittedOffset)| {
+                self.queued.get(partition) != Some(&at.offset) || state.is_uncommitted(partition)
             };
             known.filter(is_changed).collect()
-        })
+        });
+        self.queued.extend(changed.iter().map(|(partition, at)| (partition.clone(), at.offset)));
+        changed
     }
 
     /// Commits the positions of all partitions, which are the offsets of the next records to return, and waits until
@@ -281,9 +279,8 @@ impl GroupConsumer {
     /// The broker refused or did not respond, or a partition was given up meanwhile. The next call commits again what
     /// was not stored.
     pub async fn commit(&mut self) -> Result<(), GroupError> {
-        let changed = self.changed_positions(None);
-        self.queued.extend(changed.iter().cloned());
-        self.commit_and_wait(changed.into_iter().map(|(partition, offset)| (partition, offset.into())), true).await
+        let changed = self.take_changed_positions(None);
+        self.commit_and_wait(changed.into_iter(), true).await
     }
 
     /// Commits the positions of all partitions in the background, in order with all other commits.
@@ -334,15 +331,13 @@ impl GroupConsumer {
     /// The broker refused or did not respond. No position has changed.
     pub async fn rewind(&mut self) -> Result<(), RequestError> {
         let committed = self.committed(&self.assignment()).await?;
-        let offset = |committed: Option<CommittedOffset>| committed.map(|committed| committed.offset);
-        let from: Vec<_> = committed.into_iter().map(|(partition, committed)| (partition, offset(committed))).collect();
-        self.consumer.add(&from);
+        self.consumer.add(&committed);
         Ok(())
     }
 
     /// Returns the offset of the next record of each partition whose start is known.
     pub(crate) fn positions(&self) -> Vec<(TopicPartition, CommittedOffset)> {
-        self.consumer.known_positions().map(|(partition, offset)| (partition, offset.into())).collect()
+        self.consumer.known_positions().collect()
     }
 
     /// Returns the coordinator of the group and the member's present identity; `None` while the consumer is not a

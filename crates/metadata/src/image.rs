@@ -30,6 +30,7 @@ pub(crate) use snapshot::partition_record;
 pub use topic::{Partition, Topic, Topics};
 
 use crate::features::{METADATA_VERSION, OTTLA_FEATURE, SELF_HEALING};
+use crate::records::KeptTopicRecord;
 use crate::records::{
     ConfigRecord, ConfigResource, FeatureLevelRecord, RegisterControllerRecord, ZkMigrationStateRecord,
 };
@@ -219,14 +220,19 @@ impl Image {
         &self.deleted_topics
     }
 
-    /// Returns the topic that an undelete has created from the deleted topic `source`. Searches all topics.
+    /// Returns the topic that one or more undeletes have made of the deleted topic `source`. Searches all topics.
     pub fn undeleted_topic(&self, source: TopicId) -> Option<&Arc<Topic>> {
-        self.topics.iter().find(|topic| topic.undeleted_from() == Some(source))
+        self.topics.iter().find(|topic| topic.former_ids().any(|id| id == source))
     }
 
     /// Returns whether the deleted topic `id` is kept for an undelete, or was undeleted.
     pub fn is_kept_or_undeleted(&self, id: TopicId) -> bool {
-        self.deleted_topics.by_id(id).is_some() || self.undeleted_topic(id).is_some()
+        self.kept_topic(id).is_some() || self.undeleted_topic(id).is_some()
+    }
+
+    /// Returns the kept topic that has the id `id`, or had it before an undelete. The latter searches all kept topics.
+    pub fn kept_topic(&self, id: TopicId) -> Option<&Arc<KeptTopicRecord>> {
+        self.deleted_topics.by_id(id).or_else(|| self.deleted_topics.iter().find(|kept| kept.former_ids.contains(&id)))
     }
 
     /// Returns all topics of the cluster, which can be looked up by name and id.

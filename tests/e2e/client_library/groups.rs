@@ -96,6 +96,11 @@ fn offsets_are_committed_explicitly() {
 }
 
 #[test]
+fn an_earlier_leader_resets_no_position() {
+    block_on(scenarios::an_earlier_leader_resets_no_position(broker().bootstrap(), &unique("earlier")));
+}
+
+#[test]
 fn the_admin_client_manages_groups() {
     let broker = broker();
     for protocol in BOTH {

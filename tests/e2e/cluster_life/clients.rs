@@ -10,9 +10,8 @@ use client::{
     ProducerRecord, Reset, SendError, ShareConfig, TopicPartition, TransactionConfig,
 };
 use serde_json::{Value, json};
-use tokio::time::sleep;
 
-use super::life::{Life, bootstrap, connect};
+use super::life::{Life, bootstrap, connect, pace};
 use super::model::{Place, none, number, place};
 use crate::client_library::block_on;
 use crate::random::Random;
@@ -38,9 +37,10 @@ pub fn start_readers<'s>(scope: &'s Scope<'s, '_>, life: &'s Life) {
     start(scope, async move |client| read_orders(life, client).await);
     start(scope, async move |client| work(life, client).await);
     start(scope, async move |client| {
-        while let Err(error) = copy_orders(life, client).await {
+        let mut copied = BTreeSet::new();
+        while let Err(error) = copy_orders(life, client, &mut copied).await {
             life.note(format!("the copier starts anew: {error}"));
-            sleep(PACE).await;
+            pace(PACE).await;
         }
     });
 }
@@ -80,7 +80,7 @@ async fn write_round(
     topic: &str,
     numbers: &mut impl Iterator<Item = u64>,
 ) -> Vec<(u64, Result<Delivered, SendError>)> {
-    sleep(PACE).await;
+    pace(PACE).await;
     let (mut sent, mut round) = (Vec::new(), Vec::new());
     for (partition, number) in (0..producer.partition_count(topic).await.unwrap_or(0)).zip(numbers) {
         let (value, partition) = (number.to_string(), PartitionIndex(partition as i32));
@@ -109,7 +109,7 @@ async fn write_table(life: &Life, client: &Client, mut random: Random) {
         allowed.retain(|_| !is_acknowledged);
         allowed.insert(value);
         life.model().table.insert(key, allowed);
-        sleep(PACE).await;
+        pace(PACE).await;
     }
 }
 
@@ -117,7 +117,7 @@ async fn write_table(life: &Life, client: &Client, mut random: Random) {
 async fn register_schemas(life: &Life, client: &Client) {
     let producer = client.producer(ProducerConfig::default());
     for number in (0..).take_while(|_| !life.is_quiet()) {
-        sleep(PACE * 10).await;
+        pace(PACE * 10).await;
         let schema = json!({"type": "fixed", "name": format!("F{number}_"), "size": 1}).to_string();
         let (target, body) = (format!("/subjects/s{number}/versions"), json!({ "schema": schema }).to_string());
         let Ok(response) = client.schema_registry("POST", &target, body.as_bytes()).await else { continue };
@@ -143,7 +143,7 @@ async fn read_orders(life: &Life, client: &Client) {
     reader.subscribe(&["orders"]);
     let mut committed: BTreeMap<PartitionIndex, Offset> = BTreeMap::new();
     while !life.is_over() {
-        sleep(PACE).await;
+        pace(PACE).await;
         let polled = reader.poll(500, POLL).await.inspect_err(|error| life.note(format!("the reader fails: {error}")));
         let records = polled.unwrap_or_default();
         let is_old = |(partition, offset): &Place| committed.get(partition).is_some_and(|next| offset < next);
@@ -159,8 +159,9 @@ async fn read_orders(life: &Life, client: &Client) {
     }
 }
 
-/// Copies `orders` to `invoices` exactly once, in a classic group. Aborts every fifth transaction.
-async fn copy_orders(life: &Life, client: &Client) -> Result<(), Box<dyn Error>> {
+/// Copies `orders` to `invoices` exactly once, in a classic group. Aborts every fifth transaction. `copied` has the
+/// orders of confirmed transactions, of which none may come again.
+async fn copy_orders(life: &Life, client: &Client, copied: &mut BTreeSet<Place>) -> Result<(), Box<dyn Error>> {
     if life.is_over() {
         return Ok(());
     }
@@ -171,11 +172,13 @@ async fn copy_orders(life: &Life, client: &Client) -> Result<(), Box<dyn Error>>
     copier.subscribe(&["orders"]);
     let mut transactions = 0;
     while !life.is_over() {
-        sleep(PACE * 3).await;
+        pace(PACE * 3).await;
         let records = copier.poll(500, POLL).await?;
         if records.is_empty() {
             continue;
         }
+        let again = records.iter().map(place).filter(|place| copied.remove(place));
+        life.expect("a group goes on at the commits of its transactions", none("read again", again));
         let mut transaction = producer.begin().await?;
         for record in &records {
             transaction.send(ProducerRecord::to("invoices").value(record.value.as_deref().unwrap())).await?;
@@ -187,6 +190,7 @@ async fn copy_orders(life: &Life, client: &Client) -> Result<(), Box<dyn Error>>
             copier.rewind().await?;
         } else {
             transaction.commit().await?;
+            copied.extend(records.iter().map(place));
         }
     }
     Ok(())
@@ -198,7 +202,7 @@ async fn work(life: &Life, client: &Client) {
     worker.subscribe(&["jobs"]);
     let mut finished: BTreeSet<Place> = BTreeSet::new();
     while !life.is_over() {
-        sleep(PACE).await;
+        pace(PACE).await;
         let polled = worker.poll(POLL).await.inspect_err(|error| life.note(format!("the worker fails: {error}")));
         let jobs = polled.unwrap_or_default();
         let again = jobs.iter().map(|job| place(&job.record)).filter(|place| finished.contains(place));

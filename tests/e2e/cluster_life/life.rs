@@ -111,6 +111,11 @@ impl Drop for Life {
     }
 }
 
+/// Pauses an actor between two steps, while the tasks of its client go on.
+pub async fn pace(pause: Duration) {
+    tokio::task::spawn_blocking(move || testkit::pass_time(pause, "the pace of an actor")).await.unwrap();
+}
+
 /// Returns the addresses of all machines, with or without a node.
 pub fn bootstrap() -> String {
     (1..=MACHINES as i32).map(listener).collect::<Vec<_>>().join(",")
@@ -139,6 +144,6 @@ pub async fn connect(bootstrap: &str) -> Client {
             Ok(client) => return client,
             Err(error) => assert!(began.elapsed() < PATIENCE, "no node takes a client: {error}"),
         }
-        tokio::time::sleep(config.retry_backoff_max).await;
+        pace(config.retry_backoff_max).await;
     }
 }

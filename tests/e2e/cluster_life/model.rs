@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use client::{Client, ConsumerConfig, ConsumerRecord, Isolation, Offset, PartitionIndex, Start};
 
-use super::life::{Life, bootstrap, connect};
+use super::life::{Life, bootstrap, connect, pace};
 use crate::client_library::try_read_rest;
 use crate::harness::PATIENCE;
 
@@ -116,7 +116,7 @@ pub async fn eventually<T>(mut attempt: impl AsyncFnMut() -> Result<T, String>) 
     let began = Instant::now();
     loop {
         match attempt().await {
-            Err(_) if began.elapsed() < PATIENCE => tokio::time::sleep(Duration::from_millis(300)).await,
+            Err(_) if began.elapsed() < PATIENCE => pace(Duration::from_millis(300)).await,
             result => return result,
         }
     }

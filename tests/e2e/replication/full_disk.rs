@@ -3,14 +3,21 @@
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
+use std::thread;
+use std::time::Duration;
 
+use client::{Client, DeleteBefore, Offset, PartitionIndex, TopicPartition};
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
 use super::Nodes;
 use super::disks::Disks;
+use crate::batch::{self, Identity, Record};
+use crate::calls::{PRODUCE, base_offset, produce_request};
 use crate::cli::ottla;
+use crate::client_library::block_on;
 use crate::cluster::{ended, until};
 use crate::harness::{Broker, BrokerPlacement};
+use crate::raw::Connection;
 use crate::request_cost::strace::{Tracer, require_strace};
 
 /// The producer doesn't notice more than a change of the leader. The old leader comes back when its disk has room.
@@ -59,6 +66,40 @@ fn no_stop_is_safe_while_the_disk_of_another_node_is_full() {
     let _ballast = disks.fill(0);
     let (code, said) = ended(nodes.node(1), &["cluster", "wait", "1", "--timeout", "0s"]);
     assert!(code == Some(1) && said.contains("not in service: node 2"), "{said}");
+}
+
+/// Small records still fit into the space that a segment has reserved. By its lag the follower would leave after 30 s.
+#[test(needs_root)]
+fn a_full_follower_leaves_early_and_deletes_what_its_leader_deletes() {
+    let disks = Disks::mount().unwrap_or_else(|reason| testkit::cannot_run(reason));
+    let log_dirs = |id: i32| Vec::from_iter((id == 3).then(|| disks.path(0).join("data")));
+    let nodes = Nodes::start_at(3, |id| (BrokerPlacement { log_dirs: log_dirs(id), network: None }, Vec::new()));
+    let append = |topic: &str, bytes: usize| {
+        let batch = batch::encode(Identity::NONE, &[Record::of("x".repeat(bytes))]);
+        let request = produce_request(topic, 0, batch).with_timeout_ms(20_000);
+        base_offset(&Connection::open(nodes.node(1)).call(PRODUCE, &request))
+    };
+    for topic in ["small", "large"] {
+        Connection::open(nodes.node(1)).create_topic_on(topic, &[1, 2, 3], &[]);
+        assert_eq!(append(topic, 1), Ok(0));
+    }
+    let _ballast = disks.fill(0);
+    thread::scope(|scope| {
+        let large = scope.spawn(|| append("large", 200_000));
+        while !large.is_finished() {
+            append("small", 1).unwrap();
+            testkit::pass_time(Duration::from_millis(200), "the pace of the small records");
+        }
+        assert_eq!(large.join().unwrap(), Ok(1));
+    });
+
+    // The response waits for all running replicas.
+    let large = TopicPartition { topic: "large".into(), partition: PartitionIndex(0) };
+    let deleted = block_on(async {
+        let admin = Client::connect(nodes.node(1).bootstrap()).await.unwrap().admin();
+        admin.delete_records(&large, DeleteBefore::Offset(Offset(1))).await
+    });
+    assert_eq!(deleted.unwrap(), Offset(1));
 }
 
 /// Each partition has more than 1 MiB, so one moves at a time. Its files stay on the old node for a minute.

@@ -112,12 +112,12 @@ fn first_seed(rule: ProtocolRule) -> u64 {
         | ProtocolRule::TicksWaitForNoRequest => 1,
         ProtocolRule::AnswersFollowTheCommit => 2,
         ProtocolRule::AcknowledgementsWaitForReplicas => 5,
-        ProtocolRule::CrashedReplicasAreNotEligible => 8,
+        ProtocolRule::CrashedReplicasAreNotEligible => 9,
         ProtocolRule::EpochsDecideTruncation => 22,
         ProtocolRule::ForgottenBrokersRegisterAgain => 24,
-        ProtocolRule::OnlyTheActiveControllerServesTheLog => 32,
-        ProtocolRule::PromisesAreOnDisk => 92,
-        ProtocolRule::ALostDirectoryMakesANewMember => 1027,
+        ProtocolRule::OnlyTheActiveControllerServesTheLog => 34,
+        ProtocolRule::PromisesAreOnDisk => 93,
+        ProtocolRule::ALostDirectoryMakesANewMember => 1067,
     }
 }
 

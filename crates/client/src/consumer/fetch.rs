@@ -181,12 +181,25 @@ impl Consumer {
             let handled = match code {
                 // Records that arrived before the error are read first.
                 ErrorCode::OFFSET_OUT_OF_RANGE if self.has_unread(token) => Ok(()),
-                ErrorCode::OFFSET_OUT_OF_RANGE => self.reset(token),
+                ErrorCode::OFFSET_OUT_OF_RANGE => self.leave_missing_offset(token, subject),
                 code => self.retry_later(&[token], Refusal { subject, code, message: None }.into()),
             };
             first_error = first_error.and(handled);
         }
         first_error
+    }
+
+    /// Handles a leader that lacks a reader's offset. One with an earlier epoch than the offset's commit was replaced
+    /// and doesn't know it yet, so the reader looks for the new one. It resets its position only if none appears,
+    /// because the commit may be from another cluster.
+    fn leave_missing_offset(&mut self, token: u64, subject: String) -> Result<(), PollError> {
+        let is_replaced =
+            |reader: &PartitionReader| reader.token == token && reader.leader_epoch < reader.position_epoch();
+        let not_leader = Refusal { subject, code: ErrorCode::NOT_LEADER_OR_FOLLOWER, message: None };
+        if self.partitions.iter().any(is_replaced) && self.retry_later(&[token], not_leader.into()).is_ok() {
+            return Ok(());
+        }
+        self.reset(token)
     }
 
     fn has_unread(&self, token: u64) -> bool {

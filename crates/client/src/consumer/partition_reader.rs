@@ -34,6 +34,9 @@ pub(super) struct PartitionReader {
     /// The id of the topic in the latest Fetch request; zero before the first. A new topic of the same name has other
     /// leader epochs.
     pub(super) topic_id: TopicId,
+    /// The leader epoch that was committed with the offset at which the reader began; [`LeaderEpoch::NONE`] without
+    /// one, and after a seek.
+    pub(super) committed_epoch: LeaderEpoch,
     /// The offset of the next record to decode.
     position: Offset,
     /// The offset of the next record to fetch. Records before it are fetched, but perhaps not decoded yet.
@@ -64,6 +67,7 @@ impl PartitionReader {
             high_watermark: Offset::default(),
             leader_epoch: LeaderEpoch::NONE,
             topic_id: TopicId::ZERO,
+            committed_epoch: LeaderEpoch::NONE,
             position,
             fetch_offset: position,
             last_epoch: LeaderEpoch::NONE,
@@ -76,7 +80,7 @@ impl PartitionReader {
     /// Moves the reader to any offset and drops the fetched batches. `token` identifies the reader from now on.
     pub(super) fn seek(&mut self, token: u64, position: Offset) {
         self.rewind(token, position);
-        self.last_epoch = LeaderEpoch::NONE;
+        (self.last_epoch, self.committed_epoch) = (LeaderEpoch::NONE, LeaderEpoch::NONE);
     }
 
     /// Moves the reader to an offset within the records that were read or fetched, and drops the fetched batches.
@@ -141,6 +145,12 @@ impl PartitionReader {
 
     pub(super) fn last_epoch(&self) -> LeaderEpoch {
         self.last_epoch
+    }
+
+    /// Returns the epoch of a leader that has had the records before the position; [`LeaderEpoch::NONE`] if none is
+    /// known.
+    pub(super) fn position_epoch(&self) -> LeaderEpoch {
+        if self.last_epoch == LeaderEpoch::NONE { self.committed_epoch } else { self.last_epoch }
     }
 
     pub(super) fn topic_partition(&self) -> TopicPartition {

@@ -48,16 +48,16 @@ impl<'i> DeletedTopicFates<'i> {
     }
 
     fn of(&self, id: TopicId) -> DeletedTopicFate<'i> {
-        if let Some(kept) = self.image.deleted_topics().by_id(id) {
-            return DeletedTopicFate::KeptUntil(kept.expires_ms.saturating_add(GRACE_MS));
-        }
         if let Some(topic) = self.image.topic_by_id(id) {
             let is_revived = topic.partitions.iter().any(has_outlived_a_quorum);
             // Otherwise the previous coordinator had newer metadata than this one.
             return if is_revived { DeletedTopicFate::Revived(topic) } else { DeletedTopicFate::KeptUntil(i64::MAX) };
         }
-        let by_source = |topic: &'i Arc<Topic>| Some((topic.undeleted_from()?, &**topic));
-        let undeleted = self.undeleted.get_or_init(|| self.image.topics().iter().filter_map(by_source).collect());
+        if let Some(kept) = self.image.kept_topic(id) {
+            return DeletedTopicFate::KeptUntil(kept.expires_ms.saturating_add(GRACE_MS));
+        }
+        let by_source = |topic: &'i Arc<Topic>| topic.former_ids().map(|id| (id, &**topic));
+        let undeleted = self.undeleted.get_or_init(|| self.image.topics().iter().flat_map(by_source).collect());
         undeleted.get(&id).map_or(DeletedTopicFate::Gone, |topic| DeletedTopicFate::Undeleted(topic))
     }
 
@@ -200,6 +200,6 @@ impl Shard {
             return sources.any(|id| matches!(fates.of(id), DeletedTopicFate::Undeleted(_)) && is_due(id));
         };
         let topics = partitions.chunk_by(|a, b| a.0 == b.0).filter_map(|same| image.topic(same[0].0));
-        topics.filter_map(|topic| topic.undeleted_from()).any(is_due)
+        topics.flat_map(|topic| topic.former_ids()).any(is_due)
     }
 }

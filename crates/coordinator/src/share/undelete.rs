@@ -42,15 +42,17 @@ impl Shard {
 impl ShareGroup {
     /// Returns the deleted topic whose state an initializing partition takes over; `None` if there is no such state.
     pub(super) fn source_of(&self, image: &Image, (topic, index): (TopicId, i32)) -> Option<TopicId> {
-        let source = image.topic_by_id(topic)?.undeleted_from()?;
-        self.topics.get(&source)?.initialized.contains(&index).then_some(source)
+        // A topic may be deleted again before its partitions have taken the states over.
+        let has_state = |source: &TopicId| self.topics.get(source).is_some_and(|old| old.initialized.contains(&index));
+        image.topic_by_id(topic)?.former_ids().find(has_state)
     }
 
     /// Returns the offset of the first record that a partition has got since it appeared to the group. The records that
     /// an undelete has brought back are not new to a group without progress in the deleted topic.
     pub(super) fn first_new_offset(&self, image: &Image, (topic, index): (TopicId, i32)) -> Offset {
-        let origin = image.topic_by_id(topic).and_then(|topic| topic.origin.as_ref());
-        let unknown = origin.filter(|origin| origin.is_undelete && !self.topics.contains_key(&origin.source_id));
+        let topic =
+            image.topic_by_id(topic).filter(|topic| topic.former_ids().all(|id| !self.topics.contains_key(&id)));
+        let unknown = topic.and_then(|topic| topic.origin.as_ref()).filter(|origin| origin.is_undelete);
         unknown.and_then(|origin| origin.partition(PartitionIndex(index))).map_or(Offset(0), |origin| origin.end)
     }
 }

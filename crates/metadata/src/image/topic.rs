@@ -120,9 +120,10 @@ pub struct Topic {
 }
 
 impl Topic {
-    /// Returns the id of the deleted topic from which an undelete has created this one; `None` for any other topic.
-    pub fn undeleted_from(&self) -> Option<TopicId> {
-        self.origin.as_ref().filter(|origin| origin.is_undelete).map(|origin| origin.source_id)
+    /// Returns the ids of the deleted topics that this one continues, the latest first; none unless it was undeleted.
+    pub fn former_ids(&self) -> impl Iterator<Item = TopicId> {
+        let origin = self.origin.iter().filter(|origin| origin.is_undelete);
+        origin.flat_map(|origin| std::iter::once(origin.source_id).chain(origin.former_ids.iter().copied()))
     }
 
     fn new(r: &TopicRecord) -> Topic {

@@ -23,6 +23,10 @@ pub struct KeptTopicRecord {
     /// `true` if the progress of share groups is kept too; `false` if a node of an earlier release may lose it.
     #[kafka(tag = 0)]
     pub keeps_share_groups: bool,
+    /// The ids of the deleted topics that this one continues, the latest first. Coordinators that were unavailable may
+    /// still have the progress of groups under them.
+    #[kafka(tag = 1)]
+    pub former_ids: Vec<TopicId>,
 }
 
 impl KeptTopicRecord {
@@ -74,6 +78,9 @@ pub struct TopicOriginRecord {
     pub is_undelete: bool,
     /// The partitions that were copied, sorted by partition number.
     pub partitions: Vec<PartitionOrigin>,
+    /// The [former ids](KeptTopicRecord::former_ids) of an undeleted source.
+    #[kafka(tag = 0)]
+    pub former_ids: Vec<TopicId>,
 }
 
 impl TopicOriginRecord {

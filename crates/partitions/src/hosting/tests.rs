@@ -327,6 +327,7 @@ fn deleted(in_sync: &[i32]) -> Image {
         configs,
         partitions,
         keeps_share_groups: true,
+        former_ids: Vec::new(),
     };
     Image::restore(Uuid::ZERO, LogEnd::START, &[topic(&[]).swap_remove(0), kept.into()]).unwrap()
 }
@@ -342,7 +343,8 @@ fn undeleted(is_in_sync: bool) -> Image {
         TopicRecord { name: "t".into(), topic_id: COPY }.into(),
         PartitionRecord { topic_id: COPY, replicas, isr, leader: BrokerId(2), leader_epoch, ..Default::default() }
             .into(),
-        TopicOriginRecord { topic_id: COPY, source_id: TOPIC, is_undelete: true, partitions }.into(),
+        TopicOriginRecord { topic_id: COPY, source_id: TOPIC, is_undelete: true, partitions, former_ids: Vec::new() }
+            .into(),
     ];
     Image::restore(Uuid::ZERO, LogEnd::START, &records).unwrap()
 }

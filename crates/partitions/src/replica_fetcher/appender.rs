@@ -9,6 +9,7 @@ use host::Clock;
 use metrics::Metrics;
 use metrics::replica_fetchers::ReplicaFetcherCounters;
 use record::{BrokerId, Offset, Timestamp};
+use storage::AppendError;
 
 use super::backoff::FetchFailureSource;
 use super::fetch_outcome::{FetchOutcome, LeaderResponse};
@@ -114,6 +115,9 @@ impl FollowerAppender {
     }
 
     /// Appends the leader's `records`, the response to a fetch from `fetched`.
+    ///
+    /// On a full disk it appends nothing, not even to a segment with reserved space: a leader waits for a follower as
+    /// long as that gets on anywhere on the disk. It still deletes what the leader has deleted.
     fn append(
         &self,
         followed: &FollowedPartition,
@@ -121,6 +125,8 @@ impl FollowerAppender {
         fetched: &FollowerFetchPosition,
         (records, bounds): (&[u8], LeaderOffsets),
     ) -> Result<(), FollowerAppendError> {
+        let is_refused = !records.is_empty() && partition.dir().check_room().unwrap_or(false);
+        let records = if is_refused { &[] } else { records };
         let removed = partition.append_copies(fetched, records, bounds, Timestamp(self.clock().now_ms()))?;
         let (topic, index, leader) = (&*followed.topic, partition.index().0, followed.leader.0);
         if removed.is_copied_anew {
@@ -136,7 +142,7 @@ impl FollowerAppender {
             let has_kept_up = partition.traffic().lag() == Some(0);
             self.throttles.follower.spend_for_replica(records.len() as u64, has_kept_up, self.clock().monotonic());
         }
-        Ok(())
+        if is_refused { Err(FollowerAppendError::Log(AppendError::StorageFull)) } else { Ok(()) }
     }
 
     /// Counts what has left the log of `partition`, and has the files removed that are not kept.

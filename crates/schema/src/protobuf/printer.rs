@@ -4,7 +4,8 @@
 //!
 //! A record names its message by its position among its siblings. All clients count the entry of a map that their
 //! schema declares as a message, as each descriptor does. For a `map<>` field, Go's and Python's count an entry and
-//! Java's none. So a map that precedes a message keeps its form and its position, and each client reads its own records.
+//! Java's none. So a map that precedes a message keeps its form and its position, and each client reads its own
+//! records.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 

@@ -61,6 +61,24 @@ fn a_group_without_members_gets_its_progress_back_under_another_name_after_a_cra
 }
 
 #[test]
+fn progress_outlasts_two_undeletes_while_its_coordinator_is_down() {
+    let mut nodes = Nodes::start(2);
+    for (name, node) in [("jobs", 1), ("__consumer_offsets", 1), (STATE_TOPIC, 2)] {
+        Connection::open(nodes.node(node)).create_topic_on(name, &[node], &[]);
+    }
+    nodes.ottla(&["group", "reset", "workers", "--type", "share", "--topic", "jobs", "--to-earliest", "--execute"], "");
+    nodes.ottla(&["produce", "jobs"], "finished\n");
+    assert_eq!(work_off(nodes.node(1), "jobs"), ["finished"]);
+    nodes.ottla(&["produce", "jobs"], "waiting\n");
+    assert!(nodes.node_mut(2).stop().success());
+    for command in ["delete", "undelete", "delete", "undelete"] {
+        topic(nodes.node(1), &[command, "jobs"]);
+    }
+    nodes.node_mut(2).start_again_there();
+    assert_eq!(work_off(nodes.node(1), "jobs"), ["waiting"]);
+}
+
+#[test]
 fn no_state_stays_after_an_undelete_or_the_deletion_of_the_group() {
     let pruning = ["--set", "share.coordinator.state.topic.prune.interval.ms=100"];
     let broker = Broker::own(&[&SMALL[..], &ONE_SHARD, &pruning].concat());

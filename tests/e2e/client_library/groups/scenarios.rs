@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use client::{
     Assignor, Client, ClientConfig, CommittedOffset, ErrorCode, GroupConfig, GroupConsumer, GroupEvent, GroupProtocol,
-    MemberToRemove, NewTopic, Offset, PartitionIndex, ProducerConfig, ProducerRecord, Reset, TopicPartition,
+    LeaderEpoch, MemberToRemove, NewTopic, Offset, PartitionIndex, ProducerConfig, ProducerRecord, Reset,
+    TopicPartition,
 };
 
 use kafka_protocol::messages::ConsumerGroupHeartbeatRequest;
@@ -416,4 +417,37 @@ pub async fn a_pattern_selects_the_matching_topics(bootstrap: &str, name: &str) 
     }
     let mut classic = client.group_consumer(config(name, GroupProtocol::Classic, Assignor::Range));
     assert!(classic.subscribe_pattern("a").is_err());
+}
+
+/// Checks that a commit has the leader epoch, and that a member doesn't reset its position at once if a leader with an
+/// earlier epoch lacks it. That is how a replaced leader looks, which here is one that gets the missing records late.
+pub async fn an_earlier_leader_resets_no_position(bootstrap: &str, name: &str) {
+    let client = connect(bootstrap).await;
+    filled(&client, name, 2, 4).await;
+    let config = GroupConfig { auto_commit: None, ..config(name, GroupProtocol::Consumer, Assignor::Range) };
+    let mut consumer = client.group_consumer(config);
+    consumer.subscribe(&[name]);
+    until_it_has(&mut consumer, 2).await;
+    let mut read = 0;
+    while read < 4 {
+        read += consumer.poll(4, PATIENCE).await.unwrap().len();
+    }
+    consumer.commit().await.unwrap();
+    let committed = consumer.committed(&[of(name, 0)]).await.unwrap().remove(0).1.unwrap();
+    assert_eq!((committed.offset, committed.leader_epoch), (Offset(2), LeaderEpoch(0)));
+
+    // One response refuses both offsets. Partition 1 has no epoch, so its reset shows that the response was handled.
+    let later = CommittedOffset { leader_epoch: LeaderEpoch(1), ..Offset(5).into() };
+    consumer.commit_offsets(&[(of(name, 0), later), (of(name, 1), Offset(5).into())]).await.unwrap();
+    consumer.rewind().await.unwrap();
+    let mut first = BTreeMap::new();
+    for partition in [1, 0] {
+        while !first.contains_key(&partition) {
+            for record in consumer.poll(100, PATIENCE).await.unwrap() {
+                first.entry(record.partition.0).or_insert(record.offset.0);
+            }
+        }
+        fill(&client, name, 1, 0..4).await;
+    }
+    assert_eq!(first, BTreeMap::from([(0, 5), (1, 0)]));
 }

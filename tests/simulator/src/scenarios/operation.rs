@@ -39,7 +39,8 @@ pub enum Operation {
     Storm,
     /// The active controller loses its majority for some seconds.
     LoseMajority,
-    /// The active controller is frozen until it is replaced. It wakes without its links, and gets records with `acks=1`.
+    /// The active controller is frozen until it is replaced. It wakes without its links, and gets records with
+    /// `acks=1`.
     FreezeController,
     /// The followers on all nodes but one reach the controllers, but not their leaders.
     SilenceFollowers,

@@ -26,7 +26,7 @@ impl Fixture {
     /// Undeletes `t1` as `t20`.
     fn undelete(&mut self) {
         let (topic_id, source_id) = (topic_id(20), topic_id(1));
-        let origin = TopicOriginRecord { topic_id, source_id, is_undelete: true, partitions: Vec::new() };
+        let origin = TopicOriginRecord { topic_id, source_id, is_undelete: true, ..Default::default() };
         self.change_metadata(topic(20).chain([origin.into(), DiscardKeptTopicRecord { topic_id: source_id }.into()]));
     }
 

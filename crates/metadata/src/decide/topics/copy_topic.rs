@@ -118,7 +118,10 @@ pub(crate) fn decide(image: &Image, intent: &CopyTopic) -> Result<ControllerDeci
         partitions.push(PartitionOrigin { end: staged.cut.end_after_markers(), holders: record.isr.clone() });
         records.push(record.into());
     }
-    records.push(TopicOriginRecord { topic_id, source_id, is_undelete: intent.is_undelete, partitions }.into());
+    let former_ids = image.deleted_topics().by_id(source_id).map(|kept| kept.former_ids.clone()).unwrap_or_default();
+    records.push(
+        TopicOriginRecord { topic_id, source_id, is_undelete: intent.is_undelete, partitions, former_ids }.into(),
+    );
     if intent.is_undelete {
         records.push(DiscardKeptTopicRecord { topic_id: source_id }.into());
     }

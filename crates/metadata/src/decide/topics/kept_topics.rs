@@ -14,6 +14,8 @@ use crate::{Image, Record, Topic};
 /// The largest amount of memory that the deleted topics take in the image, by the estimate of [`memory`]. The limit
 /// suffices for about 14,000 topics with one partition, or for 40,000 partitions.
 const KEPT_BYTES_MAX: usize = 4 << 20;
+/// The number of undeletes in a row over which a kept topic remembers its former ids.
+const FORMER_IDS_MAX: usize = 16;
 
 /// The time of a deletion, and the time for which its topics are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -71,13 +73,14 @@ fn kept_topic(topic: &Topic, keep: KeepDeleted, keeps_share_groups: bool) -> Kep
         configs: topic.configs.iter().map(config).collect(),
         partitions: topic.partitions.iter().map(KeptPartition::of).collect(),
         keeps_share_groups,
+        former_ids: topic.former_ids().take(FORMER_IDS_MAX).collect(),
     }
 }
 
 /// Returns an estimate of the bytes that a deleted topic takes in the image.
 fn memory(kept: &KeptTopicRecord) -> usize {
     let configs: usize = kept.configs.iter().map(|config| 64 + config.name.len() + config.value.len()).sum();
-    160 + kept.name.len() + configs + 100 * kept.partitions.len()
+    160 + kept.name.len() + configs + 100 * kept.partitions.len() + 16 * kept.former_ids.len()
 }
 
 #[cfg(test)]
