@@ -33,7 +33,8 @@ fn text(text: &str) -> StrBytes {
 impl Connection {
     /// Sends a request like [`Connection::call`], with the client id `e2\xe9` and with [`BYTES`] for each placeholder.
     fn call_in_latin_1<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
-        let frame = replaced(&framed(version, 1, request), b"e2e", b"e2\xe9");
+        // With its length, because the hexadecimal digits of a member id may have the same letters.
+        let frame = replaced(&framed(version, 1, request), b"\0\x03e2e", b"\0\x03e2\xe9");
         self.send(&replaced(&frame, PLACEHOLDER.as_bytes(), BYTES)).unwrap();
         self.answer::<R>(version).expect("the broker closed the connection instead of sending a response").1
     }
