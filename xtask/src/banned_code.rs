@@ -59,7 +59,7 @@ fn verdict(tokens: &[TokenTree]) -> Option<(BanScope, &'static str)> {
         [mark, TokenTree::Group(attribute), ..] if is_mark(mark, '#') && is_ignore(attribute) => {
             Some((BanScope::Anywhere, "a test is run or removed, not ignored"))
         }
-        [sleep, call, ..] if WAITS.iter().any(|wait| is_word(sleep, wait)) && is_call(call) => {
+        [sleep, call, ..] if WAITS.iter().any(|wait| is_word(sleep, wait)) && lets_time_pass(call) => {
             Some((BanScope::InTests, "a test waits for what it needs, not for a time"))
         }
         [dot, unwrap, call] if is_mark(dot, '.') && is_word(unwrap, "unwrap") && is_call(call) => {
@@ -73,6 +73,11 @@ fn verdict(tokens: &[TokenTree]) -> Option<(BanScope, &'static str)> {
 fn is_ignore(attribute: &proc_macro2::Group) -> bool {
     let in_brackets = attribute.delimiter() == Delimiter::Bracket;
     in_brackets && attribute.stream().into_iter().next().is_some_and(|first| is_word(&first, "ignore"))
+}
+
+/// Returns whether `call` is the arguments of a real wait. With no time, `shuttle` only chooses the next thread.
+fn lets_time_pass(call: &TokenTree) -> bool {
+    is_call(call) && call.to_string().replace(' ', "") != "(Duration::ZERO)"
 }
 
 fn is_call(token: &TokenTree) -> bool {
@@ -112,6 +117,7 @@ mod tests {
         let text = "fn a() { thread::park_timeout(b) }";
         assert_eq!(found("tests/e2e/a.rs", text), ["tests/e2e/a.rs:1: a test waits for what it needs, not for a time"]);
         assert_eq!(found("tests/testkit/src/a.rs", text), [""; 0]);
+        assert_eq!(found("tests/e2e/a.rs", "fn a() { thread::sleep(Duration::ZERO) }"), [""; 0]);
     }
 
     #[test]

@@ -45,7 +45,9 @@ fn each_reader_counts_the_messages_as_its_writer_does() {
 
 /// Returns the nested messages that `text` declares, up to the last one that is no entry.
 fn counted_by_java(text: &str) -> Vec<&str> {
-    let mut names: Vec<&str> = text.split("message ").skip(2).map(|rest| rest.split(' ').next().unwrap()).collect();
+    let code = text.lines().map(|line| line.split("//").next().unwrap());
+    let declarations = code.flat_map(|line| line.split("message ").skip(1));
+    let mut names: Vec<&str> = declarations.skip(1).map(|rest| rest.split(' ').next().unwrap()).collect();
     while names.pop_if(|name| name.ends_with("Entry")).is_some() {}
     names
 }

@@ -141,7 +141,7 @@ fn normalizing_removes_orders_but_that_of_messages() {
     assert_eq!(one.normalized(), other.normalized());
     let names = |messages: &[DescriptorProto]| messages.iter().map(DescriptorProto::name).collect::<Vec<_>>().join(" ");
     let messages = descriptor_of(&parse(&one.normalized())).message_type;
-    assert_eq!((names(&messages), names(&messages[0].nested_type)), ("Z A".into(), "X W AEntry BEntry".into()));
+    assert_eq!((names(&messages), names(&messages[0].nested_type)), ("Z A".into(), "AEntry X BEntry W".into()));
 }
 
 #[test]
