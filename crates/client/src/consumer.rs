@@ -173,8 +173,7 @@ impl Consumer {
         }
     }
 
-    /// Returns the offset of the next record to return for each partition whose start offset is known, as a commit has
-    /// it.
+    /// Returns the next offset and its leader epoch for each partition whose start offset is known, ready to commit.
     pub(crate) fn known_positions(&self) -> impl Iterator<Item = (TopicPartition, CommittedOffset)> {
         let position = |(index, reader): (usize, &PartitionReader)| {
             let position = CommittedOffset { leader_epoch: reader.position_epoch(), ..self.position_of(index).into() };

@@ -147,8 +147,7 @@ impl PartitionReader {
         self.last_epoch
     }
 
-    /// Returns the epoch of a leader that has had the records before the position; [`LeaderEpoch::NONE`] if none is
-    /// known.
+    /// Returns the leader epoch of the last fetched batch, or `committed_epoch` before the first batch.
     pub(super) fn position_epoch(&self) -> LeaderEpoch {
         if self.last_epoch == LeaderEpoch::NONE { self.committed_epoch } else { self.last_epoch }
     }
