@@ -270,6 +270,8 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
 } without_oracle {
     accept_lost_logs::AcceptLostLogsRequest
     accept_lost_logs::AcceptLostLogsResponse
+    adopt_strays::AdoptStraysRequest
+    adopt_strays::AdoptStraysResponse
     check_links::CheckLinksRequest
     check_links::CheckLinksResponse
     report_stall::ReportStallRequest

@@ -50,6 +50,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
     }
     Alter {
         add_raft_voter::AddRaftVoterResponse
+        adopt_strays::AdoptStraysResponse
         import_scram_credentials::ImportScramCredentialsResponse
         remove_raft_voter::RemoveRaftVoterResponse
         unregister_broker::UnregisterBrokerResponse

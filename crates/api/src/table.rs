@@ -180,6 +180,7 @@ pub const TABLE: &[Api] = &[
     api!(between nodes replicas::report_stall::ReportStallRequest),
     api!(everywhere cluster::describe_events::DescribeEventsRequest),
     api!(cluster::check_links::CheckLinksRequest),
+    api!(decided topics::adopt_strays::AdoptStraysRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

@@ -35,8 +35,13 @@ pub async fn create_internal_topic(node: &Node, name: &str) {
 /// Has the active controller create the internal topic `name`. With `validate_only`, the controller only checks whether
 /// it could. Returns the reason why not, such as TOPIC_ALREADY_EXISTS; `None` on success.
 pub async fn try_internal_topic(node: &Node, name: &str, validate_only: bool) -> Option<KafkaError> {
-    let topics = vec![internal_topics::new_topic(InternalTopic::named(name, &node.config)?, node)];
+    let topics = vec![internal_topic(node, name)?];
     submit(node, CreateTopics { topics, ..node.topic_creation(validate_only) }).await.pop().map(|failed| failed.error)
+}
+
+/// Returns the internal topic `name` as the controller is asked to create it; `None` for any other name.
+pub fn internal_topic(node: &Node, name: &str) -> Option<NewTopic> {
+    Some(internal_topics::new_topic(InternalTopic::named(name, &node.config)?, node))
 }
 
 /// Begins to create the topics that the tasks of the thread `queues` ask for, one at a time.
@@ -48,10 +53,8 @@ pub fn create_wanted_topics(node: &Arc<Node>) {
             let Some(node) = weak.upgrade() else { return };
             // Many tasks ask for the same topic, and some have given up by now.
             let is_needed = !wanted.done.is_closed() && node.view().image().topic(&wanted.name).is_none();
-            let topic = match InternalTopic::named(&wanted.name, &node.config) {
-                Some(internal) => internal_topics::new_topic(internal, &node),
-                None => NewTopic { configs: wanted.configs, ..node.new_topic(&wanted.name) },
-            };
+            let of_users = || NewTopic { configs: wanted.configs, ..node.new_topic(&wanted.name) };
+            let topic = internal_topic(&node, &wanted.name).unwrap_or_else(of_users);
             let failed = if is_needed { create(&node, vec![topic]).await.pop() } else { None };
             let failed = failed.filter(|failed| failed.error.code != ErrorCode::TOPIC_ALREADY_EXISTS);
             let _ = wanted.done.send(failed.map_or(Ok(()), |failed| Err(failed.error)));

@@ -1,6 +1,6 @@
 //! Reads settings and quotas in the form of a manifest, for a backup and for the comparison before a restore.
 
-use client::{Admin, ConfigOrigin, ConfigResource, RequestError};
+use client::{Admin, ConfigOrigin, ConfigResource, ErrorCode, RequestError};
 
 use crate::manifest::{Quota, Setting};
 
@@ -22,9 +22,17 @@ pub async fn read_settings(admin: &Admin, group: Option<&str>) -> Result<Vec<Set
 }
 
 /// Returns whether the cluster says that its metadata has lost changes; `false` if the user may not ask.
-pub async fn is_rolled_back(admin: &Admin) -> bool {
-    let configs = admin.describe_configs(&ConfigResource::AllBrokers).await.unwrap_or_default();
-    configs.iter().any(|config| config.key == ROLLBACK_MARK && config.origin == ConfigOrigin::AllBrokers)
+pub async fn is_rolled_back(admin: &Admin) -> Result<bool, RequestError> {
+    let configs = match admin.describe_configs(&ConfigResource::AllBrokers).await {
+        // The status of a node needs another right.
+        Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
+            return Ok(admin.describe_node().await?.status.is_some_and(|status| status.is_metadata_rolled_back));
+        }
+        // Other brokers than Ottla's may have no such configs.
+        Err(error) if error.code() == Some(ErrorCode::INVALID_REQUEST) => return Ok(false),
+        configs => configs?,
+    };
+    Ok(configs.iter().any(|config| config.key == ROLLBACK_MARK && config.origin == ConfigOrigin::AllBrokers))
 }
 
 /// Returns all quotas, with the properties of each owner sorted.

@@ -62,7 +62,7 @@ pub async fn copy(
     }
     // Topics that the metadata has lost would count as deleted, and a plain restore would leave them out.
     let names_its_topics = earlier.is_none_or(|earlier| earlier.run == 0) && !options.topics.is_empty();
-    if !names_its_topics && is_rolled_back(admin).await {
+    if !names_its_topics && is_rolled_back(admin).await? {
         return Err(BackupError::RolledBack);
     }
     let clock = Clock::real();

@@ -55,7 +55,7 @@ pub use groups::{
     SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology, UnreadRecords,
 };
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
-pub use nodes::{BrokenLink, HistoryStep, Latencies, NodeHistory};
+pub use nodes::{AdoptedPartition, Adoption, BrokenLink, HistoryStep, Latencies, NodeHistory, StrayLog};
 pub use nodes::{
     NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StalledDisk,
     StopBlocker,

@@ -70,6 +70,7 @@ pub use admin::{
     SharePartitionLag, StalledDisk, StreamsApplication, StreamsMember, StreamsTask, Subtopology, TopicConfig,
     TransactionDescription, TransactionListing, UnreadRecords,
 };
+pub use admin::{AdoptedPartition, Adoption, StrayLog};
 pub use admin::{
     BACKUP_GROUP, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, HAS_OFFSETS, IdentifiedPartition,
     LAST_COMPLETE_BACKUP, ScramCredential, UNFINISHED_RESTORE,

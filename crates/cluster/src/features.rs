@@ -4,7 +4,7 @@
 
 use metadata::decide::SupportedFeature;
 use metadata::features::{
-    ELR_VERSION, EVENTS_AND_STALLS, FOUNDING_FEATURES, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, OTTLA_FEATURE,
+    ADOPTS_STRAYS, ELR_VERSION, FOUNDING_FEATURES, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, OTTLA_FEATURE,
     SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION, WHOLE_SESSION,
 };
 use metadata::records::FeatureRange;
@@ -26,8 +26,7 @@ pub const SUPPORTED: &[SupportedFeature] = &[
 ];
 
 /// The feature that announces what the broker can do beyond Apache Kafka's protocol.
-const EXTENSIONS: SupportedFeature =
-    SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: EVENTS_AND_STALLS };
+const EXTENSIONS: SupportedFeature = SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: ADOPTS_STRAYS };
 
 /// Returns the levels of each feature that the broker serves, with which it registers.
 pub fn ranges() -> Vec<FeatureRange> {

@@ -40,6 +40,7 @@ pub use security::quotas::{
     QuotaChange, REQUEST_PERCENTAGE,
 };
 pub use security::scram::{AlterScramCredentials, ScramAlteration};
+pub use topics::adopt_strays::{AdoptStrays, AdoptedPartition};
 pub use topics::copy_topic::{CopyTopic, StagedPartition};
 pub use topics::create_partitions::{CreatePartitions, PartitionCountIncrease, PartitionCreationResult};
 pub use topics::create_topics::{
@@ -60,7 +61,8 @@ use self::cluster::{brokers, controllers, features, log_dirs, producer_ids, sche
 use self::leadership::{alter_partitions, elections, suspected_brokers, unclean_recovery};
 use self::security::{acls, delegation_tokens, quotas, scram};
 use self::topics::{
-    copy_topic, create_partitions, create_topics, delete_topics, kept_topics, reassignment, replication_factor_increase,
+    adopt_strays, copy_topic, create_partitions, create_topics, delete_topics, kept_topics, reassignment,
+    replication_factor_increase,
 };
 use crate::records::RegisterControllerRecord;
 use crate::{Image, Refusal};
@@ -78,6 +80,8 @@ pub enum MetadataOp {
     DiscardDeletedTopics(Vec<TopicId>),
     /// Creates a topic from the logs that replicas have staged for an undelete or a fork.
     CopyTopic(CopyTopic),
+    /// Makes strays the replicas of their topic again.
+    AdoptStrays(AdoptStrays),
     /// Changes the configs of topics, brokers and other resources. The controller may refuse this for some resources
     /// and do it for the others.
     AlterConfigs(AlterConfigs),
@@ -149,6 +153,8 @@ pub enum Reply {
     DiscardDeletedTopics,
     /// Confirms that the new topic exists.
     CopyTopic,
+    /// Confirms that the metadata has the replicas.
+    AdoptStrays,
     /// For each resource, success or the reason why its configs were not changed, in the order of the request.
     AlterConfigs(Vec<ConfigAlterationResult>),
     /// For each partition, its new state or the reason why its in-sync replicas were not changed, in the order of the
@@ -217,6 +223,7 @@ pub fn decide(
         MetadataOp::DeleteTopics(i) => Ok(delete_topics::decide(image, i).map(Reply::DeleteTopics)),
         MetadataOp::DiscardDeletedTopics(i) => Ok(kept_topics::discard(image, i).map(|()| Reply::DiscardDeletedTopics)),
         MetadataOp::CopyTopic(i) => Ok(copy_topic::decide(image, i)?.map(|()| Reply::CopyTopic)),
+        MetadataOp::AdoptStrays(i) => Ok(adopt_strays::decide(image, i)?.map(|()| Reply::AdoptStrays)),
         MetadataOp::AlterConfigs(i) => Ok(alter_configs::decide(image, i)?.map(Reply::AlterConfigs)),
         MetadataOp::AlterPartitions(i) => Ok(alter_partitions::decide(image, defaults, i)?.map(Reply::AlterPartitions)),
         MetadataOp::ElectLeaders(i) => Ok(elections::decide(image, defaults, i).map(Reply::ElectLeaders)),

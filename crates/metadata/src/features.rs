@@ -52,6 +52,9 @@ pub const KEEPS_QUEUES: i16 = 3;
 /// The level of [`OTTLA_FEATURE`] from which a node keeps events, and its controller takes reports of stalled disks.
 pub const EVENTS_AND_STALLS: i16 = 4;
 
+/// The level of [`OTTLA_FEATURE`] from which a running broker opens a stray when the metadata adopts it.
+pub const ADOPTS_STRAYS: i16 = 5;
+
 /// The feature by which a broker announces that its settings have `broker.session.timeout.ms`.
 /// The lease of such a broker lasts the whole session, so controllers don't replace a silent one earlier.
 /// The feature stands only in registrations, and is never finalized.

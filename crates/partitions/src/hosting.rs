@@ -31,7 +31,9 @@ use storage::{
 };
 
 use crate::internal_topics::{SHARE_STATE_TOPIC, is_internal};
-use crate::log_dirs::{DuplicateLogError, LogDirs, LogsFoundAtStartup, Trash, in_parallel, log_name, store_clock_note};
+use crate::log_dirs::{
+    DuplicateLogError, LogDirs, LogsFoundAtStartup, Stray, Trash, in_parallel, log_name, store_clock_note,
+};
 use crate::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 use crate::replica_fetcher::{FollowedPartition, ReplicaFetchers};
 use crate::replication_throttle::ReplicationThrottles;
@@ -81,8 +83,8 @@ pub struct HostedLogs {
     trash: Trash,
     /// `true` once [`HostedLogs::compare_with_metadata`] has sorted the logs on disk. No log may be opened before.
     is_compared: bool,
-    /// The topic of each stray that the start has found.
-    pub stray_topics: Vec<String>,
+    /// The strays that the start has found, and that nobody has adopted since.
+    pub strays: Vec<Stray>,
     /// `true` once the partitions that existed at the start are open. Partitions that come later are new and have no
     /// log yet.
     is_started: bool,
@@ -116,7 +118,7 @@ impl HostedLogs {
             replication,
             trash,
             is_compared: false,
-            stray_topics: Vec::new(),
+            strays: Vec::new(),
             is_started: false,
             listed: LogsFoundAtStartup::default(),
         }
@@ -168,8 +170,7 @@ impl HostedLogs {
         self.listed = if older.is_empty() { listed } else { LogsFoundAtStartup::default() };
         leftovers.extend(older);
         let (removed, strays) = stray_logs::handle_leftovers(&dirs, known, &kept, leftovers);
-        self.stray_topics.extend(strays);
-        self.opener.metrics.stray_logs.store(self.stray_topics.len() as u64, Ordering::Relaxed);
+        self.strays.extend(strays);
         removed.into_iter().for_each(|(path, reason)| self.trash.add_log(path, reason, now));
         self.place_staged(known.image());
         // The controller refuses a copy with the logs that an earlier process has staged.
@@ -222,7 +223,7 @@ impl HostedLogs {
                 LogMetadataMatch::Partition => served.push((name.clone(), id)),
                 _ if is_unknown_log(dir, known, name, id)? => {
                     // A crash may have come before the first checkpoint of a log whose topic the metadata has lost.
-                    self.stray_topics.extend(name.rsplit_once('-').map(|(topic, _)| topic.to_owned()));
+                    self.strays.push(Stray::read((index, dir), name, name, id));
                     unknown.push(name.clone());
                 }
                 LogMetadataMatch::DeletedTopic => deleted.push((name.as_str(), id)),
@@ -331,6 +332,7 @@ impl HostedLogs {
     pub fn open(&mut self, view: &View, image: &Image) -> Vec<HostedTopic> {
         assert!(self.is_compared, "the logs on disk are compared with the metadata before one is opened");
         self.place_staged(image);
+        self.restore_adopted(view, image);
         let topics = image.topics().iter().map(|topic| (topic, view.topic_by_id(topic.id)));
         let is_complete = |topic: &Arc<Topic>, hosted| is_unchanged(view, topic) || self.hosts_all(hosted, topic);
         let lacks = topics.filter(|(topic, hosted)| !hosted.is_some_and(|hosted| is_complete(topic, hosted)));
@@ -349,6 +351,14 @@ impl HostedLogs {
         let left_over = place_staged_logs(&self.opener.dirs, image, self.broker);
         let now = self.opener.clock.monotonic();
         left_over.into_iter().for_each(|path| self.trash.add_log(path, Reason::StagedLogUnused, now));
+    }
+
+    fn restore_adopted(&mut self, view: &View, image: &Image) {
+        // The start has decided on its strays, and keeps one that could hide a newer log in a missing directory.
+        if self.is_started && !self.opener.dirs.may_hide_logs() {
+            self.strays = stray_logs::restore_adopted(&self.opener.dirs, &self.strays, view, image, self.broker);
+        }
+        self.opener.metrics.stray_logs.store(self.strays.len() as u64, Ordering::Relaxed);
     }
 
     /// Returns whether `hosted` has a replica of exactly those partitions that the metadata of `topic` assigns to this
@@ -414,6 +424,7 @@ impl HostedLogs {
             return Vec::new();
         }
         self.place_staged(view.image());
+        self.restore_adopted(view, view.image());
         let offline = view.topics().filter(|topic| topic.has_offline());
         let metadata_of = |hosted: &'_ Arc<HostedTopic>| view.image().topic_by_id(hosted.id).map(Arc::clone);
         let topics: Vec<_> = offline.filter_map(|hosted| Some((metadata_of(hosted)?, Arc::clone(hosted)))).collect();
@@ -437,6 +448,7 @@ impl HostedLogs {
         let open_partition = |hosted: Option<&HostedTopic>, index| {
             hosted.and_then(|hosted| hosted.open_partition(index)).filter(|partition| !partition.is_retired()).cloned()
         };
+        let adopted: HashSet<_> = self.strays.iter().filter_map(|one| one.adopted_name(image, self.broker)).collect();
         let mut needed = Vec::new();
         for ((topic, hosted), settings) in topics.iter().zip(&settings) {
             let here = topic.partitions().filter(|(_, partition)| self.has_replica(partition));
@@ -449,6 +461,7 @@ impl HostedLogs {
                     // An offline partition may have its log in a failed directory, and must not get an empty one.
                     is_new: is_new && !hosted.is_some_and(|hosted| hosted.is_offline(index)),
                     must_exist: staged_logs::is_relied_on(topic, index, self.broker),
+                    has_stray: adopted.contains(&log_name(&topic.name, index)),
                     only_replica: (partition.replicas.len() == 1).then(|| OnlyReplica {
                         index,
                         directory: partition.directory(self.broker),

@@ -6,6 +6,7 @@
 
 mod lost_logs;
 mod preferred_dirs;
+mod strays;
 mod trash;
 
 use std::collections::{BTreeSet, HashMap};
@@ -20,6 +21,7 @@ use storage::{LastShutdown, LeftoverPartitionDir, LeftoverPartitionDirKind, LogD
 
 pub use lost_logs::LostLogs;
 use preferred_dirs::PreferredLogDirs;
+pub use strays::Stray;
 pub use trash::Trash;
 
 /// The log directories of a node; none if the node is only a controller. Other code refers to a directory by its index
@@ -169,6 +171,11 @@ impl LogDirs {
     /// Returns the paths of the log directories whose disks hang. Does no I/O.
     pub fn hung_paths(&self) -> Vec<String> {
         self.dirs.iter().filter(|dir| dir.hangs()).map(|dir| dir.path().display().to_string()).collect()
+    }
+
+    /// Returns the paths of the log directories that have failed.
+    pub fn failed_paths(&self) -> Vec<String> {
+        self.dirs.iter().filter(|dir| dir.failed()).map(|dir| dir.path().display().to_string()).collect()
     }
 
     /// Returns the number of segment files that are open.

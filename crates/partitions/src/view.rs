@@ -4,7 +4,6 @@
 //! The thread `hosting` publishes a new view after each change. A request keeps its view, so the state doesn't change
 //! while it is handled.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use access::Authorizer;
@@ -14,6 +13,7 @@ use record::{PartitionIndex, Uuid};
 use security::authentication::DelegationTokenSecrets;
 use wire::{ErrorCode, KafkaError};
 
+use crate::log_dirs::Stray;
 use crate::partition::Partition;
 
 /// The number of partitions that a request to the controller may name beyond those of the cluster.
@@ -28,8 +28,7 @@ pub struct View {
     authorizer: Option<Arc<Authorizer>>,
     /// The secrets of the delegation tokens; `None` if the node serves no tokens.
     delegation: Option<Arc<DelegationTokenSecrets>>,
-    /// The names of the topics of which the start has found strays.
-    strays: Arc<BTreeSet<String>>,
+    strays: Arc<[Stray]>,
     by_name: HashMap<Arc<str>, Arc<HostedTopic>>,
     by_id: HashMap<Uuid, Arc<HostedTopic>>,
 }
@@ -79,9 +78,14 @@ impl View {
         self.delegation.as_deref()
     }
 
-    /// Returns a copy of this view that knows the `topics` of the node's strays, as do the views that follow it.
-    pub fn with_strays(&self, topics: &[String]) -> View {
-        View { strays: Arc::new(topics.iter().cloned().collect()), ..self.clone() }
+    /// Returns this view with the `strays` of the node.
+    pub fn with_strays(self, strays: &[Stray]) -> View {
+        View { strays: strays.into(), ..self }
+    }
+
+    /// Returns the logs that this node keeps and doesn't serve.
+    pub fn strays(&self) -> &[Stray] {
+        &self.strays
     }
 
     /// Returns whether the metadata has lost changes, so that any node may have strays.
@@ -89,9 +93,9 @@ impl View {
         metadata::rollback::is_pending(self.image())
     }
 
-    /// Returns whether this node has started with a stray of the topic `name`, which the metadata may have lost.
+    /// Returns whether this node has a stray of the topic `name`, which the metadata may have lost.
     pub fn has_stray(&self, name: &str) -> bool {
-        self.strays.contains(name)
+        self.strays.iter().any(|stray| stray.is_of(name))
     }
 
     /// Returns the cluster metadata of this view.

@@ -98,8 +98,8 @@ impl SlowRequest {
         if is_stray {
             let node = self.node.config.node_id;
             return Ok(Some(format!(
-                "the cluster's metadata has lost the topic `{name}`, whose log node {node} keeps; `ottla doctor` there \
-                 shows how to restore it"
+                "the cluster's metadata has lost the topic `{name}`, whose log node {node} keeps; `ottla topic adopt \
+                 {name}` brings it back"
             )));
         }
         if is_rolled_back {

@@ -1,5 +1,6 @@
 //! The decisions and warnings about topics that `ottla topic` and the console share.
 
+pub mod adoption;
 pub mod configs;
 pub mod copy;
 pub mod deletion;

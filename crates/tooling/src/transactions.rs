@@ -12,7 +12,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use client::{
-    Acl, AclFilter, Admin, Client, ErrorCode, Offset, OpenTransaction, Pattern, RequestError, ResourceType,
+    Acl, AclFilter, Admin, Client, ErrorCode, Offset, OpenTransaction, Pattern, RequestError, ResourceType, Topic,
     TopicPartition, TransactionDescription,
 };
 
@@ -85,9 +85,17 @@ pub async fn open_in_topic(
     client: &Client,
     patience: Duration,
 ) -> Result<Vec<(OpenTransaction, Option<String>)>, RequestError> {
-    let admin = client.admin();
-    let topic = admin.describe_topics(&[topic]).await?.remove(0).1?;
-    let before = admin.open_transactions(&topic).await?;
+    let topic = client.admin().describe_topics(&[topic]).await?.remove(0).1?;
+    open_in_topics(&[&topic], client, patience).await
+}
+
+/// Returns the open transactions of several topics, like [`open_in_topic`].
+pub(crate) async fn open_in_topics(
+    topics: &[&Topic],
+    client: &Client,
+    patience: Duration,
+) -> Result<Vec<(OpenTransaction, Option<String>)>, RequestError> {
+    let before = open_now(topics, &client.admin()).await?;
     if before.is_empty() {
         return Ok(Vec::new());
     }
@@ -103,10 +111,18 @@ pub async fn open_in_topic(
         if let Some(gap) = survey.into_gaps().pop() {
             return Err(gap.error);
         }
-        let after = admin.open_transactions(&topic).await?;
+        let after = open_now(topics, &client.admin()).await?;
         found.retain(|(open, id)| id.is_some() || is_still_open(open, &after));
     }
     Ok(found)
+}
+
+async fn open_now(topics: &[&Topic], admin: &Admin) -> Result<Vec<OpenTransaction>, RequestError> {
+    let mut open = Vec::new();
+    for topic in topics {
+        open.extend(admin.open_transactions(topic).await?);
+    }
+    Ok(open)
 }
 
 /// The reason why a transaction can't be aborted as a hanging one.

@@ -87,6 +87,12 @@ prepare() {
     *'topic undelete'* | *'topic discard'*)
       TOPIC_ID=$(ottla topic describe orders --json | jq -r .id)
       ottla topic delete greetings orders ;;
+    *'topic adopt'*)
+      start_other
+      kill $!
+      wait $!
+      cp -r ottla-data/orders-? other
+      start_other ;;
     *'topic replicas 3'*) start_two_more_nodes ;;
     *'cluster drain'* | *'cluster wait'* | *'cluster remove'*)
       start_other

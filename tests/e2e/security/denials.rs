@@ -320,6 +320,7 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(CLUSTER: import_scram_credentials::ImportScramCredentialsRequest -> ImportScramCredentialsResponse, 0),
         denied!(CLUSTER: impersonate::ImpersonateRequest -> ImpersonateResponse, 0, user: "admin", host: "127.0.0.1"),
         denied!(CLUSTER: report_logs::ReportLogsRequest -> ReportLogsResponse, 0),
+        denied!(CLUSTER: adopt_strays::AdoptStraysRequest -> AdoptStraysResponse, 0),
         denied!(CLUSTER: check_links::CheckLinksRequest -> CheckLinksResponse, 0),
         denied!(HIDDEN: describe_events::DescribeEventsRequest -> DescribeEventsResponse, 0,
             until: i64::MAX, max_events: 100

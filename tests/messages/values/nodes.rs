@@ -163,6 +163,10 @@ structs! {
     accept_lost_logs::LostPartition<'static> { topic, partition_index }
     accept_lost_logs::AcceptLostLogsResponse { error_code }
 
+    adopt_strays::AdoptStraysRequest<'static> { name, topic_id, configs, partitions }
+    adopt_strays::AdoptedReplicas<'static> { partition_index, replicas, seen_epoch, stray_epoch }
+    adopt_strays::AdoptStraysResponse<'static> { throttle_time_ms, error_code, error_message }
+
     check_links::CheckLinksRequest { timeout_ms }
     check_links::CheckLinksResponse<'static> { throttle_time_ms, error_code, unreachable }
     check_links::UnreachableBroker<'static> { broker_id, reason }

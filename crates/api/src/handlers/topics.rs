@@ -1,5 +1,6 @@
 //! The handlers that create, describe, delete, undelete and fork topics.
 
+pub mod adopt_strays;
 pub mod commit_topic_copy;
 pub mod copy_topic;
 pub mod create_partitions;

@@ -155,7 +155,6 @@ impl MetadataApplier {
             return Some(Err(error));
         }
         drop(known);
-        self.published.store(Arc::new(self.published.load().with_strays(&self.hosting.stray_topics)));
         self.integrity.before_opening(&image);
         self.publish(image);
         self.metrics.note_recovered(self.clock.monotonic().saturating_sub(began));
@@ -201,7 +200,7 @@ impl MetadataApplier {
     }
 
     fn publish_view(&self, view: &View, next: View) {
-        let next = Arc::new(next);
+        let next = Arc::new(next.with_strays(&self.hosting.strays));
         self.published.store(Arc::clone(&next));
         self.hosting.follow_leaders(view, &next);
         self.coordinators.share_state.published(view, &next);

@@ -8,6 +8,7 @@ mod own_apis;
 mod registration;
 mod status;
 mod stop_safety;
+mod strays;
 
 pub use history::{HistoryStep, Latencies, NodeHistory};
 pub use links::BrokenLink;
@@ -15,3 +16,4 @@ pub use losses::{RecordLoss, RecordLossKind};
 pub use registration::RegisteredBroker;
 pub use status::{NodeDescription, NodeStatus, OverriddenSetting, StalledDisk};
 pub use stop_safety::StopBlocker;
+pub use strays::{AdoptedPartition, Adoption, StrayLog};

@@ -1,5 +1,6 @@
 //! `ottla topic`: creates, lists, describes, changes, deletes, undeletes and forks topics.
 
+mod adopt;
 mod alter;
 mod compaction_status;
 mod delete;
@@ -46,6 +47,7 @@ pub enum TopicCommand {
     Undelete(fork_and_undelete::TopicUndeleteArgs),
     Discard(discard::TopicDiscardArgs),
     Fork(fork_and_undelete::TopicForkArgs),
+    Adopt(adopt::TopicAdoptArgs),
     DeleteRecords(delete_records::DeleteRecordsArgs),
 }
 
@@ -89,14 +91,19 @@ pub struct TopicListArgs {
     /// List the deleted topics that can be undeleted instead, with the time until which they are kept
     #[arg(long, conflicts_with = "internal")]
     deleted: bool,
+    /// List the topics with stray logs instead, which the cluster's metadata has lost
+    #[arg(long, conflicts_with_all = ["internal", "deleted"])]
+    strays: bool,
 }
 
 /// Runs a subcommand of `ottla topic`.
 pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
-    let admin = connect.client().await?.admin();
+    let client = connect.client().await?;
+    let admin = client.admin();
     match command {
         TopicCommand::Create(args) => create(args, &admin, output).await,
         TopicCommand::List(args) if args.deleted => delete::list(&admin, output).await,
+        TopicCommand::List(args) if args.strays => adopt::list(&client, output).await,
         TopicCommand::List(args) => list(&args, &admin, output).await,
         TopicCommand::Describe(args) => describe::run(&args, &admin, output).await,
         TopicCommand::Alter(args) => alter::run(args, &admin, output).await,
@@ -105,6 +112,7 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
         TopicCommand::Undelete(args) => fork_and_undelete::undelete(&args, &admin, output).await,
         TopicCommand::Discard(args) => discard::run(&args, &admin, output).await,
         TopicCommand::Fork(args) => fork_and_undelete::fork(&args, &admin, output).await,
+        TopicCommand::Adopt(args) => adopt::run(&args, &client, output).await,
         TopicCommand::DeleteRecords(args) => delete_records::run(&args, &admin, output).await,
     }
 }

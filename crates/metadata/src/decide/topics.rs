@@ -1,5 +1,6 @@
 //! Decisions on which topics and partitions exist, and which brokers have their replicas.
 
+pub(super) mod adopt_strays;
 pub(super) mod copy_topic;
 pub(super) mod create_partitions;
 pub(super) mod create_topics;

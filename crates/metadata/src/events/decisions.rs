@@ -67,6 +67,7 @@ pub fn cause(image: &Image, intent: &MetadataOp) -> String {
             "the preferred leader is in sync".to_owned()
         }
         MetadataOp::CopyTopic(copy) => if copy.is_undelete { "an undelete" } else { "a fork" }.to_owned(),
+        MetadataOp::AdoptStrays(_) => "an adoption of stray logs".to_owned(),
         MetadataOp::RaiseReplication(_) => "the cluster has grown".to_owned(),
         _ => "a request".to_owned(),
     }

@@ -25,6 +25,8 @@ pub struct LogToOpen {
     pub is_new: bool,
     /// `true` when the log began with the records of another topic, and the cluster relies on this replica for them.
     pub must_exist: bool,
+    /// `true` when an adopted stray has the records, and has not got the name of the log yet.
+    pub has_stray: bool,
     /// The facts of a replica that no other broker has a copy of; `None` for any other replica.
     pub only_replica: Option<OnlyReplica>,
 }
@@ -49,6 +51,9 @@ pub enum LogUnavailableError {
          records"
     )]
     NotStaged(String),
+    /// The adopted stray with the records of the log could not be renamed.
+    #[error("the adopted stray is gone or cannot be renamed, or a log directory is missing or has failed")]
+    StillStray,
     /// The log of an only replica has existed and is gone, and its end is unknown.
     #[error("the log of the only replica is missing")]
     Lost,
@@ -134,7 +139,7 @@ impl LogOpener {
         let mut work: Vec<LogDirOpenPlan> = log_counts.iter().map(|_| LogDirOpenPlan::default()).collect();
         let (mut not_found, search) = (Vec::new(), MissingLogSearch { dirs: &self.dirs, stops: &self.stops });
         for (index, needed) in needed.into_iter().enumerate() {
-            let LogToOpen { name, topic_id, config, is_new, must_exist, only_replica } = needed;
+            let LogToOpen { name, topic_id, config, is_new, must_exist, has_stray, only_replica } = needed;
             let plan = self.dirs.find(&name, topic_id, listed).and_then(|location| match only_replica {
                 Some(replica) if !is_new => search.plan(&name, topic_id, replica, location),
                 _ => Ok(OnlyReplicaPlan::Open(location)),
@@ -162,6 +167,7 @@ impl LogOpener {
                 Ok(LogLocation::NotFound) if !is_new && self.dirs.may_hide_logs() => {
                     results[index] = Some(Err(LogUnavailableError::Missing));
                 }
+                Ok(LogLocation::NotFound) if has_stray => results[index] = Some(Err(LogUnavailableError::StillStray)),
                 Ok(LogLocation::NotFound) if must_exist => {
                     results[index] = Some(Err(LogUnavailableError::NotStaged(name)));
                 }

@@ -9,6 +9,7 @@
 //! long ago, and its log holds live data. [`KnownTopics::new`] therefore demands metadata with the registration of this
 //! very process.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
 use std::io;
 use std::path::PathBuf;
@@ -19,7 +20,8 @@ use metadata::{Image, Topic, rollback};
 use record::{BrokerId, LeaderEpoch, PartitionIndex, Uuid};
 use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
-use crate::log_dirs::LogDirs;
+use crate::log_dirs::{LogDirs, Stray};
+use crate::view::View;
 
 /// The topics that exist in the cluster metadata, and the deleted ones that the metadata log records. The metadata is
 /// at least as new as the start of this process, and so as new as all logs that the process finds.
@@ -147,14 +149,14 @@ impl KnownTopics<'_> {
 }
 
 /// Restores, removes or keeps the renamed logs in `leftovers`, each with the index of its log directory, and warns
-/// about strays. Returns the paths that the caller must remove with their reasons, and the topic of each stray. `kept`
+/// about strays. Returns the paths that the caller must remove with their reasons, and the strays. `kept`
 /// has the topics whose logs were kept for an undelete.
 pub fn handle_leftovers(
     dirs: &LogDirs,
     known: &KnownTopics<'_>,
     kept: &HashSet<Uuid>,
     mut leftovers: Vec<(usize, LeftoverPartitionDir)>,
-) -> (Vec<(PathBuf, Reason)>, Vec<String>) {
+) -> (Vec<(PathBuf, Reason)>, Vec<Stray>) {
     // Complete logs come before unfinished copies, so a partition gets the complete one back.
     leftovers.sort_unstable_by_key(|(_, leftover)| leftover.kind);
     let (mut removed, mut strays) = (Vec::new(), Vec::new());
@@ -162,7 +164,10 @@ pub fn handle_leftovers(
         let dir = &dirs.all()[index];
         match handle_one(dirs, dir, known, kept, leftover) {
             Ok(LeftoverLogDirResult::Remove(path, reason)) => removed.push((path, reason)),
-            Ok(LeftoverLogDirResult::Stray(stray)) => strays.push((index, stray)),
+            Ok(LeftoverLogDirResult::Stray(stray)) => {
+                let id = dir.leftover_topic_id(&stray).ok().flatten().unwrap_or_default();
+                strays.push(Stray::read((index, dir), &stray.name, stray.log_name(), id));
+            }
             Ok(LeftoverLogDirResult::Done) => {}
             Err(error) => {
                 let dir = dir.path().display();
@@ -176,7 +181,30 @@ pub fn handle_leftovers(
         }
     }
     warn_of_strays(dirs, &strays);
-    (removed, strays.iter().map(|(_, stray)| stray.topic().to_owned()).collect())
+    (removed, strays)
+}
+
+/// Gives those of `strays` that `image` has adopted for `broker` the names of their logs, and returns the others.
+/// `view` has the logs that are open, which no stray replaces.
+pub fn restore_adopted(dirs: &LogDirs, strays: &[Stray], view: &View, image: &Image, broker: BrokerId) -> Vec<Stray> {
+    let mut left = strays.to_vec();
+    // Of two strays of a partition, the later one gets the name.
+    left.sort_by_key(|stray| Reverse((stray.leader_epoch, stray.bytes)));
+    let is_open = |of: &Stray| view.topic_by_id(of.topic_id).is_some_and(|all| all.open_partition(of.index).is_some());
+    left.retain(|stray| {
+        let Some(log) = stray.adopted_name(image, broker).filter(|_| !is_open(stray)) else { return true };
+        let restored = host::awaiting_descriptors(|| {
+            let is_free = stray.has_name(&log) || !dirs.have(&log)?;
+            if is_free { stray.restore(&dirs.all()[stray.dir], &log).map(|()| true) } else { Ok(false) }
+        });
+        match &restored {
+            Ok(true) => tracing::info!(log, bytes = stray.bytes, "a stray is the log of its partition again"),
+            Ok(false) => {}
+            Err(error) => tracing::error!(log, %error, "an adopted stray cannot be renamed; the broker tries again"),
+        }
+        !restored.unwrap_or(false)
+    });
+    left
 }
 
 /// The result of handling a renamed log at the start: to be removed, a stray that is kept, or nothing more to do.
@@ -256,12 +284,12 @@ fn action_for(
 }
 
 /// Logs a warning about stray logs, one line for each topic in each log directory.
-fn warn_of_strays(dirs: &LogDirs, strays: &[(usize, LeftoverPartitionDir)]) {
+fn warn_of_strays(dirs: &LogDirs, strays: &[Stray]) {
     let mut topics: BTreeMap<(usize, &str), (usize, u64)> = BTreeMap::new();
-    for (index, stray) in strays {
-        let (logs, bytes) = topics.entry((*index, stray.topic())).or_default();
+    for stray in strays {
+        let (logs, bytes) = topics.entry((stray.dir, &stray.topic)).or_default();
         *logs += 1;
-        *bytes += dirs.all()[*index].leftover_bytes(stray).unwrap_or(0);
+        *bytes += stray.bytes;
     }
     for ((index, topic), (logs, bytes)) in topics.iter().take(WARNINGS_MAX) {
         let dir = dirs.all()[*index].path().display();
@@ -271,7 +299,7 @@ fn warn_of_strays(dirs: &LogDirs, strays: &[(usize, LeftoverPartitionDir)]) {
             bytes,
             %dir,
             "these logs belong to no partition in the cluster metadata; they are kept under names that end in -stray. \
-             `ottla doctor` shows how to restore them"
+             `ottla topic adopt` brings them back"
         );
     }
     if topics.len() > WARNINGS_MAX {

@@ -48,6 +48,11 @@ pub struct LogDirContents {
 }
 
 impl LeftoverPartitionDir {
+    /// Returns the directory to which the log `name` of the topic `id` is renamed, unless an earlier one has that name.
+    pub fn first_of(name: &str, id: Uuid, kind: LeftoverPartitionDirKind) -> LeftoverPartitionDir {
+        LeftoverPartitionDir { kind, name: leftover_names::leftover(name, id, 0, kind) }
+    }
+
     /// Returns the name of the log that this directory once was or should become, `<topic>-<partition>`. A long topic
     /// name is cut.
     pub fn log_name(&self) -> &str {
@@ -217,9 +222,9 @@ impl LogDir {
         Ok(LeaderEpochs::load(&self.disk, &self.path.join(name))?.map_or(LeaderEpoch::NONE, |epochs| epochs.latest()))
     }
 
-    /// Returns the size of all files in the directory of `leftover`, in bytes.
-    pub fn leftover_bytes(&self, leftover: &LeftoverPartitionDir) -> io::Result<u64> {
-        let path = self.path.join(&leftover.name);
+    /// Returns the size of all files in the directory `name` of a log or a leftover, in bytes.
+    pub fn bytes_in(&self, name: &str) -> io::Result<u64> {
+        let path = self.path.join(name);
         let files = self.disk.read_dir(&path)?.into_iter().filter(|entry| !entry.is_dir);
         files.map(|file| self.disk.metadata_len(&path.join(file.name))).sum()
     }

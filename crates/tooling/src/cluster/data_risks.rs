@@ -43,8 +43,8 @@ pub fn of_rollback(status: &NodeStatus) -> Option<Finding> {
     let text = "the cluster's metadata has lost changes, as after a restore from a backup. So nothing is deleted by \
                 retention or compaction, no topic is created automatically, and moved partitions and earlier \
                 transactions wait";
-    let remedy = "repeat the lost changes of configs, users and ACLs, which `ottla events` lists, and restore the stray \
-                  logs that `ottla doctor` finds on each node. Then run `ottla config alter --broker-defaults --unset \
+    let remedy = "repeat the lost changes of configs, users and ACLs, which `ottla events` lists, and adopt the logs \
+                  that `ottla topic list --strays` shows. Then run `ottla config alter --broker-defaults --unset \
                   ottla.metadata.rolled.back.ms`. Partitions that wait only for a replica without a log get their \
                   leaders by that";
     status.is_metadata_rolled_back.then(|| Finding::warning(Cluster, text, remedy))
@@ -92,7 +92,8 @@ fn of_loss(id: BrokerId, loss: &RecordLoss) -> Finding {
             Node(id),
             format!("{partition} waits, because node {id} has lost the log of its only replica"),
             format!(
-                "stop the node and put the directory back, or go on at offset {end} without the records with `ottla \
+                "adopt the log if `ottla topic list --strays` shows it on another node. Otherwise \
+                 stop the node and put the directory back, or go on at offset {end} without the records with `ottla \
                  cluster elect --topic {}`; new records may then get offsets that consumers have passed",
                 partition.topic
             ),

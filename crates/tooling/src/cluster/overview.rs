@@ -9,12 +9,13 @@ use super::disks::{self, NodeDisks};
 use super::feature_levels::ClusterFeatures;
 use super::finding::Finding;
 use super::links;
+use super::node_statuses::NodeStatuses;
 use super::node_summary::{NodeState, NodeSummary, working};
 use super::problems::{self, IneffectiveSetting};
 use super::replication_summary::ReplicationSummary;
 use super::status_poll::ClusterStatus;
 use super::unfinished_restores;
-use super::{data_risks, deleted_schemas};
+use super::{data_risks, deleted_schemas, hanging_transactions};
 
 /// The nodes of a cluster with their partitions and roles, and everything that is wrong with them.
 #[derive(Debug)]
@@ -39,8 +40,8 @@ pub struct ClusterOverview {
     pub replication: ReplicationSummary,
     /// Everything that is wrong.
     pub problems: Vec<Finding>,
-    /// A sentence for each node that can't know whether records which it has set aside were acknowledged.
-    pub unknown_losses: Vec<String>,
+    /// A sentence for each possible problem that can't be ruled out.
+    pub unknowns: Vec<String>,
     /// The names of the features that are off, although all running brokers support them.
     pub unused_features: Vec<String>,
     /// The setting with which every node finds the cluster again, even without its data; `None` for a single node, or
@@ -98,18 +99,14 @@ impl ClusterOverview {
         let controllers: Vec<_> = voters.map(|voter| (voter.id, voter.address.as_ref())).collect();
         let not_in_force = IneffectiveSetting::all(&survey.answers);
         let unlisted = status.map_or(&[][..], |status| &status.unlisted_brokers);
+        let mut unknowns: Vec<_> = survey.answers.statuses().filter_map(data_risks::unknown_loss).collect();
         let problems = match &outage {
             // No other remedy works before the quorum is back.
             Some(outage) => vec![outage.clone()],
             // Such a broker looks absent, and its partitions seem to have no leader.
             None if !unlisted.is_empty() => unlisted.iter().copied().map(problems::of_unlisted_broker).collect(),
             None => {
-                // First, because a stalled disk explains why its node is out of service.
-                let mut problems = problems::of_stalled_disks(&survey.answers);
-                problems.extend(survey.answers.statuses().find_map(data_risks::of_rollback));
-                problems.extend(problems::of_nodes(&nodes, controllers.len()));
-                problems.extend(survey.answers.statuses().flat_map(problems::of_status));
-                problems.extend(survey.answers.statuses().flat_map(data_risks::findings));
+                let mut problems = reported_problems(&survey.answers, &nodes, controllers.len());
                 // Only nodes of Ottla tell a status, and only they know the requests.
                 if status.is_some() {
                     let asked = nodes.iter().map(|node| &node.broker).filter(|one| with_disks.contains(&one.id));
@@ -118,6 +115,9 @@ impl ClusterOverview {
                 }
                 problems.extend(disks.iter().flat_map(NodeDisks::findings));
                 problems.extend(problems::of_partitions(&nodes, &topics, replication.too_few_in_sync));
+                let (hanging, unknown) = hanging_transactions::search(survey, &topics).await;
+                problems.extend(hanging);
+                unknowns.extend(unknown);
                 problems.extend(unfinished_restores::finding(&topics, admin).await?);
                 problems.extend(
                     not_in_force.iter().filter(|setting| setting.is_problem()).map(IneffectiveSetting::finding),
@@ -134,7 +134,7 @@ impl ClusterOverview {
             not_in_force,
             replication,
             problems,
-            unknown_losses: survey.answers.statuses().filter_map(data_risks::unknown_loss).collect(),
+            unknowns,
             unused_features: if outage.is_none() { unused_features(survey, &nodes).await } else { Vec::new() },
             nodes,
             topics,
@@ -169,8 +169,19 @@ impl ClusterOverview {
                 self.unused_features.join(" ")
             )
         });
-        self.unknown_losses.iter().cloned().chain(advice).chain(overridden).chain(features).collect()
+        self.unknowns.iter().cloned().chain(advice).chain(overridden).chain(features).collect()
     }
+}
+
+/// Returns the problems that need no request beyond those for the statuses. `voters` is the number of controllers.
+fn reported_problems(answers: &NodeStatuses, nodes: &[NodeSummary], voters: usize) -> Vec<Finding> {
+    // First, because a stalled disk explains why its node is out of service.
+    let mut problems = problems::of_stalled_disks(answers);
+    problems.extend(answers.statuses().find_map(data_risks::of_rollback));
+    problems.extend(problems::of_nodes(nodes, voters));
+    problems.extend(answers.statuses().flat_map(problems::of_status));
+    problems.extend(answers.statuses().flat_map(data_risks::findings));
+    problems
 }
 
 /// Returns the ids of the brokers among `nodes` that are in service and answer.

@@ -86,16 +86,20 @@ pub fn of_status(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         let text = format!("the disk of node {id} with {path} hangs");
         Finding::outage(Node(id), text, OF_DISK)
     });
+    let failed = status.failed_log_dirs.iter().map(move |path| {
+        let text = format!("the log directory {path} of node {id} has failed");
+        Finding::warning(Node(id), text, "the node's log names the error; repair the disk, and restart the node")
+    });
     let strays = (status.stray_logs > 0).then(|| {
         let logs = plural(status.stray_logs as u64, "log");
         let text =
             format!("node {id} has started with {logs} of topics that the cluster doesn't have, or has on other nodes");
-        let remedy = "the node's log names them, and `ottla doctor` there shows how to restore them. They may be the \
+        let remedy = "`ottla topic list --strays` lists them, and `ottla topic adopt` brings them back. They may be the \
                       only copies, and transactions with them wait; move away those that nobody needs, and restart the \
                       node";
         Finding::warning(Node(id), text, remedy)
     });
-    hung.chain(strays).chain(status.listener_mistakes.iter().map(move |mistake| {
+    hung.chain(failed).chain(strays).chain(status.listener_mistakes.iter().map(move |mistake| {
         Finding::warning(
             Node(id),
             format!("node {id} runs with {mistake}"),

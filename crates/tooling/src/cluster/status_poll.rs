@@ -25,6 +25,8 @@ const CONTROLLER_WITHIN: Duration = Duration::from_secs(10);
 
 /// The answers of the nodes, and the state of the quorum.
 pub struct ClusterStatus {
+    /// The client for the whole cluster.
+    pub(super) client: Client,
     /// The client for the node with the newest metadata.
     pub admin: Admin,
     /// The cluster as that node knows it.
@@ -75,7 +77,7 @@ impl ClusterStatus {
         let admin = admin.at(&address);
         let quorum =
             if verdict == QuorumHealthVerdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin).await };
-        Ok(ClusterStatus { admin, description, answers, quorum })
+        Ok(ClusterStatus { client: client.clone(), admin, description, answers, quorum })
     }
 
     /// Returns the finding that says why there is no quorum and what to do; `None` if there is a quorum.

@@ -4,6 +4,8 @@
 //! - 1: returns either brokers or controllers (KIP-919).
 //! - 2: can return fenced brokers too (KIP-1073).
 
+use record::Uuid;
+
 use crate::{Array, ErrorCode, Message};
 
 /// A request for the id and the nodes of the cluster.
@@ -122,7 +124,7 @@ pub struct NodeStatus<'a> {
     /// The disks of this node and of other brokers on which writes have waited lately.
     #[kafka(tag = 7)]
     pub stalled_disks: Array<'a, StatusStall<'a>>,
-    /// The number of logs that the node has found at its start, and whose topics the cluster metadata lacks.
+    /// The number of logs on the node for which the cluster metadata has no replica.
     #[kafka(tag = 8)]
     pub stray_logs: i32,
     /// The ids of the brokers in service that have no listener with the name of the one that got the request.
@@ -137,6 +139,33 @@ pub struct NodeStatus<'a> {
     /// `true` if the cluster metadata has lost changes, and no operator has accepted that yet.
     #[kafka(tag = 12)]
     pub is_metadata_rolled_back: bool,
+    /// The logs that `stray_logs` counts.
+    #[kafka(tag = 13)]
+    pub strays: Array<'a, StatusStray<'a>>,
+    /// The paths of the log directories that take no writes since an I/O error.
+    #[kafka(tag = 14)]
+    pub failed_log_dirs: Array<'a, &'a str>,
+    /// The topics with an open transaction in a partition that the node leads, if the client may read them.
+    #[kafka(tag = 15)]
+    pub topics_in_transactions: Array<'a, &'a str>,
+    /// `true` if transactions are also open in topics that the client may not read.
+    #[kafka(tag = 16)]
+    pub has_hidden_transactions: bool,
+}
+
+/// A log that the node keeps and doesn't serve.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct StatusStray<'a> {
+    /// The name of the topic. One of more than 200 characters may be cut.
+    pub topic: &'a str,
+    /// The topic id in the files of the log.
+    pub topic_id: Uuid,
+    /// The index of the partition in its topic.
+    pub partition_index: i32,
+    /// The latest leader epoch in the log; -1 without one.
+    pub leader_epoch: i32,
+    /// The size of the log's files.
+    pub size_bytes: i64,
 }
 
 /// The worst disk of a broker.

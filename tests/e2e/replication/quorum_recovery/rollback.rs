@@ -92,6 +92,85 @@ fn a_moved_log_is_kept_and_no_node_replaces_what_is_lost() {
     let creation = MetadataRequest::default().with_topics(Some(vec![late])).with_allow_auto_topic_creation(true);
     assert_eq!(Connection::open(other).call(12, &creation).topics[0].error_code, 3);
     assert!(!said(other, "topic list").contains("late"));
+
+    succeed(other, "topic adopt --all");
+    assert!(said(other, "consume moved").contains("kept\n"));
+    assert_eq!(Nodes::partitions_at(other, "moved")[0].replicas, [1]);
+    succeed(other, ACCEPT);
+    succeed(other, "cluster --check");
+}
+
+#[test]
+fn an_adopted_topic_has_its_longest_log_and_the_positions_of_its_groups_and_queues() {
+    let shards = ["offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"];
+    let mut nodes = Nodes::start_with(3, &["--set", shards[0], "--set", shards[1]]);
+    succeed(nodes.node(1), "cluster wait");
+    nodes.crash();
+    nodes.0.iter().for_each(back_up);
+    nodes.start_together(None);
+    nodes.connection().create_topic_on("late", &[1, 2, 3], &[]);
+    nodes.until_in_sync("late");
+    nodes.ottla(&["produce", "late"], "done\n");
+    succeed(nodes.node(1), "group reset workers --type share --topic late --to-earliest --execute");
+    let readers = ["consume late --group readers --max 1", "consume late --queue workers --max 1"];
+    readers.iter().for_each(|reader| assert!(said(nodes.node(1), reader).contains("done\n")));
+    assert!(nodes.node_mut(1).stop().success());
+    nodes.ottla(&["produce", "late"], "waiting\n");
+    [2, 3].into_iter().for_each(|id| nodes.node_mut(id).kill());
+    nodes.0.iter().for_each(restore);
+    nodes.start_together(None);
+
+    assert!(nodes.node_mut(3).stop().success());
+    assert!(said(nodes.node(1), "topic adopt late").contains("the strays of node 3 are unknown"));
+    nodes.node_mut(3).start_again_there();
+    let node = nodes.node(1);
+    assert!(said(node, "topic list --strays").contains("__share_group_state"));
+    succeed(node, "topic adopt --all");
+    readers.iter().for_each(|reader| assert!(said(node, reader).contains("waiting\n"), "{reader}"));
+    let configs = said(node, "topic describe late");
+    assert!(configs.contains("retention.ms") && configs.contains("min.insync.replicas"), "{configs}");
+    succeed(node, ACCEPT);
+    assert_eventually!(ended(node, &["cluster", "--check"]).0 == Some(0), "{}", said(node, "cluster"));
+    nodes.assert_equal_logs("late");
+    assert!(!said(node, "events").contains("unclean"));
+}
+
+/// Returns a node whose metadata has lost `__transaction_state`, while a transaction is open in the topic `t`.
+fn without_transaction_state() -> (Broker, Writer) {
+    let mut node = Broker::own(&["--set", "transaction.state.log.num.partitions=1"]);
+    Connection::open(&node).create_topic("t", 1);
+    back_up(&node);
+    let mut writer = Writer::start(&node, "writer", 600_000);
+    writer.write("t", 0, &[Record::of("open")]);
+    succeed(&node, "cluster --check");
+    assert!(node.stop().success());
+    restore(&node);
+    (node, writer)
+}
+
+#[test]
+fn a_transaction_goes_on_when_its_state_is_adopted() {
+    let (mut node, mut writer) = without_transaction_state();
+    node.start_again();
+    succeed(&node, "topic adopt __transaction_state");
+    succeed(&node, ACCEPT);
+    succeed(&node, "cluster --check");
+    writer.reconnect(Connection::open(&node), Connection::open(&node));
+    writer.commit();
+    assert_eventually!(said(&node, "consume t --read-committed").contains("open\n"), "the transaction hangs");
+}
+
+#[test]
+fn the_check_names_a_transaction_whose_state_is_gone() {
+    let (mut node, _) = without_transaction_state();
+    shell(&node, "rm -r __transaction_state-0");
+    node.start_again();
+    succeed(&node, ACCEPT);
+    let (code, said) = ended(&node, &["cluster", "--check"]);
+    let abort = "txn abort --topic t --partition 0 --start-offset 0";
+    assert!(code == Some(1) && said.contains(abort), "{said}");
+    succeed(&node, abort);
+    succeed(&node, "cluster --check");
 }
 
 #[test]

@@ -84,20 +84,17 @@ fn an_older_metadata_log_deletes_nothing_and_every_log_can_be_restored() {
     copy(&older, &data);
     broker.start_again();
     let output = advice(&broker);
-    assert!(
-        output.len() == 2 && output[1].contains(&format!("`ottla topic create {late} --partitions 4`")),
-        "{output:?}"
-    );
+    assert!(output.len() == 2 && output[1].contains(&format!("`ottla topic adopt {late}`")), "{output:?}");
+    let is_refused = |reason: &str| {
+        let (code, said) = ended(&broker, &["topic", "adopt", &late]);
+        assert!(code == Some(1) && said.contains(reason), "{said}");
+    };
     Connection::open(&broker).create_topic(&late, 4);
     assert_eq!(Connection::open(&broker).produce(&late, 1, batch_of("new")), Ok(0));
-    assert!(broker.stop().success());
-    let warnings = advice(&broker).into_iter().map(|advice| advice.contains("which will leave the topic"));
-    assert_eq!(warnings.filter(|has_one| *has_one).count(), 1);
-    for output in advice(&broker) {
-        let commands = output.split_once("these steps: ").unwrap_or_else(|| panic!("{output}")).1;
-        output_of(Command::new("sh").args(["-c", commands]), b"");
-    }
-    broker.start_again();
+    is_refused("another topic has the name");
+    assert_eq!(ended(&broker, &["topic", "delete", &late]).0, Some(0));
+    is_refused("no node has a log of partition 0");
+    assert_eq!(ended(&broker, &["topic", "adopt", &late, "--force"]).0, Some(0));
     assert_filled(&mut Connection::open(&broker), &late, &[1, 3]);
     assert_eq!(advice(&broker), Vec::<String>::new());
 }

@@ -96,7 +96,13 @@ fn respond_with_status(
         stalled.iter().map(|one| StatusStall { broker_id: one.broker.0, path: &one.path, level: one.level as i8 });
     let cluster = ListenerClusterView::new(call.view, node, call.connection.listener);
     let unlisted = call.view.image().brokers().filter(|broker| !broker.fenced && cluster.alive(broker.id).is_none());
+    let failed = node.partitions.log_dirs.failed_paths();
+    let may_read = |topic: &&str| call.authorization().may(Operation::Read, Resource::topic(topic));
+    let (readable, hidden): (Vec<_>, Vec<_>) = node_status::topics_in_transactions(call.view).partition(may_read);
     let status = NodeStatus {
+        failed_log_dirs: failed.iter().map(String::as_str).collect(),
+        topics_in_transactions: readable.into(),
+        has_hidden_transactions: !hidden.is_empty(),
         unlisted_brokers: unlisted.map(|broker| broker.id.0).collect(),
         stalled_disks: stalls.collect(),
         hung_log_dirs: hung.iter().map(String::as_str).collect(),

@@ -1,15 +1,15 @@
 //! The status that only a node itself can report to operators: its contact with the quorum, its replicas that are
 //! offline, its lost records, its clock, its settings that are not in force, and the features that are off.
 
-use std::sync::atomic::Ordering::Relaxed;
-
 use cluster::peers::QuorumHealth;
 use config::OverriddenConfigValue;
 use host::{ClockDoubt, absolute};
+use partitions::log_dirs::Stray;
+use partitions::partition::Partition;
 use partitions::view::View;
 use record::Offset;
 use storage::LossKind;
-use wire::messages::describe_cluster::{self, NodeStatus, OverriddenSetting, StatusLoss, StatusVoter};
+use wire::messages::describe_cluster::{self, NodeStatus, OverriddenSetting, StatusLoss, StatusStray, StatusVoter};
 
 use crate::node::Node;
 
@@ -74,7 +74,7 @@ pub fn losses(node: &Node, view: &View) -> Vec<Loss> {
 /// Returns the status of the node for a DescribeCluster response.
 pub fn status<'s>(
     node: &Node,
-    view: &View,
+    view: &'s View,
     health: &'s QuorumHealth,
     overridden: &'s [OverriddenConfigValue],
     losses: &'s [Loss],
@@ -129,9 +129,28 @@ pub fn status<'s>(
         losses: losses.iter().map(loss).collect(),
         quorum_epoch: health.state.status.epoch.0,
         topic_count: i32::try_from(view.image().topics().len()).unwrap_or(i32::MAX),
-        stray_logs: i32::try_from(node.metrics.stray_logs.load(Relaxed)).unwrap_or(i32::MAX),
+        stray_logs: i32::try_from(view.strays().len()).unwrap_or(i32::MAX),
+        strays: view.strays().iter().map(stray).collect(),
         is_metadata_rolled_back: view.is_rolled_back(),
         quarantines: i64::try_from(node.metrics.followers.quarantines()).unwrap_or(i64::MAX),
         ..NodeStatus::default()
     }
+}
+
+fn stray(stray: &Stray) -> StatusStray<'_> {
+    StatusStray {
+        topic: &stray.topic,
+        topic_id: stray.topic_id,
+        partition_index: stray.index.0,
+        leader_epoch: stray.leader_epoch.0,
+        size_bytes: i64::try_from(stray.bytes).unwrap_or(i64::MAX),
+    }
+}
+
+/// Returns the topics in which a transaction holds back records of a partition that this node leads. Takes no lock of
+/// a log.
+pub fn topics_in_transactions(view: &View) -> impl Iterator<Item = &str> {
+    // The high watermark is read first, so that its rise in between looks like no transaction.
+    let is_held = |one: &Partition| one.is_led_here() && one.high_watermark().offset > one.last_stable().offset;
+    view.topics().filter(move |topic| topic.open_partitions().any(|one| is_held(one))).map(|topic| &*topic.name)
 }

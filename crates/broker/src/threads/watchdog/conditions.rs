@@ -83,10 +83,10 @@ impl Condition {
                 of_node("expires nothing", "its clock has jumped, or is not the majority's")
             }
             (Condition::WrongClock, false) => of_node("expires data again", "it trusts its clock"),
-            (Condition::StrayLogs, _) => of_node(
-                "keeps logs that it doesn't serve",
-                "the metadata lacks their topics; the node's log names them",
-            ),
+            (Condition::StrayLogs, false) => of_node("serves all its logs again", "an operator has adopted them"),
+            (Condition::StrayLogs, true) => {
+                of_node("keeps logs that it doesn't serve", "the metadata lacks them; see `ottla topic list --strays`")
+            }
             (Condition::RolledBackMetadata, true) => {
                 of_node("holds retention and compaction", "the metadata has lost changes; see `ottla cluster`")
             }

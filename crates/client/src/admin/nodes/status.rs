@@ -7,6 +7,7 @@ use wire::messages::describe_cluster::{self, DescribeClusterRequest, DescribeClu
 
 use super::losses::RecordLoss;
 use super::registration::{RegisteredBroker, registered};
+use super::strays::StrayLog;
 use crate::{Address, Admin, CallError, Refusal, RequestError};
 
 /// The cluster as one node knows it.
@@ -64,7 +65,7 @@ pub struct NodeStatus {
     pub topic_count: usize,
     /// The disks on which writes have waited lately. A node with a controller also knows those of other brokers.
     pub stalled_disks: Vec<StalledDisk>,
-    /// The number of logs that the node has found at its start, and whose topics the cluster metadata lacks.
+    /// The number of logs on the node for which the cluster metadata has no replica.
     pub stray_logs: usize,
     /// `true` if the cluster metadata has lost changes, and no operator has accepted that yet.
     pub is_metadata_rolled_back: bool,
@@ -76,6 +77,14 @@ pub struct NodeStatus {
     pub silent_observers: Vec<BrokerId>,
     /// The number of times since the start that a replica has moved records to quarantine, which its leader lacks.
     pub quarantines: u64,
+    /// The logs that `stray_logs` counts; empty before release 0.21.
+    pub strays: Vec<StrayLog>,
+    /// The paths of the log directories that take no writes since an I/O error.
+    pub failed_log_dirs: Vec<String>,
+    /// The topics with an open transaction in a partition that the node leads, if the client may read them.
+    pub topics_in_transactions: Vec<String>,
+    /// `true` if transactions are also open in topics that the client may not read.
+    pub has_hidden_transactions: bool,
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -179,6 +188,10 @@ impl NodeStatus {
             quarantines: u64::try_from(status.quarantines).unwrap_or(0),
             topic_count: usize::try_from(status.topic_count).unwrap_or(0),
             stalled_disks: status.stalled_disks.iter().map(stalled).collect(),
+            strays: status.strays.iter().map(StrayLog::from_wire).collect(),
+            failed_log_dirs: status.failed_log_dirs.iter().map(str::to_owned).collect(),
+            topics_in_transactions: status.topics_in_transactions.iter().map(str::to_owned).collect(),
+            has_hidden_transactions: status.has_hidden_transactions,
         }
     }
 }

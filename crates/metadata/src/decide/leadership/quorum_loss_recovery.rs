@@ -12,7 +12,7 @@ use crate::{Image, Partition, Record, rollback};
 
 /// The step by which the epochs of each partition rise. It is far more than the elections that a controller can have
 /// missed, and an epoch has room for 2,000 such steps.
-const EPOCH_STEP: i32 = 1_000_000;
+pub(crate) const EPOCH_STEP: i32 = 1_000_000;
 /// The number of producer ids that are skipped: a million blocks.
 const PRODUCER_ID_STEP: i64 = 1_000_000_000;
 /// The producer id from which ids follow the clock. Those need no step, which would only take them ahead of the clock.

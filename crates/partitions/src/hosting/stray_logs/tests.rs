@@ -82,10 +82,9 @@ fn a_stray_is_kept_until_its_topic_exists_again_or_was_deleted() {
     let nothing = Image::restore(Uuid::ZERO, LogEnd::START, &[registration()]).unwrap();
     let stray = || leftover(&dirs, 1, "orders-0", ORDERS, LeftoverPartitionDirKind::Stray);
     let first = stray();
-    assert_eq!(
-        handle_leftovers(&dirs, &known(&nothing, []), &HashSet::new(), vec![first.clone()]),
-        (vec![], vec!["orders".to_owned()])
-    );
+    let (removed, strays) = handle_leftovers(&dirs, &known(&nothing, []), &HashSet::new(), vec![first.clone()]);
+    let strays = Vec::from_iter(strays.iter().map(|stray| (&*stray.topic, stray.topic_id, stray.index)));
+    assert_eq!((removed, strays), (vec![], vec![("orders", ORDERS, PartitionIndex(0))]));
     assert_eq!(handle_leftovers(&dirs, &known(&image, []), &HashSet::new(), vec![first]), (vec![], vec![]));
     assert!(dirs.all()[1].has("orders-0").unwrap());
     assert_eq!(dirs.all()[1].topic_id("orders-0").unwrap(), None, "without a topic id, the whole log is verified");

@@ -1,0 +1,64 @@
+//! The findings for transactions that no coordinator will end. Only an operator can: the result that their producer
+//! was told is lost.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use client::{OpenTransaction, RequestError, Topic};
+use tokio::time::timeout;
+
+use super::finding::{Finding, FindingSubject};
+use super::status_poll::ClusterStatus;
+use crate::formatting::plural;
+use crate::transactions::{open_in_topics, sees_all_ids};
+
+/// The time for the whole search. A frozen node must not hide the rest of the overview.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// The largest number of transactions that get a finding each.
+const LISTED_MAX: usize = 10;
+
+/// Returns the findings for hanging transactions in `topics`, and a note if further ones can't be ruled out. Sends no
+/// request while no transaction is open.
+pub(super) async fn search(survey: &ClusterStatus, topics: &[Topic]) -> (Vec<Finding>, Option<String>) {
+    let names: HashSet<_> = survey.answers.statuses().flat_map(|status| &status.topics_in_transactions).collect();
+    let topics: Vec<_> = topics.iter().filter(|topic| names.contains(&topic.name)).collect();
+    let unknown = |reason: &str| Some(format!("whether open transactions hang is unknown: {reason}"));
+    let has_hidden = survey.answers.statuses().any(|status| status.has_hidden_transactions);
+    match timeout(PATIENCE, hanging(survey, &topics)).await {
+        Ok(Ok(Some(hanging))) => (findings(&hanging), unknown("you may not read their topics").filter(|_| has_hidden)),
+        Ok(Ok(None)) => (Vec::new(), unknown("you may not describe all transactional ids")),
+        Ok(Err(error)) => (Vec::new(), unknown(&error.to_string())),
+        Err(_) => (Vec::new(), unknown("a node doesn't answer")),
+    }
+}
+
+/// Returns the transactions in `topics` that no coordinator has; `None` if coordinators may hide them from the user.
+async fn hanging(survey: &ClusterStatus, topics: &[&Topic]) -> Result<Option<Vec<OpenTransaction>>, RequestError> {
+    let open = open_in_topics(topics, &survey.client, PATIENCE).await?;
+    let ownerless: Vec<_> = open.into_iter().filter(|(_, id)| id.is_none()).map(|(open, _)| open).collect();
+    Ok((ownerless.is_empty() || sees_all_ids(&survey.admin).await?).then_some(ownerless))
+}
+
+fn findings(hanging: &[OpenTransaction]) -> Vec<Finding> {
+    let mut found: Vec<_> = hanging.iter().take(LISTED_MAX).map(finding).collect();
+    if let Some(last) = found.last_mut().filter(|_| hanging.len() > LISTED_MAX) {
+        last.remedy += &format!(". The same holds for {}", plural((hanging.len() - LISTED_MAX) as u64, "further one"));
+    }
+    found
+}
+
+fn finding(open: &OpenTransaction) -> Finding {
+    let OpenTransaction { partition, start_offset, .. } = open;
+    Finding::outage(
+        FindingSubject::Partitions,
+        format!(
+            "a transaction that no coordinator knows hangs in {partition}, so consumers of committed records stop at \
+             offset {start_offset}"
+        ),
+        format!(
+            "adopt any strays of __transaction_state. Otherwise run `ottla txn abort --topic {} --partition {} \
+             --start-offset {start_offset}`, and produce its records again if it was committed",
+            partition.topic, partition.partition
+        ),
+    )
+}
