@@ -19,13 +19,11 @@ pub enum Shortcut {
     RecentPositions,
     /// A few records are copied into their response, instead of being sent by `sendfile`.
     SmallBodies,
-    /// The bytes after a file range share its last packet (ADR 23).
-    Cork,
 }
 
 /// The names of the shortcuts, in the order of their declaration.
-const NAMES: [&str; 7] =
-    ["common-appends", "joining", "kept-fetches", "offsets-wait", "recent-positions", "small-bodies", "cork"];
+const NAMES: [&str; 6] =
+    ["common-appends", "joining", "kept-fetches", "offsets-wait", "recent-positions", "small-bodies"];
 
 static IS_OFF: LazyLock<[bool; NAMES.len()]> =
     LazyLock::new(|| parse(&std::env::var("OTTLA_SHORTCUTS_OFF").unwrap_or_default()));
@@ -54,8 +52,8 @@ mod tests {
     #[test]
     fn only_named_shortcuts_are_off() {
         assert_eq!([parse(""), parse("all")], [[false; NAMES.len()], [true; NAMES.len()]]);
-        let is_off = parse("cork, joining,kept");
+        let is_off = parse("small-bodies, joining,kept");
         let off = Vec::from_iter((0..NAMES.len()).filter(|index| is_off[*index]));
-        assert_eq!(off, [Shortcut::Joining as usize, Shortcut::Cork as usize]);
+        assert_eq!(off, [Shortcut::Joining as usize, Shortcut::SmallBodies as usize]);
     }
 }

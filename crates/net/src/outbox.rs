@@ -192,11 +192,6 @@ impl Outbox {
         }
     }
 
-    /// Returns whether encoded bytes follow a file range, such as the next partition or the tags of a Fetch response.
-    pub(crate) fn has_bytes_after_file(&self) -> bool {
-        self.bodies.front().is_some_and(|body| body.at < self.encoded.len())
-    }
-
     /// Records that `n` bytes of the current [`ResponseQueuePart::Bytes`] were sent.
     pub(crate) fn advance_bytes(&mut self, n: usize) {
         self.sent += n;

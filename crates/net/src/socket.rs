@@ -131,14 +131,6 @@ impl Socket {
         self.has_peer_finished_sending
     }
 
-    /// Runs `send`, and has the kernel join all that it sends into full packets.
-    pub fn corked<T>(&mut self, send: impl FnOnce(&mut Socket) -> T) -> T {
-        self.stream.tcp().set_corked(true);
-        let result = send(self);
-        self.stream.tcp().set_corked(false);
-        result
-    }
-
     /// Calls `send`, which sends a part of the responses, whenever the socket takes bytes, until it returns
     /// [`NextSendAction::Done`] or an error.
     pub fn poll_send(

@@ -2,7 +2,7 @@
 
 use kafka_protocol::messages::FetchRequest;
 
-use super::strace::{Call, Trace, Tracer, require_strace};
+use super::strace::{Trace, Tracer, require_strace};
 use crate::batch::{self, Identity, Record};
 use crate::calls::{FETCH, fetch_request};
 use crate::harness::{Broker, unique};
@@ -110,19 +110,4 @@ fn followers_get_a_full_batch_of_a_default_producer_without_a_search() {
 #[test(needs_tools)]
 fn followers_on_another_event_loop_cost_no_search() {
     assert_no_search(&trace_of_leader(&TWO_LOOPS, &small_batch()), 2);
-}
-
-#[test(needs_tools)]
-fn a_large_batch_goes_to_followers_in_full_packets() {
-    let trace = trace_of_leader(&ONE_LOOP, &batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 40_000])]));
-    let step = |call: &Call| match call.name.as_str() {
-        _ if call.is_write_to(".log") => Some("append"),
-        "setsockopt" if call.arguments.contains("TCP_CORK, [1]") => Some("cork"),
-        "setsockopt" if call.arguments.contains("TCP_CORK, [0]") => Some("uncork"),
-        "sendfile" => Some("sendfile"),
-        _ => None,
-    };
-    let steps = trace.serving().filter_map(step).collect::<Vec<_>>().join(" ");
-    assert!(steps.contains("append cork sendfile uncork"), "{trace}");
-    assert_eq!(steps.matches(" cork").count(), steps.matches("uncork").count(), "{trace}");
 }

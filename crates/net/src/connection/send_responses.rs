@@ -26,8 +26,6 @@ pub(crate) fn poll_send_outbox(
 ) -> Poll<io::Result<()>> {
     // No other task of the loop runs during this call, so the growth of its counter is what this connection sent.
     let start = stats.bytes_out.value();
-    // `sendfile` ends with a packet. The few bytes after it would need another one, and wake the peer a second time.
-    let needs_cork = outbox.has_bytes_after_file() && host::Shortcut::Cork.is_on();
     let send = |stream: &mut Stream| {
         let before = stats.bytes_out.value();
         if before - start > BYTES_PER_POLL {
@@ -37,7 +35,7 @@ pub(crate) fn poll_send_outbox(
         on_sent((stats.bytes_out.value() - before) as usize);
         Ok(step)
     };
-    if needs_cork { socket.corked(|socket| socket.poll_send(cx, send)) } else { socket.poll_send(cx, send) }
+    socket.poll_send(cx, send)
 }
 
 /// Sends the next part of the responses in the outbox with one system call.

@@ -72,12 +72,6 @@ impl PlainStream {
         let _: io::Result<()> = self.0.try_io(Interest::WRITABLE, || Err(ErrorKind::WouldBlock.into()));
     }
 
-    /// Has the kernel keep incomplete packets back, or send them now (`TCP_CORK`).
-    pub fn set_corked(&self, is_corked: bool) {
-        // Fails for a local connection, which has no packets.
-        let _ = sockopt::set_tcp_cork(&self.0, is_corked);
-    }
-
     /// Receives bytes with one `recv` or `readv`, which fills `first`, then `second`.
     pub fn receive(&mut self, first: &mut [u8], second: &mut [u8]) -> io::Result<ReceiveResult> {
         let room = first.len() + second.len();
