@@ -6,7 +6,8 @@
 //! | `cluster_life/life.rs` | what all actors share: the model, the history, the broken promises |
 //! | `cluster_life/model.rs` | what clients were told, and the comparison with the topics |
 //! | `cluster_life/clients.rs` | the applications |
-//! | `cluster_life/operators.rs` | commands on topics, groups and backups, each with what it promises |
+//! | `cluster_life/operators.rs` | commands on topics and groups, each with what it promises |
+//! | `cluster_life/backups.rs` | backups, and their restores into a second cluster |
 //! | `cluster_life/site.rs` | the machines, and the operations on nodes |
 //! | `cluster_life/faults.rs` | the faults, and what `ottla cluster --check` must say of them |
 //!
@@ -14,6 +15,7 @@
 //! - `OTTLA_SEED` then repeats the choices of each actor. Their timing differs from run to run.
 //! - `OTTLA_UPGRADE_FROM` founds the cluster with that release. A node runs the present one from its next roll on.
 
+mod backups;
 mod clients;
 mod faults;
 mod life;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
+use std::ops::RangeFrom;
 use std::thread::Scope;
 use std::time::Duration;
 
@@ -30,6 +31,13 @@ pub fn start_writers<'s>(scope: &'s Scope<'s, '_>, life: &'s Life, random: &mut 
     start(scope, async move |client| write_jobs(life, client).await);
     start(scope, async move |client| write_table(life, client, random).await);
     start(scope, async move |client| register_schemas(life, client).await);
+    start(scope, async move |client| {
+        let mut numbers = 0..;
+        while let Err(error) = transfer(life, client, &mut numbers).await {
+            life.note(format!("the teller starts anew: {error}"));
+            pace(PACE).await;
+        }
+    });
 }
 
 /// Starts the applications that read until the life is over.
@@ -93,6 +101,29 @@ async fn write_round(
         round.push((number, async { delivery?.await }.await));
     }
     round
+}
+
+/// Writes each number to `debits` and `credits` in one transaction, and aborts every fourth. Operators delete and
+/// undelete `credits`, mostly while a transaction is open there.
+async fn transfer(life: &Life, client: &Client, numbers: &mut RangeFrom<u64>) -> Result<(), Box<dyn Error>> {
+    if life.is_quiet() {
+        return Ok(());
+    }
+    let mut producer = client.transactional_producer("teller", transaction_config()).await?;
+    for number in numbers.take_while(|_| !life.is_quiet()) {
+        let (transaction, value, commits) = (producer.begin().await?, number.to_string(), number % 4 > 0);
+        for topic in ["debits", "credits"] {
+            transaction.send(ProducerRecord::to(topic).value(value.as_bytes())).await?.await?;
+        }
+        pace(PACE * 10).await;
+        if commits { transaction.commit().await } else { transaction.abort().await }?;
+        life.model().transfers.insert(number, commits);
+    }
+    Ok(())
+}
+
+fn transaction_config() -> TransactionConfig {
+    TransactionConfig { timeout: Duration::from_secs(20), ..TransactionConfig::default() }
 }
 
 /// Sets and deletes keys. Most change seldom, so that an old value that returns stays visible.
@@ -165,9 +196,8 @@ async fn copy_orders(life: &Life, client: &Client, copied: &mut BTreeSet<Place>)
     if life.is_over() {
         return Ok(());
     }
-    let config = TransactionConfig { timeout: Duration::from_secs(20), ..TransactionConfig::default() };
     // First, so that the transaction of the last producer has ended when the member asks for its offsets.
-    let mut producer = client.transactional_producer("copier", config).await?;
+    let mut producer = client.transactional_producer("copier", transaction_config()).await?;
     let mut copier = client.group_consumer(member("copiers", GroupProtocol::Classic));
     copier.subscribe(&["orders"]);
     let mut transactions = 0;

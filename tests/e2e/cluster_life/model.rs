@@ -28,6 +28,8 @@ pub struct Model {
     pub jobs: BTreeSet<u64>,
     /// The jobs that the worker has accepted, with or without a confirmation.
     pub done: BTreeSet<u64>,
+    /// The transfers whose transactions have ended, each with `true` for a commit and `false` for an abort.
+    pub transfers: BTreeMap<u64, bool>,
     /// The values that each key of `table` may have: the last acknowledged one, and later ones without an answer.
     pub table: BTreeMap<u64, BTreeSet<Option<u64>>>,
     /// The number in the name of each registered schema, by its id.
@@ -37,7 +39,7 @@ pub struct Model {
 impl fmt::Display for Model {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (orders, jobs, schemas) = (self.orders.len(), self.jobs.len(), self.schemas.len());
-        write!(f, "{orders} orders, {jobs} jobs and {schemas} schemas acknowledged")
+        write!(f, "{orders} orders, {jobs} jobs, {} transfers and {schemas} schemas acknowledged", self.transfers.len())
     }
 }
 
@@ -62,6 +64,8 @@ pub async fn check_end(life: &Life) {
     };
     life.expect("a group gets each order", eventually(is_read).await);
     life.expect("each job is done or a dead letter", eventually(async || check_jobs(life, client).await).await);
+    let are_whole = eventually(async || check_transfers(life, client).await).await;
+    life.expect("a transaction counts as a whole, and as its producer was told", are_whole);
     life.expect("a compacted topic has the last value of each key", check_table(life, client).await);
     let schemas = life.model().schemas.clone();
     life.expect("each schema id keeps its meaning", has_schemas(client, &schemas).await);
@@ -70,6 +74,15 @@ pub async fn check_end(life: &Life) {
 async fn check_jobs(life: &Life, client: &Client) -> Result<(), String> {
     let (letters, model) = (numbers(&read(client, "dlq.jobs").await?), life.model());
     none("neither", model.jobs.iter().filter(|job| !model.done.contains(job) && !letters.contains(job)))
+}
+
+async fn check_transfers(life: &Life, client: &Client) -> Result<(), String> {
+    let (debits, credits) = (read(client, "debits").await?, read(client, "credits").await?);
+    once_each(&debits).and(once_each(&credits))?;
+    let (debits, credits, model) = (numbers(&debits), numbers(&credits), life.model());
+    none("without a credit", debits.difference(&credits))?;
+    none("without a debit", credits.difference(&debits))?;
+    none("wrong (transfer, committed)", model.transfers.iter().filter(|(one, told)| debits.contains(one) != **told))
 }
 
 async fn check_table(life: &Life, client: &Client) -> Result<(), String> {

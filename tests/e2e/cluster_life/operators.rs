@@ -1,18 +1,18 @@
 //! The operators of topics, groups and backups. They work beside each other and during faults, so a command may fail.
 //! One that exits 0 must have done what it says.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::ops::Range;
 use std::thread::Scope;
 use std::time::Duration;
 
-use client::{Acknowledgement, Client, GroupProtocol, ProducerConfig, ProducerRecord, ShareConfig};
+use client::{Acknowledgement, Client, GroupProtocol, PartitionIndex, ProducerConfig, ProducerRecord, ShareConfig};
 
+use super::backups::back_up_and_restore;
 use super::clients::{POLL, member};
-use super::life::{Life, bootstrap, connect, ottla_at};
-use super::model::{self, eventually, has_orders, has_schemas, none, number, numbers, read, text};
+use super::life::{Life, bootstrap, connect};
+use super::model::{eventually, has_orders, none, number, read, text};
 use crate::client_library::block_on;
-use crate::harness::Broker;
 use crate::random::Random;
 
 /// The number of partitions to which a topic grows.
@@ -29,6 +29,9 @@ pub fn set_up(life: &Life) {
         "topic create dlq.jobs -c errors.deadletterqueue.group.enable=true",
         "topic create table -p 2 -c cleanup.policy=compact -c segment.ms=2000 -c delete.retention.ms=5000",
         "topic create typed",
+        "topic create debits",
+        "topic create credits",
+        "topic create dlq.purged -c errors.deadletterqueue.group.enable=true",
         "config alter --group workers --set share.auto.offset.reset=earliest --set share.record.lock.duration.ms=15000 \
          --set errors.deadletterqueue.topic.name=dlq.jobs --set errors.deadletterqueue.copy.record.enable=true",
     ] {
@@ -38,15 +41,20 @@ pub fn set_up(life: &Life) {
 
 /// Starts three operators, who work until the life is quiet.
 pub fn start<'s>(scope: &'s Scope<'s, '_>, life: &'s Life, random: &mut Random) {
-    start_one(scope, life, random, 4, async move |client, random, round| match random.below(4) {
+    start_one(scope, life, random, 4, async move |client, random, round| match random.below(7) {
         0 => begin_queue(life, client, round).await,
         1 => reset_group(life, client, round).await,
         2 => fork(life, client, round).await,
+        3 => grow_queue(life, client, round).await,
+        4 => purge_queue(life, client, round).await,
+        5 => endanger_schemas(life),
         _ => grow(life, client, ["orders", "jobs"][random.below(2) as usize]).await,
     });
     start_one(scope, life, random, 20, async move |_, random, _| delete_and_undelete(life, random));
     let backup = tempfile::tempdir().unwrap();
-    start_one(scope, life, random, 25, async move |_, _, _| back_up_and_restore(life, backup.path()).await);
+    start_one(scope, life, random, 25, async move |_, random, _| {
+        back_up_and_restore(life, backup.path(), random).await
+    });
 }
 
 /// Starts an operator who does `work` again and again, with pauses of up to `pause_max` seconds.
@@ -71,35 +79,90 @@ fn start_one<'s>(
 
 /// Creates a topic and writes to it at once. Returns its name; `None` if that has failed.
 async fn filled_topic(life: &Life, client: &Client, round: u64) -> Option<String> {
-    let (topic, producer) = (format!("new-{round}"), client.producer(ProducerConfig::default()));
+    let topic = format!("new-{round}");
     life.ottla(&format!("topic create {topic}")).ok()?;
+    write(life, client, (&topic, 0), 0..RECORDS).await.then_some(topic)
+}
+
+/// Writes `numbers` to a partition whose creation was confirmed. Returns `false` if that has failed.
+async fn write(life: &Life, client: &Client, (topic, partition): (&str, i32), numbers: Range<u64>) -> bool {
+    let producer = client.producer(ProducerConfig::default());
     let written = async {
-        for number in 0..RECORDS {
-            producer.send(ProducerRecord::to(&topic).value(number.to_string().as_bytes())).await?.await?;
+        for value in numbers.map(|number| number.to_string()) {
+            let record = ProducerRecord::to(topic).partition(PartitionIndex(partition)).value(value.as_bytes());
+            producer.send(record).await?.await?;
         }
         Ok::<(), client::SendError>(())
     };
     let written = written.await.map_err(text);
-    life.expect("a created topic takes records", written.clone());
-    written.ok().map(|()| topic)
+    life.expect("a created partition takes records", written.clone());
+    written.is_ok()
+}
+
+/// Starts the first worker of the queue on `topic`, which must get the jobs below `count`.
+async fn work_off(client: &Client, topic: &str, count: u64) -> Result<(), String> {
+    let (mut worker, mut got) = (client.share_consumer(ShareConfig::new(topic)), BTreeSet::new());
+    worker.subscribe(&[topic]);
+    let has_all = eventually(async || {
+        for job in worker.poll(POLL).await.map_err(text)? {
+            got.insert(number(&job.record));
+            worker.acknowledge(&job, Acknowledgement::Accept);
+        }
+        none("missing", (0..count).filter(|job| !got.contains(job)))
+    });
+    has_all.await
 }
 
 /// Lets a new queue begin at the first record. A worker that starts right after the change must get all jobs.
 async fn begin_queue(life: &Life, client: &Client, round: u64) {
     let Some(topic) = filled_topic(life, client, round).await else { return };
     if life.ottla(&format!("config alter --group {topic} --set share.auto.offset.reset=earliest")).is_ok() {
-        let (mut worker, mut got) = (client.share_consumer(ShareConfig::new(&topic)), BTreeSet::new());
-        worker.subscribe(&[&topic]);
-        let has_all = eventually(async || {
-            for job in worker.poll(POLL).await.map_err(text)? {
-                got.insert(number(&job.record));
-                worker.acknowledge(&job, Acknowledgement::Accept);
-            }
-            none("missing", (0..RECORDS).filter(|job| !got.contains(job)))
-        });
-        life.expect(format!("the queue {topic} obeys a confirmed setting"), has_all.await);
+        life.expect(format!("the queue {topic} obeys a confirmed setting"), work_off(client, &topic, RECORDS).await);
     }
     remove(life, &topic);
+}
+
+/// Creates a queue ahead of its workers, and adds a partition. The first worker must get the jobs of both.
+async fn grow_queue(life: &Life, client: &Client, round: u64) {
+    let Some(topic) = filled_topic(life, client, round).await else { return };
+    if life.ottla(&format!("group reset {topic} --type share --topic {topic} --to-earliest --execute")).is_ok()
+        && life.ottla(&format!("topic alter {topic} -p 2")).is_ok()
+        && write(life, client, (&topic, 1), RECORDS..2 * RECORDS).await
+    {
+        life.expect(format!("the queue {topic} reads an added partition"), work_off(client, &topic, 2 * RECORDS).await);
+    }
+    remove(life, &topic);
+}
+
+/// Deletes the records of a queue while a worker holds one. If its rejection is confirmed, there must be a letter.
+async fn purge_queue(life: &Life, client: &Client, round: u64) {
+    let Some(topic) = filled_topic(life, client, round).await else { return };
+    let settings = "--set share.auto.offset.reset=earliest --set errors.deadletterqueue.topic.name=dlq.purged";
+    let is_rejected = async {
+        life.ottla(&format!("config alter --group {topic} {settings}")).ok()?;
+        let mut worker = client.share_consumer(ShareConfig::new(&topic));
+        worker.subscribe(&[&topic]);
+        let job =
+            eventually(async || worker.poll(POLL).await.map_err(text)?.pop().ok_or("no job".into())).await.ok()?;
+        life.ottla(&format!("topic delete-records {topic} -p 0 --before end")).ok()?;
+        let is_held = worker.acknowledge(&job, Acknowledgement::Reject);
+        Some(is_held && worker.commit().await.into_iter().any(|(_, result)| result.is_ok()))
+    };
+    if is_rejected.await == Some(true) {
+        let has_letter = eventually(async || {
+            let letters = read(client, "dlq.purged").await?;
+            let mut headers = letters.iter().flat_map(|letter| &letter.headers);
+            headers.any(|(_, value)| value.as_deref() == Some(topic.as_bytes())).then_some(()).ok_or("none".into())
+        });
+        life.expect(format!("a rejected job of the purged queue {topic} has a letter"), has_letter.await);
+    }
+    remove(life, &topic);
+}
+
+/// Gives the registry's topic the policy of the other topics by mistake, which must be refused whatever has failed.
+fn endanger_schemas(life: &Life) {
+    let changed = life.ottla("topic alter _schemas --set cleanup.policy=delete");
+    life.expect("no command loses schemas without an explicit word", changed.map_or(Ok(()), Err));
 }
 
 /// Resets a group to the middle of a topic. A member that starts right after that must begin there.
@@ -145,17 +208,18 @@ fn remove(life: &Life, topic: &str) {
     let _ = life.ottla(&format!("topic delete --now {topic}"));
 }
 
-/// Deletes `jobs` under its producer and its worker, and brings it back. The model checks the jobs.
+/// Deletes a topic under its queue or its transactions, and brings it back. The model checks the records.
 fn delete_and_undelete(life: &Life, random: &mut Random) {
+    let topic = ["jobs", "credits"][random.below(2) as usize];
     // A deletion without an answer may happen at any later time, so the operator repeats it until it has happened.
-    life.insist("a topic can be deleted", || match life.ottla("topic delete jobs") {
+    life.insist("a topic can be deleted", || match life.ottla(&format!("topic delete {topic}")) {
         Err(error) if !error.contains("UNKNOWN_TOPIC_OR_PARTITION") => Err(error),
         _ => Ok(()),
     });
     testkit::pass_time(Duration::from_millis(random.below(3_000)), "the time until somebody notices");
     let mut may_be_back = false;
-    life.insist("a deleted topic can be undeleted", || match life.ottla("topic undelete jobs") {
-        Err(error) if !(std::mem::replace(&mut may_be_back, true) && exists(life, "jobs")) => Err(error),
+    life.insist("a deleted topic can be undeleted", || match life.ottla(&format!("topic undelete {topic}")) {
+        Err(error) if !(std::mem::replace(&mut may_be_back, true) && exists(life, topic)) => Err(error),
         _ => Ok(()),
     });
 }
@@ -163,31 +227,4 @@ fn delete_and_undelete(life: &Life, random: &mut Random) {
 fn exists(life: &Life, topic: &str) -> bool {
     life.ottla("topic list --deleted --json").is_ok_and(|kept| !kept.contains(&format!("\"{topic}\"")))
         && life.ottla(&format!("topic describe {topic}")).is_ok()
-}
-
-/// Adds a run to the backup in `dir`, and restores it into a new cluster, which must have a consistent cut.
-async fn back_up_and_restore(life: &Life, dir: &Path) {
-    let (acknowledged, dir) = (life.model().orders.clone(), dir.display());
-    if life.ottla(&format!("backup {dir}")).is_err() {
-        return;
-    }
-    let second = Broker::own(&["--set", "offsets.topic.num.partitions=1"]);
-    let restored = ottla_at(second.bootstrap(), &format!("restore {dir}"));
-    life.expect("a backup can be restored", restored.clone().map(drop));
-    if restored.is_ok() {
-        let client = connect(second.bootstrap()).await;
-        life.expect("a restored backup is a consistent cut", check_cut(life, &client, &acknowledged).await);
-    }
-}
-
-async fn check_cut(life: &Life, client: &Client, acknowledged: &BTreeMap<u64, model::Place>) -> Result<(), String> {
-    let (orders, invoices) = (read(client, "orders").await?, numbers(&read(client, "invoices").await?));
-    has_orders(&orders, acknowledged)?;
-    let offsets = eventually(async || client.admin().group_offsets("copiers", None).await.map_err(text)).await?;
-    let offsets: BTreeMap<_, _> = offsets.into_iter().map(|(of, at)| (of.partition, at.unwrap().offset)).collect();
-    let copied = orders.iter().filter(|order| offsets.get(&order.partition).is_some_and(|next| order.offset < *next));
-    none("skipped without an invoice", copied.map(number).filter(|order| !invoices.contains(order)))?;
-    let (used, mut schemas) = (numbers(&read(client, "typed").await?), life.model().schemas.clone());
-    schemas.retain(|id, _| used.contains(id));
-    has_schemas(client, &schemas).await
 }

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use super::life::{Life, bootstrap, ottla_at};
+use super::model::none;
 use crate::harness::{Broker, BrokerPlacement, ottla_binary};
 use crate::random::Random;
 use crate::replication::disks::Disks;
@@ -105,7 +106,11 @@ impl<'s> Site<'s> {
     }
 
     pub fn start(&mut self, id: i32) {
-        self.machine(id).node.start_again();
+        let machine = self.machine(id);
+        let foreign = machine.add_foreign_file();
+        machine.node.start_again();
+        let gone = foreign.into_iter().filter(|file| !file.exists());
+        self.life.expect("a start leaves the files of other programs", none("deleted", gone));
         self.life.note(format!("node {id} has started"));
     }
 
@@ -137,6 +142,14 @@ impl Machine {
         let place = BrokerPlacement { log_dirs: log_dirs(&disks).into(), network: Some(network.process(id)) };
         let mut node = Broker::unstarted(place);
         Machine { clocks: Clocks::of(&mut node), node, disks }
+    }
+
+    /// Lets another program use the second log directory, once the node has created it. Returns the program's file.
+    fn add_foreign_file(&self) -> Option<PathBuf> {
+        let dir = Some(&self.log_dirs()[1]).filter(|dir| dir.exists())?.join("postgres-15");
+        let file = dir.join("PG_VERSION");
+        fs::create_dir_all(&dir).and_then(|()| fs::write(&file, "15\n")).unwrap();
+        Some(file)
     }
 
     fn log_dirs(&self) -> [PathBuf; 2] {
