@@ -48,6 +48,7 @@ const LOG_FILES: &[&str] = &[
     "offset-gaps",
     "partition.metadata.copy",
     "partition.moved",
+    "stray-start",
     "verified",
 ];
 /// The files of a data directory, besides those whose names begin with `.ottla-`.

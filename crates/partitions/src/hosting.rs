@@ -231,7 +231,10 @@ impl HostedLogs {
                     gone.push(name.as_str())
                 }
                 // Never deleted: the metadata may be older than the log, for example after a restore from a backup.
-                LogMetadataMatch::OtherBrokers | LogMetadataMatch::Unknown => strays.push(name.as_str()),
+                LogMetadataMatch::OtherBrokers | LogMetadataMatch::Unknown => {
+                    stray_logs::keep_start(dir, known, name, id);
+                    strays.push(name.as_str());
+                }
             }
         }
         if !gone.is_empty() || !deleted.is_empty() {

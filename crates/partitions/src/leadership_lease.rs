@@ -58,6 +58,11 @@ impl BrokerLease {
         until_ms == ENDLESS || clock.monotonic().as_millis() < u128::from(until_ms)
     }
 
+    /// Returns the present time on the monotonic clock if the broker has no lease now.
+    pub fn lacking_at(&self, clock: &Clock) -> Option<Duration> {
+        (!self.is_held(clock)).then(|| clock.monotonic())
+    }
+
     /// Waits until the broker has a lease.
     pub async fn held(&self, clock: &Clock) {
         loop {

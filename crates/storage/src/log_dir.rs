@@ -32,6 +32,7 @@ mod old_message_format;
 mod replica_durability;
 mod staged_logs;
 mod stalls;
+mod stray_start;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
@@ -67,6 +68,11 @@ pub use loss_notes::{LossKind, LossNote};
 pub use old_message_format::find_old_format;
 pub use replica_durability::{FlushEveryMessageTopics, ReplicaDurabilityMarker};
 pub use staged_logs::StagedLog;
+
+/// The free space with which a truncation or a swap of segments may begin. It holds the checkpoint of 10,000 logs.
+const CHANGE_BYTES: u64 = 512 << 10;
+/// The time after which a [`LogDir::chore`] counts as a wait. Its sync takes seconds on a disk that is only busy.
+const CHORE_PATIENCE_MS: u64 = 10_000;
 
 /// A log directory, an entry of `log.dirs`. All logs in it share this value.
 #[derive(Debug)]
@@ -111,6 +117,8 @@ pub struct LogDir {
     /// The list of new logs as this process has first read it.
     earlier_new_logs: OnceLock<HashSet<(Uuid, String)>>,
     stalls: StallDetector,
+    /// The running writes for which no client waits.
+    chores: StallDetector,
     /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
     closed: ClosedLogSummaries,
     /// The descriptions of the logs that this process closed, which are stored for the next start.
@@ -153,6 +161,7 @@ impl LogDir {
             new_log_appends: Mutex::default(),
             earlier_new_logs: OnceLock::new(),
             stalls: StallDetector::new(u64::MAX),
+            chores: StallDetector::new(u64::MAX),
             closed: ClosedLogSummaries::default(),
             closing: Mutex::default(),
         }
@@ -211,14 +220,24 @@ impl LogDir {
         self.stalls.is_slow(coarse_monotonic_ms())
     }
 
-    /// Returns whether a call of [`LogDir::timed`] has been running for 5 seconds. Does no I/O.
-    pub fn hangs(&self) -> bool {
-        self.stalls.hangs(coarse_monotonic_ms())
+    /// Runs `write`, for which no client waits. It shows a disk that hangs although none of its logs gets records.
+    pub fn chore<R>(&self, write: impl FnOnce() -> R) -> R {
+        let _running = self.chores.begin(coarse_monotonic_ms());
+        write()
     }
 
-    /// Returns the time for which the oldest running call of [`LogDir::timed`] has run. Does no I/O.
+    /// Returns whether the [`LogDir::present_wait`] has lasted for 5 seconds. Does no I/O.
+    pub fn hangs(&self) -> bool {
+        let now_ms = coarse_monotonic_ms();
+        self.stalls.hangs(now_ms) || self.chores.hangs(now_ms.saturating_sub(CHORE_PATIENCE_MS))
+    }
+
+    /// Returns the time for which the oldest running call of [`LogDir::timed`] has run, or a [`LogDir::chore`] beyond
+    /// 10 seconds. Does no I/O.
     pub fn present_wait(&self) -> Duration {
-        Duration::from_millis(self.stalls.longest_running_ms(coarse_monotonic_ms()))
+        let now_ms = coarse_monotonic_ms();
+        let of_chores = self.chores.longest_running_ms(now_ms).saturating_sub(CHORE_PATIENCE_MS);
+        Duration::from_millis(self.stalls.longest_running_ms(now_ms).max(of_chores))
     }
 
     /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room
@@ -324,6 +343,16 @@ impl LogDir {
                 self.fail(error);
             }
         })
+    }
+
+    /// Checks that the small files and the new names of a [`LogDir::change_whole`] fit on the disk. They may use the
+    /// reserve, but another program may have taken that.
+    ///
+    /// # Errors
+    /// `StorageFull` if they may not fit.
+    pub(crate) fn check_room_for_change(&self) -> io::Result<()> {
+        let has_room = self.disk.available_bytes(&self.path)? >= CHANGE_BYTES;
+        if has_room { Ok(()) } else { Err(io::ErrorKind::StorageFull.into()) }
     }
 
     /// Runs `change`, which leaves memory and files different if it stops halfway. So it waits for descriptors, and

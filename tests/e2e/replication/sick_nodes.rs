@@ -1,8 +1,9 @@
 //! Tests of nodes that run but can't do all their work, and of what probes, metrics and logs say about them.
 
-use kafka_protocol::messages::{DeleteTopicsRequest, MetadataRequest};
+use kafka_protocol::messages::{DeleteTopicsRequest, GroupId, MetadataRequest, OffsetFetchRequest};
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 
+use super::disks::Disks;
 use super::failure_detection::ENDLESS_SESSION;
 use super::network::{Network, NetworkFault, address};
 use super::{Nodes, are_preferred, signal};
@@ -320,6 +321,39 @@ fn a_leader_that_is_cut_off_sends_its_clients_away_and_keeps_its_only_replicas()
         nodes.until_in_sync(&topic);
         assert_eventually!(fetch_error(node, &topic) == "None", "the node serves nobody again");
     });
+}
+
+/// The node sends all clients away only after some seconds of silence. Its successor leads earlier.
+#[test(needs_tools)]
+fn a_replaced_leader_makes_no_consumer_go_back() {
+    Network::run(3, |network| {
+        let (nodes, topic) = start_in(network);
+        let mut consumer = Connection::open(nodes.node(3));
+        consumer.create_topic_on("__consumer_offsets", &[3, 1, 2], &[]);
+        let offsets = OffsetFetchRequest::default().with_group_id(GroupId("readers".into())).with_topics(None);
+        assert_eventually!(consumer.call(7, &offsets).error_code == 0, "node 3 is no coordinator");
+        network.cut(3, NetworkFault::Alone);
+        assert_eventually!(Connection::open(nodes.node(1)).produce(&topic, 0, one_record()).is_ok(), "no successor");
+        let fetched = consumer.call(FETCH, &fetch_request(&topic, 0, 2, 1 << 20));
+        let codes = [fetched.responses[0].partitions[0].error_code, consumer.call(7, &offsets).error_code];
+        assert_eq!(codes.map(error_name), ["NotLeaderOrFollower", "NotCoordinator"]);
+    });
+}
+
+#[test(needs_root, needs_tools)]
+fn the_check_names_a_disk_without_any_log_that_hangs_or_fails() {
+    let mut disks = Disks::mount().unwrap_or_else(|reason| testkit::cannot_run(reason));
+    let log_dirs = [0, 1].map(|disk| disks.path(disk).join("data"));
+    let nodes = Nodes::start_at(2, |id| {
+        let log_dirs = if id == 2 { log_dirs.to_vec() } else { Vec::new() };
+        (BrokerPlacement { log_dirs, ..BrokerPlacement::default() }, vec!["--cluster".to_owned()])
+    });
+    let (check, idle) = (|| ended(nodes.node(1), &["cluster", "--check"]).1, log_dirs[1].display());
+    let frozen = disks.freeze(1);
+    assert_eventually!(check().contains(&format!("the disk of node 2 with {idle}")), "{}", check());
+    drop(frozen);
+    disks.fail(1);
+    assert_eventually!(check().contains(&format!("{idle} of node 2 has failed")), "{}", check());
 }
 
 #[test(needs_tools)]

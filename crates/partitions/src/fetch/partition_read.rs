@@ -305,6 +305,14 @@ impl PartitionFetchRequest {
         }
     }
 
+    /// Sends a consumer away that is ahead of a leader which may have been replaced. It may have got its offset from the
+    /// successor, and OFFSET_OUT_OF_RANGE would make it read all records again, or skip some.
+    fn check_end_is_known(&self, partition: &Partition, sender: &FetchRequester) -> Result<(), ErrorCode> {
+        let FetchRequester::Consumer { leaseless_at: Some(now), .. } = sender else { return Ok(()) };
+        let is_ahead = self.fetch_offset > partition.high_watermark().offset;
+        if is_ahead && !partition.is_confirmed_leader(*now) { Err(ErrorCode::NOT_LEADER_OR_FOLLOWER) } else { Ok(()) }
+    }
+
     /// Notes the progress of the follower that sent this request, after its partition was read up to `end`. `epoch` is
     /// the leader epoch in which the request was checked.
     fn note_follower(
@@ -380,10 +388,9 @@ impl PartitionRead {
     ) -> PartitionRead {
         // Loaded before the check, so that no change of the leadership in between goes unnoticed.
         let epoch = partition.leader_epoch();
-        if let Err(error_code) = request.check_served(partition) {
-            return PartitionRead::failed(error_code);
-        }
-        let divergence = match request.divergence(partition) {
+        let checked =
+            request.check_served(partition).and_then(|()| request.check_end_is_known(partition, options.sender));
+        let divergence = match checked.and_then(|()| request.divergence(partition)) {
             Ok(divergence) => divergence,
             Err(error_code) => return PartitionRead::failed(error_code),
         };

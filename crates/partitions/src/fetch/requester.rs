@@ -1,6 +1,7 @@
 //! Describes the client that sends a fetch: a consumer, or a broker that follows the partitions.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use access::{Operation, Resource};
 use host::Clock;
@@ -25,6 +26,8 @@ pub enum FetchRequester {
         read_committed: bool,
         /// The authorization of the consumer, which must be allowed to read each topic.
         authorization: ClientAuthorization,
+        /// The time of the fetch on the monotonic clock, if this node had no lease then.
+        leaseless_at: Option<Duration>,
     },
     /// A broker that copies the partitions, and reads up to the end of their logs. It has proved that it may.
     Follower(FollowerBroker),
@@ -62,6 +65,7 @@ impl FetchRequester {
         version: i16,
         request: &FetchRequest<'_>,
         authorization: ClientAuthorization,
+        leaseless_at: Option<Duration>,
         leader: impl FnOnce() -> LeaderFetchContext,
         nearer: impl FnOnce(&str) -> Box<[BrokerId]>,
     ) -> FetchRequester {
@@ -79,7 +83,8 @@ impl FetchRequester {
         }
         let rack = request.rack_id.to_str();
         let nearer = if rack.is_empty() { Box::default() } else { nearer(&rack) };
-        FetchRequester::Consumer { nearer, read_committed: request.isolation_level == READ_COMMITTED, authorization }
+        let read_committed = request.isolation_level == READ_COMMITTED;
+        FetchRequester::Consumer { nearer, read_committed, authorization, leaseless_at }
     }
 }
 

@@ -148,6 +148,16 @@ impl KnownTopics<'_> {
     }
 }
 
+/// Keeps the log start offset of the log `name` of the topic `id`, which becomes a stray.
+pub fn keep_start(dir: &LogDir, known: &KnownTopics<'_>, name: &str, id: Uuid) {
+    // The offset in the checkpoint may be that of another topic of this name, and would then delete records.
+    if known.topic_of(name).is_none_or(|named| named == id)
+        && let Err(error) = dir.keep_stray_start(name)
+    {
+        tracing::warn!(log = name, %error, "the start of a stray cannot be stored; deleted records may come back");
+    }
+}
+
 /// Restores, removes or keeps the renamed logs in `leftovers`, each with the index of its log directory, and warns
 /// about strays. Returns the paths that the caller must remove with their reasons, and the strays. `kept`
 /// has the topics whose logs were kept for an undelete.

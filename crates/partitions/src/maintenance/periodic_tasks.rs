@@ -121,7 +121,7 @@ impl PeriodicTasks {
             let signal = signals.recv_timeout(wait);
             // On this thread, because new metadata must take effect even while the disk hangs.
             if self.logs_open.is_open() {
-                applied.update(&self.dir, self.published.load_full().image());
+                applied.update(&self.dir, self.published.load_full().image(), self.clock.monotonic());
             }
             match signal {
                 Ok(PeriodicTasksSignal::SettingsChanged(noted)) => {
@@ -214,7 +214,7 @@ impl PeriodicTasks {
         let expired: Vec<_> = expired.collect();
         // One checkpoint for all logs, before any record goes, so that no crash brings expired records back.
         if expired.iter().any(|(_, partition, start)| *start > partition.log_start_offset())
-            && let Err(error) = self.dir.write_checkpoints()
+            && let Err(error) = self.dir.chore(|| self.dir.write_checkpoints())
         {
             // Retention continues, because it must free space when the disk is full.
             tracing::warn!(
@@ -237,7 +237,7 @@ impl PeriodicTasks {
     /// Begins to remove the kept logs of deleted topics whose time is over or whose room is needed, and the staged logs
     /// whose topics were never created.
     fn give_up_unused_logs(&self, now: Timestamp) {
-        let kept = self.dir.give_up_kept(now).unwrap_or_else(|error| {
+        let kept = self.dir.chore(|| self.dir.give_up_kept(now)).unwrap_or_else(|error| {
             tracing::warn!(%error, "the kept logs of deleted topics could not be checked; the broker tries again");
             Vec::new()
         });
@@ -263,7 +263,7 @@ impl PeriodicTasks {
         }
         // Before the logs are open, a start changes nothing in the directory.
         if self.logs_open.is_open() {
-            store_clock_note(&self.dir, &self.clock);
+            self.dir.chore(|| store_clock_note(&self.dir, &self.clock));
         }
         self.each(|partition| {
             partition.note_high_watermark();
@@ -271,7 +271,7 @@ impl PeriodicTasks {
             // The flush runs in the background. Its recovery point gets into the next checkpoint.
             partition.flush_rolled();
         });
-        if let Err(error) = self.dir.write_checkpoints() {
+        if let Err(error) = self.dir.chore(|| self.dir.write_checkpoints()) {
             tracing::error!(
                 %error,
                 "the checkpoints of the log directory could not be written; the broker tries again"

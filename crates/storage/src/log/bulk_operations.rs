@@ -235,10 +235,11 @@ impl LogDir {
             };
             self.watch(written)?;
         }
-        match is_new {
-            true => Ok(self.watch(recovery::create(self, &new.name, &new.config))?),
-            false => recovery::open(self, &new.name, &new.config, LastShutdown::Unknown, RecoverySyncMode::ByCaller),
+        if is_new {
+            return Ok(self.watch(recovery::create(self, &new.name, &new.config))?);
         }
+        self.resume_stray_start(&new.name)?;
+        recovery::open(self, &new.name, &new.config, LastShutdown::Unknown, RecoverySyncMode::ByCaller)
     }
 }
 

@@ -26,6 +26,7 @@ impl Log {
         dir.watch(dir.write_topic_id(name, topic_id))?;
         // The name of the log's directory is durable only after a sync of its parent.
         dir.watch(dir.disk().sync_dir(dir.path()))?;
+        dir.resume_stray_start(name)?;
         // An interrupted creation may have left segments, of which nothing is known.
         Log::open(dir, name, config, LastShutdown::Unknown)
     }

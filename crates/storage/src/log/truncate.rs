@@ -20,7 +20,7 @@ use crate::read_error::BatchHeaderScanError;
 use crate::reader::aborted_transactions;
 use crate::reader::timestamp_lookup;
 use crate::retention::append_times::AppendTimes;
-use crate::segment::active::ActiveSegment;
+use crate::segment::active::{ActiveSegment, unless_dispensable};
 use crate::segment::header_scan::{BatchHeaderScan, LocatedBatch};
 use crate::segment::index::TimeIndexEntry;
 use crate::segment::indexer::SegmentIndexer;
@@ -47,7 +47,7 @@ impl Log {
     /// of their batches that are still in the log.
     ///
     /// # Errors
-    /// `StorageFull` if there was no room to lower the recovery point, or to copy a segment that a fork shares; nothing
+    /// `StorageFull` if there was no room for the checkpoints, or to copy a segment that a fork shares; nothing
     /// was removed then. Any later error fails the log directory.
     pub(crate) fn truncate_to(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.truncate_keeping(offset, None)
@@ -104,6 +104,7 @@ impl Log {
         cut: TruncationPoint,
         keep: Option<&TruncatedBatchesDir>,
     ) -> Result<Vec<PathBuf>, AppendError> {
+        self.refusable(self.dir.check_room_for_change())?;
         self.unshare(cut.index)?;
         // The copy is durable before anything is removed, so a crash loses no batch.
         if let Some(keep) = keep {
@@ -162,7 +163,10 @@ impl Log {
     }
 
     /// Removes all records of the log and restarts it at `offset`, durably. `offset` may be below the log start offset
-    /// or above the log end offset. Producers and leader epochs are forgotten. An error fails the log directory.
+    /// or above the log end offset. Producers and leader epochs are forgotten.
+    ///
+    /// # Errors
+    /// Those of [`Log::truncate_to`].
     pub(crate) fn truncate_fully_and_start_at(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.restart_keeping(offset, None)
     }
@@ -174,6 +178,7 @@ impl Log {
         keep: Option<&TruncatedBatchesDir>,
     ) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
+        self.refusable(self.dir.check_room_for_change())?;
         Ok(Arc::clone(&self.dir).change_whole(|| self.restart_at(offset, keep))?)
     }
 
@@ -452,8 +457,9 @@ fn index_again(segment: &Segment, end: u32, mut indexer: SegmentIndexer) -> io::
         times.extend(time);
         Ok(())
     })?;
-    segment.offset_index.replace(&offsets)?;
-    segment.time_index.replace(&times)?;
+    // The undoing of an append gets here on a full disk.
+    unless_dispensable(segment.offset_index.replace(&offsets))?;
+    unless_dispensable(segment.time_index.replace(&times).inspect_err(|_| indexer.time_entry_was_lost()))?;
     Ok(indexer)
 }
 

@@ -224,7 +224,7 @@ impl ActiveSegment {
 
 /// Ignores the error of writing an index entry if the cause is a full disk, a lack of descriptors or a missing file.
 /// Indexes are caches, so that entries may be missing.
-fn unless_dispensable(written: io::Result<()>) -> io::Result<()> {
+pub(crate) fn unless_dispensable(written: io::Result<()>) -> io::Result<()> {
     use io::ErrorKind::{NotFound, QuotaExceeded, StorageFull};
     match written {
         Err(error) if is_out_of_descriptors(&error) => Ok(()),

@@ -18,6 +18,7 @@ use crate::transactions::writer::{Writer, coordinator_of};
 
 const LIST_OFFSETS: i16 = 2;
 const OFFSET_FETCH: i16 = 9;
+const DESCRIBE_CONFIGS: i16 = 32;
 const DESCRIBE_SHARE_GROUP_OFFSETS: i16 = 90;
 const RESTORE_BATCHES: i16 = 20016;
 /// An error for the last partition of a DescribeShareGroupOffsets response. Only empty fields follow its error code.
@@ -128,4 +129,15 @@ fn a_restore_is_refused_if_the_broker_closes_the_connection_every_time_but_not_o
     let (code, error) = restore(u32::MAX);
     assert!(code == Some(1) && error.contains("runs Apache Kafka or a version of Ottla before 0.11"), "{error}");
     assert_eq!(restore(1), (Some(0), String::new()));
+}
+
+#[test]
+fn a_question_about_a_rollback_without_an_answer_stops_the_run() {
+    let (proxy, backup) = (Proxy::bind(), Backup::new());
+    let address = proxy.address();
+    let broker =
+        broker_with(&[&format!("advertised.listeners=PLAINTEXT://{address}"), "ottla.metadata.rolled.back.ms=1"]);
+    let faults = proxy.serve(broker.bootstrap(), Faults::lost_once(DESCRIBE_CONFIGS));
+    let ended = run(Command::new(ottla_binary()).args(["backup", &backup.path, "--bootstrap", &address]), b"");
+    assert_eq!((ended.status.success(), faults.lock().unwrap().done.len()), (false, 1));
 }

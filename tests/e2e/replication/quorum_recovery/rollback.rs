@@ -110,7 +110,8 @@ fn an_adopted_topic_has_its_longest_log_and_the_positions_of_its_groups_and_queu
     nodes.start_together(None);
     nodes.connection().create_topic_on("late", &[1, 2, 3], &[]);
     nodes.until_in_sync("late");
-    nodes.ottla(&["produce", "late"], "done\n");
+    nodes.ottla(&["produce", "late"], "deleted\ndone\n");
+    succeed(nodes.node(1), "topic delete-records late -p 0 --before 1");
     succeed(nodes.node(1), "group reset workers --type share --topic late --to-earliest --execute");
     let readers = ["consume late --group readers --max 1", "consume late --queue workers --max 1"];
     readers.iter().for_each(|reader| assert!(said(nodes.node(1), reader).contains("done\n")));
@@ -127,6 +128,7 @@ fn an_adopted_topic_has_its_longest_log_and_the_positions_of_its_groups_and_queu
     assert!(said(node, "topic list --strays").contains("__share_group_state"));
     succeed(node, "topic adopt --all");
     readers.iter().for_each(|reader| assert!(said(node, reader).contains("waiting\n"), "{reader}"));
+    assert_eq!(nodes.ottla(&["consume", "late"], ""), "done\nwaiting\n");
     let configs = said(node, "topic describe late");
     assert!(configs.contains("retention.ms") && configs.contains("min.insync.replicas"), "{configs}");
     succeed(node, ACCEPT);

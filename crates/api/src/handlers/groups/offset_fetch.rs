@@ -107,6 +107,11 @@ fn fetch(
     authorization.check(Operation::Describe, Resource::group(&group.name))?;
     let partitions = group.known_partitions();
     let coordinator = call.node.coordinators.groups.shard_of_group(&group.name)?;
+    // A successor may have later commits, and the consumer would process their records again.
+    let leaseless_at = call.node.cluster.peers.lease().lacking_at(&call.node.clock);
+    if leaseless_at.is_some_and(|now| !coordinator.partition().is_confirmed_leader(now)) {
+        return Err(ErrorCode::NOT_COORDINATOR);
+    }
     let mut fetched = coordinator.run(Uuid::ZERO, |shard, step| {
         shard.offset_fetch(step, &group.name, member, partitions.as_deref(), require_stable)
     })?;

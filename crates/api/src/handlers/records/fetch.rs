@@ -67,6 +67,7 @@ pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -
         call.version(),
         &request,
         authorization,
+        call.node.cluster.peers.lease().lacking_at(&call.node.clock),
         || leader_side(call.node),
         |rack| nearer(call, rack),
     );

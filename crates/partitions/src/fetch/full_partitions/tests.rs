@@ -41,7 +41,12 @@ fn view(partitions: &[Arc<Partition>]) -> View {
 }
 
 fn consumer(read_committed: bool) -> FetchRequester {
-    FetchRequester::Consumer { nearer: Box::default(), read_committed, authorization: ClientAuthorization::default() }
+    FetchRequester::Consumer {
+        leaseless_at: None,
+        nearer: Box::default(),
+        read_committed,
+        authorization: ClientAuthorization::default(),
+    }
 }
 
 /// Appends a record, unless another broker leads the partition.

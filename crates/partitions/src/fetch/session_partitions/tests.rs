@@ -35,6 +35,7 @@ fn partition() -> Arc<Partition> {
 
 fn consumer() -> FetchRequester {
     FetchRequester::Consumer {
+        leaseless_at: None,
         nearer: Box::default(),
         read_committed: false,
         authorization: ClientAuthorization::default(),

@@ -97,6 +97,27 @@ fn an_append_is_undone_whichever_call_finds_no_room() {
 }
 
 #[test]
+fn a_follower_cuts_or_restarts_its_log_only_when_another_program_leaves_room_for_that() {
+    type Change = fn(&mut Log) -> Result<Vec<PathBuf>, AppendError>;
+    let changes: [Change; 3] = [
+        |log| log.truncate_fully_and_start_at(Offset(100)),
+        |log| log.copy_anew(Offset(0)),
+        |log| log.truncate_to(Offset(4)),
+    ];
+    for (change, free_bytes) in changes.into_iter().flat_map(|change| [(change, 0), (change, 50)]) {
+        let sim = SimDisk::new();
+        let (dir, mut log) = reserving(&sim, 0, small());
+        append(&mut log, &turns().concat());
+        sim.set_capacity(if free_bytes == 0 { 1 } else { used(&sim) + free_bytes });
+        let refused = change(&mut log);
+        assert!(matches!(refused, Err(AppendError::StorageFull)) && !dir.failed(), "{refused:?}");
+        assert_eq!(read_all(&log.reader()).unwrap(), expected(&turns().concat(), 0));
+        sim.set_capacity(1 << 30);
+        change(&mut log).unwrap();
+    }
+}
+
+#[test]
 fn the_reserve_is_not_touched_and_a_refusal_changes_nothing_on_the_disk() {
     let sim = SimDisk::new();
     let (dir, mut log) = reserving(&sim, 100_000, LogConfig { segment_bytes: 100_000, ..small() });

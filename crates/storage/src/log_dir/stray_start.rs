@@ -1,0 +1,42 @@
+//! The file `stray-start` in the directory of a stray: its log start offset, in the format of `offset-gaps`.
+//!
+//! The checkpoints forget a stray, because a new log may get its name. Without the file, records that were deleted
+//! from the middle of its first segment would come back with it.
+
+use std::io;
+
+use deletion::{DirKind, Reason, delete_file};
+use record::Offset;
+
+use super::LogDir;
+use crate::files::{self, checkpoint};
+
+const STRAY_START: &str = "stray-start";
+
+impl LogDir {
+    /// Copies the log start offset of the log `name` into its directory, durably, before it becomes a stray.
+    pub fn keep_stray_start(&self, name: &str) -> io::Result<()> {
+        let start = self.log_start_offset(name)?;
+        if start == Offset(0) {
+            return Ok(());
+        }
+        let text = checkpoint::with_checksum(&checkpoint::encode([start.0].iter()));
+        self.watch(self.disk.write_atomic(&self.path.join(name).join(STRAY_START), &text))
+    }
+
+    /// Moves the log start offset of a former stray back to the checkpoints. The log `name` must have its topic id
+    /// again: a start forgets the checkpoints of a log without one.
+    pub(crate) fn resume_stray_start(&self, name: &str) -> io::Result<()> {
+        let path = self.path.join(name).join(STRAY_START);
+        if !self.disk.exists(&path)? {
+            return Ok(());
+        }
+        let bytes = files::read_if_there(&self.disk, &path)?.unwrap_or_default();
+        let text = checkpoint::without_checksum(&bytes);
+        for start in text.and_then(|text| checkpoint::decode(text, checkpoint::number::<i64>)).unwrap_or_default() {
+            self.raise_log_start_offset(name, Offset(start))?;
+        }
+        self.store(&self.log_start_offsets)?;
+        self.watch(delete_file(&self.disk, DirKind::Log, &path, &Reason::Outdated))
+    }
+}
