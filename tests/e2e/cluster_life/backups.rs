@@ -53,13 +53,13 @@ fn interrupt_restore(cluster: &Broker, line: &str) -> bool {
     restore.kill().and_then(|()| restore.wait()).unwrap();
     // The controller decides on this after the last request of the restore.
     connection.create_topic("after-the-kill", 1);
-    ottla_at(cluster.bootstrap(), "topic describe orders").is_ok_and(|said| said.contains(UNFINISHED_RESTORE))
+    ottla_at(cluster.bootstrap(), "config describe --topic orders").is_ok_and(|said| said.contains(UNFINISHED_RESTORE))
 }
 
 async fn offset_of_readers(client: &Client) -> Result<Option<Offset>, String> {
     let first = [TopicPartition { topic: "orders".into(), partition: PartitionIndex(0) }];
     let offsets = client.admin().group_offsets("readers", Some(&first)).await.map_err(text)?;
-    Ok(offsets.into_iter().find_map(|(_, committed)| Some(committed?.offset)))
+    offsets.into_iter().next().map(|(_, committed)| committed.map(|at| at.offset).map_err(text)).transpose()
 }
 
 async fn check_cut(life: &Life, client: &Client, acknowledged: &BTreeMap<u64, model::Place>) -> Result<(), String> {

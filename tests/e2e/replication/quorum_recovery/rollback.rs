@@ -129,7 +129,7 @@ fn an_adopted_topic_has_its_longest_log_and_the_positions_of_its_groups_and_queu
     succeed(node, "topic adopt --all");
     readers.iter().for_each(|reader| assert!(said(node, reader).contains("waiting\n"), "{reader}"));
     assert_eq!(nodes.ottla(&["consume", "late"], ""), "done\nwaiting\n");
-    let configs = said(node, "topic describe late");
+    let configs = said(node, "config describe --topic late");
     assert!(configs.contains("retention.ms") && configs.contains("min.insync.replicas"), "{configs}");
     succeed(node, ACCEPT);
     assert_eventually!(ended(node, &["cluster", "--check"]).0 == Some(0), "{}", said(node, "cluster"));
