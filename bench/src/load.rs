@@ -6,6 +6,7 @@ pub mod end_to_end_latency;
 pub mod librdkafka;
 pub mod multiplexed_connections;
 pub mod producer;
+pub mod rate_step;
 pub mod record_values;
 pub mod setup_requests;
 pub mod tls_certificate;

@@ -112,6 +112,11 @@ impl Consumer {
         Ok(size as u64)
     }
 
+    /// Lets the following fetches read `partition` instead of partition 0.
+    pub fn set_partition(&mut self, partition: i32) {
+        self.request[self.offset_at - 4..self.offset_at].copy_from_slice(&partition.to_be_bytes());
+    }
+
     /// Limits the records in the response to each following fetch to `bytes`. A larger first batch is still returned.
     pub fn limit_bytes(&mut self, bytes: i32) {
         let end = self.request.len();

@@ -69,7 +69,7 @@ impl<'a> Clients<'a> {
 }
 
 /// The latency of each record in nanoseconds from the time at which it was due, in the order of the records.
-pub struct Latencies(Vec<u64>);
+pub struct Latencies(pub Vec<u64>);
 
 impl Latencies {
     /// Returns the median, the 99th percentile and the maximum of the `records` in milliseconds. Fails if they are

@@ -67,7 +67,12 @@ pub fn send(server: &MeasuredServer, topic: &str, workload: &Workload, partition
 
 /// Returns an encoded produce request with one batch for partition 0 of `topic`.
 pub fn request(topic: &str, batch: &[u8], acks: i16, version: i16) -> Vec<u8> {
-    let data = PartitionProduceData { index: 0, records: Some(Records::Bytes(batch)) };
+    request_to(topic, 0, batch, acks, version)
+}
+
+/// Returns an encoded produce request with one batch for a partition of `topic`.
+pub fn request_to(topic: &str, partition: i32, batch: &[u8], acks: i16, version: i16) -> Vec<u8> {
+    let data = PartitionProduceData { index: partition, records: Some(Records::Bytes(batch)) };
     let topic = TopicProduceData { name: topic, topic_id: Default::default(), partition_data: vec![data].into() };
     let request = ProduceRequest { transactional_id: None, acks, timeout_ms: 30_000, topic_data: vec![topic].into() };
     let mut frame = Vec::new();

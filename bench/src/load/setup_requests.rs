@@ -5,9 +5,10 @@ use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, DeleteTopicsRequest, ListOffsetsRequest};
+use kafka_protocol::protocol::StrBytes;
 use rustix::net::{AddressFamily, SocketFlags, SocketType, socket_with, sockopt};
 use wire::messages::api_versions::ApiVersionsRequest;
 
@@ -59,9 +60,21 @@ pub fn call_api_versions(socket: &mut (impl Read + Write)) -> Result<()> {
 /// Creates a topic with one partition and waits until it has a leader. Uses the oldest versions of the requests,
 /// because the floor accepts no others.
 pub fn create(server: &MeasuredServer, topic: &str) -> Result<()> {
+    create_with(server, topic, &[])
+}
+
+/// Creates a topic like [`create`], with the keys and values of `configs`.
+pub fn create_with(server: &MeasuredServer, topic: &str, configs: &[(&str, &str)]) -> Result<()> {
+    let text = |text: &str| StrBytes::from_string(text.to_owned());
+    let config = |(key, value): &(&str, &str)| {
+        CreatableTopicConfig::default().with_name(text(key)).with_value(Some(text(value)))
+    };
     let mut connection = Connection::to(&server.address);
-    let creatable =
-        CreatableTopic::default().with_name(topic_name(topic)).with_num_partitions(1).with_replication_factor(1);
+    let creatable = CreatableTopic::default()
+        .with_name(topic_name(topic))
+        .with_num_partitions(1)
+        .with_replication_factor(1)
+        .with_configs(configs.iter().map(config).collect());
     let request = CreateTopicsRequest::default().with_topics(vec![creatable]).with_timeout_ms(30_000);
     let created = error_name(connection.call(2, &request).topics[0].error_code);
     ensure!(created == "None", "{topic} was not created: {created}");

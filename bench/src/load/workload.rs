@@ -74,7 +74,7 @@ pub struct Workload {
 }
 
 /// The number of produce requests in flight. The value is Kafka's default of `max.in.flight.requests.per.connection`.
-const IN_FLIGHT: usize = 5;
+pub const IN_FLIGHT: usize = 5;
 
 const fn throughput(name: &'static str, value_bytes: usize, batch_records: usize, records: u64) -> Workload {
     Workload {

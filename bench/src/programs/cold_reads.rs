@@ -35,7 +35,8 @@ const COLUMNS: &[&str] = &[
     "ms stolen by the host",
 ];
 const SECONDS: u64 = 10;
-const COLD: &str = "cold";
+/// The name of the topic with the old records.
+pub const COLD: &str = "cold";
 
 /// The options of the program `cold`: the size of the old records, and the speed at which they are read.
 #[derive(Clone, Copy)]
@@ -61,7 +62,7 @@ pub fn run(setup: &Setup, options: Options) -> Result<Report> {
         let topic = format!("hot-{company}");
         create(&server, &topic)?;
         let (read_before, stolen_before) = (server.disk_read_bytes()?, stolen_ms());
-        let (run, rate) = measure(&server, &topic, &filling, company.then_some(pace))?;
+        let (run, rate) = measure(&server, &topic, &filling, company.then_some(pace), SECONDS)?;
         let read = server.disk_read_bytes()? - read_before;
         report.row(vec![
             json!(if company { "a consumer of the disk" } else { "none" }),
@@ -81,7 +82,13 @@ pub fn run(setup: &Setup, options: Options) -> Result<Report> {
 /// Returns the latencies of the consumer at the end of `topic`, and the bytes per second that another consumer reads
 /// from the disk at the same time. `pace` limits the latter, in MB per second (0: no limit); with `None` there is no
 /// other consumer.
-fn measure(server: &MeasuredServer, topic: &str, filled: &Workload, pace: Option<u64>) -> Result<(RunResult, f64)> {
+pub fn measure(
+    server: &MeasuredServer,
+    topic: &str,
+    filled: &Workload,
+    pace: Option<u64>,
+    seconds: u64,
+) -> Result<(RunResult, f64)> {
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
         let backfill = scope.spawn(|| -> Result<f64> {
@@ -96,7 +103,7 @@ fn measure(server: &MeasuredServer, topic: &str, filled: &Workload, pace: Option
             }
             Ok(bytes as f64 / begin.elapsed().as_secs_f64())
         });
-        let run = end_to_end_latency::run(server, topic, &HOT, PER_SECOND, SECONDS);
+        let run = end_to_end_latency::run(server, topic, &HOT, PER_SECOND, seconds);
         is_over.store(true, Ordering::Relaxed);
         let rate = backfill.join().map_err(|_| anyhow!("the backfill failed"))??;
         Ok((run?, rate))
@@ -115,7 +122,7 @@ fn run_at_lowest_priority() -> Result<()> {
 
 /// Removes the files of the topic with the old records from the page cache, so that they must be read from the disk.
 /// `data` is the broker's data directory.
-fn drop_from_page_cache(data: &Path) -> Result<()> {
+pub fn drop_from_page_cache(data: &Path) -> Result<()> {
     let dir = data.join(format!("{COLD}-0"));
     let mut count = 0;
     for entry in fs::read_dir(&dir)? {

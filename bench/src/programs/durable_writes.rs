@@ -113,7 +113,7 @@ fn measure(server: &MeasuredServer, topic: &str, producers: usize, time: Duratio
 
 /// Sends records from `producers` connections for the given time. Each connection has one request with one record in
 /// flight. Returns the latencies of all acknowledgements in nanoseconds, sorted.
-fn produce(server: &MeasuredServer, topic: &str, producers: usize, time: Duration) -> Result<Vec<u64>> {
+pub fn produce(server: &MeasuredServer, topic: &str, producers: usize, time: Duration) -> Result<Vec<u64>> {
     let frame = request(topic, &batch(&random(VALUE_BYTES), VALUE_BYTES), -1, OLDEST);
     // The error code follows the correlation id, one topic with its name, and one partition with its number.
     let error_at = 4 + 4 + 2 + topic.len() + 4 + 4;

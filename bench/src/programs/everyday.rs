@@ -29,6 +29,9 @@ pub struct Options {
     /// The numbers of partitions with which each case except `neighbour` runs.
     #[arg(long, value_delimiter = ',', default_value = "300", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Vec<i32>,
+    /// The number of records a second in each case except `neighbour`.
+    #[arg(long, default_value_t = keyed_records::PER_SECOND, value_parser = clap::value_parser!(u64).range(100..))]
+    rate: u64,
     /// The number of measured rounds of each case.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..))]
     rounds: u64,
@@ -104,6 +107,7 @@ fn measure(
     let plan = keyed_records::Plan {
         python,
         partitions,
+        per_second: options.rate,
         has_consumer: matches!(case, Case::Everyday | Case::OneNode),
         warm_up: WARM_UP,
         rounds,

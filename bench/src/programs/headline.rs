@@ -4,10 +4,13 @@
 mod cell;
 mod chart;
 mod contents;
+mod curve;
+mod disk;
 mod facts;
 mod lengths;
 mod one_node;
 mod page;
+mod rates;
 mod recorder;
 mod results;
 pub mod shortcuts;
@@ -39,6 +42,9 @@ pub struct Options {
     /// The directory of an unpacked Apache Kafka. Without it, Kafka's figures are missing.
     #[arg(long, value_name = "DIST")]
     with_kafka: Option<PathBuf>,
+    /// Another build of Ottla, such as target/profile-guided/ottla, which the main cases show beside that of --ottla.
+    #[arg(long, value_name = "FILE")]
+    second_build: Option<PathBuf>,
     /// Runs only these cases, and prints their tables instead of writing the page.
     #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(contents::cases()))]
     only: Vec<String>,
@@ -46,7 +52,7 @@ pub struct Options {
     #[arg(long)]
     quick: bool,
     /// Measures nothing, and writes the page from the JSON of an earlier run.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["with_kafka", "only", "quick"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["with_kafka", "second_build", "only", "quick"])]
     from: Option<PathBuf>,
     /// The directory in which performance.md, performance.svg and performance.json are written.
     #[arg(long, value_name = "DIR", default_value = "docs")]
@@ -82,14 +88,17 @@ fn read(file: &Path) -> Result<Results> {
 fn measure(setup: &Setup, options: &Options, save: &Path) -> Result<Results> {
     let (begin, stolen) = (Instant::now(), stolen_ms());
     let lengths = if options.quick { Lengths::QUICK } else { Lengths::FULL };
-    let plan = Plan { setup, kafka: options.with_kafka.as_deref(), python: &options.python, lengths };
+    let second_build = options.second_build.clone().map(|ottla| Setup { ottla, ..setup.clone() });
+    let plan = Plan { setup, second_build, kafka: options.with_kafka.as_deref(), python: &options.python, lengths };
     let conditions = RunConditions::observe();
     let mut recorder = Recorder::new(facts::before_run(&plan, &conditions)?, &options.only, save);
     allow_descriptors()?;
-    let _warm = WarmMemory::for_runs_of(lengths.neighbour_gigabytes.max(3.0 * lengths.replicated_gigabytes))?;
-    three_nodes::measure(&plan, &mut recorder)?;
-    one_node::measure(&plan, &mut recorder)?;
-    starts::measure(&plan, &mut recorder)?;
+    let _warm = WarmMemory::for_runs_of(2.0 * lengths.neighbour_gigabytes)?;
+    for cases in [three_nodes::measure, one_node::measure, starts::measure] {
+        if let Err(error) = cases(&plan, &mut recorder) {
+            recorder.keep_interruption(&error)?;
+        }
+    }
     let duration = format!(
         "{:.1} minutes; the host of the machine took away {:.1} s of CPU time",
         begin.elapsed().as_secs_f64() / 60.0,

@@ -15,7 +15,8 @@ use crate::servers::floor;
 use crate::servers::measured_server::MeasuredServer;
 use crate::servers::thread_times::ThreadTimes;
 
-const PER_SECOND: u64 = 5_000;
+/// The number of records a second in the everyday load.
+pub const PER_SECOND: u64 = 5_000;
 /// The share of all cores' time above which servers and clients count as overloaded. Batches then grow, so the CPU
 /// time of a record is less than the load would need.
 const BUSY_MAX: f64 = 0.9;
@@ -31,6 +32,8 @@ pub struct Plan<'a> {
     pub python: &'a Path,
     /// The number of partitions of the topic.
     pub partitions: i32,
+    /// The number of records in each second.
+    pub per_second: u64,
     /// Lets a consumer group read the records as they arrive.
     pub has_consumer: bool,
     /// The duration of the load before the first round.
@@ -58,7 +61,7 @@ pub fn measure(nodes: &[MeasuredServer], plan: &Plan<'_>) -> Result<Rounds> {
     {
         eprintln!("the warm-up ended with an error: {error:#}");
     }
-    let topic = if plan.has_consumer { "everyday" } else { "everyday-unread" };
+    let topic = &format!("everyday-{}{}", plan.per_second, if plan.has_consumer { "" } else { "-unread" });
     in_new_topic(nodes, topic, &Plan { warm_up: plan.warm_up.min(SETTLING), ..*plan })
 }
 
@@ -81,9 +84,8 @@ pub fn measure_floor(setup: &Setup, nodes: usize, plan: &Plan<'_>) -> Result<Rou
 
 fn run(nodes: &[MeasuredServer], topic: &str, plan: &Plan<'_>) -> Result<Rounds> {
     let (bootstrap, pids) = (&nodes[0].address, nodes.iter().map(|node| node.pid).collect::<Vec<_>>());
-    let Plan { python, has_consumer, .. } = *plan;
-    let traffic =
-        Traffic { python, bootstrap, topic, per_second: PER_SECOND, value_bytes: 300, linger_ms: 5, has_consumer };
+    let Plan { python, per_second, has_consumer, .. } = *plan;
+    let traffic = Traffic { python, bootstrap, topic, per_second, value_bytes: 300, linger_ms: 5, has_consumer };
     let clients = Clients::start(&traffic)?;
     sleep(plan.warm_up);
     if plan.rounds > 0 {

@@ -1,5 +1,7 @@
 //! The texts and rows of the page, and the panels of the chart. A name in braces stands for a fact of the run.
 
+use super::results::Server;
+
 /// One figure of one case: a row of a table, or a panel of the chart.
 pub struct Row {
     /// The text that names the figure and its unit.
@@ -16,11 +18,54 @@ pub struct Section {
     pub title: &'static str,
     /// The paragraphs that describe the load.
     pub text: &'static [&'static str],
-    /// Gives the table columns for the floor.
-    pub has_floor: bool,
     /// The rows of the table.
     pub rows: &'static [Row],
 }
+
+impl Section {
+    /// Returns the names of the cases in the table.
+    pub fn cases(&self) -> Vec<&'static str> {
+        let mut cases: Vec<&str> = self.rows.iter().map(|row| row.case).collect();
+        cases.dedup();
+        cases
+    }
+}
+
+/// A case of latency against rate.
+pub struct CurveCase {
+    /// The name of the case in the results.
+    pub name: &'static str,
+    /// The heading of the case's plot and table.
+    pub title: &'static str,
+    /// The clients that send and receive the records.
+    pub clients: ClientKind,
+}
+
+/// The clients of a curve.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum ClientKind {
+    /// The producer and the consumer of Apache Kafka.
+    Java,
+    /// A producer and a consumer of librdkafka.
+    Librdkafka,
+    /// The load generator.
+    Generator,
+}
+
+/// The cases of latency against rate, in the order of the run and of the chart.
+pub const CURVES: [CurveCase; 3] = [
+    CurveCase { name: "rate-java", title: "Java's clients", clients: ClientKind::Java },
+    CurveCase { name: "rate-librdkafka", title: "librdkafka in Python", clients: ClientKind::Librdkafka },
+    CurveCase { name: "rate-generator", title: "Load generator, no linger", clients: ClientKind::Generator },
+];
+/// The name of a figure that is derived from a curve: the highest rate that was carried.
+pub const HIGHEST_RATE: &str = "highest rate";
+/// The name of a figure that is derived from p99, by subtracting the producer's linger.
+pub const BEYOND_LINGER: &str = "beyond the linger";
+/// The cases that need three nodes.
+pub const WITH_THREE_NODES: [&str; 5] = ["everyday", "no-consumer", "sparse", "replicas-100", "replicas-1k"];
+/// The cases that run only if `--only` names them.
+pub const ON_REQUEST: [&str; 2] = ["no-consumer", "one-node-no-consumer"];
 
 const fn row(label: &'static str, case: &'static str, figure: &'static str) -> Row {
     Row { label, case, figure }
@@ -31,17 +76,45 @@ pub const INTRODUCTION: &[&str] = &[
     "All figures are from one run on [one machine](#machine). The [floor](../bench/README.md#the-floor) is a minimal \
      server for Kafka's protocol: it checks, stores, copies and serves batches, and does nothing else. Each figure is \
      the median of its rounds, with the lowest and the highest round in parentheses. CPU time is that of the servers.",
+    "Each column of Ottla names its [build](operations.md#install): *release* is `cargo build --release`, as in the \
+     README, and *profile-guided* is that of the packages. Ratios are those of Ottla ({build}).",
 ];
 
 /// The sections with tables, in the order of the page.
 pub const SECTIONS: &[Section] = &[
     Section {
+        title: "Latency against rate",
+        text: &[
+            "Records of 1 KiB go from a producer through one node with 4 partitions to a consumer, with `acks=all`. \
+             The rate rises in [steps](#steps-of-the-curves) until p99 exceeds 50 ms. Latencies count from the time \
+             at which a record was due, so a rate that is not reached exceeds that limit too.",
+            "The real clients have keys, `linger.ms=5` and a group. Java's also have `batch.size=131072` and \
+             `fetch.max.wait.ms=50`. They share the cores with the server. *At least* marks a rate at which the \
+             clients were the limit, so the broker may carry more. The load generator needs less CPU time. It has a \
+             producer and a consumer for each partition, no linger, and five requests in flight. Each request has one \
+             batch of 15 records, which is the default size of Java's batches.",
+        ],
+        rows: &[
+            row("Java: highest rate, records/s (more is better)", "rate-java", HIGHEST_RATE),
+            row("Java: p99 at half of Kafka's highest rate, ms", "rate-java/half", "p99 ms"),
+            row("Java: that p99 beyond the linger, ms", "rate-java/half", BEYOND_LINGER),
+            row("librdkafka: highest rate, records/s (more is better)", "rate-librdkafka", HIGHEST_RATE),
+            row("librdkafka: p99 at half of Kafka's highest rate, ms", "rate-librdkafka/half", "p99 ms"),
+            row("librdkafka: that p99 beyond the linger, ms", "rate-librdkafka/half", BEYOND_LINGER),
+            row("load generator: highest rate, records/s (more is better)", "rate-generator", HIGHEST_RATE),
+            row("load generator: p99 at half of Kafka's highest rate, ms", "rate-generator/half", "p99 ms"),
+        ],
+    },
+    Section {
         title: "Everyday load",
-        text: &["A producer of librdkafka sends 5,000 keyed records of 300 B a second to 300 partitions, with \
+        text: &[
+            "A producer of librdkafka sends 5,000 keyed records of 300 B a second to 300 partitions, with \
                  `linger.ms=5` and `acks=all`. Three nodes keep three replicas, and one consumer of a group reads the \
                  records. The latency lasts until the consumer has a record, and includes the linger. There are \
-                 {everyday rounds} rounds of {everyday seconds} s."],
-        has_floor: true,
+                 {rounds} rounds of {everyday seconds} s.",
+            "Kafka is not measured with 300 partitions or with three nodes. On two cores the everyday load overloads \
+             it, and such figures say nothing about Kafka on a machine that fits it.",
+        ],
         rows: &[
             row("CPU per record in all nodes, us", "everyday", "CPU us"),
             row("latency p50, ms", "everyday", "p50 ms"),
@@ -50,11 +123,12 @@ pub const SECTIONS: &[Section] = &[
         ],
     },
     Section {
-        title: "Parts of the everyday load",
-        text: &["The producer and the partitions are those of the everyday load. One node keeps one replica. There \
+        title: "Variants of the everyday load",
+        text: &["The clients and the partitions are those of the everyday load. One node keeps one replica. There \
                  are {rounds} rounds of {everyday seconds} s."],
-        has_floor: true,
         rows: &[
+            row("three nodes, 1,000 records a second: CPU per record, us", "sparse", "CPU us"),
+            row("three nodes, 1,000 records a second: latency p99, ms", "sparse", "p99 ms"),
             row("three nodes without the consumer: CPU per record, us", "no-consumer", "CPU us"),
             row("one node with the consumer: CPU per record, us", "one-node", "CPU us"),
             row("one node with the consumer: latency p99, ms", "one-node", "p99 ms"),
@@ -64,9 +138,8 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "Noisy neighbour",
         text: &["Clients of librdkafka send 1,000 records of 100 B a second through one node, with `linger.ms=0`. In \
-                 each of {neighbour rounds} rounds the load generator writes {neighbour GB} GB to another topic at \
+                 each of {rounds} rounds the load generator writes {neighbour GB} GB to another topic at \
                  full speed. The latencies are those of the small records that were due meanwhile."],
-        has_floor: false,
         rows: &[
             row("latency p50, ms", "neighbour", "p50 ms"),
             row("latency p99, ms", "neighbour", "p99 ms"),
@@ -75,10 +148,37 @@ pub const SECTIONS: &[Section] = &[
         ],
     },
     Section {
+        title: "Reader of cold data",
+        text: &[
+            "The load generator sends 1,000 records of 100 B a second from a producer to a consumer. Another consumer \
+             reads a topic that is not in the page cache, at up to 200 MB/s and with the lowest CPU priority. There \
+             are {rounds} rounds of {everyday seconds} s. The host of a virtual machine may still have the data in \
+             its own cache.",
+        ],
+        rows: &[
+            row("without the reader: latency p99, ms", "cold", "alone p99 ms"),
+            row("beside the reader: latency p50, ms", "cold", "p50 ms"),
+            row("beside the reader: latency p99, ms", "cold", "p99 ms"),
+            row("rate of the reader, MB/s (more is better)", "cold", "cold MB/s"),
+        ],
+    },
+    Section {
+        title: "Durable writes",
+        text: &["Each record is on disk when it is acknowledged: Ottla runs with `--durable`, and Kafka's topic has \
+             `flush.messages=1`. The producers write to one partition, each with one record of 100 B in flight. A \
+             latency lasts from the request to its acknowledgement. There are {rounds} rounds of {single seconds} s."],
+        rows: &[
+            row("1 producer: latency p50, ms", "durable-1", "p50 ms"),
+            row("1 producer: latency p99, ms", "durable-1", "p99 ms"),
+            row("100 producers: records/s (more is better)", "durable-100", "records/s"),
+            row("100 producers: latency p99, ms", "durable-100", "p99 ms"),
+            row("100 producers: CPU per record, us", "durable-100", "CPU us"),
+        ],
+    },
+    Section {
         title: "One record at a time",
         text: &["The load generator sends 1,000 records of 100 B a second from a producer to a consumer, each in its \
-                 own request. There are {noisy turns} rounds of {single seconds} s."],
-        has_floor: true,
+                 own request. There are {single rounds} rounds of {single seconds} s."],
         rows: &[
             row("CPU per record, us", "one-record", "CPU us"),
             row("latency p50, us", "one-record", "p50 us"),
@@ -88,9 +188,8 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "Three replicas",
         text: &["The load generator writes to one partition with three replicas at full speed, with `acks=all`. Each \
-                 of {noisy turns} rounds has {replicated millions} million records of 100 B in batches of 150, or \
+                 of {rounds} rounds has {replicated millions} million records of 100 B in batches of 150, or \
                  {replicated GB} GB of records of 1 KiB in batches of 100."],
-        has_floor: true,
         rows: &[
             row("100 B, leader: CPU s per million records", "replicas-100", "leader"),
             row("100 B, a follower: CPU s per million records", "replicas-100", "follower"),
@@ -101,9 +200,8 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "Bulk on one partition",
         text: &["The load generator writes to one node at full speed, and then reads the records {reads} times from \
-                 the page cache. Each of {turns} rounds has {bulk millions} million records of 100 B in batches of \
+                 the page cache. Each of {rounds} rounds has {bulk millions} million records of 100 B in batches of \
                  150, or {bulk GB} GB of records of 1 KiB in batches of 100."],
-        has_floor: true,
         rows: &[
             row("writing 100 B: CPU s per million records", "bulk-100", "write"),
             row("reading 100 B: CPU s per million records", "bulk-100", "read"),
@@ -115,21 +213,29 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "TLS",
         text: &[
-            "In each of {turns} rounds the load generator writes {tls GB} GB of records of 1 KiB to one partition, \
+            "In each of {rounds} rounds the load generator writes {tls GB} GB of records of 1 KiB to one partition, \
                  and reads them from the page cache, over TLS 1.3 with AES-256-GCM.",
         ],
-        has_floor: true,
         rows: &[row("reading: CPU s per GB", "tls", "read"), row("writing: CPU s per GB", "tls", "write")],
     },
     Section {
         title: "Start and memory",
         text: &["A node without topics starts {starts} times. Kafka's time includes its start script."],
-        has_floor: true,
         rows: &[
             row("from the start of the process to the first response, ms", "start", "ms"),
             row("resident memory when the node is ready, MB", "start", "MB"),
         ],
     },
+];
+
+/// The paragraphs before the tables with the steps of the curves.
+pub const STEPS: &[&str] = &[
+    "The tables have the p99 of every try in ms. A step has a new topic and new clients, and counts for {step \
+     seconds} s. Steps that short show what a broker does in the page cache, not what its disk sustains.",
+    "The rate doubles until it is not carried. Such a rate gets a second try. If the median stays under 12 ms, it \
+     gets a third one, and the next rate is tried too. The chart shows the best try. Two rates in between then find \
+     the limit of a broker to within a fifth; the floor gets none. The clients count as the limit if, one step above \
+     the highest rate, they took more than 0.8 cores and more than the server.",
 ];
 
 /// The rows of the table about the machine: a label, and the name of a fact.
@@ -140,8 +246,9 @@ pub const MACHINE: &[(&str, &str)] = &[
     ("system", "system"),
     ("other load", "other load"),
     ("Ottla", "ottla"),
+    ("second build of Ottla", "second ottla"),
     ("commit of the benchmark", "commit"),
-    ("Apache Kafka", "kafka"),
+    ("Apache Kafka and Java's clients", "kafka"),
     ("librdkafka", "librdkafka"),
     ("duration of the run", "duration"),
 ];
@@ -150,14 +257,14 @@ pub const MACHINE: &[(&str, &str)] = &[
 pub const METHOD: &[&str] = &[
     "**Cores.** Servers and clients share the machine. For one record at a time and for bulk, the server has one \
      core and the load generator another one. Otherwise the kernel places them.",
-    "**Order.** Under the clients of librdkafka, one server runs after the other. In the other cases the servers take \
-     turns in each round.",
-    "**Warm-up.** Three nodes of Kafka get the everyday load for {kafka three nodes warm-up} s before it is measured, \
-     and one node for {kafka one node warm-up} s, so that the JVM compiles its code. These processes then serve all \
-     other cases except the start. Each case begins with load that doesn't count.",
+    "**Order.** For the curves and under the clients of librdkafka, one server is measured after the other. In the \
+     other cases the servers take turns in each round.",
+    "**Warm-up.** Kafka gets steps of the load generator for {jvm warm-up} s, and of Java's clients for half as long, \
+     so that the JVMs compile their code. That process of Kafka then serves all its cases except the start, and that \
+     of the clients all servers. Each case begins with load that doesn't count.",
     "**Settings.** Both brokers have `group.initial.rebalance.delay.ms=0` and `log.segment.delete.delay.ms=0`, and \
-     three nodes have `min.insync.replicas=2`. Each node is broker and controller. No server syncs a record before it \
-     acknowledges it.",
+     three nodes have `min.insync.replicas=2`. Each node is broker and controller. Except for the durable writes, no \
+     server syncs a record before it acknowledges it.",
     "**CPU time** is that of all threads of the servers, in user and kernel mode. A GB is 10^9 bytes of values.",
     "**Latencies** count from the time at which a record was due, so a server that stalls pays for all records that \
      had to wait.",
@@ -167,22 +274,31 @@ pub const METHOD: &[&str] = &[
      holds for the other loads at a fixed rate too.",
 ];
 
-/// The panels of the chart. The first one has the whole width.
+/// The panels with bars below the curves of the chart, two in each line.
 pub const PANELS: &[Row] = &[
-    row("Everyday load (300 partitions, three nodes, librdkafka): CPU per record, us", "everyday", "CPU us"),
-    row("Everyday load: latency p99, ms", "everyday", "p99 ms"),
-    row("Beside a bulk producer: latency p99, ms", "neighbour", "p99 ms"),
+    row("Durable writes of 100 producers: latency p99, ms", "durable-100", "p99 ms"),
+    row("Beside a reader of cold data: latency p99, ms", "cold", "p99 ms"),
     row("One record at a time: CPU per record, us", "one-record", "CPU us"),
-    row("Leader of three replicas, 1 KiB: CPU s per GB", "replicas-1k", "leader"),
     row("Writing 1 KiB in bulk: CPU s per GB", "bulk-1k", "write"),
-    row("Reading over TLS: CPU s per GB", "tls", "read"),
+    row("Beside a bulk producer: latency p99, ms", "neighbour", "p99 ms"),
+    row("Everyday load on three nodes: CPU per record, us", "everyday", "CPU us"),
     row("Start until the first response, ms", "start", "ms"),
-    row("Memory of a node under the everyday load, MB", "everyday", "MB per node"),
+    row("Memory after the start, MB", "start", "MB"),
 ];
 
-/// Returns the names of all cases.
+/// Returns the names of all cases that can be chosen.
 pub fn cases() -> Vec<&'static str> {
-    let mut cases: Vec<&str> = SECTIONS.iter().flat_map(|section| section.rows).map(|row| row.case).collect();
-    cases.dedup();
-    cases
+    SECTIONS.iter().flat_map(Section::cases).filter(|case| !case.contains('/')).collect()
+}
+
+/// Returns whether `case` is measured on `server`. Kafka gets no load that overloads it on two cores, and no TLS,
+/// which needs a long warm-up of its own. The second build gets the main cases in which the broker's code decides.
+pub fn runs_on(case: &str, server: Server) -> bool {
+    match server {
+        Server::Floor | Server::Ottla => true,
+        Server::SecondBuild => {
+            ["rate-generator", "everyday", "one-record", "bulk-100", "bulk-1k", "start"].contains(&case)
+        }
+        Server::Kafka => !WITH_THREE_NODES.contains(&case) && !case.starts_with("one-node") && case != "tls",
+    }
 }

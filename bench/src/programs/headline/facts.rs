@@ -10,6 +10,7 @@ use anyhow::{Context as _, Result, ensure};
 use super::lengths::Lengths;
 use super::recorder::Plan;
 use super::results::Results;
+use crate::load::rate_step::java;
 use crate::programs::everyday::UNOPTIMIZED;
 use crate::report::run_conditions::RunConditions;
 
@@ -22,8 +23,16 @@ pub fn before_run(plan: &Plan<'_>, conditions: &RunConditions) -> Result<Results
     let filesystem = filesystem.lines().last().unwrap_or_default();
     let with_kafka = if plan.kafka.is_some() { " --with-kafka DIST" } else { "" };
     let other_build = build_of(&plan.setup.ottla).filter(|build| *build != "release");
-    let binary = other_build.map(|build| format!(" --ottla target/{build}/ottla")).unwrap_or_default();
+    let mut binary = other_build.map(|build| format!(" --ottla target/{build}/ottla")).unwrap_or_default();
+    let mut results = Results::default();
+    if let Some(second) = &plan.second_build {
+        let build = build_of(&second.ottla);
+        binary += &build.map_or(" --second-build FILE".to_owned(), |it| format!(" --second-build target/{it}/ottla"));
+        results.facts.insert("second ottla".to_owned(), ottla_version(&second.ottla)?);
+        results.facts.insert("second build".to_owned(), build.unwrap_or("second build").to_owned());
+    }
     let facts = [
+        ("build", build_of(&plan.setup.ottla).unwrap_or("unknown build").to_owned()),
         ("date", conditions.date.chars().take_while(|&letter| letter != 'T').collect()),
         ("cpu", format!("{} cores of {}", conditions.cores, conditions.cpu)),
         ("memory", gigabytes(&conditions.memory)),
@@ -35,7 +44,6 @@ pub fn before_run(plan: &Plan<'_>, conditions: &RunConditions) -> Result<Results
         ("librdkafka", format!("{librdkafka}, through Python")),
         ("command", format!("ottla-bench headline{binary}{with_kafka}{}", if is_quick { " --quick" } else { "" })),
     ];
-    let mut results = Results::default();
     results.facts.extend(facts.into_iter().chain(plan.lengths.facts()).map(|(name, value)| (name.to_owned(), value)));
     if is_quick {
         results.warnings.push("A quick run: the cases are too short and Kafka is not warm. Don't quote it.".to_owned());
@@ -77,9 +85,7 @@ fn kafka_version(dist: &Path) -> Result<String> {
     let mut files = fs::read_dir(dist.join("libs")).with_context(missing)?;
     let kafka = files.find_map(|file| version(file.ok()?.file_name().to_str()?)).with_context(missing)?;
     fs::metadata(dist.join("bin/kafka-storage.sh")).with_context(missing)?;
-    // Kafka's start script chooses its Java in this way.
-    let java = std::env::var_os("JAVA_HOME").map_or("java".into(), |home| Path::new(&home).join("bin/java"));
-    let java = output(java, &["--version"])?;
+    let java = output(java::launcher(), &["--version"])?;
     Ok(format!("{kafka} on {}", java.split_whitespace().take(2).collect::<Vec<_>>().join(" ")))
 }
 

@@ -1,30 +1,30 @@
-//! The lengths of the cases: long enough to rise above their noise, and together about 20 minutes on two cores.
+//! The lengths of the cases: together at most 13 minutes on two cores.
 
 /// The numbers of rounds, and their durations and sizes.
 #[derive(Clone, Copy, PartialEq)]
 pub struct Lengths {
     /// The number of rounds that count, unless a case has a number of its own.
     pub rounds: usize,
-    /// The number of rounds in the cases in which the servers take turns. Single rounds differ by a third or more.
-    pub turns: usize,
-    /// The number of rounds in those of these cases that have one record at a time or three replicas. Their cost
-    /// depends on how the machine wakes threads, which varies most.
-    pub noisy_turns: usize,
-    /// The number of rounds of the neighbour. One stall of 15 ms decides the p99 of a round.
-    pub neighbour_rounds: usize,
-    /// The number of rounds of the everyday load itself.
-    pub everyday_rounds: usize,
-    /// The duration in seconds of a round of the everyday load and of its parts.
+    /// The number of rounds with one record at a time. Their cost depends on how the machine wakes threads, which
+    /// varies most.
+    pub single_rounds: usize,
+    /// The duration in seconds of a round of the everyday load, of its variants, and beside a reader of cold data.
     pub everyday_seconds: u64,
-    /// The duration in seconds of the first load on three nodes of Kafka, which compile their code on the same cores.
-    pub kafka_three_nodes_warm_up: u64,
-    /// The duration in seconds of the first load on one node of Kafka.
-    pub kafka_one_node_warm_up: u64,
+    /// The records a second with which the curves of real clients begin.
+    pub first_rate: u64,
+    /// The maximum number of times that the rate of a curve doubles.
+    pub doublings: u32,
+    /// The number of rates with which a curve narrows down the limit of a broker.
+    pub bisections: u32,
+    /// The duration in seconds of the part of a curve's step that counts.
+    pub step_seconds: f64,
+    /// The duration in seconds of the first load on Kafka. Java's clients get half of it.
+    pub jvm_warm_up: u64,
     /// The duration in seconds of each later load on Kafka before it counts, where the load has a fixed rate.
     pub kafka_warm_up: u64,
     /// The size in GB of a round of the neighbour's bulk producer.
     pub neighbour_gigabytes: f64,
-    /// The duration in seconds of a round with one record at a time.
+    /// The duration in seconds of a round with one record at a time, durable or not.
     pub single_seconds: u64,
     /// The size in GB of a round of records of 1 KiB with three replicas.
     pub replicated_gigabytes: f64,
@@ -46,35 +46,35 @@ impl Lengths {
     /// The lengths of a run whose figures are published.
     pub const FULL: Lengths = Lengths {
         rounds: 3,
-        turns: 7,
-        noisy_turns: 15,
-        neighbour_rounds: 7,
-        everyday_rounds: 5,
-        everyday_seconds: 3,
-        kafka_three_nodes_warm_up: 50,
-        kafka_one_node_warm_up: 20,
+        single_rounds: 5,
+        everyday_seconds: 2,
+        first_rate: 4_000,
+        doublings: 8,
+        bisections: 2,
+        step_seconds: 1.0,
+        jvm_warm_up: 50,
         kafka_warm_up: 4,
-        neighbour_gigabytes: 2.5,
-        single_seconds: 2,
-        replicated_gigabytes: 0.5,
-        replicated_millions: 1.8,
-        bulk_gigabytes: 1.0,
-        bulk_millions: 6.0,
+        neighbour_gigabytes: 0.8,
+        single_seconds: 1,
+        replicated_gigabytes: 0.3,
+        replicated_millions: 1.2,
+        bulk_gigabytes: 0.4,
+        bulk_millions: 2.0,
         reads: 3,
-        tls_gigabytes: 0.6,
-        starts: 3,
+        tls_gigabytes: 0.25,
+        starts: 2,
     };
 
     /// The lengths of a run that only shows that everything works.
     pub const QUICK: Lengths = Lengths {
         rounds: 2,
-        turns: 2,
-        noisy_turns: 2,
-        neighbour_rounds: 2,
-        everyday_rounds: 2,
+        single_rounds: 2,
         everyday_seconds: 1,
-        kafka_three_nodes_warm_up: 3,
-        kafka_one_node_warm_up: 2,
+        first_rate: 500,
+        doublings: 2,
+        bisections: 1,
+        step_seconds: 0.5,
+        jvm_warm_up: 2,
         kafka_warm_up: 1,
         neighbour_gigabytes: 0.4,
         single_seconds: 1,
@@ -88,16 +88,13 @@ impl Lengths {
     };
 
     /// Returns the lengths that the page names, as facts of the run.
-    pub fn facts(&self) -> [(&'static str, String); 17] {
+    pub fn facts(&self) -> [(&'static str, String); 14] {
         [
             ("rounds", self.rounds.to_string()),
-            ("turns", self.turns.to_string()),
-            ("noisy turns", self.noisy_turns.to_string()),
-            ("neighbour rounds", self.neighbour_rounds.to_string()),
-            ("everyday rounds", self.everyday_rounds.to_string()),
+            ("single rounds", self.single_rounds.to_string()),
             ("everyday seconds", self.everyday_seconds.to_string()),
-            ("kafka three nodes warm-up", self.kafka_three_nodes_warm_up.to_string()),
-            ("kafka one node warm-up", self.kafka_one_node_warm_up.to_string()),
+            ("step seconds", self.step_seconds.to_string()),
+            ("jvm warm-up", self.jvm_warm_up.to_string()),
             ("neighbour GB", self.neighbour_gigabytes.to_string()),
             ("single seconds", self.single_seconds.to_string()),
             ("replicated GB", self.replicated_gigabytes.to_string()),

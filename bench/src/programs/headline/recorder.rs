@@ -1,12 +1,13 @@
 //! Runs the chosen cases, turns their failures into outcomes, and saves the results after each.
 
-use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::time::Instant;
+use std::{fmt, fs};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 
+use super::contents::{ON_REQUEST, runs_on};
 use super::lengths::Lengths;
 use super::results::{Outcome, Results, Server};
 use crate::report::rounds::Rounds;
@@ -16,6 +17,8 @@ use crate::servers::broker_process::Setup;
 pub struct Plan<'a> {
     /// The binary of Ottla, and the directory for the servers' data.
     pub setup: &'a Setup,
+    /// The setup with the binary of `--second-build`.
+    pub second_build: Option<Setup>,
     /// The directory of an unpacked Apache Kafka; `None` to leave Kafka out.
     pub kafka: Option<&'a Path>,
     /// The path of a Python that has the package `confluent_kafka`.
@@ -26,13 +29,60 @@ pub struct Plan<'a> {
 
 impl Plan<'_> {
     /// Returns the servers that the run measures.
-    pub fn servers(&self) -> &'static [Server] {
-        if self.kafka.is_some() { &Server::ALL } else { &[Server::Floor, Server::Ottla] }
+    pub fn servers(&self) -> Vec<Server> {
+        [vec![Server::Floor], self.brokers()].concat()
+    }
+
+    /// Returns the servers without the floor.
+    pub fn brokers(&self) -> Vec<Server> {
+        let second = self.second_build.as_ref().map(|_| Server::SecondBuild);
+        [Some(Server::Ottla), second, self.kafka.map(|_| Server::Kafka)].into_iter().flatten().collect()
+    }
+
+    /// Returns the setup with which `server` starts.
+    pub fn setup_of(&self, server: Server) -> &Setup {
+        self.second_build.as_ref().filter(|_| server == Server::SecondBuild).unwrap_or(self.setup)
+    }
+
+    /// Returns the directory whose `libs` has Java's clients: the measured Kafka, or that of tests/foreign/setup.sh.
+    pub fn java_clients(&self) -> &Path {
+        self.kafka.unwrap_or(Path::new("target/foreign/kafka"))
+    }
+}
+
+/// The brokers or clusters that serve several cases, or the reasons why they did not start.
+pub struct Started<T>(Vec<(Server, Result<T>)>);
+
+impl<T> Started<T> {
+    /// Creates a list without brokers.
+    pub fn none() -> Started<T> {
+        Started(Vec::new())
+    }
+
+    /// Calls `start`, keeps its result as that of `server`, and prints its error once.
+    pub fn add(&mut self, server: Server, start: impl FnOnce() -> Result<T>) {
+        self.0.push((server, attempt(start).inspect_err(|error| eprintln!("{error:#}"))));
+    }
+
+    /// Returns the broker or cluster of `server`, or the reason why it is missing.
+    pub fn of(&self, server: Server) -> Result<&T> {
+        let (_, started) = self.0.iter().find(|(one, _)| *one == server).context("the server was not started")?;
+        started.as_ref().map_err(|error| anyhow!(summary(error)))
     }
 }
 
 /// The figures of one round, each with its name.
 pub type Figures = Vec<(&'static str, f64)>;
+
+/// The error of a round in which a server fell behind a fixed rate, with the evidence. It is no failure of the run.
+#[derive(Debug)]
+pub struct Overload(pub String);
+
+impl fmt::Display for Overload {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.0)
+    }
+}
 
 /// The results of a run in progress.
 pub struct Recorder<'a> {
@@ -49,14 +99,16 @@ impl<'a> Recorder<'a> {
         Recorder { results, only, file, begin: Instant::now() }
     }
 
-    /// Returns whether any of the `cases` is chosen.
-    pub fn wants(&self, cases: &[&str]) -> bool {
-        self.only.is_empty() || self.only.iter().any(|chosen| cases.contains(&chosen.as_str()))
+    /// Returns whether `case` is chosen and runs on `server`. A case `NAME/PART` runs together with `NAME`.
+    pub fn wants(&self, case: &str, server: Server) -> bool {
+        let case = case.split_once('/').map_or(case, |(name, _)| name);
+        let is_default = self.only.is_empty() && !ON_REQUEST.contains(&case);
+        runs_on(case, server) && (is_default || self.only.iter().any(|chosen| chosen == case))
     }
 
     /// Measures all rounds of `case` on one server, if the case is chosen. Fails only if the results can't be saved.
     pub fn record(&mut self, case: &str, server: Server, measure: impl FnOnce() -> Result<Rounds>) -> Result<()> {
-        if self.wants(&[case]) { self.keep(case, server, attempt(measure)) } else { Ok(()) }
+        if self.wants(case, server) { self.keep(case, server, attempt(measure)) } else { Ok(()) }
     }
 
     /// Measures `case` in `rounds` rounds in which the `servers` take turns, so that changes of the machine's speed
@@ -69,10 +121,8 @@ impl<'a> Recorder<'a> {
         rounds: usize,
         mut measure: impl FnMut(Server, usize) -> Result<Figures>,
     ) -> Result<()> {
-        if !self.wants(&[case]) {
-            return Ok(());
-        }
-        let mut all: Vec<(Server, Result<Rounds>)> = servers.iter().map(|&one| (one, Ok(Rounds::default()))).collect();
+        let servers = servers.iter().filter(|&&server| self.wants(case, server));
+        let mut all: Vec<(Server, Result<Rounds>)> = servers.map(|&one| (one, Ok(Rounds::default()))).collect();
         for round in 0..=rounds {
             for (server, outcome) in &mut all {
                 let Ok(so_far) = outcome else { continue };
@@ -86,6 +136,12 @@ impl<'a> Recorder<'a> {
         all.into_iter().try_for_each(|(server, rounds)| self.keep(case, server, rounds))
     }
 
+    /// Stores an error that occurred between cases, and prevented some of them, as a warning and a failure.
+    pub fn keep_interruption(&mut self, error: &anyhow::Error) -> Result<()> {
+        self.results.warnings.push(format!("Some cases did not run: {}.", summary(error)));
+        self.keep("preparation", Server::Floor, Err(anyhow!("{error:#}")))
+    }
+
     /// Saves and returns the results of the finished run, which took `duration`.
     pub fn finish(mut self, duration: String) -> Result<Results> {
         self.results.facts.insert("duration".to_owned(), duration);
@@ -95,7 +151,8 @@ impl<'a> Recorder<'a> {
 
     fn keep(&mut self, case: &str, server: Server, rounds: Result<Rounds>) -> Result<()> {
         let progress = format!("{:4} s  {case}, {}", self.begin.elapsed().as_secs(), server.name());
-        let outcome = match rounds.and_then(plausible) {
+        let overloaded = |Overload(evidence)| Rounds { overload: Some(evidence), ..Rounds::default() };
+        let outcome = match rounds.or_else(|error| error.downcast().map(overloaded)).and_then(plausible) {
             Ok(rounds) => {
                 eprintln!("{progress}");
                 Outcome::Measured(rounds)
@@ -115,20 +172,10 @@ impl<'a> Recorder<'a> {
 }
 
 /// Calls `work`, and returns a panic as an error. The protocol client panics if a server closes its connection.
-fn attempt<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
+pub fn attempt<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
         Err(anyhow!("{}", panic.downcast_ref::<String>().map_or("the load generator panicked", String::as_str)))
     })
-}
-
-/// Calls `start`, which starts servers for several cases, and prints its error once.
-pub fn start_shared<T>(start: impl FnOnce() -> Result<T>) -> Result<T> {
-    attempt(start).inspect_err(|error| eprintln!("{error:#}"))
-}
-
-/// Returns the servers that were `started` for several cases, or the reason why they are missing.
-pub fn running<T>(started: &Result<T>) -> Result<&T> {
-    started.as_ref().map_err(|error| anyhow!(summary(error)))
 }
 
 /// Returns the beginning of an error. The rest may be a broker's whole log.

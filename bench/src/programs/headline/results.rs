@@ -14,19 +14,22 @@ pub enum Server {
     Floor,
     /// The `ottla` binary that the run measures.
     Ottla,
+    /// The binary that `--second-build` names.
+    SecondBuild,
     /// The Apache Kafka that `--with-kafka` names.
     Kafka,
 }
 
 impl Server {
     /// All servers, in the order of the tables.
-    pub const ALL: [Server; 3] = [Server::Floor, Server::Ottla, Server::Kafka];
+    pub const ALL: [Server; 4] = [Server::Floor, Server::Ottla, Server::SecondBuild, Server::Kafka];
 
-    /// Returns the name of the server in tables and in the JSON.
+    /// Returns the name of the server in the JSON.
     pub fn name(self) -> &'static str {
         match self {
             Server::Floor => "floor",
             Server::Ottla => "Ottla",
+            Server::SecondBuild => "Ottla, second build",
             Server::Kafka => "Kafka",
         }
     }
@@ -61,6 +64,22 @@ impl Results {
     /// Returns the outcome of `case` on `server`; `None` if the case did not run there.
     pub fn outcome(&self, case: &str, server: Server) -> Option<&Outcome> {
         self.outcomes.get(case)?.get(server.name())
+    }
+
+    /// Returns the servers on which any of the `cases` ran, in the order of the tables.
+    pub fn servers(&self, cases: &[&str]) -> Vec<Server> {
+        let has_run = |server: &Server| cases.iter().any(|case| self.outcome(case, *server).is_some());
+        Server::ALL.into_iter().filter(has_run).collect()
+    }
+
+    /// Returns the name of `server` in tables and in the chart, which includes the build of Ottla.
+    pub fn label(&self, server: Server) -> String {
+        let build = match server {
+            Server::Ottla => self.facts.get("build"),
+            Server::SecondBuild => self.facts.get("second build"),
+            Server::Floor | Server::Kafka => None,
+        };
+        build.map_or_else(|| server.name().to_owned(), |build| format!("Ottla ({build})"))
     }
 
     /// Returns the number of outcomes that are failures.

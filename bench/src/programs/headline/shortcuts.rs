@@ -39,7 +39,7 @@ pub struct Options {
 
 /// The loads, which are short forms of the cases of `headline`.
 #[derive(Clone, Copy, clap::ValueEnum)]
-enum Load {
+pub(super) enum Load {
     Everyday,
     OneNode,
     OneRecord,
@@ -87,7 +87,8 @@ pub fn run(setup: &Setup, options: &Options) -> Result<Report> {
 }
 
 impl Load {
-    fn measure(self, setup: &Setup, python: &Path) -> Result<Figures> {
+    /// Runs one round of the load on new brokers.
+    pub(super) fn measure(self, setup: &Setup, python: &Path) -> Result<Figures> {
         match self {
             Load::Everyday => keyed(&brokers::start_three(setup, None)?.targets()?, python),
             Load::OneNode => keyed(&[MeasuredServer::of(&brokers::start_one(setup, None)?)?], python),
@@ -103,7 +104,15 @@ impl Load {
 
 fn keyed(nodes: &[MeasuredServer], python: &Path) -> Result<Figures> {
     let (warm_up, round) = (Duration::from_secs(1), Duration::from_secs(2));
-    let plan = keyed_records::Plan { python, partitions: 300, has_consumer: true, warm_up, rounds: 1, round };
+    let plan = keyed_records::Plan {
+        python,
+        partitions: 300,
+        per_second: keyed_records::PER_SECOND,
+        has_consumer: true,
+        warm_up,
+        rounds: 1,
+        round,
+    };
     let rounds = keyed_records::measure(nodes, &plan)?;
     Ok(["CPU us", "p50 ms"].map(|figure| (figure, rounds.figures[figure][0])).into())
 }

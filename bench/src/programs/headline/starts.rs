@@ -13,17 +13,19 @@ use crate::servers::measured_server::MeasuredServer;
 
 /// Starts and stops the servers in turn. The round that doesn't count creates their data directories.
 pub fn measure(plan: &Plan<'_>, recorder: &mut Recorder<'_>) -> Result<()> {
-    let (mut ottla, mut kafka) = (None, None);
-    recorder.in_turns("start", plan.servers(), plan.lengths.starts, |server, _| {
+    let (mut ottla, mut second, mut kafka) = (None, None, None);
+    recorder.in_turns("start", &plan.servers(), plan.lengths.starts, |server, _| {
         let (slot, dist) = match server {
             Server::Floor => return of_floor(plan),
             Server::Ottla => (&mut ottla, None),
+            Server::SecondBuild => (&mut second, None),
             Server::Kafka => (&mut kafka, plan.kafka),
         };
         if let Some(broker) = slot {
             return of_broker(broker);
         }
-        let new = dist.map_or_else(|| Broker::start(plan.setup, &[]), |dist| Broker::kafka(plan.setup, dist, &[]))?;
+        let new = dist
+            .map_or_else(|| Broker::start(plan.setup_of(server), &[]), |dist| Broker::kafka(plan.setup, dist, &[]))?;
         slot.insert(new).stop()?;
         Ok(Vec::new())
     })

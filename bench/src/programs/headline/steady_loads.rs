@@ -6,68 +6,66 @@ use anyhow::Result;
 
 use super::recorder::{Plan, Recorder};
 use super::results::Server;
-use crate::programs::everyday::{WARM_UP, keyed_records};
+use crate::programs::everyday::WARM_UP;
+use crate::programs::everyday::keyed_records::{self, PER_SECOND};
 use crate::servers::measured_server::MeasuredServer;
 
 const PARTITIONS: i32 = 300;
 
-/// A case with the everyday load.
-#[derive(Clone, Copy)]
-pub struct Variant {
-    /// The name of the case in the results.
-    pub case: &'static str,
-    /// Lets a consumer group read the records as they arrive.
-    pub has_consumer: bool,
-    /// The number of rounds.
-    pub rounds: usize,
+/// The variants on three nodes.
+pub const ON_THREE_NODES: SteadyLoads = SteadyLoads(&[
+    Variant { case: "everyday", per_second: PER_SECOND, has_consumer: true },
+    Variant { case: "no-consumer", per_second: PER_SECOND, has_consumer: false },
+    Variant { case: "sparse", per_second: 1_000, has_consumer: true },
+]);
+/// The variants on one node.
+pub const ON_ONE_NODE: SteadyLoads = SteadyLoads(&[
+    Variant { case: "one-node", per_second: PER_SECOND, has_consumer: true },
+    Variant { case: "one-node-no-consumer", per_second: PER_SECOND, has_consumer: false },
+]);
+
+/// The variants of the everyday load for one number of nodes, in the order in which they run.
+pub struct SteadyLoads(&'static [Variant]);
+
+struct Variant {
+    case: &'static str,
+    per_second: u64,
+    has_consumer: bool,
 }
 
-/// The variants of the everyday load for one number of nodes.
-pub struct SteadyLoads<'a> {
-    /// The programs and lengths of the run.
-    pub plan: &'a Plan<'a>,
-    /// The variants in the order in which they run.
-    pub variants: [Variant; 2],
-    /// The duration of the first load on Kafka before it counts.
-    pub jvm_warm_up: Duration,
-}
-
-impl SteadyLoads<'_> {
+impl SteadyLoads {
     /// Measures the chosen variants on a floor with this number of `nodes`.
-    pub fn on_floor(&self, recorder: &mut Recorder<'_>, nodes: usize) -> Result<()> {
-        self.variants.iter().try_for_each(|&variant| {
-            let measure = || keyed_records::measure_floor(self.plan.setup, nodes, &self.load(variant, WARM_UP));
+    pub fn on_floor(&self, plan: &Plan<'_>, recorder: &mut Recorder<'_>, nodes: usize) -> Result<()> {
+        self.0.iter().try_for_each(|variant| {
+            let measure = || keyed_records::measure_floor(plan.setup, nodes, &variant.load(plan));
             recorder.record(variant.case, Server::Floor, measure)
         })
     }
 
-    /// Measures the chosen variants on the new `nodes` of Ottla or Kafka.
+    /// Measures the chosen variants on the `nodes` of a broker.
     pub fn on_broker(
         &self,
+        plan: &Plan<'_>,
         recorder: &mut Recorder<'_>,
         server: Server,
         nodes: impl Fn() -> Result<Vec<MeasuredServer>>,
     ) -> Result<()> {
-        let mut jvm_warm_up = self.jvm_warm_up;
-        for variant in self.variants {
-            recorder.record(variant.case, server, || {
-                let later = Duration::from_secs(self.plan.lengths.kafka_warm_up);
-                let warm_up =
-                    if server == Server::Kafka { std::mem::replace(&mut jvm_warm_up, later) } else { WARM_UP };
-                keyed_records::measure(&nodes()?, &self.load(variant, warm_up))
-            })?;
-        }
-        Ok(())
+        self.0.iter().try_for_each(|variant| {
+            recorder.record(variant.case, server, || keyed_records::measure(&nodes()?, &variant.load(plan)))
+        })
     }
+}
 
-    fn load(&self, variant: Variant, warm_up: Duration) -> keyed_records::Plan<'_> {
+impl Variant {
+    fn load<'a>(&self, plan: &Plan<'a>) -> keyed_records::Plan<'a> {
         keyed_records::Plan {
-            python: self.plan.python,
+            python: plan.python,
             partitions: PARTITIONS,
-            has_consumer: variant.has_consumer,
-            warm_up,
-            rounds: variant.rounds,
-            round: Duration::from_secs(self.plan.lengths.everyday_seconds),
+            per_second: self.per_second,
+            has_consumer: self.has_consumer,
+            warm_up: WARM_UP,
+            rounds: plan.lengths.rounds,
+            round: Duration::from_secs(plan.lengths.everyday_seconds),
         }
     }
 }

@@ -1,7 +1,9 @@
 use super::cell::number;
-use super::recorder::Recorder;
+use super::curve::{Curve, Ladder};
+use super::recorder::{Overload, Recorder};
 use super::results::{Outcome, Results, Server};
 use super::{chart, page};
+use crate::load::rate_step::step::Point;
 use crate::report::rounds::Rounds;
 
 fn measured(figure: &str, values: &[f64], overload: Option<&str>) -> Outcome {
@@ -18,7 +20,52 @@ fn troubled() -> Results {
     results.insert("everyday", Server::Kafka, measured("CPU us", &[420.0], Some("all cores were busy")));
     results.insert("tls", Server::Ottla, measured("read", &[0.5], None));
     results.insert("tls", Server::Kafka, Outcome::Failed("offset 7 is missing ".repeat(9)));
+    results.insert("cold", Server::Kafka, Outcome::Failed("no disk".to_owned()));
     results
+}
+
+/// Returns the curve of a server that takes 0.9 cores and carries `capacity` records a second. Its second step stalls.
+fn curve(capacity: u64, client_cores: f64) -> Curve {
+    let mut count = 0;
+    let step = |rate| {
+        count += 1;
+        let ms = if rate > capacity || count == 2 { 300.0 } else { 8.0 };
+        Ok(Point { per_second: rate as f64, p50_ms: ms / 2.0, p99_ms: ms, server_cores: 0.9, client_cores })
+    };
+    Curve::climb(Ladder { first: 1_000, doublings: 8, bisections: 2 }, step).unwrap()
+}
+
+#[test]
+fn a_curve_outlasts_a_disturbed_step_and_narrows_down_the_limit() {
+    let rates: Vec<u64> = curve(6_000, 0.5).0.iter().map(|point| point.per_second as u64).collect();
+    assert_eq!(rates, [1_000, 2_000, 2_000, 4_000, 8_000, 8_000, 5_700, 6_800, 6_800]);
+}
+
+#[test]
+fn stalls_end_a_curve_only_at_two_rates_in_a_row() {
+    let step = |rate| {
+        let p99_ms = if [1_000, 4_000, 8_000].contains(&rate) { 90.0 } else { 8.0 };
+        Ok(Point { per_second: rate as f64, p50_ms: 4.0, p99_ms, server_cores: 0.5, client_cores: 0.5 })
+    };
+    let curve = Curve::climb(Ladder { first: 1_000, doublings: 8, bisections: 0 }, step).unwrap();
+    assert_eq!([curve.highest(), curve.limit()].map(|point| point.unwrap().per_second), [2_000.0, 4_000.0]);
+}
+
+#[test]
+fn a_rate_that_the_clients_limit_is_a_lower_bound_and_the_base_of_no_ratio() {
+    for (ottla, kafka, cells) in [
+        (curve(8_000, 0.5), curve(4_000, 0.5), "| 8,000 | 4,000 | 2.00 |"),
+        (curve(8_000, 1.1), curve(4_000, 0.5), "| at least 8,000 | 4,000 | at least 2.00 |"),
+        (curve(8_000, 1.1), curve(4_000, 1.1), "| at least 8,000 | at least 4,000 | - |"),
+        (curve(u64::MAX, 0.5), curve(0, 0.5), "| at least 256,000 | **overloaded** | - |"),
+    ] {
+        let mut results = Results::default();
+        results.facts.insert("build".to_owned(), "release".to_owned());
+        results.insert("rate-java", Server::Ottla, Outcome::Measured(ottla.to_rounds()));
+        results.insert("rate-java", Server::Kafka, Outcome::Measured(kafka.to_rounds()));
+        let tables = page::tables(&results);
+        assert!(tables.contains(cells) && tables.contains("| Ottla (release) | Kafka | Ottla / Kafka |"), "{tables}");
+    }
 }
 
 #[test]
@@ -26,10 +73,10 @@ fn the_page_shows_spreads_overloads_failures_and_missing_cases() {
     let page = page::markdown(&troubled());
     for line in [
         "> **A noisy run.**",
-        "| CPU per record in all nodes, us | 50.0 (48.0 to 52.0) | 60.0 (55.0 to 90.0) | **overloaded** at 420 (420 to \
-         420) | 1.20 | 7.00, overloaded |",
+        "| CPU per record in all nodes, us | 50.0 (48.0 to 52.0) | 60.0 (55.0 to 90.0) | **overloaded** at 420 | \
+         1.20 | - |",
         "- In the case `everyday`, Kafka was overloaded: all cores were busy.",
-        "| reading: CPU s per GB | not measured | 0.500 (0.500 to 0.500) | **failed** | - | - |",
+        "| reading: CPU s per GB | 0.500 | **failed** | - |",
     ] {
         assert!(page.lines().any(|found| found == line), "{line} is missing in\n{page}");
     }
@@ -40,7 +87,7 @@ fn the_page_shows_spreads_overloads_failures_and_missing_cases() {
 #[test]
 fn the_chart_shows_warnings_overloads_and_failures() {
     let chart = chart::svg(&troubled());
-    for text in [">A noisy run.<", ">60.0<", ">420, overloaded<", ">failed<", ">not measured<"] {
+    for text in [">A noisy run.<", ">60.0<", ">overloaded<", ">failed<", ">not measured<"] {
         assert!(chart.contains(text), "{text} is missing in\n{chart}");
     }
 }
@@ -57,14 +104,16 @@ fn a_server_that_fails_in_a_late_round_has_no_figures() {
     let mut recorder = Recorder::new(Results::default(), &[], file.path());
     let measure = |server, round| match (server, round) {
         (Server::Kafka, 2) => panic!("closed in round {round}"),
+        (Server::SecondBuild, 1) => anyhow::bail!(Overload("behind".to_owned())),
         (Server::Floor, 2) => Ok(vec![("read", 0.0)]),
         _ => Ok(vec![("read", round as f64 + 1.0)]),
     };
-    recorder.in_turns("tls", &Server::ALL, 2, measure).unwrap();
+    recorder.in_turns("start", &Server::ALL, 2, measure).unwrap();
     let saved = super::read(file.path()).unwrap();
-    assert_eq!(saved.outcome("tls", Server::Ottla), Some(&measured("read", &[2.0, 3.0], None)));
-    assert_eq!(saved.outcome("tls", Server::Kafka), Some(&Outcome::Failed("closed in round 2".to_owned())));
-    assert!(matches!(saved.outcome("tls", Server::Floor), Some(Outcome::Failed(_))));
+    assert_eq!(saved.outcome("start", Server::Ottla), Some(&measured("read", &[2.0, 3.0], None)));
+    assert_eq!(saved.outcome("start", Server::Kafka), Some(&Outcome::Failed("closed in round 2".to_owned())));
+    assert_eq!(saved.failures(), 2, "an overload is no failure");
+    assert!(matches!(saved.outcome("start", Server::Floor), Some(Outcome::Failed(_))));
 }
 
 #[test]
