@@ -130,6 +130,8 @@ enum Program {
     },
     /// Measures what the shortcuts of the data path save, each alone.
     Shortcuts(headline::shortcuts::Options),
+    /// Compares the CPU time of the everyday load and of one record at a time with that of another binary of Ottla.
+    Compare(headline::comparison::Options),
     /// Measures fetches of many partitions with and without fetch sessions.
     Sessions {
         /// The number of partitions in each fetch.
@@ -310,8 +312,13 @@ fn main() -> Result<()> {
     if let Program::Floor(options) = &program {
         return floor::run(options);
     }
-    let setup =
-        Setup { ottla: ottla.map_or_else(sibling, Ok)?, dir, stops_cleanly: stop_cleanly, variables: Vec::new() };
+    let setup = Setup {
+        ottla: ottla.map_or_else(sibling, Ok)?,
+        dir,
+        stops_cleanly: stop_cleanly,
+        variables: Vec::new(),
+        settings: Vec::new(),
+    };
     if let Program::Headline(options) = &program {
         return headline::run(&setup, options, save);
     }
@@ -346,6 +353,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
             scale::run(setup, &options, outputs)?
         }
         Program::Shortcuts(options) => headline::shortcuts::run(setup, &options)?,
+        Program::Compare(options) => headline::comparison::run(setup, &options)?,
         Program::Sessions { partitions } => fetch_sessions::run(setup, partitions)?,
         Program::Transactions { records, count, beside } => transactions::run(setup, &records, count, &beside)?,
         Program::Metadata { partitions } => metadata::run(setup, partitions)?,

@@ -3,6 +3,7 @@
 
 mod cell;
 mod chart;
+pub mod comparison;
 mod contents;
 mod curve;
 mod disk;

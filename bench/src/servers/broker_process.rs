@@ -30,6 +30,8 @@ pub struct Setup {
     pub stops_cleanly: bool,
     /// The environment variables that Ottla gets besides those of this program.
     pub variables: Vec<(&'static str, String)>,
+    /// The settings (`KEY=VALUE`) that Ottla gets besides those of a case.
+    pub settings: Vec<String>,
 }
 
 /// The program to start as a broker: Ottla or Apache Kafka.
@@ -119,7 +121,10 @@ impl Broker {
         format!("PLAINTEXT://{}{}", self.bootstrap, second.collect::<String>())
     }
 
-    fn new(setup: &Setup, launch: BrokerKind) -> Result<Broker> {
+    fn new(setup: &Setup, mut launch: BrokerKind) -> Result<Broker> {
+        if let BrokerKind::Ottla(_, options) = &mut launch {
+            options.extend(setup.settings.iter().flat_map(|setting| ["--set".to_owned(), setting.clone()]));
+        }
         // Kafka runs in its own directory and needs absolute paths.
         let home = tempfile::Builder::new().prefix("ottla-bench-").tempdir_in(setup.dir.canonicalize()?)?;
         let (bootstrap, stops_cleanly) = (free_address()?, setup.stops_cleanly);
