@@ -288,7 +288,7 @@ fn of_call(error: &CallError) -> (CommandFailureKind, Option<&'static str>) {
         ),
         CallError::Closed { .. } => (
             CommandFailureKind::Unreachable,
-            Some("a broker that demands a login closes connections without one: log in with --as and --password-file"),
+            Some("the node has failed, or it demands a login: log in with --as and --password-file"),
         ),
         CallError::TimedOut { .. } => (CommandFailureKind::Unreachable, None),
         _ => (CommandFailureKind::Failed, None),

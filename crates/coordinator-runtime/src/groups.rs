@@ -218,7 +218,13 @@ impl GroupCoordinators {
                 if !changes.names.is_empty() {
                     // A step, so that the timers run which groups set. A shard that is out of service will see the
                     // topics when it is loaded.
-                    let _ = shard.run(Uuid::ZERO, |state, _| state.topics_changed(&changes.names));
+                    let _ = shard.run(Uuid::ZERO, |state, _| {
+                        state.topics_changed(&changes.names);
+                        // An adopted topic may have kept offsets.
+                        if next.is_rolled_back() {
+                            state.kept_topics_changed();
+                        }
+                    });
                 }
                 if has_kept_changed {
                     // `run` sets the timer of the shard, but refuses a shard whose log takes no records at the moment.

@@ -132,6 +132,9 @@ impl TopicCopies {
     /// Returns this broker's log of a partition of `topic`: the open one if the topic exists, otherwise the kept one.
     fn source(&self, view: &View, topic: TopicId, index: PartitionIndex) -> Result<LogSource, KafkaError> {
         if let Some(topic) = view.topic_by_id(topic) {
+            if topic.is_offline(index) {
+                return Err(KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, "the log is missing, or can't be opened"));
+            }
             return topic.replica(index)?.copy_source().map_err(|error| append_failure(&error));
         }
         let kept = self.dirs.working().find_map(|(_, dir)| dir.open_kept(topic, index).transpose());

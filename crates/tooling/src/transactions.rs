@@ -12,12 +12,13 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use client::{
-    Acl, AclFilter, Admin, Client, ErrorCode, Offset, OpenTransaction, Pattern, RequestError, ResourceType, Topic,
-    TopicPartition, TransactionDescription,
+    Acl, AclFilter, Admin, Client, ErrorCode, NodeStatus, Offset, OpenTransaction, Pattern, RequestError, ResourceType,
+    Topic, TopicPartition, TransactionDescription,
 };
 
 use crate::access::acls;
 
+const STATE_TOPIC: &str = "__transaction_state";
 /// A transactional id, or the end of one, that no ACL is expected to name.
 const UNNAMED_ID: &str = "(any transactional id)";
 /// The number of transactional ids in one question about rights. It bounds the denials that a check causes.
@@ -143,6 +144,9 @@ pub enum NotHanging {
          transactional ids and on the cluster can tell that it is hanging"
     )]
     MaybeHidden,
+    /// A node keeps the state of transactions as a stray. Its adoption may bring back a commit.
+    #[error("the state of the transaction may be in a stray log: run `ottla topic adopt {STATE_TOPIC}` first")]
+    StateIsStray,
 }
 
 /// Returns the hanging transaction that begins at the offset `start` of `partition`.
@@ -159,6 +163,21 @@ pub async fn hanging_at(
     match all.into_iter().find(|(open, _)| open.partition == *partition && open.start_offset == start) {
         None => Err(NotHanging::NotOpen(partition.clone(), start)),
         Some((_, Some(id))) => Err(NotHanging::Owned(id)),
+        Some(_) if is_state_stray(&client.admin()).await? => Err(NotHanging::StateIsStray),
         Some((open, None)) => sees_all_ids(&client.admin()).await?.then_some(open).ok_or(NotHanging::MaybeHidden),
     }
+}
+
+/// Returns whether the node of `status` keeps the state of transactions in a stray.
+pub(crate) fn has_stray_state(status: &NodeStatus) -> bool {
+    status.strays.iter().any(|stray| stray.topic == STATE_TOPIC)
+}
+
+async fn is_state_stray(admin: &Admin) -> Result<bool, RequestError> {
+    for broker in admin.describe_cluster().await?.brokers {
+        if admin.at(&broker.address).describe_node().await?.status.as_ref().is_some_and(has_stray_state) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

@@ -201,7 +201,9 @@ async fn abort(args: TxnAbortArgs, client: &Client, output: OutputFormat) -> Res
             let place = TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
             let open = hanging_at(&place, Offset(offset), client, PATIENCE).await.map_err(|error| match &error {
                 NotHanging::Request(error) => CommandError::from(error),
-                NotHanging::NotOpen(..) | NotHanging::MaybeHidden => CommandError::failed(&error),
+                NotHanging::NotOpen(..) | NotHanging::MaybeHidden | NotHanging::StateIsStray => {
+                    CommandError::failed(&error)
+                }
                 NotHanging::Owned(id) => CommandError::failed(format!("{error}: run `ottla txn abort {id}`")),
             })?;
             confirm(yes, &format!("abort the transaction in {place}?"), "nothing was aborted")?;

@@ -137,14 +137,13 @@ impl TransactionCompletion {
             let Some(found) = view.image().topic(topic).and_then(|found| found.partition(PartitionIndex(index))) else {
                 // The shard stores the marker of a deleted topic for an undelete. A stray may come back too, and the
                 // producer's next marker would then decide on its part of this transaction.
-                let may_come_back = precedes_rollback || view.has_stray(topic);
-                if !may_come_back || view.image().deleted_topics().iter().any(|kept| kept.name == *topic) {
+                if !precedes_rollback && !view.has_stray(topic) {
                     done.entry(Arc::clone(topic)).or_default().insert(index);
                 }
                 continue;
             };
             match found.leader {
-                _ if precedes_rollback && may_get_another_log(view.image(), found) => {}
+                _ if precedes_rollback && (view.has_stray(topic) || may_get_another_log(view.image(), found)) => {}
                 Some(leader) if leader == self.coordinators.broker => {
                     let marked = mark(&self.coordinators.groups, &view, (topic, PartitionIndex(index)), end, now);
                     here.push((Arc::clone(topic), index, marked));

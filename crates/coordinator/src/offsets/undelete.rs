@@ -167,6 +167,11 @@ impl Shard {
         if is_newer || matches!(self.groups.get(group), Some(Group::Share(_))) {
             return;
         }
+        // The metadata has lost a later topic of this name, which an operator may adopt.
+        if let Some(later) = present.filter(|_| rollback::is_pending(step.image)).cloned() {
+            let (group, topic_id) = (Arc::clone(group), later.topic_id);
+            self.apply_record(step, Record::KeptOffset { group, topic_id, partition, value: Some(later) });
+        }
         // With the time of the old commit, the offset could expire before the consumers are back.
         let value = Some(OffsetCommit { topic_id: topic.id, commit_timestamp: step.now.wall.0, ..commit });
         let (group, topic) = (Arc::clone(group), Arc::clone(&topic.name));
@@ -200,6 +205,7 @@ impl Shard {
             return sources.any(|id| matches!(fates.of(id), DeletedTopicFate::Undeleted(_)) && is_due(id));
         };
         let topics = partitions.chunk_by(|a, b| a.0 == b.0).filter_map(|same| image.topic(same[0].0));
-        topics.flat_map(|topic| topic.former_ids()).any(is_due)
+        let revived = |topic: &Topic| rollback::is_pending(image).then_some(topic.id);
+        topics.flat_map(|topic| topic.former_ids().chain(revived(topic))).any(is_due)
     }
 }

@@ -61,6 +61,10 @@ impl<'i> KeptTopics<'i> {
         contents: &LogDirContents,
         deleted: &[(&str, Uuid)],
     ) -> io::Result<Vec<LeftoverPartitionDir>> {
+        let mut revived = contents.kept.iter().filter(|id| self.image.topic_by_id(**id).is_some());
+        if let Err(error) = revived.try_for_each(|id| dir.keep_revived_starts(*id)) {
+            tracing::warn!(%error, "the starts of kept logs cannot be stored; deleted records may come back");
+        }
         let resumed = dir.resume_keeping(&contents.kept, |id| self.contains(id))?;
         let describe = |&(name, id): &(&str, Uuid)| {
             let record = self.record(id)?;

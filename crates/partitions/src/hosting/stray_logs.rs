@@ -53,6 +53,8 @@ enum LeftoverLogDirAction {
     Remove(Reason),
     /// Rename the directory to this name of a log, because it holds the only log of a partition that exists.
     Restore(String),
+    /// Rename the directory as a stray, because the metadata has lost both its deletion and its replica.
+    MakeStray,
     Keep,
 }
 
@@ -150,8 +152,8 @@ impl KnownTopics<'_> {
 
 /// Keeps the log start offset of the log `name` of the topic `id`, which becomes a stray.
 pub fn keep_start(dir: &LogDir, known: &KnownTopics<'_>, name: &str, id: Uuid) {
-    // The offset in the checkpoint may be that of another topic of this name, and would then delete records.
-    if known.topic_of(name).is_none_or(|named| named == id)
+    // Without a rollback, somebody has put the log in the place of another topic's, whose offset would delete records.
+    if (rollback::is_pending(known.image) || known.topic_of(name).is_none_or(|named| named == id))
         && let Err(error) = dir.keep_stray_start(name)
     {
         tracing::warn!(log = name, %error, "the start of a stray cannot be stored; deleted records may come back");
@@ -252,6 +254,9 @@ fn handle_one(
             dir.restore(&leftover, &log)?;
             Ok(LeftoverLogDirResult::Done)
         }
+        LeftoverLogDirAction::MakeStray => {
+            Ok(LeftoverLogDirResult::Stray(dir.change_kind(&leftover, LeftoverPartitionDirKind::Stray)?))
+        }
         LeftoverLogDirAction::Keep => Ok(match leftover.kind {
             LeftoverPartitionDirKind::Stray => LeftoverLogDirResult::Stray(leftover),
             LeftoverPartitionDirKind::Deleted | LeftoverPartitionDirKind::Future => LeftoverLogDirResult::Done,
@@ -269,11 +274,16 @@ fn action_for(
     let Some(topic) = dir.leftover_topic_id(leftover)? else { return Ok(LeftoverLogDirAction::Keep) };
     let (owner, log) = known.owner_of_leftover(leftover, topic);
     let is_stray = leftover.kind == LeftoverPartitionDirKind::Stray;
-    let has_moved_away = leftover.kind == LeftoverPartitionDirKind::Deleted && !kept.contains(&topic);
+    let is_deleted = leftover.kind == LeftoverPartitionDirKind::Deleted;
+    let has_moved_away = is_deleted && !kept.contains(&topic);
+    let is_revived = is_deleted && kept.contains(&topic) && known.image.topic_by_id(topic).is_some();
     Ok(match owner {
+        LogMetadataMatch::OtherBrokers | LogMetadataMatch::Unknown if is_revived => LeftoverLogDirAction::MakeStray,
         LogMetadataMatch::DeletedTopic => LeftoverLogDirAction::Remove(Reason::TopicDeleted),
         // The leftover comes from a move: the old log, or an unfinished copy.
-        LogMetadataMatch::Partition if dirs.have(&log)? && !is_stray => LeftoverLogDirAction::Remove(Reason::LogMoved),
+        LogMetadataMatch::Partition if !is_stray && has_log_of(dirs, &log, topic)? => {
+            LeftoverLogDirAction::Remove(Reason::LogMoved)
+        }
         // A restored log could hide a newer one in a directory that is missing or has failed.
         LogMetadataMatch::Partition if dirs.have(&log)? || dir.has(&log)? || dirs.may_hide_logs() => {
             LeftoverLogDirAction::Keep
@@ -285,12 +295,18 @@ fn action_for(
         LogMetadataMatch::Partition => LeftoverLogDirAction::Restore(log),
         LogMetadataMatch::OtherBrokers if !is_stray => LeftoverLogDirAction::Remove(Reason::ReplicaMoved),
         // A name that ends in -delete says that an earlier state of the metadata recorded the deletion.
-        LogMetadataMatch::Unknown if leftover.kind == LeftoverPartitionDirKind::Deleted => {
+        LogMetadataMatch::Unknown if is_deleted => {
             let has_topic = dir.topic_id(&leftover.name)?.is_some();
             LeftoverLogDirAction::Remove(if has_topic { Reason::TopicDeleted } else { Reason::Unfinished })
         }
         LogMetadataMatch::OtherBrokers | LogMetadataMatch::Unknown => LeftoverLogDirAction::Keep,
     })
+}
+
+/// Returns whether a working log directory has the log `name` of `topic`, or one of that name without a topic id.
+fn has_log_of(dirs: &LogDirs, name: &str, topic: Uuid) -> io::Result<bool> {
+    let has = |dir: &LogDir| Ok(dir.holds_log(name)? && dir.topic_id(name)?.is_none_or(|id| id == topic));
+    dirs.working().try_fold(false, |found, (_, dir)| if found { Ok(true) } else { has(dir) })
 }
 
 /// Logs a warning about stray logs, one line for each topic in each log directory.

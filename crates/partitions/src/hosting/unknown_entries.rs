@@ -12,6 +12,8 @@ use super::stray_logs::{KnownTopics, LogMetadataMatch};
 pub fn is_unknown_log(dir: &LogDir, known: &KnownTopics<'_>, name: &str, id: Uuid) -> io::Result<bool> {
     match known.owner(name, id) {
         LogMetadataMatch::Partition | LogMetadataMatch::OtherBrokers => Ok(false),
+        // Under that name it would pass for the partition's log, whose own may lie in a renamed directory.
+        LogMetadataMatch::Unknown if known.hosts(name) => Ok(false),
         // The name of a deleted topic is known only while the topic is kept.
         LogMetadataMatch::DeletedTopic if known.image().deleted_topics().by_id(id).is_some() => Ok(false),
         LogMetadataMatch::DeletedTopic => Ok(!dir.has_used(name)? && !dir.was_just_created(name, id)?),

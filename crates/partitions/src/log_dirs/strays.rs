@@ -2,7 +2,8 @@
 
 use std::io;
 
-use metadata::{Image, Partition};
+use metadata::Image;
+use metadata::decide::has_outlived_a_quorum;
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
@@ -52,9 +53,10 @@ impl Stray {
     /// Returns the name under which `broker` must open the stray; `None` unless `image` has adopted it.
     pub(crate) fn adopted_name(&self, image: &Image, broker: BrokerId) -> Option<String> {
         let topic = image.topic_by_id(self.topic_id).filter(|topic| self.is_of(&topic.name))?;
-        // A replica that a reassignment adds follows a leader, which may lack the records of the stray.
-        let may_lead = |one: &Partition| one.replicas.contains(&broker) && one.leader.is_none_or(|id| id == broker);
-        may_lead(topic.partition(self.index)?).then(|| format!("{}-{}", topic.name, self.index))
+        // An adoption makes the epoch skip ahead, and elects no other leader before this log is open.
+        let partition = topic.partition(self.index).filter(|partition| has_outlived_a_quorum(partition))?;
+        let may_lead = partition.replicas.contains(&broker) && partition.leader.is_none_or(|id| id == broker);
+        may_lead.then(|| format!("{}-{}", topic.name, self.index))
     }
 
     /// Returns whether the start has left the stray under the `name` of its log, because the checkpoints lack it.

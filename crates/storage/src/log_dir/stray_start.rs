@@ -6,9 +6,10 @@
 use std::io;
 
 use deletion::{DirKind, Reason, delete_file};
-use record::Offset;
+use record::{Offset, Uuid};
 
 use super::LogDir;
+use super::kept_topic_file::KeptTopic;
 use crate::files::{self, checkpoint};
 
 const STRAY_START: &str = "stray-start";
@@ -16,7 +17,21 @@ const STRAY_START: &str = "stray-start";
 impl LogDir {
     /// Copies the log start offset of the log `name` into its directory, durably, before it becomes a stray.
     pub fn keep_stray_start(&self, name: &str) -> io::Result<()> {
-        let start = self.log_start_offset(name)?;
+        self.write_stray_start(name, self.log_start_offset(name)?)
+    }
+
+    /// Copies the log start offsets of the kept logs of the topic `id` into their directories, because the metadata
+    /// has lost the deletion of that topic.
+    pub fn keep_revived_starts(&self, id: Uuid) -> io::Result<()> {
+        for log in KeptTopic::read(&self.disk, &self.path, id)?.into_iter().flat_map(|topic| topic.logs) {
+            if self.has(&log.dir_name)? {
+                self.write_stray_start(&log.dir_name, log.start)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn write_stray_start(&self, name: &str, start: Offset) -> io::Result<()> {
         if start == Offset(0) {
             return Ok(());
         }

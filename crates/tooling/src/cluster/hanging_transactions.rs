@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use super::finding::{Finding, FindingSubject};
 use super::status_poll::ClusterStatus;
 use crate::formatting::plural;
-use crate::transactions::{open_in_topics, sees_all_ids};
+use crate::transactions::{has_stray_state, open_in_topics, sees_all_ids};
 
 /// The time for the whole search. A frozen node must not hide the rest of the overview.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -23,6 +23,9 @@ pub(super) async fn search(survey: &ClusterStatus, topics: &[Topic]) -> (Vec<Fin
     let names: HashSet<_> = survey.answers.statuses().flat_map(|status| &status.topics_in_transactions).collect();
     let topics: Vec<_> = topics.iter().filter(|topic| names.contains(&topic.name)).collect();
     let unknown = |reason: &str| Some(format!("whether open transactions hang is unknown: {reason}"));
+    if !topics.is_empty() && survey.answers.statuses().any(has_stray_state) {
+        return (Vec::new(), unknown("their state may be in the strays of __transaction_state"));
+    }
     let has_hidden = survey.answers.statuses().any(|status| status.has_hidden_transactions);
     match timeout(PATIENCE, hanging(survey, &topics)).await {
         Ok(Ok(Some(hanging))) => (findings(&hanging), unknown("you may not read their topics").filter(|_| has_hidden)),
@@ -56,8 +59,8 @@ fn finding(open: &OpenTransaction) -> Finding {
              offset {start_offset}"
         ),
         format!(
-            "adopt any strays of __transaction_state. Otherwise run `ottla txn abort --topic {} --partition {} \
-             --start-offset {start_offset}`, and produce its records again if it was committed",
+            "run `ottla txn abort --topic {} --partition {} --start-offset {start_offset}`, and produce its records \
+             again if it was committed",
             partition.topic, partition.partition
         ),
     )

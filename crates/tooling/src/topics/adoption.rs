@@ -29,14 +29,14 @@ pub struct StrayTopic {
 pub enum AdoptionError {
     /// A topic with another id has the name.
     #[error(
-        "another topic has the name `{0}` now. Keep its records with `ottla topic fork {0} NAME`, delete it, and adopt \
-         the strays again"
+        "another topic has the name `{0}` now. Delete that one first; if it has records, keep them with `ottla topic \
+         fork {0} NAME`"
     )]
     NameIsTaken(String),
     /// The strays have the id of the topic with the second name.
     #[error("the strays called `{0}` are copies of the logs of `{1}`; move their directories away")]
     Copies(String, String),
-    /// No node has a stray of this partition, although one has a later partition.
+    /// No node has a stray of this partition, which the topic had.
     #[error(
         "no node has a log of partition {1} of `{0}`. Start the node that had it, or let the partition begin empty \
          with --force"
@@ -82,11 +82,12 @@ impl StrayTopic {
     }
 
     /// Plans the adoption into a cluster with these `topics`. `is_empty` tells the replicas that are known to have no
-    /// records. With `fills_gaps`, a partition of which no node has a log begins empty.
+    /// records. The topic had at least `count` partitions. With `fills_gaps`, those without any log begin empty.
     pub fn plan(
         &self,
         topics: &[Topic],
         is_empty: impl Fn(PartitionIndex, BrokerId) -> bool,
+        count: i32,
         fills_gaps: bool,
     ) -> Result<Adoption, AdoptionError> {
         let name = self.name.clone();
@@ -96,14 +97,12 @@ impl StrayTopic {
             topic => topic.map_or(&[][..], |topic| &topic.partitions),
         };
         let mut partitions: Vec<_> = existing.iter().filter_map(|present| self.moved(present, &is_empty)).collect();
-        let mut next = PartitionIndex(existing.len() as i32);
-        for (&index, holders) in self.partitions.range(next..) {
-            let gap = next.0..index.0;
-            if !gap.is_empty() && (!fills_gaps || gap.len() > EMPTY_PARTITIONS_MAX) {
-                return Err(AdoptionError::MissingPartition(name, next));
-            }
-            partitions.extend((next.0..=index.0).map(|index| added(PartitionIndex(index), holders)));
-            next = PartitionIndex(index.0 + 1);
+        let (&last, of_last) = self.partitions.last_key_value().expect("a stray topic has a stray");
+        let lost = existing.len() as i32..count.max(last.0.saturating_add(1));
+        let fills_gaps = fills_gaps && lost.len() <= self.partitions.len() + EMPTY_PARTITIONS_MAX;
+        for index in lost.map(PartitionIndex) {
+            let holders = self.partitions.get(&index).or(fills_gaps.then_some(of_last));
+            partitions.push(added(index, holders.ok_or_else(|| AdoptionError::MissingPartition(name.clone(), index))?));
         }
         if partitions.is_empty() {
             return Err(AdoptionError::BesideReplicas(name));
@@ -158,7 +157,7 @@ mod tests {
             offline_replicas: Vec::new(),
         };
         let topics = [Topic { name, id, is_internal: false, partitions: vec![present] }];
-        let planned = topic.plan(&topics, |_, node| node == BrokerId(1), fills_gaps)?.partitions;
+        let planned = topic.plan(&topics, |_, node| node == BrokerId(1), 1, fills_gaps)?.partitions;
         Ok(planned.iter().map(|one| (one.index.0, one.replicas.iter().map(|id| id.0).collect())).collect())
     }
 

@@ -4,13 +4,13 @@ use std::process::Command;
 
 use kafka_protocol::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{AlterConfigsRequest, MetadataRequest};
+use kafka_protocol::messages::{AlterConfigsRequest, FindCoordinatorRequest, MetadataRequest};
 
-use crate::batch::Record;
+use crate::batch::{self, Identity, Record};
 use crate::calls::topic_name;
-use crate::cluster::ended;
+use crate::cluster::{ended, shown};
 use crate::harness::Broker;
-use crate::raw::Connection;
+use crate::raw::{Connection, error_name};
 use crate::replication::Nodes;
 use crate::tools::output_of;
 use crate::transactions::writer::Writer;
@@ -92,6 +92,7 @@ fn a_moved_log_is_kept_and_no_node_replaces_what_is_lost() {
     let creation = MetadataRequest::default().with_topics(Some(vec![late])).with_allow_auto_topic_creation(true);
     assert_eq!(Connection::open(other).call(12, &creation).topics[0].error_code, 3);
     assert!(!said(other, "topic list").contains("late"));
+    assert!(!said(nodes.node(1), "topic describe moved --json").contains(r#""leader":2"#));
 
     succeed(other, "topic adopt --all");
     assert!(said(other, "consume moved").contains("kept\n"));
@@ -137,6 +138,95 @@ fn an_adopted_topic_has_its_longest_log_and_the_positions_of_its_groups_and_queu
     assert!(!said(node, "events").contains("unclean"));
 }
 
+#[test]
+fn a_topic_that_was_grown_and_deleted_comes_back_with_all_its_logs() {
+    let mut node = Broker::own(&[]);
+    Connection::open(&node).create_topic("t", 1);
+    back_up(&node);
+    succeed(&node, "topic alter t -p 2");
+    for partition in 0..2 {
+        let batch = batch::encode(Identity::NONE, &[Record::of("deleted"), Record::of("kept")]);
+        assert_eq!(Connection::open(&node).produce("t", partition, batch), Ok(0));
+        succeed(&node, &format!("topic delete-records t -p {partition} --before 1"));
+    }
+    succeed(&node, "topic delete t");
+    // No checkpoint has this log, which takes the name of a kept one.
+    Connection::open(&node).create_topic("t", 1);
+    succeed(&node, "config alter --topic t --set retention.ms=-1");
+    node.kill();
+    restore(&node);
+    node.start_again();
+    assert!(said(&node, "topic alter t -p 2").contains("adopt any strays"));
+    assert!(said(&node, "topic adopt t").contains("adopt one with --id"));
+    let id = shown(&node, &["topic", "describe", "t"])["id"].clone();
+    succeed(&node, &format!("topic adopt t --id {}", id.as_str().unwrap()));
+    let read = said(&node, "consume t");
+    assert!(read.contains("kept\nkept\n") && !read.contains("deleted"), "{read}");
+}
+
+#[test]
+fn a_topic_that_took_the_name_of_another_keeps_its_start_its_offsets_and_its_commit() {
+    let options = ["--set", "transaction.state.log.num.partitions=1", "--set", "offsets.topic.num.partitions=1"];
+    let mut node = Broker::own(&options);
+    let mut writer = Writer::start(&node, "writer", 600_000);
+    Connection::open(&node).create_topic("t", 1);
+    succeed(&node, "group reset readers --topic t --to-earliest --execute");
+    back_up(&node);
+    succeed(&node, "topic delete t");
+    Connection::open(&node).create_topic("t", 1);
+    let batch = batch::encode(Identity::NONE, &[Record::of("deleted"), Record::of("done")]);
+    assert_eq!(Connection::open(&node).produce("t", 0, batch), Ok(0));
+    succeed(&node, "topic delete-records t -p 0 --before 1");
+    succeed(&node, "group reset readers --topic t --to-latest --execute");
+    writer.write("t", 0, &[Record::of("committed")]);
+    assert!(node.stop().success());
+    restore(&node);
+    node.start_again();
+    writer.reconnect(Connection::open(&node), Connection::open(&node));
+    assert_eq!(writer.end(true), "None");
+    ["topic delete t", "topic adopt t", ACCEPT].into_iter().for_each(|command| succeed(&node, command));
+    assert_eventually!(Connection::open(&node).last_stable_offset("t", 0) == 4, "the transaction hangs");
+    assert_eq!(Connection::open(&node).earliest_offset("t", 0), Ok(1));
+    let read = said(&node, "consume t --group readers --read-committed");
+    assert!(read.contains("committed\n") && !read.contains("done"), "{read}");
+}
+
+#[test]
+fn an_internal_topic_is_adopted_with_all_its_partitions_and_not_created_beside_its_strays() {
+    let mut node = Broker::own(&["--set", "offsets.topic.num.partitions=3"]);
+    Connection::open(&node).create_topic("t", 1);
+    back_up(&node);
+    succeed(&node, "group reset readers --topic t --to-earliest --execute");
+    assert!(node.stop().success());
+    restore(&node);
+    shell(&node, "rm -r __consumer_offsets-2");
+    node.start_again();
+    succeed(&node, ACCEPT);
+    let search = FindCoordinatorRequest::default().with_key("readers".into());
+    assert_eq!(error_name(Connection::open(&node).call(3, &search).error_code), "CoordinatorNotAvailable");
+    assert!(said(&node, "topic adopt --all").contains("no node has a log of partition 2"));
+    assert!(said(&node, "topic adopt --all --force").contains("with 3 partitions"));
+}
+
+#[test]
+fn a_replica_that_has_missed_a_deletion_of_records_is_not_elected() {
+    let mut nodes = Nodes::start(3);
+    succeed(nodes.node(1), "cluster wait");
+    nodes.crash();
+    nodes.0.iter().for_each(back_up);
+    nodes.start_together(None);
+    nodes.connection().create_topic_on("late", &[1, 2, 3], &[]);
+    nodes.until_in_sync("late");
+    nodes.ottla(&["produce", "late"], "deleted\nkept\n");
+    assert!(nodes.node_mut(1).stop().success());
+    succeed(nodes.node(2), "topic delete-records late -p 0 --before 1");
+    [2, 3].into_iter().for_each(|id| nodes.node_mut(id).kill());
+    nodes.0.iter().for_each(restore);
+    nodes.start_together(None);
+    succeed(nodes.node(1), "topic adopt late");
+    assert_eq!(nodes.ottla(&["consume", "late"], ""), "kept\n");
+}
+
 /// Returns a node whose metadata has lost `__transaction_state`, while a transaction is open in the topic `t`.
 fn without_transaction_state() -> (Broker, Writer) {
     let mut node = Broker::own(&["--set", "transaction.state.log.num.partitions=1"]);
@@ -154,6 +244,7 @@ fn without_transaction_state() -> (Broker, Writer) {
 fn a_transaction_goes_on_when_its_state_is_adopted() {
     let (mut node, mut writer) = without_transaction_state();
     node.start_again();
+    assert!(said(&node, "txn abort --topic t --partition 0 --start-offset 0").contains("may be in a stray"));
     succeed(&node, "topic adopt __transaction_state");
     succeed(&node, ACCEPT);
     succeed(&node, "cluster --check");

@@ -110,7 +110,7 @@ fn fetch(
     // A successor may have later commits, and the consumer would process their records again.
     let leaseless_at = call.node.cluster.peers.lease().lacking_at(&call.node.clock);
     if leaseless_at.is_some_and(|now| !coordinator.partition().is_confirmed_leader(now)) {
-        return Err(ErrorCode::NOT_COORDINATOR);
+        return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
     }
     let mut fetched = coordinator.run(Uuid::ZERO, |shard, step| {
         shard.offset_fetch(step, &group.name, member, partitions.as_deref(), require_stable)

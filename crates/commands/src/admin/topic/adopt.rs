@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use client::{Adoption, BrokerId, Client, RecordLossKind, RequestError, Topic, TopicId, TopicPartition};
+use client::{
+    Admin, Adoption, BrokerId, Client, ConfigResource, RecordLossKind, RequestError, Topic, TopicId, TopicPartition,
+};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tooling::cluster::data_risks::clear_waiting_leaders;
@@ -37,7 +39,7 @@ pub struct TopicAdoptArgs {
     #[arg(required_unless_present = "all")]
     name: Option<String>,
     /// Adopt the strays of all topics, also of internal ones
-    #[arg(long, conflicts_with_all = ["name", "id", "config"])]
+    #[arg(long, conflicts_with_all = ["name", "id", "config", "partitions"])]
     all: bool,
     /// Id of the topic, if several had the name; `ottla topic list --strays` shows it
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
@@ -45,6 +47,9 @@ pub struct TopicAdoptArgs {
     /// Set a config of a lost topic, by Kafka's key
     #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = key_value)]
     config: Vec<(String, String)>,
+    /// Number of partitions that the topic had [default: up to its last stray; for an internal topic, as configured]
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
+    partitions: Option<i32>,
     /// Go on without nodes that are down, and let partitions begin empty of which no node has a log
     #[arg(long)]
     force: bool,
@@ -82,34 +87,52 @@ pub async fn run(args: &TopicAdoptArgs, client: &Client, output: OutputFormat) -
     if !args.force || survey.denial().is_some() {
         check_all_have_told(&survey)?;
     }
-    let (topics, mut plans) = (served_topics(&survey).await?, Vec::new());
-    let empty = empty_replicas(&survey, &topics).await;
-    for strays in args.choose(StrayTopic::all(survey.answers.statuses()))? {
-        let is_empty =
-            |partition, node| empty.contains(&(TopicPartition { topic: strays.name.clone(), partition }, node));
-        let plan = strays.plan(&topics, is_empty, args.force).map_err(CommandError::failed)?;
-        let is_lost = topics.iter().all(|topic| topic.id != plan.id);
-        if !is_lost && !args.config.is_empty() {
-            return Err(CommandError::usage("the topic exists, and has its configs; `ottla topic alter` changes them"));
+    let (topics, registry) = (served_topics(&survey).await?, survey.admin.schema_registry_topic().await?);
+    let plans = args.plan(&survey, &topics).await?;
+    // All before the first wait, so that no slow log holds back other topics.
+    let (mut adopted, mut failures) = (Vec::new(), Vec::new());
+    for plan in &plans {
+        match survey.admin.adopt_strays(plan).await {
+            Ok(()) => adopted.push(plan),
+            Err(error) => failures.push(error.into()),
         }
-        let configs = args.config.iter().map(|(key, value)| (key.as_str(), Some(value.as_str())));
-        args.schemas.check(SchemaLoss::of_changes(configs), &[&plan.name], &survey.admin).await?;
-        plans.push((Adoption { configs: args.config.clone(), ..plan }, is_lost));
     }
-    let registry = survey.admin.schema_registry_topic().await?;
-    for (plan, is_lost) in &plans {
-        survey.admin.adopt_strays(plan).await?;
-        let topic = await_leaders(plan, client).await?;
-        let has_known_configs = topic.is_internal || registry.as_ref() == Some(&plan.name);
-        report(plan, *is_lost, has_known_configs, output)?;
+    for plan in adopted {
+        let has_known_configs = await_leaders(plan, client).await?.is_internal || registry.as_ref() == Some(&plan.name);
+        report(plan, topics.iter().all(|topic| topic.id != plan.id), has_known_configs, output)?;
     }
     if plans.is_empty() && !output.json {
         output.line("no node has a stray log", &json!({}))?;
     }
-    Ok(())
+    CommandError::of_all(failures)
 }
 
 impl TopicAdoptArgs {
+    /// Plans the adoption of each topic that the user means. The error names the obstacles of all.
+    async fn plan(&self, survey: &ClusterStatus, topics: &[Topic]) -> Result<Vec<Adoption>, CommandError> {
+        let (empty, mut plans, mut obstacles) = (empty_replicas(survey, topics).await, Vec::new(), Vec::new());
+        for strays in self.choose(StrayTopic::all(survey.answers.statuses()))? {
+            let is_lost = topics.iter().all(|topic| topic.id != strays.id);
+            if !is_lost && !self.config.is_empty() {
+                return Err(CommandError::usage("the topic exists with its configs; `ottla topic alter` changes them"));
+            }
+            let configs = self.config.iter().map(|(key, value)| (key.as_str(), Some(value.as_str())));
+            self.schemas.check(SchemaLoss::of_changes(configs), &[&strays.name], &survey.admin).await?;
+            let count = match self.partitions {
+                None if is_lost => configured_partitions(&strays, &survey.admin).await?,
+                count => count,
+            };
+            let named = |partition| TopicPartition { topic: strays.name.clone(), partition };
+            let is_empty = |partition, node| empty.contains(&(named(partition), node));
+            match strays.plan(topics, is_empty, count.unwrap_or(1), self.force) {
+                Ok(plan) => plans.push(Adoption { configs: self.config.clone(), ..plan }),
+                Err(obstacle) => obstacles.push(obstacle.to_string()),
+            }
+        }
+        let hint = self.all.then_some("nothing was adopted; `ottla topic adopt NAME` takes one of the other topics");
+        if obstacles.is_empty() { Ok(plans) } else { Err(CommandError::failed(obstacles.join(";\n")).with_hint(hint)) }
+    }
+
     /// Returns those of the topics with `strays` that the user means, under their whole names.
     fn choose(&self, mut strays: Vec<StrayTopic>) -> Result<Vec<StrayTopic>, CommandError> {
         let refuse = |text: String| Err(CommandError::failed(text).with_hint(Some("see `ottla topic list --strays`")));
@@ -127,6 +150,20 @@ impl TopicAdoptArgs {
             None => Ok(strays),
         }
     }
+}
+
+/// Returns the number of partitions with which the brokers create the internal topic of `strays`; `None` for other
+/// topics. With fewer, each group or transactional id would be looked for in another partition.
+async fn configured_partitions(strays: &StrayTopic, admin: &Admin) -> Result<Option<i32>, RequestError> {
+    let key = match strays.name.as_str() {
+        "__consumer_offsets" => "offsets.topic.num.partitions",
+        "__transaction_state" => "transaction.state.log.num.partitions",
+        "__share_group_state" => "share.coordinator.state.topic.num.partitions",
+        _ => return Ok(None),
+    };
+    let Some(node) = strays.nodes().pop_first() else { return Ok(None) };
+    let configs = admin.describe_configs(&ConfigResource::Broker(node)).await?;
+    Ok(configs.into_iter().find(|config| config.key == key).and_then(|config| config.value?.parse().ok()))
 }
 
 /// Fails if a broker may have strays that it hasn't named. They could be the longest logs, or further partitions.

@@ -1,13 +1,16 @@
 //! `ottla topic describe`: shows the partitions of topics with their replicas, offsets and configs.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::io::{self, Write};
+use std::time::Duration;
 
 use client::{
     Admin, BrokerId, Follower, Offset, OffsetSpec, Partition, Reassignment, Refusal, Replica, Topic, TopicConfig,
     TopicPartition,
 };
 use serde_json::{Value, json};
+use tokio::time::timeout;
+use tooling::cluster::data_risks::clear_waiting_leaders;
 use tooling::follower_lag::FollowerLag;
 use tooling::formatting::{or_dash, plural};
 use tooling::topics::configs::TopicConfigs;
@@ -16,6 +19,9 @@ use tooling::topics::replication::{Moves, lag_text, outdated_metadata_warning};
 use super::{compaction_status, page_cache_residency};
 use crate::command_error::CommandError;
 use crate::output::{OutputFormat, table};
+
+/// The time for which the command waits for the status of a leader.
+const STATUS_WITHIN: Duration = Duration::from_secs(3);
 
 /// Show the partitions of topics with their leaders, replicas and offsets
 #[derive(Debug, clap::Args)]
@@ -54,7 +60,8 @@ struct PartitionReportsByTopic {
 
 /// Shows the topics that the user has named, or all.
 pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let (topics, missing) = chosen(&args.names, admin).await?;
+    let (mut topics, missing) = chosen(&args.names, admin).await?;
+    drop_leaders_without_logs(&mut topics, admin).await;
     let is_replicated = topics.iter().flat_map(|topic| &topic.partitions).any(|one| one.replicas.len() > 1);
     let has_controller = !is_replicated || check_controller(admin).await;
     let configs = configs(&topics, admin).await?;
@@ -74,6 +81,20 @@ pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) 
         if output.json { output.line("", &described.json())? } else { described.print(output)? }
     }
     CommandError::of_all(missing)
+}
+
+/// Takes the leader from each partition whose only replica has lost its log. Only that node knows of the loss, and a
+/// request for the offsets would wait in vain.
+async fn drop_leaders_without_logs(topics: &mut [Topic], admin: &Admin) {
+    let single = topics.iter().flat_map(|topic| &topic.partitions).filter(|one| one.replicas.len() == 1);
+    let leaders: HashSet<BrokerId> = single.map(|one| one.leader).collect();
+    let brokers = admin.describe_cluster().await.map(|cluster| cluster.brokers).unwrap_or_default();
+    for broker in brokers.iter().filter(|broker| brokers.len() > 1 && leaders.contains(&broker.id)) {
+        // The request for the offsets reports a node that doesn't answer.
+        let described = timeout(STATUS_WITHIN, admin.at(&broker.address).describe_node()).await;
+        let status = described.ok().and_then(|described| described.ok()?.status);
+        status.iter().for_each(|status| clear_waiting_leaders(status, topics));
+    }
 }
 
 /// Warns and returns `false` if a node says that it has no contact with an active controller.

@@ -162,6 +162,8 @@ impl From<NotHanging> for Problem {
             }
             NotHanging::Owned(id) => Problem::new(409, format!("The transaction isn't hanging: it belongs to `{id}`."))
                 .advice("Abort it by its transactional id, so that it ends in all its partitions."),
+            NotHanging::StateIsStray => Problem::new(409, "The state of the transaction may be in a stray log.")
+                .advice("Run `ottla topic adopt __transaction_state` first."),
             NotHanging::MaybeHidden => Problem::new(
                 403,
                 "The transaction may belong to a transactional id that you may not describe.",

@@ -202,7 +202,8 @@ impl<'a> ReplicaLogComparison<'a> {
             return None;
         }
         // A lost decision has moved a replica. The others may have left too while they were down, and be outdated.
-        let is_missing = |log: &&ReplicaLog| !log.is_intact && log.end == Offset(0);
+        let is_missing =
+            |log: &&ReplicaLog| !log.is_intact && log.end == Offset(0) && !self.had_all_records(log.broker);
         if !accepts_loss && may_have_moved(self.rules.image, partition) && self.logs.iter().any(is_missing) {
             return None;
         }
@@ -267,9 +268,11 @@ impl<'a> ReplicaLogComparison<'a> {
         let candidates = || self.logs.iter().copied().filter(|log| is_candidate(log));
         // A log whose records have all expired has no epoch, so its rank is too low.
         let is_superseded = |log: &ReplicaLog| candidates().any(|other| other.supersedes(log));
+        // A log with an earlier start may have missed a deletion, and would bring the records back.
+        let rank = |log: &&ReplicaLog| (log.rank(), log.start);
         // Reversed, because `max_by_key` returns the last of equal elements.
-        let unsurpassed = candidates().filter(|log| !is_superseded(log)).rev().max_by_key(|log| log.rank());
-        unsurpassed.or_else(|| candidates().rev().max_by_key(|log| log.rank()))
+        let unsurpassed = candidates().filter(|log| !is_superseded(log)).rev().max_by_key(rank);
+        unsurpassed.or_else(|| candidates().rev().max_by_key(rank))
     }
 
     /// Returns the replicas whose logs are not in the comparison.

@@ -12,7 +12,7 @@ use super::create_topics::{ConfigCheck, MAX_PARTITIONS_PER_BATCH, TakenNames};
 use super::replica_placement::check_replicas;
 use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::directory_of_new_replica;
-use crate::decide::leadership::quorum_loss_recovery::EPOCH_STEP;
+use crate::decide::leadership::quorum_loss_recovery::{EPOCH_STEP, has_outlived_a_quorum};
 use crate::features::ADOPTS_STRAYS;
 use crate::records::{ConfigRecord, ConfigResource, PartitionRecord, TopicRecord};
 use crate::{Image, Partition, Record, Refusal};
@@ -97,6 +97,9 @@ impl AdoptedPartition {
         // The sender leaves out replicas that it has found empty. A later leader may have given them records.
         let obstacle = if present.map_or(LeaderEpoch::NONE, |present| present.leader_epoch) != self.seen_epoch {
             "has changed meanwhile"
+        } else if present.is_some_and(|present| !has_outlived_a_quorum(present)) {
+            // Both logs use the same epochs, so replicas would take different records for equal.
+            "was begun anew, so its strays don't fit it. Read them with `ottla log dump`"
         } else if !self.replicas.iter().any(is_active) {
             "would have no replica in service"
         } else if self.seen_epoch.max(self.stray_epoch).0 > i32::MAX - 2 * EPOCH_STEP {
