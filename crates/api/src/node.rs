@@ -13,6 +13,7 @@ use metadata::decide::{CreateTopics, NewTopic, TopicDefaults};
 use metadata::records::KeptTopicRecord;
 use metrics::Metrics;
 use partitions::Partitions;
+use partitions::partition::Partition;
 use partitions::view::View;
 use queues::Queues;
 use record::Uuid;
@@ -56,6 +57,12 @@ pub struct Node {
 }
 
 impl Node {
+    /// Returns whether another node may have taken over `partition` unnoticed: this one has no lease, and the followers
+    /// have not confirmed it.
+    pub fn may_have_successor(&self, partition: &Partition) -> bool {
+        self.cluster.peers.lease().lacking_at(&self.clock).is_some_and(|now| !partition.is_confirmed_leader(now))
+    }
+
     /// Returns the latest view of the cluster: the metadata and the open partitions.
     pub fn view(&self) -> Guard<Arc<View>> {
         self.partitions.published.load()

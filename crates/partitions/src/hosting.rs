@@ -221,9 +221,10 @@ impl HostedLogs {
             };
             match known.owner(name, id) {
                 LogMetadataMatch::Partition => served.push((name.clone(), id)),
-                _ if is_unknown_log(dir, known, name, id)? => {
+                owner if is_unknown_log(dir, known, name, id)? => {
                     // A crash may have come before the first checkpoint of a log whose topic the metadata has lost.
-                    self.strays.push(Stray::read((index, dir), name, name, id));
+                    let is_stray = owner != LogMetadataMatch::DeletedTopic;
+                    self.strays.extend(is_stray.then(|| Stray::read((index, dir), name, name, id)));
                     unknown.push(name.clone());
                 }
                 LogMetadataMatch::DeletedTopic => deleted.push((name.as_str(), id)),

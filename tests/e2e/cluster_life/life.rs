@@ -26,8 +26,8 @@ pub struct Life {
     began: Instant,
     model: Mutex<Model>,
     events: Mutex<Vec<String>>,
-    /// The broken promises, each with the events before it.
-    broken: Mutex<Vec<String>>,
+    /// The broken promises, each with the report of its first breach.
+    broken: Mutex<Vec<(String, String)>>,
     /// `true` once writers and operators are to stop.
     pub is_quiet: AtomicBool,
     /// `true` once the readers are to stop too.
@@ -64,9 +64,13 @@ impl Life {
     /// Notes a broken promise if `checked` is an error. The run goes on, so that it can find further ones.
     pub fn expect(&self, promise: impl Display, checked: Result<(), String>) {
         let Err(seen) = checked else { return };
-        let report = format!("{}\nbroken: {promise}: {seen:.1500}", self.recent_events());
-        self.note(format!("broken: {promise}: {seen}"));
-        self.broken.lock().unwrap().push(report);
+        let (promise, mut broken) = (promise.to_string(), self.broken.lock().unwrap());
+        // Repetitions would push the causes of other breaches out of their histories.
+        if broken.iter().all(|(known, _)| *known != promise) {
+            let report = format!("{}\nbroken: {promise}: {seen:.1500}", self.recent_events());
+            self.note(format!("broken: {promise}: {seen}"));
+            broken.push((promise, report));
+        }
     }
 
     /// Fails the test if a promise was broken.
@@ -74,7 +78,7 @@ impl Life {
         let broken = self.broken.lock().unwrap();
         eprintln!("{} events in {:.0?}; {}", self.events.lock().unwrap().len(), self.began.elapsed(), self.model());
         let mut report = String::new();
-        broken.iter().take(5).for_each(|one| writeln!(report, "{one}\n").unwrap());
+        broken.iter().take(5).for_each(|(_, one)| writeln!(report, "{one}\n").unwrap());
         assert!(broken.is_empty(), "{} broken promises with OTTLA_SEED={}:\n{report}", broken.len(), self.seed);
     }
 

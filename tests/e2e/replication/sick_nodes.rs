@@ -337,6 +337,7 @@ fn a_replaced_leader_makes_no_consumer_go_back() {
         let fetched = consumer.call(FETCH, &fetch_request(&topic, 0, 2, 1 << 20));
         let codes = [fetched.responses[0].partitions[0].error_code, consumer.call(7, &offsets).error_code];
         let [of_records, of_offsets] = codes.map(error_name);
+        assert_eq!(consumer.latest_offset(&topic, 0), Err("NotLeaderOrFollower".to_owned()));
         assert!(of_records == "NotLeaderOrFollower" && of_offsets.contains("Coordinator"), "{of_records} {of_offsets}");
     });
 }

@@ -14,12 +14,19 @@ pub fn is_unknown_log(dir: &LogDir, known: &KnownTopics<'_>, name: &str, id: Uui
         LogMetadataMatch::Partition | LogMetadataMatch::OtherBrokers => Ok(false),
         // Under that name it would pass for the partition's log, whose own may lie in a renamed directory.
         LogMetadataMatch::Unknown if known.hosts(name) => Ok(false),
-        // The name of a deleted topic is known only while the topic is kept.
-        LogMetadataMatch::DeletedTopic if known.image().deleted_topics().by_id(id).is_some() => Ok(false),
+        LogMetadataMatch::DeletedTopic if has_name_of_its_topic(known, name, id) => Ok(false),
         LogMetadataMatch::DeletedTopic => Ok(!dir.has_used(name)? && !dir.was_just_created(name, id)?),
         // A log that a broker has used here is this cluster's, whatever the metadata has lost.
         LogMetadataMatch::Unknown => Ok(known.topic_of(name) != Some(id) && !dir.has_used(name)?),
     }
+}
+
+/// Returns whether `name` is that of a log of the deleted topic `id`. The metadata has the topic's name only while the
+/// topic is kept, or if it was undeleted.
+fn has_name_of_its_topic(known: &KnownTopics<'_>, name: &str, id: Uuid) -> bool {
+    let undeleted = || known.image().undeleted_topic(id).map(|topic| &*topic.name);
+    let topic = known.image().kept_topic(id).map(|kept| &*kept.name).or_else(undeleted);
+    name.rsplit_once('-').is_some_and(|(of_log, _)| Some(of_log) == topic)
 }
 
 /// Returns whether the directory `leftover` in `dir` holds no log, or a log whose topic this cluster doesn't know.

@@ -137,7 +137,8 @@ fn a_question_about_a_rollback_without_an_answer_stops_the_run() {
     let address = proxy.address();
     let broker =
         broker_with(&[&format!("advertised.listeners=PLAINTEXT://{address}"), "ottla.metadata.rolled.back.ms=1"]);
-    let faults = proxy.serve(broker.bootstrap(), Faults::lost_once(DESCRIBE_CONFIGS));
+    // The first request asks for the time of the last backup, which a run can do without.
+    let faults = proxy.serve(broker.bootstrap(), Faults::first(2, DESCRIBE_CONFIGS, Fault::Lost));
     let ended = run(Command::new(ottla_binary()).args(["backup", &backup.path, "--bootstrap", &address]), b"");
-    assert_eq!((ended.status.success(), faults.lock().unwrap().done.len()), (false, 1));
+    assert_eq!((ended.status.success(), faults.lock().unwrap().done.len()), (false, 2));
 }

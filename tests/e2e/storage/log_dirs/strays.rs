@@ -16,6 +16,7 @@ use crate::calls::topic_name;
 use crate::cluster::ended;
 use crate::harness::{Broker, ottla_binary};
 use crate::raw::Connection;
+use crate::replication::Nodes;
 use crate::tools::{output_of, run};
 use crate::transactions::writer::Writer;
 
@@ -176,4 +177,23 @@ fn a_commit_waits_for_a_stray_and_no_schema_gets_an_id_of_one() {
     assert!(code != Some(0) && said.contains("has lost the topic `_schemas`"), "{said}");
     restart_with_metadata(&mut broker, "unused", "newer");
     assert_eventually!(Connection::open(&broker).last_stable_offset("late", 0) == 2, "the transaction hangs");
+}
+
+#[test]
+fn a_log_whose_topic_was_deleted_during_a_power_failure_is_no_stray() {
+    let mut nodes = Nodes::start(3);
+    nodes.ottla(&["cluster", "wait"], "");
+    for topic in ["undeleted", "gone"] {
+        Connection::open(nodes.node(1)).create_topic_on(topic, &[1, 2, 3], &[]);
+        nodes.ottla(&["produce", topic], "one\n");
+    }
+    assert!(nodes.node_mut(3).stop().success());
+    // The logs were younger than the checkpoints.
+    output_of(Command::new("sh").args(["-c", "rm ./*checkpoint*"]).current_dir(nodes.node(3).data_dir()), b"");
+    for command in ["topic delete undeleted", "topic undelete undeleted", "topic delete --now gone"] {
+        nodes.ottla(&Vec::from_iter(command.split(' ')), "");
+    }
+    nodes.node_mut(3).start_again_there();
+    assert_eq!(strays(&nodes.node(3).data_dir(), "undeleted"), Vec::<String>::new());
+    assert_eq!(nodes.ottla(&["topic", "list", "--strays", "--json"], ""), "");
 }

@@ -108,8 +108,7 @@ fn fetch(
     let partitions = group.known_partitions();
     let coordinator = call.node.coordinators.groups.shard_of_group(&group.name)?;
     // A successor may have later commits, and the consumer would process their records again.
-    let leaseless_at = call.node.cluster.peers.lease().lacking_at(&call.node.clock);
-    if leaseless_at.is_some_and(|now| !coordinator.partition().is_confirmed_leader(now)) {
+    if call.node.may_have_successor(coordinator.partition()) {
         return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
     }
     let mut fetched = coordinator.run(Uuid::ZERO, |shard, step| {

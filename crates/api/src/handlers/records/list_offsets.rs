@@ -3,20 +3,23 @@
 //! latest tiered (KIP-1005), v11 earliest pending upload (KIP-1023).
 //!
 //! Clients get offsets up to the high watermark, followers up to the end of the log. A new leader must first learn
-//! which records of earlier leaders are committed (KIP-207).
+//! which records of earlier leaders are committed (KIP-207). One without a lease must first rule out a successor: with
+//! an outdated end, a backup would lack acknowledged records.
 //!
 //! Lookups by timestamp run on a pool thread, because they read files and decompress batches.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
+use std::time::Duration;
 
 use access::{Operation, Resource};
-use net::Outbox;
+use net::{DeferredResponse, Outbox};
 use partitions::error_codes::read_failure;
 use partitions::partition::{Partition, ReadUpperBound};
 use record::{LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use storage::ReadError;
+use tokio::time::timeout;
 use wire::ErrorCode;
 use wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -24,6 +27,10 @@ use wire::messages::list_offsets::{
 };
 
 use crate::call::{Call, HandlerResult, Responder};
+use crate::node::Node;
+
+/// The time for which a leader without a lease waits for one. Meanwhile its followers may confirm it.
+const CONFIRMATION_WAIT: Duration = Duration::from_millis(1500);
 
 const READ_UNCOMMITTED: i8 = 0;
 const READ_COMMITTED: i8 = 1;
@@ -61,6 +68,8 @@ enum OffsetLookupState {
     Timestamp(Arc<Partition>, ReadUpperBound, Timestamp),
     /// The lookup, still to be made, of the partition's first record with the largest timestamp.
     MaxTimestamp(Arc<Partition>, ReadUpperBound),
+    /// The latest offset, which counts only if no other node has taken the partition over.
+    Unconfirmed(Arc<Partition>, ListOffsetsResult),
 }
 
 /// The sender of a ListOffsets request.
@@ -83,6 +92,7 @@ impl ListOffsetsSender {
 }
 
 /// An offset that a ListOffsets request asked for, with the values that the response reports beside it.
+#[derive(Clone, Copy)]
 struct ListOffsetsResult {
     offset: Offset,
     /// The timestamp of the record at the offset, in milliseconds since 1970; -1 unless the lookup was by timestamp.
@@ -119,17 +129,39 @@ pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Out
         }
     });
     let (mut topics, responder): (Vec<ListOffsetsTopicLookup>, _) = (topics.collect(), call.responder());
-    if topics.iter().all(|topic| topic.partitions.iter().all(PartitionOffsetLookup::is_done)) {
+    if are_done(&topics) {
         respond(responder, &topics, outbox);
         return HandlerResult::Done;
     }
-    let work = move || {
-        topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(PartitionOffsetLookup::run);
-        topics
-    };
-    HandlerResult::Later(
-        call.node.pools.blocking_work.respond(work, move |topics, outbox| respond(responder, &topics, outbox)),
-    )
+    let node = Arc::clone(call.node);
+    HandlerResult::Later(Box::pin(async move {
+        confirm(&node, &mut topics).await;
+        if are_done(&topics) {
+            return DeferredResponse::write(move |outbox| respond(responder, &topics, outbox));
+        }
+        let work = move || {
+            topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(PartitionOffsetLookup::run);
+            topics
+        };
+        node.pools.blocking_work.respond(work, move |topics, outbox| respond(responder, &topics, outbox)).await
+    }))
+}
+
+fn are_done(topics: &[ListOffsetsTopicLookup]) -> bool {
+    topics.iter().flat_map(|topic| &topic.partitions).all(PartitionOffsetLookup::is_done)
+}
+
+/// Waits for a lease if offsets in `topics` need one, and refuses those of partitions that may have another leader.
+async fn confirm(node: &Node, topics: &mut [ListOffsetsTopicLookup]) {
+    let (lease, mut has_waited) = (node.cluster.peers.lease(), false);
+    for lookup in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+        let Ok(OffsetLookupState::Unconfirmed(partition, found)) = &lookup.state else { continue };
+        if !std::mem::replace(&mut has_waited, true) {
+            let _ = timeout(CONFIRMATION_WAIT, lease.held(&node.clock)).await;
+        }
+        let is_leader = !node.may_have_successor(partition) && partition.check_leader(found.leader_epoch).is_ok();
+        lookup.state = is_leader.then_some(OffsetLookupState::Done(Some(*found))).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    }
 }
 
 /// Returns the partitions that the request names for a topic, in order and each once; `None` for a partition that is
@@ -172,6 +204,11 @@ fn look_up(
         found(start, partition.epoch_at(start))
     };
     match requested.timestamp {
+        LATEST if reader.replica_id == CONSUMER && call.node.may_have_successor(partition) => {
+            let (offset, leader_epoch) = (partition.latest_offset(end)?, partition.leader_epoch());
+            let latest = ListOffsetsResult { offset, timestamp: Timestamp::NONE, leader_epoch };
+            Ok(OffsetLookupState::Unconfirmed(Arc::clone(partition), latest))
+        }
         LATEST => found(partition.latest_offset(end)?, partition.leader_epoch()),
         EARLIEST => earliest(),
         MAX_TIMESTAMP if version >= 7 => Ok(OffsetLookupState::MaxTimestamp(Arc::clone(partition), end)),
@@ -202,7 +239,7 @@ impl PartitionOffsetLookup {
                 let upper = partition.read_end(*end).offset;
                 finish(partition, *end, partition.reader().max_timestamp(upper))
             }
-            Ok(OffsetLookupState::Done(_)) | Err(_) => return,
+            Ok(OffsetLookupState::Done(_) | OffsetLookupState::Unconfirmed(..)) | Err(_) => return,
         };
         self.state = found.map(OffsetLookupState::Done);
     }
@@ -219,7 +256,7 @@ impl PartitionOffsetLookup {
                 ..none
             },
             Ok(OffsetLookupState::Done(None)) => none,
-            Ok(OffsetLookupState::Timestamp(..) | OffsetLookupState::MaxTimestamp(..)) => {
+            Ok(_) => {
                 unreachable!("all lookups are done before the response")
             }
             // Older clients don't know the error.
