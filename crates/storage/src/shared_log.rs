@@ -35,33 +35,33 @@ pub(crate) struct SealedSegmentsLock {
     /// The number of times that records were removed from the end of the log. A compaction that began before must end:
     /// it may have dropped records because of later ones that are gone.
     pub(crate) truncations: u64,
-    /// The number of copies of the log that are being made. Segments must not change meanwhile.
-    pub(crate) copies: u32,
+    /// The number of copies and truncations of the log that are under way. Segments must not change meanwhile.
+    pub(crate) pauses: u32,
     /// `true` once the log was closed or is to be kept. Another log may use the files from then on.
     pub(crate) is_closed: bool,
 }
 
-/// Keeps compactions away from a log as long as it exists, because the log is copied.
+/// Keeps compactions away from a log as long as it exists, because the log is copied or truncated.
 #[derive(Debug)]
 pub(crate) struct CompactionPause(Arc<SharedLog>);
 
 impl CompactionPause {
     pub(crate) fn of(log: &Arc<SharedLog>) -> CompactionPause {
-        log.sealed().copies += 1;
+        log.sealed().pauses += 1;
         CompactionPause(Arc::clone(log))
     }
 }
 
 impl Drop for CompactionPause {
     fn drop(&mut self) {
-        self.0.sealed().copies -= 1;
+        self.0.sealed().pauses -= 1;
     }
 }
 
 impl SealedSegmentsLock {
     /// Returns whether a compaction may create, rename or remove files of the log.
     pub(crate) fn may_compact(&self, files: &LogFiles) -> bool {
-        !self.is_closed && self.copies == 0 && !files.is_deleted()
+        !self.is_closed && self.pauses == 0 && !files.is_deleted()
     }
 }
 

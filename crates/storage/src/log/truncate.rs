@@ -27,7 +27,7 @@ use crate::segment::indexer::SegmentIndexer;
 use crate::segment::removed_batches::TruncatedBatchesDir;
 use crate::segment::rename_for_deletion::{RetiredSegmentRange, retire_keeping};
 use crate::segment::{Damage, Segment};
-use crate::shared_log::SegmentList;
+use crate::shared_log::{CompactionPause, SegmentList};
 use crate::transactions::is_loss;
 
 /// The place at which a log is truncated. `index` is the number of the segment that is cut, from 0 for the oldest one.
@@ -35,6 +35,8 @@ use crate::transactions::is_loss;
 struct TruncationPoint {
     index: usize,
     end: LogPosition,
+    /// Taken before the place was searched: a compaction or a repair would change the number and the position.
+    pause: CompactionPause,
 }
 
 impl Log {
@@ -86,6 +88,11 @@ impl Log {
     /// Those of [`Log::truncate_to`].
     pub(crate) fn truncate_damage(&mut self) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
+        // Each new leader epoch gets here, and a pause would end a running compaction.
+        if self.damage().is_empty() {
+            return Ok(Vec::new());
+        }
+        let pause = CompactionPause::of(&self.shared);
         let list = self.shared.segments.load_full();
         let damaged = list.all().iter().enumerate().find_map(|(index, of)| Some((index, *of.damage().first()?)));
         let Some((index, Damage { segment, position, .. })) = damaged else { return Ok(Vec::new()) };
@@ -94,7 +101,7 @@ impl Log {
         self.keeping_previous(offset, |log, keep| match offset < start {
             true => log.restart_keeping(start, Some(keep)),
             false => {
-                log.truncate_at(TruncationPoint { index, end: LogPosition { offset, segment, position } }, Some(keep))
+                log.truncate_at(TruncationPoint { index, end: LogPosition { offset, segment, position }, pause }, Some(keep))
             }
         })
     }
@@ -223,6 +230,7 @@ impl Log {
     /// Returns the position at which the log must be cut to remove the record at `offset`: the start of the batch that
     /// holds it.
     fn locate(&self, offset: Offset) -> io::Result<TruncationPoint> {
+        let pause = CompactionPause::of(&self.shared);
         let list = self.shared.segments.load();
         let index = list.all().partition_point(|segment| segment.base_offset <= offset).saturating_sub(1);
         let segment = &list.all()[index];
@@ -233,7 +241,7 @@ impl Log {
             Err(BatchHeaderScanError::NoBatch { position }) => (offset, position),
             Err(BatchHeaderScanError::Io(error)) => return Err(error),
         };
-        Ok(TruncationPoint { index, end: LogPosition { offset: end, segment: segment.base_offset, position } })
+        Ok(TruncationPoint { index, end: LogPosition { offset: end, segment: segment.base_offset, position }, pause })
     }
 
     /// Returns `cut` with the end offset of the last batch before it. After a crash, recovery finds that end, too.
@@ -248,7 +256,7 @@ impl Log {
     /// Truncates the log at `cut`. Readers first see the lower end, then the shorter list of segments; only then do the
     /// files change.
     fn cut(&mut self, cut: TruncationPoint, keep: Option<&TruncatedBatchesDir>) -> io::Result<Vec<PathBuf>> {
-        let TruncationPoint { index, end } = cut;
+        let TruncationPoint { index, end, pause: _pause } = cut;
         let (dir, path, shared) = (Arc::clone(&self.dir), self.path(), Arc::clone(&self.shared));
         // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
         let mut sealed = shared.sealed();

@@ -3,6 +3,7 @@
 
 mod crashes;
 mod transactions;
+mod truncations;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
