@@ -15,15 +15,13 @@ pub enum Shortcut {
     KeptFetches,
     /// A new high watermark waits a moment for records that take it to a follower (ADR 23).
     OffsetsWait,
-    /// A read that begins at one of the latest writes needs no index (ADR 23).
-    RecentPositions,
     /// A few records are copied into their response, instead of being sent by `sendfile`.
     SmallBodies,
 }
 
 /// The names of the shortcuts, in the order of their declaration.
-const NAMES: [&str; 6] =
-    ["common-appends", "joining", "kept-fetches", "offsets-wait", "recent-positions", "small-bodies"];
+const NAMES: [&str; 5] =
+    ["common-appends", "joining", "kept-fetches", "offsets-wait", "small-bodies"];
 
 static IS_OFF: LazyLock<[bool; NAMES.len()]> =
     LazyLock::new(|| parse(&std::env::var("OTTLA_SHORTCUTS_OFF").unwrap_or_default()));

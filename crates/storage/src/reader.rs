@@ -202,9 +202,6 @@ impl LogReader {
             });
         }
         for segment in list.from(offset) {
-            if let Some(position) = segment.recent_position(offset) {
-                return Ok(LogPosition { offset, segment: segment.base_offset, position });
-            }
             let scan = segment.scan_for(offset, segment.bytes_before(end), mode).map_err(BatchHeaderScanError::Io);
             match scan.and_then(|scan| scan.find_to_read(offset)).map_err(|error| segment.scan_error(error)) {
                 // Somebody has removed the file. As in Kafka, the next segment takes its place.
@@ -311,12 +308,7 @@ fn position_at(segment: &Segment, batch: &LocatedBatch, offset: Offset) -> LogPo
 /// segment's file. Fails with [`ReadError::Corrupt`] if the batch is damaged.
 fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Result<Option<LocatedBatch>, ReadError> {
     let mode = options.mode;
-    let recent = segment.recent_position(from).map(|position| LogPosition {
-        offset: from,
-        segment: segment.base_offset,
-        position,
-    });
-    let hinted = recent.or(options.hint).and_then(|hint| scan_from(segment, &hint, from, end, mode));
+    let hinted = options.hint.and_then(|hint| scan_from(segment, &hint, from, end, mode));
     let scan = hinted.map_or_else(|| segment.scan_for(from, end, mode), Ok);
     let corrupt = |position| Err(ReadError::Corrupt { segment: segment.base_offset, position });
     match scan

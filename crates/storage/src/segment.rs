@@ -2,8 +2,8 @@
 //!
 //! - Writing: `active` stores the `pending_batches` of an append with one write. `roll` decides when the segment is
 //!   full, and `indexer` which batches get entries in an `index`. `unwritten_entries` collects the latest ones.
-//! - Reading: `recent_positions` knows where the latest writes began. For older batches, `offset_lookup` finds a
-//!   position in the index, and `header_scan` reads the headers from there. `header_replay` does that across segments.
+//! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the headers from there.
+//!   `header_replay` does that across segments.
 //! - Leaving the log: `rename_for_deletion` renames the files, and `removed_batches` keeps the batches that a
 //!   truncation must not lose.
 
@@ -14,7 +14,6 @@ pub(crate) mod index;
 pub(crate) mod indexer;
 mod offset_lookup;
 pub(crate) mod pending_batches;
-mod recent_positions;
 pub(crate) mod removed_batches;
 pub(crate) mod rename_for_deletion;
 pub(crate) mod roll;
@@ -33,7 +32,6 @@ use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::transactions::TransactionIndex;
 use index::{OffsetIndexEntry, SparseIndex, TimeIndexEntry};
-use recent_positions::RecentWritePositions;
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one:
 /// readers take that from the end of the log. Its files are opened on first use.
@@ -42,7 +40,6 @@ pub(crate) struct Segment {
     pub(crate) base_offset: Offset,
     files: Arc<LogFiles>,
     log: LazyFile,
-    recent: RecentWritePositions,
     pub(crate) offset_index: SparseIndex<OffsetIndexEntry>,
     pub(crate) time_index: SparseIndex<TimeIndexEntry>,
     pub(crate) transactions: TransactionIndex,
@@ -124,7 +121,6 @@ impl Segment {
             base_offset,
             files: Arc::clone(files),
             log: LazyFile::new(files, base_offset, SegmentFileKind::Log),
-            recent: RecentWritePositions::default(),
             offset_index: SparseIndex::open(files, base_offset)?,
             time_index: SparseIndex::open(files, base_offset)?,
             transactions: TransactionIndex::new(files, base_offset),
@@ -143,7 +139,6 @@ impl Segment {
             base_offset,
             files: Arc::clone(files),
             log: LazyFile::new(files, base_offset, SegmentFileKind::Log),
-            recent: RecentWritePositions::default(),
             offset_index: SparseIndex::known(files, base_offset, closed.offset_entries),
             time_index: SparseIndex::known(files, base_offset, closed.time_entries),
             transactions: TransactionIndex::new(files, base_offset),
@@ -216,15 +211,6 @@ impl Segment {
     /// Returns the segment's file of batches, and opens it if necessary.
     pub(crate) fn log(&self) -> io::Result<Arc<File>> {
         self.log.file()
-    }
-
-    /// Returns the position of the batch that begins at `offset`, if one of the latest writes began with it. Reads
-    /// nothing.
-    pub(crate) fn recent_position(&self, offset: Offset) -> Option<u32> {
-        if !host::Shortcut::RecentPositions.is_on() {
-            return None;
-        }
-        self.recent.find(offset.0.checked_sub(self.base_offset.0)?)
     }
 
     /// Returns the segment's file of batches for a caller that asks the system about it and reads nothing. See

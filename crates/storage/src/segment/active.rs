@@ -161,7 +161,6 @@ impl ActiveSegment {
         self.birth.first_append.get_or_insert(now);
         // The batches come first: after the death of the process, recovery trusts every batch that has an index entry.
         self.write_batches(&file?, slices)?;
-        self.segment.recent.note(first.base_offset - self.segment.base_offset, self.position);
         self.position = self.index(headers, config)?;
         Ok(())
     }
