@@ -37,7 +37,7 @@ use site::{MACHINES, Site};
 
 /// The seed and the seconds of a run without `OTTLA_LIFE_SECONDS`. It begins with a pause, a fourth node, late
 /// metadata, a cut and a full disk.
-const SLICE: (u64, u64) = (3, 45);
+const SLICE: (u64, u64) = (3, 180);
 
 /// One step of the thread that has the machines. Only one node is harmed at a time, so all promises hold.
 #[derive(Clone, Copy, Debug)]
