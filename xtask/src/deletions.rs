@@ -64,6 +64,8 @@ const HARMLESS: &[(&str, &str, usize)] = &[
     ("storage/src/log_dir_move.rs", "note_log_start_offset", 1),
     // This replaces the older one of the audit log's two files, at the size that the operator has set.
     ("security/src/audit/file.rs", "rename", 1),
+    // This gives a former stray the start that an earlier deletion has set, and logged.
+    ("storage/src/log_dir/stray_start.rs", "raise_log_start_offset", 1),
 ];
 
 /// Returns every call in the product that removes, cuts or renames a file, or stores a log start offset, unless

@@ -20,8 +20,7 @@ pub enum Shortcut {
 }
 
 /// The names of the shortcuts, in the order of their declaration.
-const NAMES: [&str; 5] =
-    ["common-appends", "joining", "kept-fetches", "offsets-wait", "small-bodies"];
+const NAMES: [&str; 5] = ["common-appends", "joining", "kept-fetches", "offsets-wait", "small-bodies"];
 
 static IS_OFF: LazyLock<[bool; NAMES.len()]> =
     LazyLock::new(|| parse(&std::env::var("OTTLA_SHORTCUTS_OFF").unwrap_or_default()));

@@ -238,13 +238,9 @@ impl HostedLogs {
                 }
             }
         }
-        if !gone.is_empty() || !deleted.is_empty() {
-            let dir = dir.path().display();
-            tracing::info!(
-                logs = gone.len() + deleted.len(),
-                %dir,
-                "removing the logs of deleted topics and of partitions that have moved to other brokers"
-            );
+        if let logs @ 1.. = gone.len() + deleted.len() {
+            tracing::info!(logs, dir = %dir.path().display(),
+                "removing the logs of deleted topics and of partitions that have moved to other brokers");
         }
         let kept = KeptTopics::new(known.image(), &self.opener.clock);
         for leftover in kept.resume((dir, stop), &contents, &deleted)? {

@@ -305,7 +305,7 @@ impl PartitionFetchRequest {
         }
     }
 
-    /// Sends a consumer away that is ahead of a leader which may have been replaced. It may have got its offset from the
+    /// Sends a consumer away that is ahead of a leader which may have been replaced. Its offset may be from the
     /// successor, and OFFSET_OUT_OF_RANGE would make it read all records again, or skip some.
     fn check_end_is_known(&self, partition: &Partition, sender: &FetchRequester) -> Result<(), ErrorCode> {
         let FetchRequester::Consumer { leaseless_at: Some(now), .. } = sender else { return Ok(()) };

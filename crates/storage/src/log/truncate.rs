@@ -100,9 +100,10 @@ impl Log {
         let (offset, start) = (self.refusable(end)?, self.shared.log_start_offset());
         self.keeping_previous(offset, |log, keep| match offset < start {
             true => log.restart_keeping(start, Some(keep)),
-            false => {
-                log.truncate_at(TruncationPoint { index, end: LogPosition { offset, segment, position }, pause }, Some(keep))
-            }
+            false => log.truncate_at(
+                TruncationPoint { index, end: LogPosition { offset, segment, position }, pause },
+                Some(keep),
+            ),
         })
     }
 

@@ -160,7 +160,8 @@ async fn confirm(node: &Node, topics: &mut [ListOffsetsTopicLookup]) {
             let _ = timeout(CONFIRMATION_WAIT, lease.held(&node.clock)).await;
         }
         let is_leader = !node.may_have_successor(partition) && partition.check_leader(found.leader_epoch).is_ok();
-        lookup.state = is_leader.then_some(OffsetLookupState::Done(Some(*found))).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        lookup.state =
+            is_leader.then_some(OffsetLookupState::Done(Some(*found))).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
     }
 }
 

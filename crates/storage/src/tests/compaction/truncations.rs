@@ -28,7 +28,14 @@ fn a_truncation_beside_a_compaction_cuts_the_right_segment() {
         let (compaction, is_done, begin_at) = (log.compaction(), AtomicBool::new(false), sim.op_count() + round % 20);
         thread::scope(|scope| {
             scope.spawn(|| {
-                let run = CompactionOptions { part, rules: RULES, memory: MEMORY, now: NOW, secret: [3; 16], pace: &|_| Ok(()) };
+                let run = CompactionOptions {
+                    part,
+                    rules: RULES,
+                    memory: MEMORY,
+                    now: NOW,
+                    secret: [3; 16],
+                    pace: &|_| Ok(()),
+                };
                 // The truncation may make it give up.
                 let _ = compaction.run(&run);
                 is_done.store(true, Ordering::Relaxed);
@@ -38,7 +45,8 @@ fn a_truncation_beside_a_compaction_cuts_the_right_segment() {
             }
             log.truncate_to(Offset(7)).unwrap();
         });
-        let last = Vec::from_iter(records(&log.reader()).into_iter().rev().take(2).map(|(offset, key, _)| (offset, key)));
+        let last =
+            Vec::from_iter(records(&log.reader()).into_iter().rev().take(2).map(|(offset, key, _)| (offset, key)));
         assert_eq!(last, [(6, "kept".to_owned()), (4, "old".to_owned())], "round {round}");
     }
 }
