@@ -174,7 +174,7 @@ impl Log {
     /// or above the log end offset. Producers and leader epochs are forgotten.
     ///
     /// # Errors
-    /// Those of [`Log::truncate_to`].
+    /// `StorageFull` if the disk has under 512 KiB free; the log is unchanged. A later error fails the log directory.
     pub(crate) fn truncate_fully_and_start_at(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.restart_keeping(offset, None)
     }
