@@ -130,6 +130,7 @@ impl Consumer {
             let mut reader = PartitionReader::new(token, Arc::clone(&topic), partition.partition, position);
             reader.end = self.config.until_end.then_some(end);
             reader.high_watermark = end;
+            reader.follows_log_start = matches!(start, Start::Beginning | Start::Timestamp(_));
             self.partitions.push(reader);
         }
         Ok(())

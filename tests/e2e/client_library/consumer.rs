@@ -140,6 +140,25 @@ fn a_deleted_offset_is_an_error_or_resets_the_position() {
 }
 
 #[test]
+fn a_deletion_before_the_first_fetch_moves_the_beginning() {
+    let broker = Broker::start();
+    block_on(async {
+        let client = connect(broker.bootstrap()).await;
+        let topic = filled(&client, 100).await;
+        for (start, reset, first) in [
+            (Start::Beginning, Reset::Fail, Offset(10)),
+            (Start::Beginning, Reset::Latest, Offset(20)),
+            (Start::Timestamp(Timestamp(1_050)), Reset::Fail, Offset(30)),
+        ] {
+            let mut consumer = client.consumer(ConsumerConfig { reset, ..to_the_end() });
+            consumer.assign(&topic, Some(&[PartitionIndex(0)]), start).await.unwrap();
+            client.admin().delete_records(&of(&topic, 0), client::DeleteBefore::Offset(first)).await.unwrap();
+            assert_eq!(consumer.next().await.unwrap().map(|record| record.offset), Some(first), "{start:?} {reset:?}");
+        }
+    });
+}
+
+#[test]
 fn a_waiting_consumer_gets_new_records_and_can_be_cancelled() {
     let broker = Broker::start();
     block_on(async {

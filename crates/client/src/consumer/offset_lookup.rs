@@ -68,6 +68,7 @@ impl Consumer {
         let Some(reader) = self.partitions.iter_mut().find(is_it) else { return Ok(()) };
         let (partition, offset) = (reader.topic_partition(), reader.fetch_offset());
         let spec = match self.config.reset {
+            _ if reader.follows_log_start => OffsetSpec::Earliest,
             Reset::Earliest => OffsetSpec::Earliest,
             Reset::Latest => OffsetSpec::Latest,
             Reset::Fail if offset == NO_POSITION => return Err(PollError::NoOffset { partition }),
@@ -86,6 +87,16 @@ impl Consumer {
         let Some(index) = self.partitions.iter().position(|reader| reader.token == token) else { return Ok(()) };
         self.partitions[index].busy = false;
         match found {
+            Ok(start) if self.partitions[index].follows_log_start => {
+                let reader = &mut self.partitions[index];
+                if start > reader.fetch_offset() {
+                    reader.rewind(token, start);
+                    return Ok(());
+                }
+                // The offset lies beyond the end of the log instead.
+                reader.follows_log_start = false;
+                self.reset(token)
+            }
             Ok(position) => {
                 let (partition, offset) = (self.partitions[index].topic_partition(), self.position_of(index));
                 if offset != NO_POSITION {

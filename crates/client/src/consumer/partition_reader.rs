@@ -37,6 +37,9 @@ pub(super) struct PartitionReader {
     /// The leader epoch that was committed with the offset at which the reader began; [`LeaderEpoch::NONE`] without
     /// one, and after a seek.
     pub(super) committed_epoch: LeaderEpoch,
+    /// `true` until a fetch has succeeded, if the user has asked for the first record that exists at all or since
+    /// some time. A deletion after the lookup of that record then only moves the start.
+    pub(super) follows_log_start: bool,
     /// The offset of the next record to decode.
     position: Offset,
     /// The offset of the next record to fetch. Records before it are fetched, but perhaps not decoded yet.
@@ -68,6 +71,7 @@ impl PartitionReader {
             leader_epoch: LeaderEpoch::NONE,
             topic_id: TopicId::ZERO,
             committed_epoch: LeaderEpoch::NONE,
+            follows_log_start: false,
             position,
             fetch_offset: position,
             last_epoch: LeaderEpoch::NONE,
@@ -81,6 +85,7 @@ impl PartitionReader {
     pub(super) fn seek(&mut self, token: u64, position: Offset) {
         self.rewind(token, position);
         (self.last_epoch, self.committed_epoch) = (LeaderEpoch::NONE, LeaderEpoch::NONE);
+        self.follows_log_start = false;
     }
 
     /// Moves the reader to an offset within the records that were read or fetched, and drops the fetched batches.
@@ -159,6 +164,7 @@ impl PartitionReader {
     /// Takes the batches of a Fetch response, to decode them later. Only their headers are read. The last batch may be
     /// incomplete.
     pub(super) fn take(&mut self, bytes: Bytes, aborted: AbortedTransactions) {
+        self.follows_log_start = false;
         let mut is_news = false;
         for batch in batches(&bytes) {
             // An invalid batch is reported when it is decoded.
