@@ -9,7 +9,8 @@ use kafka_protocol::messages::txn_offset_commit_request::{
 };
 use kafka_protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest,
-    FindCoordinatorRequest, GroupId, InitProducerIdRequest, ProducerId, TransactionalId, TxnOffsetCommitRequest,
+    FindCoordinatorRequest, GroupId, InitProducerIdRequest, ProduceRequest, ProducerId, TransactionalId,
+    TxnOffsetCommitRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -121,6 +122,18 @@ impl Writer {
 
     /// Writes a batch like [`Writer::write`] whose records have the given timestamp, in milliseconds since 1970.
     pub fn write_at(&mut self, timestamp: Option<i64>, topic: &str, partition: i32, records: &[Record]) -> i64 {
+        let request = self.request(timestamp, topic, partition, records);
+        base_offset(&self.leader.call(PRODUCE - 1, &request)).unwrap()
+    }
+
+    /// Adds the partition to the transaction, and returns the request that [`Writer::write_at`] would send.
+    pub fn request(
+        &mut self,
+        timestamp: Option<i64>,
+        topic: &str,
+        partition: i32,
+        records: &[Record],
+    ) -> ProduceRequest {
         let place = (topic.to_owned(), partition);
         if self.added_partitions.insert(place.clone()) {
             self.add(topic, partition);
@@ -130,8 +143,7 @@ impl Writer {
         *sequence += i32::try_from(records.len()).unwrap();
         let batch = batch::with_header(&batch::encode(identity, records), ATTRIBUTES_AT, &TRANSACTIONAL);
         let batch = timestamp.map_or_else(|| batch.clone(), |timestamp| batch::at(timestamp, &batch));
-        let request = produce_request(topic, partition, batch).with_transactional_id(Some(self.id.clone()));
-        base_offset(&self.leader.call(PRODUCE - 1, &request)).unwrap()
+        produce_request(topic, partition, batch).with_transactional_id(Some(self.id.clone()))
     }
 
     /// Adds a partition to the transaction.

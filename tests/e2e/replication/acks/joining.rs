@@ -12,6 +12,7 @@ use crate::calls::{PRODUCE, base_offset, produce_request};
 use crate::harness::Broker;
 use crate::raw::{Connection, framed};
 use crate::replication::{Nodes, signal};
+use crate::transactions::writer::Writer;
 
 /// Together these batches exceed the 256 KiB that one read of an event loop takes.
 const BATCHES: i32 = 6;
@@ -81,4 +82,32 @@ fn no_response_waits_for_a_later_request() {
     assert_eq!([answer(), answer()], [Ok(1), Err("RequestTimedOut".to_owned())]);
     signal(nodes.node(follower), Signal::CONT);
     assert_eq!(answer(), Ok(1));
+}
+
+#[test]
+fn a_repeated_batch_and_a_verified_one_wait_for_no_later_request() {
+    let nodes = Nodes::start_with(3, &LONG_SESSION);
+    let (stalled, index, leader, follower) = pair(&nodes);
+    let [mut producer, mut coordinator] = [leader, follower].map(|id| Connection::open(nodes.node(id)));
+    let third = (1..=3).find(|id| ![leader, follower].contains(id)).unwrap();
+    coordinator.create_topic_on("__transaction_state", &[follower], &[]);
+    ["begun", "next"].into_iter().for_each(|topic| producer.create_topic_on(topic, &[leader, third], &[]));
+    let mut writer = Writer::with(coordinator, Connection::open(nodes.node(leader)), "writer", 600_000);
+    let records = [Record::of("x")];
+    writer.write("begun", 0, &records);
+    let requests = ["begun", "next", "begun"].map(|topic| writer.request(None, topic, 0, &records));
+    let repeated = batch::encode(producer.init_producer_id(), &records);
+    assert_eq!(producer.produce(&stalled, index, repeated.clone()), Ok(0));
+    freeze(nodes.node(follower));
+
+    let unreplicated = produce_request(&stalled, index, batch::encode(Identity::NONE, &records)).with_timeout_ms(10);
+    assert_eq!(base_offset(&producer.call(PRODUCE, &unreplicated)), Err("RequestTimedOut".to_owned()));
+    let again = produce_request(&stalled, index, repeated).with_timeout_ms(10);
+    assert_eq!(base_offset(&producer.call(PRODUCE, &again)), Ok(0));
+
+    producer.send(&requests.map(|request| framed(PRODUCE - 1, 1, &request)).concat()).unwrap();
+    let mut answer = || base_offset(&producer.answer::<ProduceRequest>(PRODUCE - 1).unwrap().1);
+    assert_eq!(answer(), Ok(1));
+    signal(nodes.node(follower), Signal::CONT);
+    assert_eq!([answer(), answer()], [Ok(0), Ok(2)]);
 }

@@ -119,19 +119,41 @@ impl<'f> BatchedProduce<'f> {
         if !self.appends.verifications.is_empty()
             && !verify_transactions::complete_verification_at_once(node, &mut self.appends)
         {
-            let BatchedProduce { requests, appends } = std::mem::take(self);
-            return Ok(Some(verify_transactions::append_when_verified(node, requests, appends)));
+            let later = |rest: Self| verify_transactions::append_when_verified(node, rest.requests, rest.appends);
+            return self.append_in_two_parts(node, outbox, later).map(Some);
         }
         if self.appends.needs_decompression()
             && let Some(reserved) = offload::reserve_or_decompress(node, &mut self.appends)?
         {
-            let BatchedProduce { requests, appends } = std::mem::take(self);
-            return Ok(Some(offload::append_on_pool(node, requests, appends, reserved)));
+            let later = |rest: Self| offload::append_on_pool(node, rest.requests, rest.appends, reserved);
+            return self.append_in_two_parts(node, outbox, later).map(Some);
         }
         let appended = self.appends.append_all();
         let wait = self.respond(node, appended, outbox);
         self.requests.clear();
         wait
+    }
+
+    /// Appends the batches of the requests before the first one that needs a coordinator or the pool, so that their
+    /// responses don't wait for those. Passes the other requests to `later`.
+    fn append_in_two_parts(
+        &mut self,
+        node: &Arc<Node>,
+        outbox: Option<&mut Outbox>,
+        later: impl FnOnce(Self) -> PendingResponse,
+    ) -> Result<PendingResponse, CloseReason> {
+        let mut rest = std::mem::take(self);
+        let waits = |request: &mut ProduceCall<'_>| request.positions().any(|at| rest.appends.begins_a_wait(*at));
+        let Some(count @ 1..) = rest.requests.iter_mut().position(waits) else { return Ok(later(rest)) };
+        self.requests = rest.requests.drain(..count).collect();
+        self.appends = rest.appends.split_front(
+            self.requests.iter_mut().flat_map(ProduceCall::positions).map(|position| *position),
+            rest.requests.iter_mut().flat_map(ProduceCall::positions),
+        );
+        Ok(match self.append_and_respond(node, outbox)? {
+            Some(first) => one_after_the_other(first, later(rest)),
+            None => later(rest),
+        })
     }
 
     /// Responds to the Produce requests after their batches were appended. Returns a future for the responses that have
@@ -157,4 +179,18 @@ impl<'f> BatchedProduce<'f> {
         }
         close_reason.map_or(Ok(None), Err)
     }
+}
+
+/// Returns the responses of `first`, and then those of `second`.
+fn one_after_the_other(first: PendingResponse, second: PendingResponse) -> PendingResponse {
+    Box::pin(async move {
+        match first.await {
+            DeferredResponse::Write(write) => DeferredResponse::WriteAndWait(write, second),
+            DeferredResponse::WriteAndWait(write, next) => {
+                DeferredResponse::WriteAndWait(write, one_after_the_other(next, second))
+            }
+            DeferredResponse::None => second.await,
+            closing => closing,
+        }
+    })
 }

@@ -157,6 +157,29 @@ impl<'f> BulkAppends<'f> {
         self.partitions[position.append].refuse(position.batch, refusal);
     }
 
+    /// Returns whether the batch at `position` is the first that waits for a coordinator, or the first for the pool.
+    pub fn begins_a_wait(&self, position: BatchPosition) -> bool {
+        let unverified = self.verifications.0.first().and_then(|request| request.batches.first());
+        unverified == Some(&position) || self.unread.first().is_some_and(|(unread, _)| *unread == position)
+    }
+
+    /// Takes the batches at the positions `front`, which are the first of their partitions and wait for nothing. These
+    /// positions hold in the result. Corrects the positions of the `rest`.
+    pub fn split_front<'p>(
+        &mut self,
+        front: impl Iterator<Item = BatchPosition>,
+        rest: impl Iterator<Item = &'p mut BatchPosition>,
+    ) -> BulkAppends<'f> {
+        let mut counts = vec![0; self.partitions.len()];
+        front.for_each(|position| counts[position.append] += 1);
+        let shift = |position: &mut BatchPosition| position.batch -= counts[position.append];
+        rest.for_each(shift);
+        self.unread.iter_mut().map(|(position, _)| position).for_each(shift);
+        self.verifications.0.iter_mut().flat_map(|request| &mut request.batches).for_each(shift);
+        let partitions = self.partitions.iter_mut().zip(counts).map(|(all, count)| all.split_front(count));
+        BulkAppends { partitions: partitions.collect(), ..BulkAppends::default() }
+    }
+
     /// Replaces the time of the append by `now` in all batches, just before a thread of the pool appends them.
     pub fn set_pool_append_time(&mut self, now: Timestamp) {
         for partition in &mut self.partitions {
@@ -202,6 +225,12 @@ impl PartitionProduceBatches<'_> {
     fn new(partition: &Arc<Partition>, now: Timestamp) -> Self {
         let (batches, refused) = Default::default();
         PartitionProduceBatches { partition: Arc::clone(partition), now, batches, refused, pool_append_time: None }
+    }
+
+    fn split_front(&mut self, count: usize) -> Self {
+        let refused = self.refused.extract_if(.., |(index, _)| *index < count).collect();
+        self.refused.iter_mut().for_each(|(index, _)| *index -= count);
+        Self { batches: self.batches.drain(..count).collect(), refused, ..Self::new(&self.partition, self.now) }
     }
 
     fn into_owned(self) -> PartitionProduceBatches<'static> {
@@ -272,11 +301,15 @@ impl PartitionAppendResult {
         }
     }
 
-    /// Returns `Ok` when the batches may be acknowledged to a producer that needs this `required_acks`, an error when
-    /// they never will be, and `None` while neither is known. A failed append counts as `Ok`, because each batch
-    /// reports it.
-    pub fn acknowledgement(&self, required_acks: RequiredAcks) -> Option<Result<(), PartitionAppendError>> {
-        let Some(point) = self.ack_point(required_acks) else { return Some(Ok(())) };
+    /// Returns `Ok` when the batch at the offset `base` may be acknowledged to a producer that needs `required_acks`,
+    /// an error when it never will be, and `None` while neither is known. A failed append counts as `Ok`, because each
+    /// batch reports it.
+    pub fn acknowledgement(
+        &self,
+        base: Offset,
+        required_acks: RequiredAcks,
+    ) -> Option<Result<(), PartitionAppendError>> {
+        let Some(point) = self.ack_point(base, required_acks) else { return Some(Ok(())) };
         let reached = self.partition.acknowledgement(&point)?;
         // The records are committed, but fewer replicas than the producer relies on have them now.
         let has_too_few = || required_acks == RequiredAcks::InSync && self.partition.check_in_sync().is_err();
@@ -288,11 +321,13 @@ impl PartitionAppendResult {
         self.ack_point.as_ref().is_ok_and(|point| self.partition.has_led_since(point))
     }
 
-    /// Returns the state that the partition must reach before the batches are acknowledged to a producer that needs
-    /// this `required_acks`; `None` when the append failed.
-    pub fn ack_point(&self, required_acks: RequiredAcks) -> Option<AckCondition> {
-        let point = self.ack_point.as_ref().ok()?;
-        Some(required_acks.ack_point(*point, &self.partition))
+    /// Returns the state that the partition must reach before the batch at the offset `base` is acknowledged to a
+    /// producer that needs `required_acks`; `None` when the append failed.
+    pub fn ack_point(&self, base: Offset, required_acks: RequiredAcks) -> Option<AckCondition> {
+        let point = *self.ack_point.as_ref().ok()?;
+        // Replicas copy whole batches. One that is sent again may be committed long before the end of the log.
+        let committed = point.committed.map(|end| end.min(Offset(base.0 + 1)));
+        Some(required_acks.ack_point(AckCondition { committed, ..point }, &self.partition))
     }
 }
 

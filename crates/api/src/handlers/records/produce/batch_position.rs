@@ -3,7 +3,7 @@
 use record::Timestamp;
 
 /// The position of a produced batch among all batches of its turn: the partition, and the batch's index in it.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchPosition {
     /// The index of the batch's partition among the partitions to which the turn appends.
     pub append: usize,

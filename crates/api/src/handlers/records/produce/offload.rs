@@ -1,7 +1,7 @@
 //! Moves the batches of a turn to the pool when decompressing them takes too long for the event loop. The pool then
 //! appends them, too.
 //!
-//! All batches of the turn go to the pool, so that those of a connection stay in order, while the loop serves other
+//! All later batches of the turn go there too, so that those of a connection stay in order, while the loop serves other
 //! connections. The batches of requests with `acks=0` are appended even if the connection closes meanwhile, because
 //! their producer doesn't send them again.
 

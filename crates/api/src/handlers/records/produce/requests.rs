@@ -6,7 +6,7 @@ use std::time::Duration;
 use net::{CloseReason, Outbox};
 use partitions::partition::PartitionAppendError;
 use record::planted::{self, Bug};
-use record::{PartitionIndex, Uuid, invariant};
+use record::{Offset, PartitionIndex, Uuid, invariant};
 use smallvec::SmallVec;
 use wire::messages::produce::{PartitionProduceResponse, ProduceResponse, TopicProduceResponse};
 use wire::{ApiKey, Array, ErrorCode, KafkaError};
@@ -108,11 +108,19 @@ impl ProduceCall<'_> {
         self.acks != 0 && self.batches().any(ProducedBatchState::is_undecided)
     }
 
-    /// Returns the partitions whose records the response to this Produce request depends on, by their index among those
-    /// of the turn. There are none if the request has `acks=0`, and so no response.
-    pub fn appends(&self) -> impl DoubleEndedIterator<Item = usize> {
+    /// Returns the positions of the batches that are yet to be appended.
+    pub fn positions(&mut self) -> impl Iterator<Item = &mut BatchPosition> {
+        self.batches_mut().filter_map(|state| match state {
+            ProducedBatchState::Checked(position) => Some(position),
+            ProducedBatchState::Stored { .. } | ProducedBatchState::Refused(_) => None,
+        })
+    }
+
+    /// Returns the batches that the response to this Produce request depends on, each by the index of its partition in
+    /// the turn and its base offset. There are none if the request has `acks=0`, and so no response.
+    pub fn appends(&self) -> impl DoubleEndedIterator<Item = (usize, Offset)> {
         let stored = self.batches().filter_map(|state| match state {
-            ProducedBatchState::Stored { append, .. } => Some(*append),
+            ProducedBatchState::Stored { append, batch, .. } => Some((*append, batch.base_offset)),
             ProducedBatchState::Checked(_) | ProducedBatchState::Refused(_) => None,
         });
         stored.filter(|_| self.acks != 0)
@@ -224,9 +232,9 @@ impl ProducedBatchState {
     fn check_safety(&mut self, appended: &[PartitionAppendResult], required_acks: RequiredAcks, is_over: bool) {
         let ProducedBatchState::Stored { batch, append, is_safe } = self else { return };
         let (result, timed_out) = (&appended[*append], || is_over.then_some(Err(PartitionAppendError::TimedOut)));
-        match result.acknowledgement(required_acks).or_else(timed_out) {
+        match result.acknowledgement(batch.base_offset, required_acks).or_else(timed_out) {
             None if planted::is(Bug::DecidedBatchesAreAcknowledged) => {
-                *is_safe = result.acknowledgement(required_acks).is_some();
+                *is_safe = result.acknowledgement(batch.base_offset, required_acks).is_some();
             }
             None => {}
             Some(Ok(())) => {

@@ -22,7 +22,7 @@ use crate::node::Node;
 
 /// Responds to `requests` in order, to each as soon as its batches are as safe as its producer wants, or have failed.
 /// After the timeout of a request, its other batches get REQUEST_TIMED_OUT, although they may become safe later. Closes
-/// the connection after the last response if there is a `close_reason`. The batches of one append become safe together.
+/// the connection after the last response if there is a `close_reason`.
 pub fn respond_when_safe(
     node: Arc<Node>,
     requests: ProduceRequests<'static>,
@@ -115,8 +115,8 @@ impl WaitingRequests {
 /// Waits until each batch of `request` is safe, or never will be. The last partition comes first, because it is mostly
 /// the last to be safe.
 async fn until_all_decided(request: &ProduceCall<'_>, appended: &[PartitionAppendResult]) {
-    for result in request.appends().rev().map(|append| &appended[append]) {
-        if let Some(point) = result.ack_point(request.required_acks) {
+    for (result, base) in request.appends().rev().map(|(append, base)| (&appended[append], base)) {
+        if let Some(point) = result.ack_point(base, request.required_acks) {
             until_decided(&result.partition, point).await;
         }
     }
