@@ -1,6 +1,9 @@
 //! Tests of nodes that run but can't do all their work, and of what probes, metrics and logs say about them.
 
-use kafka_protocol::messages::{DeleteTopicsRequest, GroupId, MetadataRequest, OffsetFetchRequest};
+use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
+use kafka_protocol::messages::{
+    DeleteTopicsRequest, GroupId, MetadataRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest,
+};
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 
 use super::disks::Disks;
@@ -337,6 +340,11 @@ fn a_replaced_leader_makes_no_consumer_go_back() {
         let fetched = consumer.call(FETCH, &fetch_request(&topic, 0, 2, 1 << 20));
         let codes = [fetched.responses[0].partitions[0].error_code, consumer.call(7, &offsets).error_code];
         let [of_records, of_offsets] = codes.map(error_name);
+        let later = vec![OffsetForLeaderPartition::default().with_leader_epoch(1_000)];
+        let later = vec![OffsetForLeaderTopic::default().with_topic(topic_name(&topic)).with_partitions(later)];
+        let end = consumer.call(4, &OffsetForLeaderEpochRequest::default().with_topics(later));
+        assert_eq!(error_name(end.topics[0].partitions[0].error_code), "NotLeaderOrFollower");
+        assert_eq!(consumer.listed(&topic, 0, i64::MAX), Err("NotLeaderOrFollower".to_owned()));
         assert_eq!(consumer.latest_offset(&topic, 0), Err("NotLeaderOrFollower".to_owned()));
         assert!(of_records == "NotLeaderOrFollower" && of_offsets.contains("Coordinator"), "{of_records} {of_offsets}");
     });

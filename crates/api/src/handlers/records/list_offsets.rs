@@ -19,7 +19,7 @@ use partitions::error_codes::read_failure;
 use partitions::partition::{Partition, ReadUpperBound};
 use record::{LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use storage::ReadError;
-use tokio::time::timeout;
+use tokio::time::sleep;
 use wire::ErrorCode;
 use wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -31,6 +31,8 @@ use crate::node::Node;
 
 /// The time for which a leader without a lease waits for one. Meanwhile its followers may confirm it.
 const CONFIRMATION_WAIT: Duration = Duration::from_millis(1500);
+/// The time between two looks at whether the followers have done so.
+const CONFIRMATION_PAUSE: Duration = Duration::from_millis(50);
 
 const READ_UNCOMMITTED: i8 = 0;
 const READ_COMMITTED: i8 = 1;
@@ -62,14 +64,15 @@ struct PartitionOffsetLookup {
 
 /// The result of looking up an offset, or the lookup that is still to be made. `Done(None)` says that there is no such
 /// offset.
+#[derive(Clone)]
 enum OffsetLookupState {
     Done(Option<ListOffsetsResult>),
     /// The lookup, still to be made, of the partition's first record that isn't older than the timestamp.
     Timestamp(Arc<Partition>, ReadUpperBound, Timestamp),
     /// The lookup, still to be made, of the partition's first record with the largest timestamp.
     MaxTimestamp(Arc<Partition>, ReadUpperBound),
-    /// The latest offset, which counts only if no other node has taken the partition over.
-    Unconfirmed(Arc<Partition>, ListOffsetsResult),
+    /// A lookup that depends on the end of the log. It counts only if this node still leads in this epoch.
+    Unconfirmed(Arc<Partition>, LeaderEpoch, Box<OffsetLookupState>),
 }
 
 /// The sender of a ListOffsets request.
@@ -153,15 +156,14 @@ fn are_done(topics: &[ListOffsetsTopicLookup]) -> bool {
 
 /// Waits for a lease if offsets in `topics` need one, and refuses those of partitions that may have another leader.
 async fn confirm(node: &Node, topics: &mut [ListOffsetsTopicLookup]) {
-    let (lease, mut has_waited) = (node.cluster.peers.lease(), false);
+    let deadline = node.clock.monotonic() + CONFIRMATION_WAIT;
     for lookup in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-        let Ok(OffsetLookupState::Unconfirmed(partition, found)) = &lookup.state else { continue };
-        if !std::mem::replace(&mut has_waited, true) {
-            let _ = timeout(CONFIRMATION_WAIT, lease.held(&node.clock)).await;
+        let Ok(OffsetLookupState::Unconfirmed(partition, epoch, next)) = &lookup.state else { continue };
+        while node.may_have_successor(partition) && node.clock.monotonic() < deadline {
+            sleep(CONFIRMATION_PAUSE).await;
         }
-        let is_leader = !node.may_have_successor(partition) && partition.check_leader(found.leader_epoch).is_ok();
-        lookup.state =
-            is_leader.then_some(OffsetLookupState::Done(Some(*found))).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        let is_leader = !node.may_have_successor(partition) && partition.check_leader(*epoch).is_ok();
+        lookup.state = is_leader.then(|| (**next).clone()).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
     }
 }
 
@@ -204,12 +206,7 @@ fn look_up(
         let start = partition.log_start_offset();
         found(start, partition.epoch_at(start))
     };
-    match requested.timestamp {
-        LATEST if reader.replica_id == CONSUMER && call.node.may_have_successor(partition) => {
-            let (offset, leader_epoch) = (partition.latest_offset(end)?, partition.leader_epoch());
-            let latest = ListOffsetsResult { offset, timestamp: Timestamp::NONE, leader_epoch };
-            Ok(OffsetLookupState::Unconfirmed(Arc::clone(partition), latest))
-        }
+    let state = match requested.timestamp {
         LATEST => found(partition.latest_offset(end)?, partition.leader_epoch()),
         EARLIEST => earliest(),
         MAX_TIMESTAMP if version >= 7 => Ok(OffsetLookupState::MaxTimestamp(Arc::clone(partition), end)),
@@ -221,7 +218,12 @@ fn look_up(
         0.. => Ok(OffsetLookupState::Timestamp(Arc::clone(partition), end, Timestamp(requested.timestamp))),
         // Apache Kafka's error for a special timestamp that the request's version doesn't have.
         _ => Err(ErrorCode::UNSUPPORTED_VERSION),
-    }
+    }?;
+    let depends_on_end = matches!(requested.timestamp, LATEST | MAX_TIMESTAMP | 0..);
+    Ok(match depends_on_end && reader.replica_id == CONSUMER && call.node.may_have_successor(partition) {
+        true => OffsetLookupState::Unconfirmed(Arc::clone(partition), partition.leader_epoch(), Box::new(state)),
+        false => state,
+    })
 }
 
 impl PartitionOffsetLookup {

@@ -56,5 +56,9 @@ fn end_of_epoch(
     let topic = call.view.topic(topic).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
     let partition = topic.replica(PartitionIndex(requested.partition)).map_err(|error| error.code)?;
     partition.check_leader(LeaderEpoch(requested.current_leader_epoch))?;
+    // The epoch may be that of a successor. Without an end for it, a consumer would reset its position.
+    if LeaderEpoch(requested.leader_epoch) > partition.leader_epoch() && call.node.may_have_successor(partition) {
+        return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    }
     partition.end_of_epoch(LeaderEpoch(requested.leader_epoch)).map_err(|error| append_failure(&error).code)
 }
