@@ -44,10 +44,21 @@ pub fn format(
     Ok(())
 }
 
+/// The defaults of Apache's start scripts. They are set here, because a distribution may have other scripts.
+const JVM_OPTIONS: [(&str, &str); 2] = [
+    ("KAFKA_HEAP_OPTS", "-Xmx1G -Xms1G"),
+    (
+        "KAFKA_JVM_PERFORMANCE_OPTS",
+        "-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 \
+         -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15 -Djava.awt.headless=true",
+    ),
+];
+
 /// Returns the command that runs Kafka's start script in `dist`, with the configuration in `home`. The script replaces
 /// itself by the broker's process.
 pub fn command(dist: &Path, home: &Path) -> Command {
     let mut command = Command::new(dist.join("bin/kafka-server-start.sh"));
     command.arg(home.join("server.properties")).env("LOG_DIR", home.join("logs"));
+    command.envs(JVM_OPTIONS.into_iter().filter(|(variable, _)| std::env::var_os(variable).is_none()));
     command
 }

@@ -75,7 +75,8 @@ const fn row(label: &'static str, case: &'static str, figure: &'static str) -> R
 pub const INTRODUCTION: &[&str] = &[
     "All figures are from one run on [one machine](#machine). The [floor](../bench/README.md#the-floor) is a minimal \
      server for Kafka's protocol: it checks, stores, copies and serves batches, and does nothing else. Each figure is \
-     the median of its rounds, with the lowest and the highest round in parentheses. CPU time is that of the servers.",
+     the median of its rounds, with the lowest and the highest round in parentheses, except for the highest rates. CPU \
+     time is that of the servers.",
     "Each column of Ottla names its [build](operations.md#install): *release* is `cargo build --release`, as in the \
      README, and *profile-guided* is that of the packages. Ratios are those of Ottla ({build}).",
 ];
@@ -92,7 +93,8 @@ pub const SECTIONS: &[Section] = &[
              `fetch.max.wait.ms=50`. They share the cores with the server. *At least* marks a rate at which the \
              clients were the limit, so the broker may carry more. The load generator needs less CPU time. It has a \
              producer and a consumer for each partition, no linger, and five requests in flight. Each request has one \
-             batch of 15 records, which is the default size of Java's batches.",
+             batch of 15 records, which is the default size of Java's batches. So it sends many more requests than \
+             clients that linger, and its curves show the cost of a request rather than that of a record.",
         ],
         rows: &[
             row("Java: highest rate, records/s (more is better)", "rate-java", HIGHEST_RATE),
@@ -233,9 +235,10 @@ pub const STEPS: &[&str] = &[
     "The tables have the p99 of every try in ms. A step has a new topic and new clients, and counts for {step \
      seconds} s. Steps that short show what a broker does in the page cache, not what its disk sustains.",
     "The rate doubles until it is not carried. Such a rate gets a second try. If the median stays under 12 ms, it \
-     gets a third one, and the next rate is tried too. The chart shows the best try. Two rates in between then find \
+     gets a third one, and the next rate is tried too. The best try of a rate counts. Two rates in between then find \
      the limit of a broker to within a fifth; the floor gets none. The clients count as the limit if, one step above \
-     the highest rate, they took more than 0.8 cores and more than the server.",
+     the highest rate, they took more than 0.8 cores and more than the server. If neither took that much, the limit \
+     is unclear.",
 ];
 
 /// The rows of the table about the machine: a label, and the name of a fact.
@@ -259,12 +262,13 @@ pub const METHOD: &[&str] = &[
      core and the load generator another one. Otherwise the kernel places them.",
     "**Order.** For the curves and under the clients of librdkafka, one server is measured after the other. In the \
      other cases the servers take turns in each round.",
-    "**Warm-up.** Kafka gets steps of the load generator for {jvm warm-up} s, and of Java's clients for half as long, \
+    "**Warm-up.** Kafka gets steps of the load generator for {jvm warm-up} s, and of Java's clients for as long, \
      so that the JVMs compile their code. That process of Kafka then serves all its cases except the start, and that \
      of the clients all servers. Each case begins with load that doesn't count.",
     "**Settings.** Both brokers have `group.initial.rebalance.delay.ms=0` and `log.segment.delete.delay.ms=0`, and \
      three nodes have `min.insync.replicas=2`. Each node is broker and controller. Except for the durable writes, no \
-     server syncs a record before it acknowledges it.",
+     server syncs a record before it acknowledges it. Kafka's JVM has a heap of 1 GiB and the collector G1, as in \
+     Apache's scripts.",
     "**CPU time** is that of all threads of the servers, in user and kernel mode. A GB is 10^9 bytes of values.",
     "**Latencies** count from the time at which a record was due, so a server that stalls pays for all records that \
      had to wait.",
@@ -276,7 +280,7 @@ pub const METHOD: &[&str] = &[
 
 /// The panels with bars below the curves of the chart, two in each line.
 pub const PANELS: &[Row] = &[
-    row("Durable writes of 100 producers: latency p99, ms", "durable-100", "p99 ms"),
+    row("Durable, 100 producers on one partition: p99, ms", "durable-100", "p99 ms"),
     row("Beside a reader of cold data: latency p99, ms", "cold", "p99 ms"),
     row("One record at a time: CPU per record, us", "one-record", "CPU us"),
     row("Writing 1 KiB in bulk: CPU s per GB", "bulk-1k", "write"),

@@ -8,8 +8,8 @@ use crate::report::rounds::Rounds;
 
 /// The p99 below which a rate is carried. Latencies count from the due time, so a rate that is not reached exceeds it.
 pub const P99_MS_MAX: f64 = 50.0;
-/// The number of cores below which clients have time to spare, even if one thread does all their work.
-const BUSY_CORES: f64 = 0.8;
+/// The number of cores below which a side has time to spare, even if one thread does all its work.
+pub const BUSY_CORES: f64 = 0.8;
 /// The median below which a step that is not carried had stalls, but no backlog.
 const STALLED_P50_MS_MAX: f64 = 12.0;
 const FIGURES: [&str; 5] = ["records/s", "p50 ms", "p99 ms", "server's cores", "clients' cores"];

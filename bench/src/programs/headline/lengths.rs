@@ -1,4 +1,4 @@
-//! The lengths of the cases: together at most 13 minutes on two cores.
+//! The lengths of the cases: together about 15 minutes on two cores.
 
 /// The numbers of rounds, and their durations and sizes.
 #[derive(Clone, Copy, PartialEq)]
@@ -18,7 +18,7 @@ pub struct Lengths {
     pub bisections: u32,
     /// The duration in seconds of the part of a curve's step that counts.
     pub step_seconds: f64,
-    /// The duration in seconds of the first load on Kafka. Java's clients get half of it.
+    /// The duration in seconds of the first load on Kafka, and of that with Java's clients.
     pub jvm_warm_up: u64,
     /// The duration in seconds of each later load on Kafka before it counts, where the load has a fixed rate.
     pub kafka_warm_up: u64,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::cell::{Cell, number};
 use super::contents::{CURVES, CurveCase, HIGHEST_RATE, INTRODUCTION, MACHINE, METHOD, SECTIONS, STEPS, Section};
-use super::curve::Curve;
+use super::curve::{BUSY_CORES, Curve};
 use super::results::{Outcome, Results, Server};
 
 const COLUMNS_MAX: usize = 120;
@@ -98,7 +98,11 @@ fn steps(results: &Results, case: &CurveCase) -> Option<String> {
     }
     let limit = |curve: &Curve| {
         let Some(point) = curve.limit() else { return "not reached".to_owned() };
-        let side = if curve.is_limited_by_clients() { "clients" } else { "server" };
+        let side = match curve.is_limited_by_clients() {
+            true => "clients",
+            false if point.server_cores > BUSY_CORES => "server",
+            false => "unclear",
+        };
         format!("**{side}** ({:.2}, {:.2})", point.server_cores, point.client_cores)
     };
     lines.push(line("the limit (cores of the server, of the clients)", curves.iter().map(limit)));

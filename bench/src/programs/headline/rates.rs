@@ -87,7 +87,7 @@ impl<'a> Steps<'a> {
             ClientKind::Generator => StepClients::Generator,
         };
         let seconds = match (self.case.clients, server) {
-            (ClientKind::Java, _) => self.plan.lengths.jvm_warm_up / 2,
+            (ClientKind::Java, _) => self.plan.lengths.jvm_warm_up,
             (_, Server::Kafka) => self.plan.lengths.kafka_warm_up,
             _ => 0,
         };
@@ -119,7 +119,7 @@ impl<'a> Steps<'a> {
         let point = clients.run(&Step { server, topic, per_second, duration })?;
         delete(server, topic)?;
         // The time for the removal of the files grows with their size.
-        server.wait_until_idle(Duration::from_micros(per_second))?;
+        server.wait_until_idle(Duration::from_micros(200_000 + per_second))?;
         Ok(point)
     }
 }
