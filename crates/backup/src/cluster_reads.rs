@@ -21,12 +21,12 @@ pub async fn read_settings(admin: &Admin, group: Option<&str>) -> Result<Vec<Set
     Ok(own.filter_map(|config| Some(Setting { group: group.clone(), key: config.key, value: config.value? })).collect())
 }
 
-/// Returns whether the cluster says that its metadata has lost changes; `false` if the user may not ask.
+/// Returns whether the cluster says that its metadata has lost changes.
 pub async fn is_rolled_back(admin: &Admin) -> Result<bool, RequestError> {
+    // The config comes first, because nodes of 0.20 tell their status only to users who may describe the cluster.
     let configs = match admin.describe_configs(&ConfigResource::AllBrokers).await {
-        // The status of a node needs another right.
         Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
-            return Ok(admin.describe_node().await?.status.is_some_and(|status| status.is_metadata_rolled_back));
+            return admin.is_metadata_rolled_back().await;
         }
         // Other brokers than Ottla's may have no such configs.
         Err(error) if error.code() == Some(ErrorCode::INVALID_REQUEST) => return Ok(false),

@@ -130,16 +130,16 @@ const CONNECTIONS_PER_BROKER: usize = 4;
 
 /// Several connections to each other broker, among which producers are divided. A request waits for the replicas of a
 /// partition, and delays only those behind it on its connection. The requests for one producer stay in order.
-pub struct PerProducerConnections([BrokerConnections; CONNECTIONS_PER_BROKER]);
+pub struct PerProducerConnections([Arc<BrokerConnections>; CONNECTIONS_PER_BROKER]);
 
 impl PerProducerConnections {
     /// Creates the connections, which run on `runtime`. None is open yet.
     pub fn new(runtime: &Handle, route: &BrokerConnectOptions) -> PerProducerConnections {
-        PerProducerConnections(std::array::from_fn(|_| BrokerConnections::new(runtime, route.clone())))
+        PerProducerConnections(std::array::from_fn(|_| Arc::new(BrokerConnections::new(runtime, route.clone()))))
     }
 
     /// Returns the connections for the requests that concern a producer.
-    pub fn of(&self, producer: ProducerId) -> &BrokerConnections {
+    pub fn of(&self, producer: ProducerId) -> &Arc<BrokerConnections> {
         &self.0[producer.0.rem_euclid(CONNECTIONS_PER_BROKER as i64) as usize]
     }
 }

@@ -22,6 +22,7 @@ use storage::{LastShutdown, LeftoverPartitionDir, LeftoverPartitionDirKind, LogD
 pub use lost_logs::LostLogs;
 use preferred_dirs::PreferredLogDirs;
 pub use strays::Stray;
+pub(crate) use strays::is_name_of;
 pub use trash::Trash;
 
 /// The log directories of a node; none if the node is only a controller. Other code refers to a directory by its index

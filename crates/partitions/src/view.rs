@@ -95,7 +95,7 @@ impl View {
 
     /// Returns whether this node has a stray of the topic `name`, which the metadata may have lost.
     pub fn has_stray(&self, name: &str) -> bool {
-        self.strays.iter().any(|stray| stray.is_of(name) && self.image.kept_topic(stray.topic_id).is_none())
+        self.strays.iter().any(|stray| stray.is_of(name) && !stray.is_deleted)
     }
 
     /// Returns the cluster metadata of this view.

@@ -6,3 +6,4 @@ pub mod copy;
 pub mod deletion;
 pub mod registry_topic;
 pub mod replication;
+pub mod stray_survey;

@@ -3,11 +3,13 @@
 use std::borrow::Cow;
 use std::io::{self, Write};
 
-use client::{Admin, BrokerId, Config, ConfigOrigin, ConfigResource};
+use client::{Admin, BrokerId, Client, Config, ConfigOrigin, ConfigResource};
 use serde_json::{Value, json};
 use tooling::config_keys::{ConfigKeyError, check_keys, check_unset};
 use tooling::dead_letters;
+use tooling::topics::stray_survey::ROLLBACK_MARK;
 
+use super::topic::adopt::acceptance_warning;
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::key_value::SettingParser;
@@ -108,10 +110,10 @@ impl ConfigResourceArgs {
 
 /// Runs a subcommand of `ottla config`.
 pub async fn run(command: ConfigCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
-    let admin = connect.client().await?.admin();
+    let client = connect.client().await?;
     match command {
-        ConfigCommand::Describe(args) => describe(&args, &admin, output).await,
-        ConfigCommand::Alter(args) => alter(args, &admin, output).await,
+        ConfigCommand::Describe(args) => describe(&args, &client.admin(), output).await,
+        ConfigCommand::Alter(args) => alter(args, &client, output).await,
     }
 }
 
@@ -181,7 +183,8 @@ fn kind(resource: &ConfigResource) -> (&'static str, Value) {
     }
 }
 
-async fn alter(args: ConfigAlterArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+async fn alter(args: ConfigAlterArgs, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
+    let admin = &client.admin();
     let resource = args.of.named().ok_or_else(|| CommandError::usage("choose a resource, such as --broker 1"))?;
     check_unset(&resource, &args.unset, admin).await?;
     let set = args.set.into_iter().map(|(key, value)| (key, Some(value)));
@@ -189,10 +192,16 @@ async fn alter(args: ConfigAlterArgs, admin: &Admin, output: OutputFormat) -> Re
     if let ConfigResource::Topic(topic) = &resource {
         args.schemas.check_changes(&changes, topic, admin).await?;
     }
+    let mut warnings = Vec::new();
+    for (key, value) in &changes {
+        warnings.extend(match (key.as_str(), value) {
+            (dead_letters::TOPIC_KEY, Some(topic)) => dead_letters::topic_warning(topic, admin).await,
+            (ROLLBACK_MARK, None) => acceptance_warning(client).await,
+            _ => None,
+        });
+    }
     admin.alter_configs(&resource, &changes).await?;
-    if let Some((_, Some(topic))) = changes.iter().find(|(key, _)| key == dead_letters::TOPIC_KEY)
-        && let Some(warning) = dead_letters::topic_warning(topic, admin).await
-    {
+    for warning in warnings {
         // A closed stderr must not fail the command.
         let _ = writeln!(io::stderr(), "warning: {warning}");
     }

@@ -1,6 +1,6 @@
 //! `ottla topic`: creates, lists, describes, changes, deletes, undeletes and forks topics.
 
-mod adopt;
+pub(super) mod adopt;
 mod alter;
 mod compaction_status;
 mod delete;

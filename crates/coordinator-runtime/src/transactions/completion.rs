@@ -8,6 +8,7 @@ use arc_swap::ArcSwap;
 use coordinator::transactions::{DecidedTransaction, TransactionPartitions};
 use metadata::decide::has_outlived_a_quorum;
 use metadata::{Image, rollback};
+use partitions::cluster_strays::ClusterStrays;
 use partitions::view::View;
 use record::{BrokerId, PartitionIndex, Timestamp, TransactionMarker, TransactionResult, Uuid};
 use storage::TransactionEnd;
@@ -87,8 +88,10 @@ impl TransactionCompletion {
             base_timestamp: if needs_base { Timestamp(started_at.0 - 1) } else { Timestamp::NONE },
         };
         let (mut left, mut pause) = (self.ending.partitions.clone(), PAUSE);
+        let mut strays = ClusterStrays::default();
         loop {
-            let marked = self.mark_all(&end, &left).await;
+            self.update_strays(&mut strays, &left).await;
+            let marked = self.mark_all(&end, &left, &strays).await;
             let noted = self.shard.run(Uuid::ZERO, |state, step| state.marked(step, &self.ending, &marked));
             // The shard has lost its state. Whoever loads it next finds the decision in the log, and begins again.
             if noted.is_err() {
@@ -124,8 +127,23 @@ impl TransactionCompletion {
         }
     }
 
+    /// Asks the brokers for their strays if the metadata lacks any of `partitions`.
+    async fn update_strays(&self, strays: &mut ClusterStrays, partitions: &TransactionPartitions) {
+        let view = self.published.load_full();
+        let lacks = |topic: &str, index| view.image().topic(topic).is_none_or(|it| it.partition(index).is_none());
+        if each(partitions).any(|(topic, index)| lacks(topic, PartitionIndex(index))) {
+            let connections = self.coordinators.marker_connections.of(self.ending.producer.id);
+            strays.update(&view, self.coordinators.broker, connections).await;
+        }
+    }
+
     /// Writes a marker to each of `partitions`. Returns those that need none any longer.
-    async fn mark_all(&self, end: &TransactionEnd, partitions: &TransactionPartitions) -> TransactionPartitions {
+    async fn mark_all(
+        &self,
+        end: &TransactionEnd,
+        partitions: &TransactionPartitions,
+        strays: &ClusterStrays,
+    ) -> TransactionPartitions {
         // Loaded for each round, because leaders change between the attempts.
         let view = self.published.load_full();
         let now = Timestamp(self.coordinators.shards.context().clock.stamp_ms());
@@ -137,7 +155,7 @@ impl TransactionCompletion {
             let Some(found) = view.image().topic(topic).and_then(|found| found.partition(PartitionIndex(index))) else {
                 // The shard stores the marker of a deleted topic for an undelete. A stray may come back too, and the
                 // producer's next marker would then decide on its part of this transaction.
-                if !precedes_rollback && !view.has_stray(topic) {
+                if !precedes_rollback && !strays.has_topic(topic) {
                     done.entry(Arc::clone(topic)).or_default().insert(index);
                 }
                 continue;

@@ -13,6 +13,11 @@ use crate::decide::ElectionType;
 use crate::records::{BrokerRegistrationChangeRecord, ConfigRecord, PartitionChangeRecord, QuotaEntity};
 use crate::{ConfigResource, Image, MetadataOp, Record};
 
+/// The text of the event for new topics. Tools recognize the event by it.
+pub const CREATED_TOPICS: &str = "created topics";
+/// The text of the event for deleted topics. Tools recognize the event by it.
+pub const DELETED_TOPICS: &str = "deleted topics";
+
 /// The largest number of characters of a name, a config's key or its value in an event.
 const CHARS_MAX: usize = 100;
 
@@ -80,10 +85,10 @@ impl Changes {
 
     fn add(&mut self, image: &Image, record: &Record) {
         match record {
-            Record::Topic(topic) => self.event(kind::TOPIC, "created topics").add(&topic.name, None),
+            Record::Topic(topic) => self.event(kind::TOPIC, CREATED_TOPICS).add(&topic.name, None),
             Record::RemoveTopic(removed) => {
                 if let Some(topic) = image.topic_by_id(removed.topic_id) {
-                    self.event(kind::TOPIC, "deleted topics").add(&topic.name, None);
+                    self.event(kind::TOPIC, DELETED_TOPICS).add(&topic.name, None);
                 }
             }
             Record::Partition(new) => {

@@ -90,6 +90,11 @@ impl KnownTopics<'_> {
         self.image.topic_by_id(topic).is_some() || self.deleted.contains(&topic)
     }
 
+    /// Returns whether the topic with this id is missing from the cluster metadata because of a recorded deletion.
+    pub fn is_deleted(&self, topic: Uuid) -> bool {
+        self.image.topic_by_id(topic).is_none() && self.deleted.contains(&topic)
+    }
+
     /// Returns the owner of the log `name`: a partition of this node or of others, a deleted topic, or none. `topic` is
     /// the topic id in the log's files.
     pub fn owner(&self, name: &str, topic: Uuid) -> LogMetadataMatch {
@@ -203,9 +208,15 @@ pub fn restore_adopted(dirs: &LogDirs, strays: &[Stray], view: &View, image: &Im
     // Of two strays of a partition, the later one gets the name.
     left.sort_by_key(|stray| Reverse((stray.leader_epoch, stray.bytes)));
     let is_open = |of: &Stray| view.topic_by_id(of.topic_id).is_some_and(|all| all.open_partition(of.index).is_some());
+    // The indexes of the log directories with adopted logs of a deleted topic, each with the id of that topic.
+    let mut revived = HashSet::new();
     left.retain(|stray| {
         let Some(log) = stray.adopted_name(image, broker).filter(|_| !is_open(stray)) else { return true };
         let restored = host::awaiting_descriptors(|| {
+            if stray.is_deleted && !revived.contains(&(stray.dir, stray.topic_id)) {
+                dirs.all()[stray.dir].keep_revived_starts(stray.topic_id)?;
+                revived.insert((stray.dir, stray.topic_id));
+            }
             let is_free = stray.has_name(&log) || !dirs.have(&log)?;
             if is_free { stray.restore(&dirs.all()[stray.dir], &log).map(|()| true) } else { Ok(false) }
         });
@@ -216,6 +227,11 @@ pub fn restore_adopted(dirs: &LogDirs, strays: &[Stray], view: &View, image: &Im
         }
         !restored.unwrap_or(false)
     });
+    for (dir, id) in revived {
+        if let Err(error) = host::awaiting_descriptors(|| dirs.all()[dir].forget_revived(id)) {
+            tracing::warn!(%error, "the list of the kept logs of an adopted topic stays until the next start");
+        }
+    }
     left
 }
 
@@ -279,6 +295,10 @@ fn action_for(
     let is_revived = is_deleted && kept.contains(&topic) && known.image.topic_by_id(topic).is_some();
     Ok(match owner {
         LogMetadataMatch::OtherBrokers | LogMetadataMatch::Unknown if is_revived => LeftoverLogDirAction::MakeStray,
+        // The stray may be the only log of its partition, and an undelete doesn't take it along.
+        LogMetadataMatch::DeletedTopic if is_stray && known.image.is_kept_or_undeleted(topic) => {
+            LeftoverLogDirAction::Keep
+        }
         LogMetadataMatch::DeletedTopic => LeftoverLogDirAction::Remove(Reason::TopicDeleted),
         // The leftover comes from a move: the old log, or an unfinished copy.
         LogMetadataMatch::Partition if !is_stray && has_log_of(dirs, &log, topic)? => {

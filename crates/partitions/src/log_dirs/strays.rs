@@ -6,9 +6,7 @@ use metadata::Image;
 use metadata::decide::has_outlived_a_quorum;
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
-
-/// The length from which on the name of a topic may be cut in the name of a stray's directory.
-const CUT_NAME_LEN: usize = 200;
+use wire::messages::describe_cluster::CUT_NAME_LEN;
 
 /// A log that a node keeps and doesn't serve.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +21,8 @@ pub struct Stray {
     pub leader_epoch: LeaderEpoch,
     /// The size of the log's files.
     pub bytes: u64,
+    /// `true` if somebody has deleted the topic, before or after the loss of metadata.
+    pub is_deleted: bool,
     /// The index of the log directory in `log.dirs`.
     pub(crate) dir: usize,
     /// The name that the log's directory had at the start.
@@ -40,14 +40,20 @@ impl Stray {
             // Once the log is open, its broker reports a later epoch to the controller.
             leader_epoch: dir.stored_epoch(entry).unwrap_or(LeaderEpoch::NONE),
             bytes: dir.bytes_in(entry).unwrap_or(0),
+            is_deleted: false,
             dir: at,
             entry: entry.to_owned(),
         }
     }
 
+    /// Reads the log `kept` of a deleted topic, as [`Stray::read`] does.
+    pub(crate) fn read_kept(dir: (usize, &LogDir), kept: &LeftoverPartitionDir, topic_id: TopicId) -> Stray {
+        Stray { is_deleted: true, ..Stray::read(dir, &kept.name, kept.log_name(), topic_id) }
+    }
+
     /// Returns whether the log belongs to a topic of this name.
     pub fn is_of(&self, topic: &str) -> bool {
-        topic == self.topic || (self.topic.len() >= CUT_NAME_LEN && topic.starts_with(&self.topic))
+        is_name_of(&self.topic, topic)
     }
 
     /// Returns the name under which `broker` must open the stray; `None` unless `image` has adopted it.
@@ -75,4 +81,9 @@ impl Stray {
         };
         dir.restore(&leftover, name)
     }
+}
+
+/// Returns whether `name`, which comes from the directory of a stray and may be cut, is that of `topic`.
+pub(crate) fn is_name_of(name: &str, topic: &str) -> bool {
+    topic == name || (name.len() >= CUT_NAME_LEN && topic.starts_with(name))
 }

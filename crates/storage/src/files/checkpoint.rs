@@ -14,7 +14,7 @@
 use std::fmt::{Display, Write as _};
 use std::str::FromStr;
 
-use record::crc32c;
+use record::{Offset, crc32c};
 
 /// Returns the text of a checkpoint file: the version of the format, the number of `lines`, and the lines themselves.
 pub(crate) fn encode<T: Display>(lines: impl ExactSizeIterator<Item = T>) -> Vec<u8> {
@@ -52,6 +52,16 @@ pub(crate) fn with_checksum(text: &[u8]) -> Vec<u8> {
 pub(crate) fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
     let (checksum, text) = bytes.split_at_checked(9)?;
     (checksum == format!("{:08x}\n", crc32c(text)).as_bytes()).then_some(text)
+}
+
+/// Returns the text of a file with one offset and a checksum.
+pub(crate) fn encode_offset(offset: Offset) -> Vec<u8> {
+    with_checksum(&encode([offset.0].iter()))
+}
+
+/// Returns the offset in a text of [`encode_offset`]; `None` if it is damaged.
+pub(crate) fn decode_offset(bytes: &[u8]) -> Option<Offset> {
+    decode(without_checksum(bytes)?, number)?.first().copied().map(Offset)
 }
 
 #[cfg(test)]

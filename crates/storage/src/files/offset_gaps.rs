@@ -30,9 +30,7 @@ pub(crate) fn are_allowed(disk: &Disk, dir: &Path) -> io::Result<bool> {
 /// Returns the offset below which the log in `dir` may be compacted; 0 if it never was, or if the file is damaged.
 pub(crate) fn compacted_below(disk: &Disk, dir: &Path) -> io::Result<Offset> {
     let bytes = files::read_if_there(disk, &dir.join(files::OFFSET_GAPS))?;
-    let text = bytes.as_deref().and_then(checkpoint::without_checksum);
-    let offsets = text.and_then(|text| checkpoint::decode(text, checkpoint::number::<i64>));
-    Ok(Offset(offsets.and_then(|offsets| offsets.first().copied()).unwrap_or_default()))
+    Ok(bytes.as_deref().and_then(checkpoint::decode_offset).unwrap_or_default())
 }
 
 /// Notes durably that the log in `dir` may be compacted below `end`, unless a higher offset is noted. All records below
@@ -50,13 +48,9 @@ pub(crate) fn truncate(disk: &Disk, dir: &Path, end: Offset) -> io::Result<()> {
 /// Notes that the log in `dir` may have gaps anywhere, because another program wrote it. That program has closed the
 /// log, so everything below `end` is on disk. The note needs no sync: a power failure takes nothing from such a log.
 pub(crate) fn expect_foreign(disk: &Disk, dir: &Path, end: Offset) -> io::Result<()> {
-    files::replace(disk, &dir.join(files::OFFSET_GAPS), &text(end), Durable::No)
+    files::replace(disk, &dir.join(files::OFFSET_GAPS), &checkpoint::encode_offset(end), Durable::No)
 }
 
 fn store(disk: &Disk, dir: &Path, end: Offset) -> io::Result<()> {
-    disk.write_atomic(&dir.join(files::OFFSET_GAPS), &text(end))
-}
-
-fn text(end: Offset) -> Vec<u8> {
-    checkpoint::with_checksum(&checkpoint::encode([end.0].iter()))
+    disk.write_atomic(&dir.join(files::OFFSET_GAPS), &checkpoint::encode_offset(end))
 }

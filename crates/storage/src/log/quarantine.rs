@@ -39,17 +39,15 @@ impl Log {
     pub fn may_be_committed(&self) -> Result<Offset, AppendError> {
         let bytes = files::read_if_there(self.dir.disk(), &self.path().join(MAY_BE_COMMITTED))?;
         let Some(bytes) = bytes else { return Ok(Offset(0)) };
-        let text = checkpoint::without_checksum(&bytes);
-        let offsets = text.and_then(|text| checkpoint::decode(text, checkpoint::number::<i64>));
         // Too high an offset only keeps more records in the quarantine, too low a one would lose some.
-        Ok(offsets.and_then(|offsets| offsets.first().copied()).map_or(self.next_offset, Offset))
+        Ok(checkpoint::decode_offset(&bytes).unwrap_or(self.next_offset))
     }
 
     /// Stores that the records below `end` may be committed, whatever the checkpoint of the high watermark says. The
     /// name of the file is durable once the log is closed.
     pub fn note_may_be_committed(&mut self, end: Offset) -> io::Result<()> {
         self.dir.check().map_err(io::Error::other)?;
-        let text = checkpoint::with_checksum(&checkpoint::encode([end.0].iter()));
+        let text = checkpoint::encode_offset(end);
         // The file is renamed into place, so closing the log must sync the directory even without new records.
         self.unflushed.names = true;
         self.dir.watch(files::replace(self.dir.disk(), &self.path().join(MAY_BE_COMMITTED), &text, Durable::No))

@@ -115,6 +115,22 @@ impl LogDir {
         Ok(names)
     }
 
+    /// Returns the kept topic `id` of an earlier process, with those of its logs that still have their names.
+    pub fn stored_kept_topic(&self, id: Uuid) -> io::Result<Option<KeptTopic>> {
+        let Some(mut topic) = KeptTopic::read(&self.disk, &self.path, id)? else { return Ok(None) };
+        for log in std::mem::take(&mut topic.logs) {
+            topic.logs.extend(self.has(&log.dir_name)?.then_some(log));
+        }
+        Ok(Some(topic))
+    }
+
+    /// Removes the file of the kept topic `id` once all its logs are in service again. The next deletion of the topic
+    /// would otherwise keep the outdated offsets in that file.
+    pub fn forget_revived(&self, id: Uuid) -> io::Result<()> {
+        let is_done = self.stored_kept_topic(id)?.is_some_and(|topic| topic.logs.is_empty());
+        if is_done { self.remove_topic_files(&[id]) } else { Ok(()) }
+    }
+
     /// Marks the kept topics for which `is_wanted` is `false` as expired. The next [`LogDir::give_up_kept`] returns
     /// their logs. Does no I/O.
     pub fn keep_only(&self, is_wanted: impl Fn(Uuid) -> bool) {

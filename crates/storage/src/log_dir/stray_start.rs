@@ -35,7 +35,7 @@ impl LogDir {
         if start == Offset(0) {
             return Ok(());
         }
-        let text = checkpoint::with_checksum(&checkpoint::encode([start.0].iter()));
+        let text = checkpoint::encode_offset(start);
         self.watch(self.disk.write_atomic(&self.path.join(name).join(STRAY_START), &text))
     }
 
@@ -46,10 +46,8 @@ impl LogDir {
         if !self.disk.exists(&path)? {
             return Ok(());
         }
-        let bytes = files::read_if_there(&self.disk, &path)?.unwrap_or_default();
-        let text = checkpoint::without_checksum(&bytes);
-        for start in text.and_then(|text| checkpoint::decode(text, checkpoint::number::<i64>)).unwrap_or_default() {
-            self.raise_log_start_offset(name, Offset(start))?;
+        if let Some(start) = files::read_if_there(&self.disk, &path)?.as_deref().and_then(checkpoint::decode_offset) {
+            self.raise_log_start_offset(name, start)?;
         }
         self.store(&self.log_start_offsets)?;
         self.watch(delete_file(&self.disk, DirKind::Log, &path, &Reason::Outdated))

@@ -3,16 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::{
-    AdoptedPartition, Adoption, BrokerId, LeaderEpoch, NodeStatus, Partition, PartitionIndex, Topic, TopicId,
+    AdoptedPartition, Adoption, BrokerId, LeaderEpoch, NodeStatus, Partition, PartitionIndex, StrayLog, Topic, TopicId,
 };
 
-/// The length from which on a node may know only the beginning of a topic's name.
-const CUT_NAME_LEN: usize = 200;
 /// The largest number of partitions without a log that an adoption creates.
 const EMPTY_PARTITIONS_MAX: usize = 10_000;
 
 /// The strays of one topic on all nodes.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StrayTopic {
     /// The name of the topic. A long one may be cut.
     pub name: String,
@@ -22,6 +20,8 @@ pub struct StrayTopic {
     pub partitions: BTreeMap<PartitionIndex, BTreeMap<BrokerId, LeaderEpoch>>,
     /// The size of all strays.
     pub size_bytes: u64,
+    /// `true` if somebody is known to have deleted the topic.
+    pub is_deleted: bool,
 }
 
 /// The reason why the strays of a topic can't be adopted.
@@ -56,10 +56,11 @@ impl StrayTopic {
         let mut topics = BTreeMap::new();
         for (node, stray) in statuses.flat_map(|status| status.strays.iter().map(|stray| (status.node, stray))) {
             let (name, id) = (&stray.topic, stray.topic_id);
-            let new = || StrayTopic { name: name.clone(), id, partitions: BTreeMap::new(), size_bytes: 0 };
+            let new = || StrayTopic { name: name.clone(), id, ..StrayTopic::default() };
             // The cut depends on the digits of the partition.
-            let topic = topics.entry((name.get(..CUT_NAME_LEN).unwrap_or(name), id)).or_insert_with(new);
+            let topic = topics.entry((name.get(..StrayLog::CUT_NAME_LEN).unwrap_or(name), id)).or_insert_with(new);
             topic.size_bytes += stray.size_bytes;
+            topic.is_deleted |= stray.is_deleted;
             let epoch = topic.partitions.entry(stray.partition).or_default().entry(node).or_insert(LeaderEpoch::NONE);
             *epoch = stray.leader_epoch.max(*epoch);
         }
@@ -68,7 +69,7 @@ impl StrayTopic {
 
     /// Returns whether the nodes may know only the beginning of the name.
     pub fn may_be_cut(&self) -> bool {
-        self.name.len() >= CUT_NAME_LEN
+        self.name.len() >= StrayLog::CUT_NAME_LEN
     }
 
     /// Returns whether the topic may have had this name.
@@ -144,7 +145,7 @@ mod tests {
     /// Partition 0 exists on the nodes 1 and 2, and is empty on node 1.
     fn plan(leader: i32, strays: &[(i32, i32)], fills_gaps: bool) -> Result<Vec<(i32, Vec<i32>)>, AdoptionError> {
         let (name, id, epoch) = ("t".to_owned(), TopicId::ZERO, LeaderEpoch(0));
-        let mut topic = StrayTopic { name: name.clone(), id, partitions: BTreeMap::new(), size_bytes: 0 };
+        let mut topic = StrayTopic { name: name.clone(), id, ..StrayTopic::default() };
         for (index, node) in strays {
             topic.partitions.entry(PartitionIndex(*index)).or_default().insert(BrokerId(*node), epoch);
         }

@@ -50,7 +50,8 @@ pub struct DescribeClusterResponse<'a> {
     /// requested.
     #[kafka(default = i32::MIN)]
     pub cluster_authorized_operations: i32,
-    /// The status of the responding node, an extension of Ottla.
+    /// The status of the responding node, an extension of Ottla. A client that may not describe the cluster gets only
+    /// `is_metadata_rolled_back`.
     #[kafka(tag = 20000)]
     pub status: NodeStatus<'a>,
     /// The highest key of Ottla's own APIs that the node has, which ApiVersions does not list; 0 if the node doesn't
@@ -139,7 +140,7 @@ pub struct NodeStatus<'a> {
     /// `true` if the cluster metadata has lost changes, and no operator has accepted that yet.
     #[kafka(tag = 12)]
     pub is_metadata_rolled_back: bool,
-    /// The logs that `stray_logs` counts.
+    /// The logs that `stray_logs` counts, and the strays of deleted topics.
     #[kafka(tag = 13)]
     pub strays: Array<'a, StatusStray<'a>>,
     /// The paths of the log directories that take no writes since an I/O error.
@@ -156,7 +157,7 @@ pub struct NodeStatus<'a> {
 /// A log that the node keeps and doesn't serve.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct StatusStray<'a> {
-    /// The name of the topic. One of more than 200 characters may be cut.
+    /// The name of the topic, which may be cut from [`CUT_NAME_LEN`] on.
     pub topic: &'a str,
     /// The topic id in the files of the log.
     pub topic_id: Uuid,
@@ -166,7 +167,12 @@ pub struct StatusStray<'a> {
     pub leader_epoch: i32,
     /// The size of the log's files.
     pub size_bytes: i64,
+    /// `true` if the node knows that the topic was deleted.
+    pub is_deleted: bool,
 }
+
+/// The length from which on a node may know only the beginning of the name of a stray's topic.
+pub const CUT_NAME_LEN: usize = 200;
 
 /// The worst disk of a broker.
 #[derive(Clone, Debug, PartialEq, Message)]

@@ -28,6 +28,10 @@ fn a_hidden_topic_is_not_taken_for_deleted_and_the_documented_rights_restore_one
     assert!(code == 1 && error.contains("`orders` was not copied"), "{error}");
     assert_eq!(fields(&as_admin(&format!("backup list {}", backup.path)), "topic", "state"), ["current"]);
     backup.restore(&broker, &[&["--topic", "orders", "--to", "copy"], &alice[..]].concat());
+
+    as_admin("config alter --broker-defaults --set ottla.metadata.rolled.back.ms=1");
+    let (code, error) = failure(&broker, &[&["backup", &backup.path], &only_topics[..]].concat());
+    assert!(code == 1 && error.contains("would take missing topics for deleted ones"), "{error}");
 }
 
 #[test]

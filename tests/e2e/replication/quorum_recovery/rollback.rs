@@ -3,8 +3,9 @@
 use std::process::Command;
 
 use kafka_protocol::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use kafka_protocol::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{AlterConfigsRequest, FindCoordinatorRequest, MetadataRequest};
+use kafka_protocol::messages::{AlterConfigsRequest, CreatePartitionsRequest, FindCoordinatorRequest, MetadataRequest};
 
 use crate::batch::{self, Identity, Record};
 use crate::calls::topic_name;
@@ -225,6 +226,116 @@ fn a_replica_that_has_missed_a_deletion_of_records_is_not_elected() {
     nodes.start_together(None);
     succeed(nodes.node(1), "topic adopt late");
     assert_eq!(nodes.ottla(&["consume", "late"], ""), "kept\n");
+}
+
+#[test]
+fn a_topic_that_was_created_and_deleted_comes_back_only_by_its_name() {
+    let mut node = Broker::own(&["--set", "offsets.topic.num.partitions=1"]);
+    Connection::open(&node).create_topic("old", 1);
+    back_up(&node);
+    Connection::open(&node).create_topic("t", 1);
+    let batch = |values: &[&str]| batch::encode(Identity::NONE, &Vec::from_iter(values.iter().map(|v| Record::of(*v))));
+    assert_eq!(Connection::open(&node).produce("t", 0, batch(&["erased", "done", "waiting"])), Ok(0));
+    succeed(&node, "topic delete-records t -p 0 --before 1");
+    succeed(&node, "group reset readers --topic t --to-offset 2 --execute");
+    succeed(&node, "topic delete t");
+    assert!(node.stop().success());
+    restore(&node);
+    node.start_again();
+    assert!(said(&node, "topic list --strays").contains("deleted"));
+    assert!(said(&node, "topic adopt --all").contains("left out the deleted topic `t`"));
+    succeed(&node, "topic adopt t");
+    assert_eq!(Connection::open(&node).earliest_offset("t", 0), Ok(1));
+    assert!(said(&node, "consume t --group readers --max 1").contains("waiting\n"));
+    assert!(!said(&node, ACCEPT).contains("warning"));
+    // Nothing of the first deletion may apply to the second.
+    assert_eq!(Connection::open(&node).produce("t", 0, batch(&["later"])), Ok(3));
+    for command in ["topic delete-records t -p 0 --before 2", "topic delete t", "topic undelete t", "cluster --check"] {
+        succeed(&node, command);
+    }
+    let mut connection = Connection::open(&node);
+    assert_eq!([connection.earliest_offset("t", 0), connection.latest_offset("t", 0)], [Ok(2), Ok(4)]);
+}
+
+#[test]
+fn a_node_that_has_missed_a_deletion_brings_no_topic_back() {
+    let mut nodes = Nodes::start(2);
+    nodes.0.iter().for_each(back_up);
+    for topic in ["kept", "erased", "live"] {
+        Connection::open(nodes.node(2)).create_topic_on(topic, &[2, 1], &[]);
+    }
+    assert!(nodes.node_mut(2).stop().success());
+    ["topic delete kept", "topic delete erased --now"].into_iter().for_each(|command| succeed(nodes.node(1), command));
+    assert!(nodes.node_mut(1).stop().success());
+    nodes.0.iter().for_each(restore);
+    nodes.start_together(None);
+    for command in ["topic adopt --all", ACCEPT, "topic adopt --all"] {
+        succeed(nodes.node(1), command);
+    }
+    assert!(said(nodes.node(1), "topic adopt kept").contains("--force"));
+    assert_eq!(Connection::open(nodes.node(1)).topics(), ["live"]);
+}
+
+#[test]
+fn no_partition_is_added_beside_its_stray_after_an_early_acceptance() {
+    let mut nodes = Nodes::start(2);
+    Connection::open(nodes.node(2)).create_topic_on("t", &[2], &[]);
+    nodes.0.iter().for_each(back_up);
+    let on_second = CreatePartitionsAssignment::default().with_broker_ids(vec![2.into()]);
+    let grown = CreatePartitionsTopic::default().with_name(topic_name("t")).with_count(2);
+    let growth = CreatePartitionsRequest::default().with_topics(vec![grown.with_assignments(Some(vec![on_second]))]);
+    let grow = |nodes: &Nodes| {
+        let response = Connection::open(nodes.node(2)).call(3, &growth.clone().with_timeout_ms(60_000));
+        error_name(response.results[0].error_code)
+    };
+    assert_eq!(grow(&nodes), "None");
+    nodes.ottla(&["produce", "t", "--partition", "1"], "kept\n");
+    nodes.0.iter_mut().rev().for_each(|node| assert!(node.stop().success()));
+    nodes.0.iter().for_each(restore);
+    nodes.start_together(None);
+    assert!(said(nodes.node(1), ACCEPT).contains("warning: the stray logs of 1 topic are not adopted"));
+    assert_eq!(grow(&nodes), "PolicyViolation");
+    succeed(nodes.node(1), "topic adopt t");
+    assert_eq!(nodes.ottla(&["consume", "t"], ""), "kept\n");
+    succeed(nodes.node(1), "topic alter t -p 3");
+}
+
+#[test]
+fn an_abort_waits_for_the_stray_of_another_node_after_an_early_acceptance() {
+    let mut nodes = Nodes::start(2);
+    Connection::open(nodes.node(1)).create_topic_on("__transaction_state", &[1], &[]);
+    let mut writer = Writer::with(Connection::open(nodes.node(1)), Connection::open(nodes.node(2)), "writer", 600_000);
+    nodes.0.iter().for_each(back_up);
+    Connection::open(nodes.node(2)).create_topic_on("late", &[2], &[]);
+    writer.write("late", 0, &[Record::of("aborted")]);
+    nodes.0.iter_mut().rev().for_each(|node| assert!(node.stop().success()));
+    nodes.0.iter().for_each(restore);
+    nodes.start_together(None);
+    succeed(nodes.node(1), ACCEPT);
+    writer.reconnect(Connection::open(nodes.node(1)), Connection::open(nodes.node(2)));
+    assert_eq!(writer.end(false), "None");
+    succeed(nodes.node(2), "topic adopt late");
+    assert_eventually!(Connection::open(nodes.node(2)).last_stable_offset("late", 0) == 2, "the marker is missing");
+    assert_eq!(nodes.ottla(&["consume", "late", "--read-committed"], ""), "");
+}
+
+#[test]
+fn a_deletion_after_the_rollback_holds_for_strays_and_keeps_them_like_the_topic() {
+    let (mut node, topics) = (Broker::own(&[]), ["kept", "erased"]);
+    topics.iter().for_each(|topic| Connection::open(&node).create_topic(topic, 1));
+    back_up(&node);
+    topics.iter().for_each(|topic| succeed(&node, &format!("topic alter {topic} -p 2")));
+    assert!(node.stop().success());
+    restore(&node);
+    node.start_again();
+    for command in ["topic delete kept", "topic delete erased --now", "topic adopt --all --force"] {
+        succeed(&node, command);
+    }
+    assert!(Connection::open(&node).topics().is_empty());
+    assert!(node.stop().success());
+    node.start_again();
+    let strays = said(&node, "topic list --strays");
+    assert!(strays.contains("kept") && !strays.contains("erased"), "{strays}");
 }
 
 /// Returns a node whose metadata has lost `__transaction_state`, while a transaction is open in the topic `t`.

@@ -73,7 +73,8 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
     HandlerResult::Done
 }
 
-/// Sends `response`, with the status of this node if the client has requested it and may describe the quorum.
+/// Sends `response`, with the status of this node if the client has requested it, and is a node or may describe the
+/// quorum.
 fn respond_with_status(
     call: &Call<'_>,
     request: &DescribeClusterRequest,
@@ -81,8 +82,11 @@ fn respond_with_status(
     outbox: &mut Outbox,
 ) {
     let (node, may) = (call.node, |operation| call.authorization().may(operation, Resource::CLUSTER));
-    if !request.include_status || !may(Operation::Describe) {
-        call.respond(outbox, &response);
+    if !request.include_status || !(may(Operation::Describe) || may(Operation::ClusterAction)) {
+        // A backup must know this, and needs no right on the cluster.
+        let is_metadata_rolled_back = request.include_status && call.view.is_rolled_back();
+        let status = NodeStatus { is_metadata_rolled_back, ..NodeStatus::default() };
+        call.respond(outbox, &DescribeClusterResponse { status, ..response });
         return;
     }
     let health = node.cluster.peers.quorum_health(node.clock.monotonic());

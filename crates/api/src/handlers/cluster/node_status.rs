@@ -129,7 +129,7 @@ pub fn status<'s>(
         losses: losses.iter().map(loss).collect(),
         quorum_epoch: health.state.status.epoch.0,
         topic_count: i32::try_from(view.image().topics().len()).unwrap_or(i32::MAX),
-        stray_logs: i32::try_from(view.strays().len()).unwrap_or(i32::MAX),
+        stray_logs: i32::try_from(view.strays().iter().filter(|stray| !stray.is_deleted).count()).unwrap_or(i32::MAX),
         strays: view.strays().iter().map(stray).collect(),
         is_metadata_rolled_back: view.is_rolled_back(),
         quarantines: i64::try_from(node.metrics.followers.quarantines()).unwrap_or(i64::MAX),
@@ -144,6 +144,7 @@ fn stray(stray: &Stray) -> StatusStray<'_> {
         partition_index: stray.index.0,
         leader_epoch: stray.leader_epoch.0,
         size_bytes: i64::try_from(stray.bytes).unwrap_or(i64::MAX),
+        is_deleted: stray.is_deleted,
     }
 }
 

@@ -1,8 +1,11 @@
 //! CreatePartitions (key 37), versions 0-3: adds partitions to topics (KIP-195). v2 flexible.
 
+use std::sync::Arc;
+
 use access::{Operation, Resource};
-use metadata::decide::{CreatePartitions, PartitionCountIncrease, PartitionCreationResult};
+use metadata::decide::{CreatePartitions, PartitionCountIncrease, PartitionCreationResult, has_outlived_a_quorum};
 use net::Outbox;
+use partitions::cluster_strays::ClusterStrays;
 use partitions::error_codes::refusal_error;
 use record::BrokerId;
 use wire::messages::create_partitions::{
@@ -11,9 +14,13 @@ use wire::messages::create_partitions::{
 use wire::{ErrorCode, KafkaError};
 
 use crate::call::{Call, HandlerResult};
+use crate::node::Node;
 
 /// The first version of CreatePartitions whose clients know the error for a used-up quota (KIP-599).
 const STRICT_FROM: i16 = 3;
+
+const HAS_STRAYS: &str = "the topic had further partitions, which the cluster's metadata has lost: adopt any strays \
+                          with `ottla topic adopt`, or move them away and restart their nodes";
 
 /// Adds partitions to the requested topics, and responds when the logs of the new partitions are open.
 pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
@@ -34,9 +41,11 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
             Err(error) => refused.push(CreatePartitionsOutcome { name: topic.name.to_owned(), error: Some(error) }),
         }
     }
-    let creation = CreatePartitions { topics, unfit: Vec::new(), validate_only: request.validate_only };
+    let mut creation = CreatePartitions { topics, unfit: Vec::new(), validate_only: request.validate_only };
     let (responder, control) = (call.responder(), call.node.cluster.control.within(request.timeout_ms));
+    let node = Arc::clone(call.node);
     HandlerResult::later(async move {
+        refused.extend(refuse_beside_strays(&node, &mut creation.topics).await);
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
         let mut results: Vec<CreatePartitionsOutcome> = match control.create_partitions(creation).await {
             Ok(results) => results.into_iter().map(CreatePartitionsOutcome::new).collect(),
@@ -51,6 +60,26 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
             responder.respond(outbox, &CreatePartitionsResponse { results, ..Default::default() });
         }
     })
+}
+
+/// Takes those out of `topics` whose next partitions exist as strays. A partition that begins anew can't adopt them any
+/// more, and groups would apply their offsets to other records.
+async fn refuse_beside_strays(node: &Node, topics: &mut Vec<PartitionCountIncrease>) -> Vec<CreatePartitionsOutcome> {
+    let view = node.partitions.published.load_full();
+    let in_doubt = |wanted: &PartitionCountIncrease| {
+        let topic = view.image().topic(&wanted.name)?;
+        let grows = usize::try_from(wanted.count).is_ok_and(|count| count > topic.partitions.len());
+        (grows && topic.partitions.iter().any(has_outlived_a_quorum)).then_some(topic)
+    };
+    if topics.iter().all(|wanted| in_doubt(wanted).is_none()) {
+        return Vec::new();
+    }
+    let connections = Arc::new(node.coordinators.background.new_connections());
+    let mut strays = ClusterStrays::default();
+    strays.update(&view, node.config.node_id, &connections).await;
+    let refused = topics.extract_if(.., |wanted| in_doubt(wanted).is_some_and(|of| strays.has_further_partition(of)));
+    let error = || Some(KafkaError::new(ErrorCode::POLICY_VIOLATION, HAS_STRAYS));
+    refused.map(|wanted| CreatePartitionsOutcome { name: wanted.name, error: error() }).collect()
 }
 
 fn more_partitions(topic: &CreatePartitionsTopic<'_>) -> PartitionCountIncrease {

@@ -77,7 +77,7 @@ pub struct NodeStatus {
     pub silent_observers: Vec<BrokerId>,
     /// The number of times since the start that a replica has moved records to quarantine, which its leader lacks.
     pub quarantines: u64,
-    /// The logs that `stray_logs` counts; empty before release 0.21.
+    /// The logs that `stray_logs` counts, and the strays of deleted topics; empty before release 0.21.
     pub strays: Vec<StrayLog>,
     /// The paths of the log directories that take no writes since an I/O error.
     pub failed_log_dirs: Vec<String>,
@@ -135,6 +135,23 @@ impl Admin {
         Refusal::check_with(response.error_code, response.error_message, || "the cluster".to_owned())?;
         let status = (response.status.node_id >= 0).then(|| NodeStatus::from_wire(&response.status));
         Ok(NodeDescription { cluster_id: response.cluster_id.to_owned(), brokers: registered(&response), status })
+    }
+
+    /// Returns whether the cluster's metadata has lost changes that no operator has accepted. Before release 0.21 only
+    /// a client that may describe the cluster learns that.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn is_metadata_rolled_back(&self) -> Result<bool, RequestError> {
+        let request = DescribeClusterRequest { include_status: true, ..Default::default() };
+        let frame = match self.client.call_any(&request).await {
+            // The broker isn't Ottla.
+            Err(CallError::Unsupported { .. }) => return Ok(false),
+            frame => frame?,
+        };
+        let response = frame.read::<DescribeClusterResponse<'_>>()?;
+        Refusal::check_with(response.error_code, response.error_message, || "the cluster".to_owned())?;
+        Ok(response.status.is_metadata_rolled_back)
     }
 
     async fn describe_older_node(&self) -> Result<NodeDescription, RequestError> {

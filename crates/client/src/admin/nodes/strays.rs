@@ -4,7 +4,7 @@ pub use metadata::decide::AdoptedPartition;
 use record::{LeaderEpoch, PartitionIndex, TopicId};
 use wire::messages::adopt_strays::{AdoptStraysRequest, AdoptStraysResponse, AdoptedReplicas};
 use wire::messages::copy_topic::CopyConfig;
-use wire::messages::describe_cluster::StatusStray;
+use wire::messages::describe_cluster::{CUT_NAME_LEN, StatusStray};
 
 use crate::{Admin, Refusal, RequestError};
 
@@ -12,7 +12,7 @@ use crate::{Admin, Refusal, RequestError};
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StrayLog {
-    /// The name of the topic. One of more than 200 characters may be cut.
+    /// The name of the topic, which may be cut from [`StrayLog::CUT_NAME_LEN`] on.
     pub topic: String,
     /// The topic id in the files of the log.
     pub topic_id: TopicId,
@@ -22,6 +22,8 @@ pub struct StrayLog {
     pub leader_epoch: LeaderEpoch,
     /// The size of the log's files.
     pub size_bytes: u64,
+    /// `true` if the node knows that the topic was deleted.
+    pub is_deleted: bool,
 }
 
 /// The change of the cluster metadata that makes the strays of one topic its replicas.
@@ -38,6 +40,9 @@ pub struct Adoption {
 }
 
 impl StrayLog {
+    /// The length from which on a node may know only the beginning of a topic's name.
+    pub const CUT_NAME_LEN: usize = CUT_NAME_LEN;
+
     pub(super) fn from_wire(stray: StatusStray<'_>) -> StrayLog {
         StrayLog {
             topic: stray.topic.to_owned(),
@@ -45,6 +50,7 @@ impl StrayLog {
             partition: PartitionIndex(stray.partition_index),
             leader_epoch: LeaderEpoch(stray.leader_epoch),
             size_bytes: u64::try_from(stray.size_bytes).unwrap_or(0),
+            is_deleted: stray.is_deleted,
         }
     }
 }

@@ -14,6 +14,7 @@ use tooling::formatting::{plural, size};
 use tooling::key_value::key_value;
 use tooling::topics::adoption::StrayTopic;
 use tooling::topics::registry_topic::SchemaLoss;
+use tooling::topics::stray_survey::stray_topics;
 
 use crate::command_error::CommandError;
 use crate::input::schema_loss::SchemaLossArgs;
@@ -38,7 +39,7 @@ pub struct TopicAdoptArgs {
     /// Name that the topic had
     #[arg(required_unless_present = "all")]
     name: Option<String>,
-    /// Adopt the strays of all topics, also of internal ones
+    /// Adopt the strays of all topics that nobody has deleted, also of internal ones
     #[arg(long, conflicts_with_all = ["name", "id", "config", "partitions"])]
     all: bool,
     /// Id of the topic, if several had the name; `ottla topic list --strays` shows it
@@ -50,7 +51,7 @@ pub struct TopicAdoptArgs {
     /// Number of partitions that the topic had [default: up to its last stray; for an internal topic, as configured]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// Go on without nodes that are down, and let partitions begin empty of which no node has a log
+    /// Go on without nodes that are down, partitions of which no node has a log, and dropped results of transactions
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -60,22 +61,40 @@ pub struct TopicAdoptArgs {
 /// Prints the topics with strays. Fails afterwards if a node hasn't told its own.
 pub async fn list(client: &Client, output: OutputFormat) -> Result<(), CommandError> {
     let survey = ClusterStatus::take(client).await?;
-    let mut table = table(&["NAME", "PARTITIONS", "SIZE", "NODES", "ID"], &[1, 2]);
-    for topic in StrayTopic::all(survey.answers.statuses()) {
+    let mut table = table(&["NAME", "PARTITIONS", "SIZE", "NODES", "STATE", "ID"], &[1, 2]);
+    for topic in stray_topics(&survey).await? {
         let nodes: Vec<i32> = topic.nodes().iter().map(|node| node.0).collect();
         let partitions: Vec<i32> = topic.partitions.keys().map(|index| index.0).collect();
         let (name, id, bytes) = (topic.name, topic.id.to_string(), topic.size_bytes);
+        let state = if topic.is_deleted { "deleted" } else { "lost" };
         if output.json {
-            let line = json!({"name": name, "id": id, "partitions": partitions, "nodes": nodes, "size_bytes": bytes});
+            let line = json!({
+                "name": name, "id": id, "partitions": partitions, "nodes": nodes, "size_bytes": bytes, "state": state,
+            });
             output.line("", &line)?;
         }
         let nodes = Vec::from_iter(nodes.iter().map(i32::to_string)).join(",");
-        table.add_row([name, partitions.len().to_string(), size(bytes), nodes, id]);
+        table.add_row([name, partitions.len().to_string(), size(bytes), nodes, state.to_owned(), id]);
     }
     if !output.json {
         output.table(&table)?;
     }
     check_all_have_told(&survey)
+}
+
+/// Returns a warning for an operator who accepts rolled-back metadata, unless all strays are known to be adopted.
+pub async fn acceptance_warning(client: &Client) -> Option<String> {
+    let waiting = async {
+        let survey = ClusterStatus::take(client).await.ok()?;
+        let count = stray_topics(&survey).await.ok()?.iter().filter(|topic| !topic.is_deleted).count();
+        (count > 0 || check_all_have_told(&survey).is_ok()).then_some(count)
+    };
+    let fact = match waiting.await {
+        Some(0) => return None,
+        Some(count) => format!("the stray logs of {} are not adopted", plural(count as u64, "topic")),
+        None => "it is unknown whether all stray logs are adopted".to_owned(),
+    };
+    Some(format!("{fact}. Run `ottla topic adopt --all` before clients write to other logs in their place"))
 }
 
 /// Adopts the strays, and waits until their partitions have leaders. Changes nothing unless all topics have a plan.
@@ -88,7 +107,9 @@ pub async fn run(args: &TopicAdoptArgs, client: &Client, output: OutputFormat) -
         check_all_have_told(&survey)?;
     }
     let (topics, registry) = (served_topics(&survey).await?, survey.admin.schema_registry_topic().await?);
-    let plans = args.plan(&survey, &topics).await?;
+    let (deleted, strays): (Vec<_>, _) =
+        stray_topics(&survey).await?.into_iter().partition(|topic| args.all && topic.is_deleted);
+    let plans = args.plan(args.choose(strays)?, &survey, &topics).await?;
     // All before the first wait, so that no slow log holds back other topics.
     let (mut adopted, mut failures) = (Vec::new(), Vec::new());
     for plan in &plans {
@@ -101,20 +122,34 @@ pub async fn run(args: &TopicAdoptArgs, client: &Client, output: OutputFormat) -
         let has_known_configs = await_leaders(plan, client).await?.is_internal || registry.as_ref() == Some(&plan.name);
         report(plan, topics.iter().all(|topic| topic.id != plan.id), has_known_configs, output)?;
     }
-    if plans.is_empty() && !output.json {
+    for StrayTopic { name, id, .. } in &deleted {
+        let text = format!("left out the deleted topic `{name}`; `ottla topic adopt {name} --id {id}` brings it back");
+        output.line(&text, &json!({"name": name, "id": id.to_string(), "left_out": "deleted"}))?;
+    }
+    if plans.is_empty() && deleted.is_empty() && !output.json {
         output.line("no node has a stray log", &json!({}))?;
     }
     CommandError::of_all(failures)
 }
 
 impl TopicAdoptArgs {
-    /// Plans the adoption of each topic that the user means. The error names the obstacles of all.
-    async fn plan(&self, survey: &ClusterStatus, topics: &[Topic]) -> Result<Vec<Adoption>, CommandError> {
+    /// Plans the adoption of each `chosen` topic. The error names the obstacles of all.
+    async fn plan(
+        &self,
+        chosen: Vec<StrayTopic>,
+        survey: &ClusterStatus,
+        topics: &[Topic],
+    ) -> Result<Vec<Adoption>, CommandError> {
         let (empty, mut plans, mut obstacles) = (empty_replicas(survey, topics).await, Vec::new(), Vec::new());
-        for strays in self.choose(StrayTopic::all(survey.answers.statuses()))? {
+        for strays in chosen {
             let is_lost = topics.iter().all(|topic| topic.id != strays.id);
             if !is_lost && !self.config.is_empty() {
                 return Err(CommandError::usage("the topic exists with its configs; `ottla topic alter` changes them"));
+            }
+            if strays.is_deleted && !self.force && !survey.answers.statuses().any(|one| one.is_metadata_rolled_back) {
+                let text = "the topic was deleted, and the acceptance of the metadata has dropped the results of its \
+                            last transactions, so aborted records could become visible";
+                return Err(CommandError::failed(text).with_hint(Some("--force adopts it nevertheless")));
             }
             let configs = self.config.iter().map(|(key, value)| (key.as_str(), Some(value.as_str())));
             self.schemas.check(SchemaLoss::of_changes(configs), &[&strays.name], &survey.admin).await?;

@@ -1,0 +1,72 @@
+//! Asks all brokers for their strays, before a step that would make an adoption wrong or impossible.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::Topic;
+use record::{BrokerId, PartitionIndex, TopicId};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
+
+use crate::broker_connections::BrokerConnections;
+use crate::log_dirs::is_name_of;
+use crate::view::View;
+
+/// The longest wait for a broker. One that doesn't answer counts as down, and may never return.
+const PATIENCE: Duration = Duration::from_secs(3);
+
+/// The strays that brokers have named, by the id of each broker and the epoch of its registration.
+#[derive(Default)]
+pub struct ClusterStrays(HashMap<(BrokerId, i64), BrokerStrays>);
+
+type BrokerStrays = HashMap<(TopicId, PartitionIndex), NamedStray>;
+
+struct NamedStray {
+    /// The name of the topic, which may be cut.
+    topic: String,
+    is_deleted: bool,
+}
+
+impl ClusterStrays {
+    /// Takes the strays of the node `this` from its `view`, and asks the other brokers in service. A stray counts until
+    /// its broker starts without it or is removed, because that broker may learn of an adoption before this node does.
+    pub async fn update(&mut self, view: &View, this: BrokerId, connections: &Arc<BrokerConnections>) {
+        let mut tasks = JoinSet::new();
+        for broker in view.image().brokers().filter(|broker| !broker.fenced && broker.id != this) {
+            let (id, epoch, connections) = (broker.id, broker.epoch, Arc::clone(connections));
+            tasks.spawn(async move { Some(((id, epoch), ask(&connections, id).await?)) });
+        }
+        self.0.retain(|(id, _), _| view.image().broker(*id).is_some());
+        for ((id, epoch), strays) in tasks.join_all().await.into_iter().flatten() {
+            self.0.retain(|earlier, _| earlier.0 != id || earlier.1 == epoch);
+            self.0.entry((id, epoch)).or_default().extend(strays);
+        }
+        let own = view.strays().iter().map(|stray| {
+            ((stray.topic_id, stray.index), NamedStray { topic: stray.topic.clone(), is_deleted: stray.is_deleted })
+        });
+        self.0.insert((this, -1), own.collect());
+    }
+
+    /// Returns whether a stray belongs to a topic of this name that nobody has deleted.
+    pub fn has_topic(&self, topic: &str) -> bool {
+        self.0.values().flatten().any(|(_, stray)| !stray.is_deleted && is_name_of(&stray.topic, topic))
+    }
+
+    /// Returns whether a stray belongs to a partition of `topic` that the metadata lacks.
+    pub fn has_further_partition(&self, topic: &Topic) -> bool {
+        self.0.values().flatten().any(|((id, index), _)| *id == topic.id && topic.partition(*index).is_none())
+    }
+}
+
+async fn ask(connections: &BrokerConnections, broker: BrokerId) -> Option<BrokerStrays> {
+    let request = DescribeClusterRequest { include_status: true, ..Default::default() };
+    let frame = timeout(PATIENCE, connections.call(broker, &request)).await.ok()??;
+    let status = frame.read::<DescribeClusterResponse<'_>>().ok()?.status;
+    let strays = status.strays.iter().map(|stray| {
+        let named = NamedStray { topic: stray.topic.to_owned(), is_deleted: stray.is_deleted };
+        ((stray.topic_id, PartitionIndex(stray.partition_index)), named)
+    });
+    (!status.is_starting).then(|| strays.collect())
+}
