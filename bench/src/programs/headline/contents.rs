@@ -260,8 +260,8 @@ pub const MACHINE: &[(&str, &str)] = &[
 pub const METHOD: &[&str] = &[
     "**Cores.** Servers and clients share the machine. For one record at a time and for bulk, the server has one \
      core and the load generator another one. Otherwise the kernel places them.",
-    "**Order.** For the curves and under the clients of librdkafka, one server is measured after the other. In the \
-     other cases the servers take turns in each round.",
+    "**Order.** For the curves and under the clients of librdkafka, one server is measured after the other, Kafka's \
+     curves last. In the other cases the servers take turns in each round.",
     "**Warm-up.** Kafka gets steps of the load generator for {jvm warm-up} s, and of Java's clients for as long, \
      so that the JVMs compile their code. That process of Kafka then serves all its cases except the start, and that \
      of the clients all servers. Each case begins with load that doesn't count.",

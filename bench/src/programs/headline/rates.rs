@@ -27,8 +27,8 @@ pub fn measure(plan: &Plan<'_>, recorder: &mut Recorder<'_>, brokers: &Started<B
     for case in &CURVES {
         let mut steps = Steps { plan, brokers, case, clients: None, count: 0 };
         let mut half = None;
-        // Kafka comes first: the others need its highest rate, and it warms up together with the clients.
-        for server in plan.servers().into_iter().rev() {
+        // Kafka comes last, so that it is not the one to share the cores with a JVM of the clients that still compiles.
+        for server in plan.servers() {
             recorder.record(case.name, server, || {
                 let bisections = if server == Server::Floor { 0 } else { plan.lengths.bisections };
                 let ladder = Ladder { first: steps.first_rate(), doublings: plan.lengths.doublings, bisections };
@@ -38,7 +38,9 @@ pub fn measure(plan: &Plan<'_>, recorder: &mut Recorder<'_>, brokers: &Started<B
                 }
                 Ok(curve.to_rounds())
             })?;
-            let Some(rate) = half.filter(|_| server != Server::Floor) else { continue };
+        }
+        let Some(rate) = half else { continue };
+        for server in plan.servers().into_iter().rev().filter(|server| *server != Server::Floor) {
             recorder.record(&format!("{}/half", case.name), server, || {
                 let points = (0..plan.lengths.rounds).map(|_| steps.run(server, rate));
                 Ok(Curve(points.collect::<Result<_>>()?).to_rounds())
@@ -86,6 +88,7 @@ impl<'a> Steps<'a> {
             ClientKind::Librdkafka => StepClients::Librdkafka(self.plan.python),
             ClientKind::Generator => StepClients::Generator,
         };
+        let server = if self.brokers.of(Server::Kafka).is_ok() { Server::Kafka } else { server };
         let seconds = match (self.case.clients, server) {
             (ClientKind::Java, _) => self.plan.lengths.jvm_warm_up,
             (_, Server::Kafka) => self.plan.lengths.kafka_warm_up,
