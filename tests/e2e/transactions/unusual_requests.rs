@@ -153,3 +153,13 @@ fn the_later_offset_of_overlapping_transactions_counts_also_after_a_start_and_a_
     });
     check(&mut broker);
 }
+
+#[test]
+fn a_transaction_ends_although_it_has_a_topic_without_partitions() {
+    let broker = Broker::own(&["--set", "transaction.state.log.num.partitions=1"]);
+    ["full", "void"].into_iter().for_each(|topic| Connection::open(&broker).create_topic(topic, 1));
+    let mut writer = Writer::start(&broker, "writer", 600_000);
+    writer.add_all(&[("full", &[0]), ("void", &[])]);
+    writer.commit();
+    assert_eq!(writer.write("full", 0, &[Record::of("of the next transaction")]), 1);
+}

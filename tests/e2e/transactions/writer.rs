@@ -148,12 +148,19 @@ impl Writer {
 
     /// Adds a partition to the transaction.
     pub fn add(&mut self, topic: &str, partition: i32) {
-        let topic = AddPartitionsToTxnTopic::default().with_name(topic_name(topic)).with_partitions(vec![partition]);
+        self.add_all(&[(topic, &[partition])]);
+    }
+
+    /// Adds the partitions of several topics to the transaction.
+    pub fn add_all(&mut self, topics: &[(&str, &[i32])]) {
+        let topics = topics.iter().map(|(name, partitions)| {
+            AddPartitionsToTxnTopic::default().with_name(topic_name(name)).with_partitions(partitions.to_vec())
+        });
         let adding = AddPartitionsToTxnRequest::default()
             .with_v3_and_below_transactional_id(self.id.clone())
             .with_v3_and_below_producer_id(ProducerId(self.identity.producer_id))
             .with_v3_and_below_producer_epoch(self.identity.epoch)
-            .with_v3_and_below_topics(vec![topic]);
+            .with_v3_and_below_topics(topics.collect());
         let added = settled(|| {
             let response = self.coordinator.call(3, &adding);
             response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code

@@ -129,11 +129,10 @@ impl TransactionalIdStates {
         for (topic, marked) in partitions {
             if let Some(left) = transaction.partitions.get_mut(topic) {
                 left.retain(|partition| !marked.contains(partition));
-                if left.is_empty() {
-                    transaction.partitions.remove(topic);
-                }
             }
         }
+        // A producer may also have added a topic without any partition.
+        transaction.partitions.retain(|_, left| !left.is_empty());
         let decided = transaction.partitions.is_empty().then(|| transaction.clone());
         // Before the end, after which no coordinator knows the partitions of the transaction.
         partitions.keys().for_each(|topic| self.keep_marker(step, ending, topic));
