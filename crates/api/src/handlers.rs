@@ -16,3 +16,4 @@ pub mod share_state;
 pub mod streams_groups;
 pub mod topics;
 pub mod transactions;
+mod unconfirmed_leader;

@@ -1,5 +1,7 @@
 //! Tests of nodes that run but can't do all their work, and of what probes, metrics and logs say about them.
 
+use std::time::{Duration, Instant};
+
 use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use kafka_protocol::messages::{
     DeleteTopicsRequest, GroupId, MetadataRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest,
@@ -348,6 +350,21 @@ fn a_replaced_leader_makes_no_consumer_go_back() {
         assert_eq!(consumer.latest_offset(&topic, 0), Err("NotLeaderOrFollower".to_owned()));
         assert!(of_records == "NotLeaderOrFollower" && of_offsets.contains("Coordinator"), "{of_records} {of_offsets}");
     });
+}
+
+#[test]
+fn a_coordinator_that_loses_its_controller_waits_for_its_followers_before_it_refuses() {
+    let mut controller = Broker::own(&["--set", "process.roles=controller"]);
+    let brokers = [(); 2].map(|()| Broker::own(&["--set", "process.roles=broker", "--join", controller.bootstrap()]));
+    let mut consumer = Connection::open(&brokers[0]);
+    consumer.create_topic_on("__consumer_offsets", &[2, 3], &[]);
+    let offsets = OffsetFetchRequest::default().with_group_id(GroupId("readers".into())).with_topics(None);
+    assert_eventually!(consumer.call(7, &offsets).error_code == 0, "node 2 is no coordinator");
+    controller.kill();
+    for _ in 0..100 {
+        let (asked, code) = (Instant::now(), consumer.call(7, &offsets).error_code);
+        assert!(code == 0 || asked.elapsed() >= Duration::from_secs(1), "{} at once", error_name(code));
+    }
 }
 
 #[test(needs_root, needs_tools)]

@@ -4,6 +4,7 @@
 mod response;
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use access::{Operation, Resource};
 use coordinator_runtime::shards::CoordinatorStepResult;
@@ -12,7 +13,9 @@ use record::Uuid;
 use wire::ErrorCode;
 use wire::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 
-use crate::call::{Call, HandlerResult};
+use crate::call::{Call, HandlerResult, Responder};
+use crate::handlers::unconfirmed_leader::UnconfirmedLeader;
+use crate::node::Node;
 use response::{CommittedOffsets, MANY_GROUPS_FROM, OffsetFetchGroup, RequestedTopic, SeenPartitions, TOPIC_IDS_FROM};
 
 /// The largest number of topics and partitions that a request may name. Each takes far more memory in the response than
@@ -36,13 +39,31 @@ pub fn handle(call: &Call<'_>, request: OffsetFetchRequest<'_>, outbox: &mut Out
             (vec![group], vec![result])
         }
     };
-    super::respond_all(call, outbox, results, move |responder, results, outbox| {
+    let write = move |responder: &Responder, results: Vec<_>, outbox: &mut Outbox| {
         response::respond(responder, &groups, &results, outbox);
-    })
+    };
+    if results.iter().flatten().all(|(_, leader)| leader.is_none()) {
+        return super::respond_all(call, outbox, results.into_iter().map(|one| Ok(one?.0)).collect(), write);
+    }
+    super::respond_later(call, confirmed(Arc::clone(call.node), results), write)
 }
 
-/// A group of an OffsetFetch request, with its committed offsets or the error code.
-type GroupResult = (OffsetFetchGroup, Result<CoordinatorStepResult<CommittedOffsets>, ErrorCode>);
+/// Returns the offsets of the groups that this node still coordinates. A successor may have later commits, and the
+/// consumer would process their records again.
+async fn confirmed(node: Arc<Node>, results: Vec<FetchResult>) -> Vec<Result<CommittedOffsets, ErrorCode>> {
+    let mut valid = Vec::new();
+    for result in results {
+        valid.push(match &result {
+            Ok((_, Some(leader))) if !leader.is_confirmed(&node).await => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
+            _ => result.map(|(offsets, _)| offsets),
+        });
+    }
+    super::all_committed(valid).await
+}
+
+/// The committed offsets of a group with any doubt about their coordinator, or the error code.
+type FetchResult = Result<(CoordinatorStepResult<CommittedOffsets>, Option<UnconfirmedLeader>), ErrorCode>;
+type GroupResult = (OffsetFetchGroup, FetchResult);
 
 fn fetch_only_group(call: &Call<'_>, request: &OffsetFetchRequest<'_>, items_left: &mut usize) -> GroupResult {
     let counts = request.topics.iter().flat_map(|topics| topics.iter()).map(|topic| topic.partition_indexes.len());
@@ -97,25 +118,17 @@ fn too_large(group: &str) -> GroupResult {
     (OffsetFetchGroup { name: group.into(), topics: None }, Err(ErrorCode::POLICY_VIOLATION))
 }
 
-fn fetch(
-    call: &Call<'_>,
-    group: &OffsetFetchGroup,
-    member: Option<(&str, i32)>,
-    require_stable: bool,
-) -> Result<CoordinatorStepResult<CommittedOffsets>, ErrorCode> {
+fn fetch(call: &Call<'_>, group: &OffsetFetchGroup, member: Option<(&str, i32)>, require_stable: bool) -> FetchResult {
     let authorization = call.authorization();
     authorization.check(Operation::Describe, Resource::group(&group.name))?;
     let partitions = group.known_partitions();
     let coordinator = call.node.coordinators.groups.shard_of_group(&group.name)?;
-    // A successor may have later commits, and the consumer would process their records again.
-    if call.node.may_have_successor(coordinator.partition()) {
-        return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
-    }
+    let leader = UnconfirmedLeader::of(coordinator.partition(), call.node);
     let mut fetched = coordinator.run(Uuid::ZERO, |shard, step| {
         shard.offset_fetch(step, &group.name, member, partitions.as_deref(), require_stable)
     })?;
     if let (None, Ok(all)) = (&partitions, &mut fetched.value) {
         all.retain(|offset| authorization.may(Operation::Describe, Resource::topic(&offset.topic)));
     }
-    Ok(fetched)
+    Ok((fetched, leader))
 }

@@ -11,7 +11,6 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
-use std::time::Duration;
 
 use access::{Operation, Resource};
 use net::{DeferredResponse, Outbox};
@@ -19,7 +18,6 @@ use partitions::error_codes::read_failure;
 use partitions::partition::{Partition, ReadUpperBound};
 use record::{LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use storage::ReadError;
-use tokio::time::sleep;
 use wire::ErrorCode;
 use wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -27,12 +25,8 @@ use wire::messages::list_offsets::{
 };
 
 use crate::call::{Call, HandlerResult, Responder};
+use crate::handlers::unconfirmed_leader::UnconfirmedLeader;
 use crate::node::Node;
-
-/// The time for which a leader without a lease waits for one. Meanwhile its followers may confirm it.
-const CONFIRMATION_WAIT: Duration = Duration::from_millis(1500);
-/// The time between two looks at whether the followers have done so.
-const CONFIRMATION_PAUSE: Duration = Duration::from_millis(50);
 
 const READ_UNCOMMITTED: i8 = 0;
 const READ_COMMITTED: i8 = 1;
@@ -71,8 +65,8 @@ enum OffsetLookupState {
     Timestamp(Arc<Partition>, ReadUpperBound, Timestamp),
     /// The lookup, still to be made, of the partition's first record with the largest timestamp.
     MaxTimestamp(Arc<Partition>, ReadUpperBound),
-    /// A lookup that depends on the end of the log. It counts only if this node still leads in this epoch.
-    Unconfirmed(Arc<Partition>, LeaderEpoch, Box<OffsetLookupState>),
+    /// A lookup that depends on the end of the log. It counts only if this node still leads.
+    Unconfirmed(UnconfirmedLeader, Box<OffsetLookupState>),
 }
 
 /// The sender of a ListOffsets request.
@@ -156,13 +150,9 @@ fn are_done(topics: &[ListOffsetsTopicLookup]) -> bool {
 
 /// Waits for a lease if offsets in `topics` need one, and refuses those of partitions that may have another leader.
 async fn confirm(node: &Node, topics: &mut [ListOffsetsTopicLookup]) {
-    let deadline = node.clock.monotonic() + CONFIRMATION_WAIT;
     for lookup in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-        let Ok(OffsetLookupState::Unconfirmed(partition, epoch, next)) = &lookup.state else { continue };
-        while node.may_have_successor(partition) && node.clock.monotonic() < deadline {
-            sleep(CONFIRMATION_PAUSE).await;
-        }
-        let is_leader = !node.may_have_successor(partition) && partition.check_leader(*epoch).is_ok();
+        let Ok(OffsetLookupState::Unconfirmed(leader, next)) = &lookup.state else { continue };
+        let is_leader = leader.is_confirmed(node).await;
         lookup.state = is_leader.then(|| (**next).clone()).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
     }
 }
@@ -219,10 +209,10 @@ fn look_up(
         // Apache Kafka's error for a special timestamp that the request's version doesn't have.
         _ => Err(ErrorCode::UNSUPPORTED_VERSION),
     }?;
-    let depends_on_end = matches!(requested.timestamp, LATEST | MAX_TIMESTAMP | 0..);
-    Ok(match depends_on_end && reader.replica_id == CONSUMER && call.node.may_have_successor(partition) {
-        true => OffsetLookupState::Unconfirmed(Arc::clone(partition), partition.leader_epoch(), Box::new(state)),
-        false => state,
+    let needs_end = reader.replica_id == CONSUMER && matches!(requested.timestamp, LATEST | MAX_TIMESTAMP | 0..);
+    Ok(match UnconfirmedLeader::of(partition, call.node).filter(|_| needs_end) {
+        Some(leader) => OffsetLookupState::Unconfirmed(leader, Box::new(state)),
+        None => state,
     })
 }
 
