@@ -8,6 +8,7 @@ mod coordinators;
 pub mod events;
 pub mod group;
 pub mod quota;
+mod rollback_guards;
 pub mod schema;
 pub mod top;
 pub mod topic;

@@ -223,10 +223,8 @@ impl HostedLogs {
         if self.is_started && !self.opener.dirs.may_hide_logs() {
             self.strays = stray_logs::restore_adopted(&self.opener.dirs, &self.strays, view, image, self.broker);
         }
-        let is_deleted = |id| view.image().topic_by_id(id).is_some() && image.topic_by_id(id).is_none();
-        self.strays.iter_mut().for_each(|stray| stray.is_deleted |= is_deleted(stray.topic_id));
-        let wanted = self.strays.iter().filter(|stray| !stray.is_deleted).count();
-        self.opener.metrics.stray_logs.store(wanted as u64, Ordering::Relaxed);
+        let missed = self.strays.iter().filter(|stray| stray.is_missed(image)).count();
+        self.opener.metrics.stray_logs.store(missed as u64, Ordering::Relaxed);
     }
 
     /// Returns whether `hosted` has a replica of exactly those partitions that the metadata of `topic` assigns to this
@@ -529,7 +527,25 @@ impl HostedLogs {
             let is_listed = |id| image.deleted_topics().by_id(id).is_some();
             self.opener.dirs.all().iter().for_each(|dir| dir.keep_only(is_listed));
         }
+        self.retire_strays(view.image(), image, now);
         self.delete(retired, image, now);
+    }
+
+    /// Applies the deletions of topics between `before` and `image` to their strays, which stay as long as kept logs.
+    fn retire_strays(&mut self, before: &Image, image: &Image, now: Duration) {
+        self.strays.retain_mut(|stray| {
+            let id = stray.topic_id;
+            let was_known = before.topic_by_id(id).is_some() || before.deleted_topics().by_id(id).is_some();
+            let is_deleted = was_known && image.topic_by_id(id).is_none();
+            stray.is_deleted |= is_deleted;
+            if !is_deleted || image.is_kept_or_undeleted(id) {
+                return true;
+            }
+            // After an error the next start tries again.
+            let Ok(Some(path)) = stray.retire(&self.opener.dirs.all()[stray.dir]) else { return true };
+            self.trash.add_log(path, Reason::TopicDeleted, now);
+            false
+        });
     }
 
     /// Keeps the logs of those `partitions` whose topics `image` lists for an undelete. Returns the paths that the

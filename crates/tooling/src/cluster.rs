@@ -10,7 +10,7 @@ pub mod disks;
 pub mod drain;
 pub mod feature_levels;
 pub mod finding;
-mod hanging_transactions;
+pub mod hanging_transactions;
 pub mod kept_logs;
 mod links;
 pub mod move_progress;

@@ -148,7 +148,7 @@ error_codes! {
     53 TRANSACTIONAL_ID_AUTHORIZATION_FAILED => "Not authorized to use the transactional id.";
     54 SECURITY_DISABLED => "Security features are disabled.";
     55 OPERATION_NOT_ATTEMPTED => "The operation was not attempted, as another of the same request failed.";
-    56 KAFKA_STORAGE_ERROR retriable => "The disk failed under the log.";
+    56 KAFKA_STORAGE_ERROR retriable => "The log is offline, or its disk has failed.";
     57 LOG_DIR_NOT_FOUND => "The log directory is not in the broker's configuration.";
     58 SASL_AUTHENTICATION_FAILED => "SASL authentication failed.";
     59 UNKNOWN_PRODUCER_ID => "The broker has no state of this producer id; its records may have expired.";

@@ -9,7 +9,7 @@ use tooling::config_keys::{ConfigKeyError, check_keys, check_unset};
 use tooling::dead_letters;
 use tooling::topics::stray_survey::ROLLBACK_MARK;
 
-use super::topic::adopt::acceptance_warning;
+use super::rollback_guards::check_acceptance;
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::key_value::SettingParser;
@@ -91,6 +91,9 @@ pub struct ConfigAlterArgs {
     /// Remove the value of a config, so that its default holds
     #[arg(short, long, value_name = "KEY")]
     unset: Vec<String>,
+    /// Accept metadata that has lost changes although strays are not adopted, transactions hang, or nodes are down
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     schemas: SchemaLossArgs,
 }
@@ -192,16 +195,13 @@ async fn alter(args: ConfigAlterArgs, client: &Client, output: OutputFormat) -> 
     if let ConfigResource::Topic(topic) = &resource {
         args.schemas.check_changes(&changes, topic, admin).await?;
     }
-    let mut warnings = Vec::new();
-    for (key, value) in &changes {
-        warnings.extend(match (key.as_str(), value) {
-            (dead_letters::TOPIC_KEY, Some(topic)) => dead_letters::topic_warning(topic, admin).await,
-            (ROLLBACK_MARK, None) => acceptance_warning(client).await,
-            _ => None,
-        });
+    if !args.force && changes.iter().any(|(key, value)| key == ROLLBACK_MARK && value.is_none()) {
+        check_acceptance(client).await?;
     }
     admin.alter_configs(&resource, &changes).await?;
-    for warning in warnings {
+    if let Some((_, Some(topic))) = changes.iter().find(|(key, _)| key == dead_letters::TOPIC_KEY)
+        && let Some(warning) = dead_letters::topic_warning(topic, admin).await
+    {
         // A closed stderr must not fail the command.
         let _ = writeln!(io::stderr(), "warning: {warning}");
     }

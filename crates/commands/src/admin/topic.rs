@@ -1,6 +1,6 @@
 //! `ottla topic`: creates, lists, describes, changes, deletes, undeletes and forks topics.
 
-pub(super) mod adopt;
+mod adopt;
 mod alter;
 mod compaction_status;
 mod delete;
@@ -108,7 +108,7 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
         TopicCommand::Describe(args) => describe::run(&args, &admin, output).await,
         TopicCommand::Alter(args) => alter::run(args, &admin, output).await,
         TopicCommand::Replicas(args) => replication_factor::run(&args, &admin, output).await,
-        TopicCommand::Delete(args) => delete::run(&args, &admin, output).await,
+        TopicCommand::Delete(args) => delete::run(&args, &client, output).await,
         TopicCommand::Undelete(args) => fork_and_undelete::undelete(&args, &admin, output).await,
         TopicCommand::Discard(args) => discard::run(&args, &admin, output).await,
         TopicCommand::Fork(args) => fork_and_undelete::fork(&args, &admin, output).await,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use coordinator::transactions::{DecidedTransaction, TransactionPartitions};
 use metadata::decide::has_outlived_a_quorum;
-use metadata::{Image, rollback};
+use metadata::{Image, Topic, rollback};
 use partitions::cluster_strays::ClusterStrays;
 use partitions::view::View;
 use record::{BrokerId, PartitionIndex, Timestamp, TransactionMarker, TransactionResult, Uuid};
@@ -87,8 +87,11 @@ impl TransactionCompletion {
             has_own_epoch,
             base_timestamp: if needs_base { Timestamp(started_at.0 - 1) } else { Timestamp::NONE },
         };
-        let (mut left, mut pause) = (self.ending.partitions.clone(), PAUSE);
-        let mut strays = ClusterStrays::default();
+        let mut left = match self.revived {
+            Some(topic) => self.revived_partitions(topic).await,
+            None => self.ending.partitions.clone(),
+        };
+        let (mut strays, mut pause) = (ClusterStrays::default(), PAUSE);
         loop {
             self.update_strays(&mut strays, &left).await;
             let marked = self.mark_all(&end, &left, &strays).await;
@@ -127,6 +130,22 @@ impl TransactionCompletion {
         }
     }
 
+    /// Returns the partitions of the revived topic `id`, once it has all its logs or the metadata is accepted.
+    async fn revived_partitions(&self, id: Uuid) -> TransactionPartitions {
+        let connections = self.coordinators.marker_connections.of(self.ending.producer.id);
+        let mut may_lack_logs = self.published.load().is_rolled_back();
+        while may_lack_logs {
+            let (view, mut strays) = (self.published.load_full(), ClusterStrays::default());
+            strays.update(&view, self.coordinators.broker, connections).await;
+            may_lack_logs = view.is_rolled_back() && (strays.has_topic_id(id) || !strays.is_complete(&view));
+            // Also after the last question, because another broker may have learned of an adoption first.
+            sleep(PAUSE_MAX / 4).await;
+        }
+        let all =
+            |topic: &Arc<Topic>| (Arc::clone(&topic.name), topic.partitions().map(|(index, _)| index.0).collect());
+        self.published.load().image().topic_by_id(id).map(all).into_iter().collect()
+    }
+
     /// Asks the brokers for their strays if the metadata lacks any of `partitions`.
     async fn update_strays(&self, strays: &mut ClusterStrays, partitions: &TransactionPartitions) {
         let view = self.published.load_full();
@@ -146,11 +165,16 @@ impl TransactionCompletion {
     ) -> TransactionPartitions {
         // Loaded for each round, because leaders change between the attempts.
         let view = self.published.load_full();
+        // The topic is deleted again, and another one may have its name.
+        if self.revived.is_some_and(|id| view.image().topic_by_id(id).is_none()) {
+            return partitions.clone();
+        }
         let now = Timestamp(self.coordinators.shards.context().clock.stamp_ms());
         let mut done = TransactionPartitions::new();
         let (mut here, mut elsewhere) = (Vec::new(), BTreeMap::<BrokerId, TransactionPartitions>::new());
         // The metadata may have lost topics of such a transaction, whose logs other nodes keep as strays.
-        let precedes_rollback = rollback::noticed_ms(view.image()).is_some_and(|ms| self.ending.started_at.0 < ms);
+        let precedes_rollback = self.revived.is_none()
+            && rollback::noticed_ms(view.image()).is_some_and(|ms| self.ending.started_at.0 < ms);
         for (topic, index) in each(partitions) {
             let Some(found) = view.image().topic(topic).and_then(|found| found.partition(PartitionIndex(index))) else {
                 // The shard stores the marker of a deleted topic for an undelete. A stray may come back too, and the

@@ -1,6 +1,7 @@
 //! The strays of a node: logs for which the cluster metadata has no replica, until an operator adopts them.
 
 use std::io;
+use std::path::PathBuf;
 
 use metadata::Image;
 use metadata::decide::has_outlived_a_quorum;
@@ -54,6 +55,21 @@ impl Stray {
     /// Returns whether the log belongs to a topic of this name.
     pub fn is_of(&self, topic: &str) -> bool {
         is_name_of(&self.topic, topic)
+    }
+
+    /// Returns whether users may miss the records: their topic is not deleted, or was undeleted without this log.
+    pub fn is_missed(&self, image: &Image) -> bool {
+        !self.is_deleted || image.topic(&self.topic).is_some_and(|of| of.former_ids().any(|id| id == self.topic_id))
+    }
+
+    /// Renames the stray as a deleted log, and returns its path; `None` for a directory that no start has set aside,
+    /// which may be somebody's copy.
+    pub(crate) fn retire(&self, dir: &LogDir) -> io::Result<Option<PathBuf>> {
+        if !self.entry.ends_with("-stray") {
+            return Ok(None);
+        }
+        let stray = LeftoverPartitionDir { kind: LeftoverPartitionDirKind::Stray, name: self.entry.clone() };
+        Ok(Some(dir.path().join(dir.change_kind(&stray, LeftoverPartitionDirKind::Deleted)?.name)))
     }
 
     /// Returns the name under which `broker` must open the stray; `None` unless `image` has adopted it.

@@ -211,6 +211,11 @@ impl LogReader {
         LogPosition { offset: start, segment, position: 0 }
     }
 
+    /// Returns whether a transaction that began below the high watermark is open, even if its records are deleted.
+    pub fn has_open_transaction(&self, high_watermark: Offset) -> bool {
+        self.shared().unstable.first(high_watermark).is_some_and(|first| first.offset < high_watermark)
+    }
+
     /// Forgets the ended transactions whose markers are below the high watermark.
     #[inline]
     pub fn forget_ended(&self, high_watermark: Offset) {

@@ -19,12 +19,15 @@ const LISTED_MAX: usize = 10;
 
 /// Returns the findings for hanging transactions in `topics`, and a note if further ones can't be ruled out. Sends no
 /// request while no transaction is open.
-pub(super) async fn search(survey: &ClusterStatus, topics: &[Topic]) -> (Vec<Finding>, Option<String>) {
+pub async fn search(survey: &ClusterStatus, topics: &[Topic]) -> (Vec<Finding>, Option<String>) {
     let names: HashSet<_> = survey.answers.statuses().flat_map(|status| &status.topics_in_transactions).collect();
     let topics: Vec<_> = topics.iter().filter(|topic| names.contains(&topic.name)).collect();
     let unknown = |reason: &str| Some(format!("whether open transactions hang is unknown: {reason}"));
     if !topics.is_empty() && survey.answers.statuses().any(has_stray_state) {
         return (Vec::new(), unknown("their state may be in the strays of __transaction_state"));
+    }
+    if !topics.is_empty() && results_may_wait(survey, &topics) {
+        return (Vec::new(), unknown("their results may wait for strays, or for nodes that are down"));
     }
     let has_hidden = survey.answers.statuses().any(|status| status.has_hidden_transactions);
     match timeout(PATIENCE, hanging(survey, &topics)).await {
@@ -33,6 +36,14 @@ pub(super) async fn search(survey: &ClusterStatus, topics: &[Topic]) -> (Vec<Fin
         Ok(Err(error)) => (Vec::new(), unknown(&error.to_string())),
         Err(_) => (Vec::new(), unknown("a node doesn't answer")),
     }
+}
+
+/// Returns whether coordinators may hold back the results that they have kept for `topics`, whose deletion is lost.
+fn results_may_wait(survey: &ClusterStatus, topics: &[&Topic]) -> bool {
+    let mut strays = survey.answers.statuses().flat_map(|status| &status.strays);
+    survey.answers.statuses().any(|status| status.is_metadata_rolled_back)
+        && (survey.description.brokers.iter().any(|broker| broker.is_fenced)
+            || strays.any(|stray| topics.iter().any(|topic| topic.id == stray.topic_id)))
 }
 
 /// Returns the transactions in `topics` that no coordinator has; `None` if coordinators may hide them from the user.
@@ -59,8 +70,8 @@ fn finding(open: &OpenTransaction) -> Finding {
              offset {start_offset}"
         ),
         format!(
-            "run `ottla txn abort --topic {} --partition {} --start-offset {start_offset}`, and produce its records \
-             again if it was committed",
+            "run `ottla txn abort --topic {} --partition {} --start-offset {start_offset}`, and repeat its writes \
+             there if it was committed",
             partition.topic, partition.partition
         ),
     )

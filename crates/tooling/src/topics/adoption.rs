@@ -30,7 +30,7 @@ pub enum AdoptionError {
     /// A topic with another id has the name.
     #[error(
         "another topic has the name `{0}` now. Delete that one first; if it has records, keep them with `ottla topic \
-         fork {0} NAME`"
+         fork {0} NAME`. It has no logs if the strays are from its undelete"
     )]
     NameIsTaken(String),
     /// The strays have the id of the topic with the second name.

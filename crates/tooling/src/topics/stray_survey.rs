@@ -32,15 +32,18 @@ pub async fn stray_topics(survey: &ClusterStatus) -> Result<Vec<StrayTopic>, Req
 }
 
 /// Returns the names whose last topic was deleted before the latest rollback, as far as the nodes tell their events.
-/// Events have no topic ids, and a later deletion concerns a topic that the metadata knows.
+/// Events have no topic ids, and after a rollback a deletion may only free the name for an adoption.
 async fn deleted_before_rollback(admin: &Admin) -> Result<HashSet<String>, RequestError> {
     let filter = EventFilter { since: None, until: None, topic: None, limit: usize::MAX };
-    let (mut events, marked) = (admin.describe_events(&filter, PATIENCE).await?.events, format!("set {ROLLBACK_MARK}"));
-    events.truncate(events.iter().rposition(|event| event.text.starts_with(&marked)).unwrap_or(events.len()));
-    let mut deleted = HashSet::new();
+    let (set, unset) = (format!("set {ROLLBACK_MARK}"), format!("unset {ROLLBACK_MARK}"));
+    let mut events = admin.describe_events(&filter, PATIENCE).await?.events;
+    events.truncate(events.iter().rposition(|event| event.text.starts_with(&set)).unwrap_or(events.len()));
+    let (mut deleted, mut is_pending) = (HashSet::new(), false);
     for event in events {
         match &*event.text {
-            DELETED_TOPICS => deleted.extend(event.topics.into_keys()),
+            text if text.starts_with(&set) => is_pending = true,
+            text if text.starts_with(&unset) => is_pending = false,
+            DELETED_TOPICS if !is_pending => deleted.extend(event.topics.into_keys()),
             CREATED_TOPICS => event.topics.keys().for_each(|name| _ = deleted.remove(name)),
             _ => {}
         }

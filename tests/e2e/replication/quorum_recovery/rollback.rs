@@ -19,6 +19,7 @@ use crate::transactions::writer::Writer;
 const FINDING: &str = "the cluster's metadata has lost changes";
 const MARK: &str = "ottla.metadata.rolled.back.ms";
 const ACCEPT: &str = "config alter --broker-defaults --unset ottla.metadata.rolled.back.ms";
+const ACCEPT_EARLY: &str = "config alter --broker-defaults --unset ottla.metadata.rolled.back.ms --force";
 
 fn shell(node: &Broker, script: &str) {
     output_of(Command::new("sh").args(["-ec", script]).env("BACKUP", node.home()).current_dir(node.data_dir()), b"");
@@ -202,7 +203,7 @@ fn an_internal_topic_is_adopted_with_all_its_partitions_and_not_created_beside_i
     restore(&node);
     shell(&node, "rm -r __consumer_offsets-2");
     node.start_again();
-    succeed(&node, ACCEPT);
+    succeed(&node, ACCEPT_EARLY);
     let search = FindCoordinatorRequest::default().with_key("readers".into());
     assert_eq!(error_name(Connection::open(&node).call(3, &search).error_code), "CoordinatorNotAvailable");
     assert!(said(&node, "topic adopt --all").contains("no node has a log of partition 2"));
@@ -247,7 +248,7 @@ fn a_topic_that_was_created_and_deleted_comes_back_only_by_its_name() {
     succeed(&node, "topic adopt t");
     assert_eq!(Connection::open(&node).earliest_offset("t", 0), Ok(1));
     assert!(said(&node, "consume t --group readers --max 1").contains("waiting\n"));
-    assert!(!said(&node, ACCEPT).contains("warning"));
+    succeed(&node, ACCEPT);
     // Nothing of the first deletion may apply to the second.
     assert_eq!(Connection::open(&node).produce("t", 0, batch(&["later"])), Ok(3));
     for command in ["topic delete-records t -p 0 --before 2", "topic delete t", "topic undelete t", "cluster --check"] {
@@ -272,7 +273,6 @@ fn a_node_that_has_missed_a_deletion_brings_no_topic_back() {
     for command in ["topic adopt --all", ACCEPT, "topic adopt --all"] {
         succeed(nodes.node(1), command);
     }
-    assert!(said(nodes.node(1), "topic adopt kept").contains("--force"));
     assert_eq!(Connection::open(nodes.node(1)).topics(), ["live"]);
 }
 
@@ -293,7 +293,9 @@ fn no_partition_is_added_beside_its_stray_after_an_early_acceptance() {
     nodes.0.iter_mut().rev().for_each(|node| assert!(node.stop().success()));
     nodes.0.iter().for_each(restore);
     nodes.start_together(None);
-    assert!(said(nodes.node(1), ACCEPT).contains("warning: the stray logs of 1 topic are not adopted"));
+    assert!(said(nodes.node(1), ACCEPT).contains("the stray logs of 1 topic are not adopted"));
+    assert!(said(nodes.node(1), "cluster").contains(FINDING));
+    succeed(nodes.node(1), ACCEPT_EARLY);
     assert_eq!(grow(&nodes), "PolicyViolation");
     succeed(nodes.node(1), "topic adopt t");
     assert_eq!(nodes.ottla(&["consume", "t"], ""), "kept\n");
@@ -311,10 +313,12 @@ fn an_abort_waits_for_the_stray_of_another_node_after_an_early_acceptance() {
     nodes.0.iter_mut().rev().for_each(|node| assert!(node.stop().success()));
     nodes.0.iter().for_each(restore);
     nodes.start_together(None);
-    succeed(nodes.node(1), ACCEPT);
+    succeed(nodes.node(1), ACCEPT_EARLY);
     writer.reconnect(Connection::open(nodes.node(1)), Connection::open(nodes.node(2)));
     assert_eq!(writer.end(false), "None");
-    succeed(nodes.node(2), "topic adopt late");
+    assert_eventually!(!said(nodes.node(2), "cluster").contains(FINDING), "the acceptance doesn't arrive");
+    assert!(said(nodes.node(2), "topic adopt late").contains("aborted records could become visible"));
+    succeed(nodes.node(2), "topic adopt late --force");
     assert_eventually!(Connection::open(nodes.node(2)).last_stable_offset("late", 0) == 2, "the marker is missing");
     assert_eq!(nodes.ottla(&["consume", "late", "--read-committed"], ""), "");
 }
@@ -328,14 +332,41 @@ fn a_deletion_after_the_rollback_holds_for_strays_and_keeps_them_like_the_topic(
     assert!(node.stop().success());
     restore(&node);
     node.start_again();
-    for command in ["topic delete kept", "topic delete erased --now", "topic adopt --all --force"] {
+    assert!(said(&node, "topic delete kept").contains("which an undelete would lack"));
+    for command in [ACCEPT_EARLY, "topic delete kept", "topic delete erased --now", "topic adopt --all --force"] {
         succeed(&node, command);
     }
     assert!(Connection::open(&node).topics().is_empty());
+    assert_eventually!(!said(&node, "topic list --strays").contains("erased"), "the erased topic keeps its stray");
     assert!(node.stop().success());
     node.start_again();
-    let strays = said(&node, "topic list --strays");
-    assert!(strays.contains("kept") && !strays.contains("erased"), "{strays}");
+    ["cluster --check", "topic undelete kept"].into_iter().for_each(|command| succeed(&node, command));
+    assert!(said(&node, "cluster --check").contains("topic list --strays"));
+}
+
+#[test]
+fn a_kept_result_reaches_adopted_partitions_and_waits_for_no_stray_of_another_topic() {
+    let mut node = Broker::own(&["--set", "transaction.state.log.num.partitions=1"]);
+    let mut writer = Writer::start(&node, "writer", 600_000);
+    ["renewed", "grown"].into_iter().for_each(|topic| Connection::open(&node).create_topic(topic, 1));
+    back_up(&node);
+    succeed(&node, "topic alter grown -p 2");
+    let partitions = [("renewed", 0), ("grown", 1)];
+    for (topic, index) in partitions {
+        writer.write(topic, index, &[Record::of("committed")]);
+    }
+    succeed(&node, "topic delete renewed grown");
+    assert_eq!(writer.end(true), "None");
+    assert_eventually!(said(&node, "txn list").contains("CompleteCommit"), "the transaction doesn't end");
+    Connection::open(&node).create_topic("renewed", 1);
+    assert!(node.stop().success());
+    restore(&node);
+    node.start_again();
+    succeed(&node, "topic adopt grown");
+    for (topic, index) in partitions {
+        assert_eventually!(Connection::open(&node).last_stable_offset(topic, index) == 2, "it hangs in {topic}");
+        assert!(said(&node, &format!("consume {topic} --read-committed")).contains("committed\n"));
+    }
 }
 
 /// Returns a node whose metadata has lost `__transaction_state`, while a transaction is open in the topic `t`.
@@ -369,11 +400,14 @@ fn the_check_names_a_transaction_whose_state_is_gone() {
     let (mut node, _) = without_transaction_state();
     shell(&node, "rm -r __transaction_state-0");
     node.start_again();
-    succeed(&node, ACCEPT);
+    assert!(said(&node, ACCEPT).contains("txn abort"));
     let (code, said) = ended(&node, &["cluster", "--check"]);
     let abort = "txn abort --topic t --partition 0 --start-offset 0";
     assert!(code == Some(1) && said.contains(abort), "{said}");
+    succeed(&node, "topic delete-records t -p 0 --before 1");
+    assert!(ended(&node, &["cluster", "--check"]).1.contains(abort));
     succeed(&node, abort);
+    succeed(&node, ACCEPT);
     succeed(&node, "cluster --check");
 }
 

@@ -129,7 +129,8 @@ pub fn status<'s>(
         losses: losses.iter().map(loss).collect(),
         quorum_epoch: health.state.status.epoch.0,
         topic_count: i32::try_from(view.image().topics().len()).unwrap_or(i32::MAX),
-        stray_logs: i32::try_from(view.strays().iter().filter(|stray| !stray.is_deleted).count()).unwrap_or(i32::MAX),
+        stray_logs: i32::try_from(view.strays().iter().filter(|stray| stray.is_missed(view.image())).count())
+            .unwrap_or(i32::MAX),
         strays: view.strays().iter().map(stray).collect(),
         is_metadata_rolled_back: view.is_rolled_back(),
         quarantines: i64::try_from(node.metrics.followers.quarantines()).unwrap_or(i64::MAX),
@@ -148,10 +149,8 @@ fn stray(stray: &Stray) -> StatusStray<'_> {
     }
 }
 
-/// Returns the topics in which a transaction holds back records of a partition that this node leads. Takes no lock of
-/// a log.
+/// Returns the topics in which a transaction is open in a partition that this node leads. Takes no lock of a log.
 pub fn topics_in_transactions(view: &View) -> impl Iterator<Item = &str> {
-    // The high watermark is read first, so that its rise in between looks like no transaction.
-    let is_held = |one: &Partition| one.is_led_here() && one.high_watermark().offset > one.last_stable().offset;
+    let is_held = |one: &Partition| one.is_led_here() && one.reader().has_open_transaction(one.high_watermark().offset);
     view.topics().filter(move |topic| topic.open_partitions().any(|one| is_held(one))).map(|topic| &*topic.name)
 }

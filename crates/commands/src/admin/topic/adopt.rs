@@ -16,6 +16,7 @@ use tooling::topics::adoption::StrayTopic;
 use tooling::topics::registry_topic::SchemaLoss;
 use tooling::topics::stray_survey::stray_topics;
 
+use crate::admin::rollback_guards::{check_all_have_told, check_no_result_is_dropped};
 use crate::command_error::CommandError;
 use crate::input::schema_loss::SchemaLossArgs;
 use crate::output::{OutputFormat, table};
@@ -82,34 +83,22 @@ pub async fn list(client: &Client, output: OutputFormat) -> Result<(), CommandEr
     check_all_have_told(&survey)
 }
 
-/// Returns a warning for an operator who accepts rolled-back metadata, unless all strays are known to be adopted.
-pub async fn acceptance_warning(client: &Client) -> Option<String> {
-    let waiting = async {
-        let survey = ClusterStatus::take(client).await.ok()?;
-        let count = stray_topics(&survey).await.ok()?.iter().filter(|topic| !topic.is_deleted).count();
-        (count > 0 || check_all_have_told(&survey).is_ok()).then_some(count)
-    };
-    let fact = match waiting.await {
-        Some(0) => return None,
-        Some(count) => format!("the stray logs of {} are not adopted", plural(count as u64, "topic")),
-        None => "it is unknown whether all stray logs are adopted".to_owned(),
-    };
-    Some(format!("{fact}. Run `ottla topic adopt --all` before clients write to other logs in their place"))
-}
-
 /// Adopts the strays, and waits until their partitions have leaders. Changes nothing unless all topics have a plan.
 pub async fn run(args: &TopicAdoptArgs, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
     let survey = ClusterStatus::take(client).await?;
     if let Some(outage) = survey.outage() {
         return Err(CommandError::failed(outage));
     }
-    if !args.force || survey.denial().is_some() {
+    if !args.force || survey.denial().is_some() || survey.answers.statuses().next().is_none() {
         check_all_have_told(&survey)?;
     }
     let (topics, registry) = (served_topics(&survey).await?, survey.admin.schema_registry_topic().await?);
     let (deleted, strays): (Vec<_>, _) =
         stray_topics(&survey).await?.into_iter().partition(|topic| args.all && topic.is_deleted);
     let plans = args.plan(args.choose(strays)?, &survey, &topics).await?;
+    if !args.force && !plans.is_empty() {
+        check_no_result_is_dropped(&survey, &topics)?;
+    }
     // All before the first wait, so that no slow log holds back other topics.
     let (mut adopted, mut failures) = (Vec::new(), Vec::new());
     for plan in &plans {
@@ -123,11 +112,11 @@ pub async fn run(args: &TopicAdoptArgs, client: &Client, output: OutputFormat) -
         report(plan, topics.iter().all(|topic| topic.id != plan.id), has_known_configs, output)?;
     }
     for StrayTopic { name, id, .. } in &deleted {
-        let text = format!("left out the deleted topic `{name}`; `ottla topic adopt {name} --id {id}` brings it back");
+        let text = format!("left out the deleted topic `{name}` with the id {id}");
         output.line(&text, &json!({"name": name, "id": id.to_string(), "left_out": "deleted"}))?;
     }
     if plans.is_empty() && deleted.is_empty() && !output.json {
-        output.line("no node has a stray log", &json!({}))?;
+        output.line("no node has told of a stray log", &json!({}))?;
     }
     CommandError::of_all(failures)
 }
@@ -145,11 +134,6 @@ impl TopicAdoptArgs {
             let is_lost = topics.iter().all(|topic| topic.id != strays.id);
             if !is_lost && !self.config.is_empty() {
                 return Err(CommandError::usage("the topic exists with its configs; `ottla topic alter` changes them"));
-            }
-            if strays.is_deleted && !self.force && !survey.answers.statuses().any(|one| one.is_metadata_rolled_back) {
-                let text = "the topic was deleted, and the acceptance of the metadata has dropped the results of its \
-                            last transactions, so aborted records could become visible";
-                return Err(CommandError::failed(text).with_hint(Some("--force adopts it nevertheless")));
             }
             let configs = self.config.iter().map(|(key, value)| (key.as_str(), Some(value.as_str())));
             self.schemas.check(SchemaLoss::of_changes(configs), &[&strays.name], &survey.admin).await?;
@@ -199,25 +183,6 @@ async fn configured_partitions(strays: &StrayTopic, admin: &Admin) -> Result<Opt
     let Some(node) = strays.nodes().pop_first() else { return Ok(None) };
     let configs = admin.describe_configs(&ConfigResource::Broker(node)).await?;
     Ok(configs.into_iter().find(|config| config.key == key).and_then(|config| config.value?.parse().ok()))
-}
-
-/// Fails if a broker may have strays that it hasn't named. They could be the longest logs, or further partitions.
-fn check_all_have_told(survey: &ClusterStatus) -> Result<(), CommandError> {
-    if let Some(denial) = survey.denial() {
-        return Err(RequestError::from(denial.clone()).into());
-    }
-    for id in survey.description.brokers.iter().map(|registered| registered.broker.id) {
-        let reason = match survey.answers.status(id) {
-            None => "it is down, or isn't Ottla",
-            Some(status) if status.is_starting => "it is still starting",
-            Some(status) if !status.failed_log_dirs.is_empty() => "one of its log directories has failed",
-            Some(status) if status.strays.len() < status.stray_logs => "it runs a release before 0.21",
-            Some(_) => continue,
-        };
-        let hint = Some("bring the node back. If it is lost for good, `ottla topic adopt --force` goes on without it");
-        return Err(CommandError::failed(format!("the strays of node {id} are unknown: {reason}")).with_hint(hint));
-    }
-    Ok(())
 }
 
 /// Returns all topics. A partition that waits for the log of its only replica has no leader there.

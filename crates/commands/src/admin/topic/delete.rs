@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use client::{Admin, DeletedTopic, ErrorCode, Operation, PartitionIndex, Refusal, TopicId};
+use client::{Admin, Client, DeletedTopic, ErrorCode, Operation, PartitionIndex, Refusal, TopicId};
 use serde_json::json;
 use tooling::formatting::{plural, time};
 use tooling::topics::deletion::{kept_topics, prospect};
 use tooling::topics::registry_topic::SchemaLoss;
 
+use crate::admin::rollback_guards::check_deletion;
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
 use crate::input::schema_loss::SchemaLossArgs;
@@ -43,7 +44,11 @@ pub struct TopicDeleteArgs {
 }
 
 /// Deletes the topics after a question to the user, and prints for each one whether it can be undeleted.
-pub async fn run(args: &TopicDeleteArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+pub async fn run(args: &TopicDeleteArgs, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
+    let admin = &client.admin();
+    if !args.now {
+        check_deletion(&args.names, client).await?;
+    }
     let mut names: Vec<&str> = args.names.iter().map(String::as_str).collect();
     args.schemas.check(Some(SchemaLoss::Deletion), &names, admin).await?;
     let (mut unauthorized, mut deleted_before) = (Vec::new(), Vec::new());

@@ -69,7 +69,8 @@ pub(crate) fn decide(image: &Image, intent: &AdoptStrays) -> Result<ControllerDe
 fn topic_records(image: &Image, intent: &AdoptStrays) -> Result<Vec<Record>, Refusal> {
     // The id 1 is that of the metadata log.
     if u128::from_be_bytes(intent.id.0) <= 1 || image.is_kept_or_undeleted(intent.id) {
-        return Err(Refusal::InvalidRequest("The id is reserved, or that of a deleted topic.".into()));
+        let text = "The id is reserved, or its topic was deleted without these logs. Read them with `ottla log dump`.";
+        return Err(Refusal::InvalidRequest(text.into()));
     }
     TakenNames::of(image).check(&intent.name)?;
     let configs: BTreeMap<&str, &str> = intent.configs.iter().map(|(key, value)| (&**key, &**value)).collect();
