@@ -6,6 +6,7 @@ use std::net::TcpListener;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
@@ -300,8 +301,13 @@ impl Drop for Broker {
     }
 }
 
-/// Returns a local address, `HOST:PORT`, whose port is free. Another process could take the port before it is used,
-/// which is unlikely on a machine that measures.
+/// Returns a local address, `HOST:PORT`, whose port is free. It lies below the range from which the kernel chooses, so
+/// that neither the next call nor a connection of another node takes it before it is used.
 pub fn free_address() -> Result<String> {
-    Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string())
+    const PORTS: u32 = 10_000;
+    static TRIED: AtomicU32 = AtomicU32::new(0);
+    // Programs that run side by side begin at different ports.
+    let next = |_| PORTS + (std::process::id() * 100 + TRIED.fetch_add(1, Ordering::Relaxed)) % PORTS;
+    let mut addresses = (0..PORTS).map(next).map(|port| format!("127.0.0.1:{port}"));
+    addresses.find(|address| TcpListener::bind(address).is_ok()).context("no local port is free")
 }
