@@ -1,4 +1,4 @@
-//! The lengths of the cases: together about 15 minutes on two cores.
+//! The lengths of the cases: together at most 13 minutes on two cores.
 
 /// The numbers of rounds, and their durations and sizes.
 #[derive(Clone, Copy, PartialEq)]
