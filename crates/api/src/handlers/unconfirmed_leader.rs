@@ -11,7 +11,7 @@ use crate::node::Node;
 
 /// The time in which a leader must get its lease back, or be confirmed by its followers.
 const PATIENCE: Duration = Duration::from_millis(1500);
-/// The time between two looks at both.
+/// The time between two checks of the lease and the followers.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// The leadership of a partition that another node may have taken over.

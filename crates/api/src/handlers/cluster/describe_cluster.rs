@@ -73,8 +73,8 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
     HandlerResult::Done
 }
 
-/// Sends `response`, with the status of this node if the client has requested it, and is a node or may describe the
-/// quorum.
+/// Sends `response`, with the status of this node if the client has requested it.
+/// Without Describe or ClusterAction on the cluster, the client learns only whether the metadata is rolled back.
 fn respond_with_status(
     call: &Call<'_>,
     request: &DescribeClusterRequest,
