@@ -1,6 +1,6 @@
 //! Asks all brokers for their strays, before a step that would make an adoption wrong or impossible.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,9 +17,14 @@ use crate::view::View;
 /// The longest wait for a broker. One that doesn't answer counts as down, and may never return.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// The strays that brokers have named, by the id of each broker and the epoch of its registration.
+/// The strays that the brokers of a cluster have named.
 #[derive(Default)]
-pub struct ClusterStrays(HashMap<(BrokerId, i64), BrokerStrays>);
+pub struct ClusterStrays {
+    /// The strays by the id of their broker and the epoch of its registration.
+    named: HashMap<(BrokerId, i64), BrokerStrays>,
+    /// The topics of strays that the metadata had at any update. One that it lacks later was deleted.
+    seen_topics: HashSet<TopicId>,
+}
 
 type BrokerStrays = HashMap<(TopicId, PartitionIndex), NamedStray>;
 
@@ -38,35 +43,41 @@ impl ClusterStrays {
             let (id, epoch, connections) = (broker.id, broker.epoch, Arc::clone(connections));
             tasks.spawn(async move { Some(((id, epoch), ask(&connections, id).await?)) });
         }
-        self.0.retain(|(id, _), _| view.image().broker(*id).is_some());
+        self.named.retain(|(id, _), _| view.image().broker(*id).is_some());
         for ((id, epoch), strays) in tasks.join_all().await.into_iter().flatten() {
-            self.0.retain(|earlier, _| earlier.0 != id || earlier.1 == epoch);
-            self.0.entry((id, epoch)).or_default().extend(strays);
+            self.named.retain(|earlier, _| earlier.0 != id || earlier.1 == epoch);
+            self.named.entry((id, epoch)).or_default().extend(strays);
         }
         let own = view.strays().iter().map(|stray| {
             ((stray.topic_id, stray.index), NamedStray { topic: stray.topic.clone(), is_deleted: stray.is_deleted })
         });
-        self.0.insert((this, -1), own.collect());
+        self.named.insert((this, -1), own.collect());
+        // A broker removes the strays of a topic that is deleted for good, and so may never name them as deleted.
+        for ((id, _), stray) in self.named.values_mut().flatten() {
+            let exists = view.image().topic_by_id(*id).is_some();
+            self.seen_topics.extend(exists.then_some(*id));
+            stray.is_deleted |= !exists && self.seen_topics.contains(id);
+        }
     }
 
     /// Returns whether a stray belongs to a topic of this name that nobody has deleted.
     pub fn has_topic(&self, topic: &str) -> bool {
-        self.0.values().flatten().any(|(_, stray)| !stray.is_deleted && is_name_of(&stray.topic, topic))
+        self.named.values().flatten().any(|(_, stray)| !stray.is_deleted && is_name_of(&stray.topic, topic))
     }
 
     /// Returns whether a stray belongs to the topic with this id.
     pub fn has_topic_id(&self, topic: TopicId) -> bool {
-        self.0.values().flatten().any(|((id, _), _)| *id == topic)
+        self.named.values().flatten().any(|((id, _), _)| *id == topic)
     }
 
     /// Returns whether all brokers in `view` have answered.
     pub fn is_complete(&self, view: &View) -> bool {
-        view.image().brokers().all(|broker| self.0.keys().any(|(id, _)| *id == broker.id))
+        view.image().brokers().all(|broker| self.named.keys().any(|(id, _)| *id == broker.id))
     }
 
     /// Returns whether a stray belongs to a partition of `topic` that the metadata lacks.
     pub fn has_further_partition(&self, topic: &Topic) -> bool {
-        self.0.values().flatten().any(|((id, index), _)| *id == topic.id && topic.partition(*index).is_none())
+        self.named.values().flatten().any(|((id, index), _)| *id == topic.id && topic.partition(*index).is_none())
     }
 }
 

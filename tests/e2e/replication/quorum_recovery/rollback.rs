@@ -276,19 +276,20 @@ fn a_node_that_has_missed_a_deletion_brings_no_topic_back() {
     assert_eq!(Connection::open(nodes.node(1)).topics(), ["live"]);
 }
 
+/// Asks for a second partition of the topic `t` on node 2, and returns the name of the error.
+fn grow_on_second_node(nodes: &Nodes) -> String {
+    let on_second = CreatePartitionsAssignment::default().with_broker_ids(vec![2.into()]);
+    let grown = CreatePartitionsTopic::default().with_name(topic_name("t")).with_count(2);
+    let growth = CreatePartitionsRequest::default().with_topics(vec![grown.with_assignments(Some(vec![on_second]))]);
+    error_name(Connection::open(nodes.node(2)).call(3, &growth.with_timeout_ms(60_000)).results[0].error_code)
+}
+
 #[test]
 fn no_partition_is_added_beside_its_stray_after_an_early_acceptance() {
     let mut nodes = Nodes::start(2);
     Connection::open(nodes.node(2)).create_topic_on("t", &[2], &[]);
     nodes.0.iter().for_each(back_up);
-    let on_second = CreatePartitionsAssignment::default().with_broker_ids(vec![2.into()]);
-    let grown = CreatePartitionsTopic::default().with_name(topic_name("t")).with_count(2);
-    let growth = CreatePartitionsRequest::default().with_topics(vec![grown.with_assignments(Some(vec![on_second]))]);
-    let grow = |nodes: &Nodes| {
-        let response = Connection::open(nodes.node(2)).call(3, &growth.clone().with_timeout_ms(60_000));
-        error_name(response.results[0].error_code)
-    };
-    assert_eq!(grow(&nodes), "None");
+    assert_eq!(grow_on_second_node(&nodes), "None");
     nodes.ottla(&["produce", "t", "--partition", "1"], "kept\n");
     nodes.0.iter_mut().rev().for_each(|node| assert!(node.stop().success()));
     nodes.0.iter().for_each(restore);
@@ -296,7 +297,7 @@ fn no_partition_is_added_beside_its_stray_after_an_early_acceptance() {
     assert!(said(nodes.node(1), ACCEPT).contains("the stray logs of 1 topic are not adopted"));
     assert!(said(nodes.node(1), "cluster").contains(FINDING));
     succeed(nodes.node(1), ACCEPT_EARLY);
-    assert_eq!(grow(&nodes), "PolicyViolation");
+    assert_eq!(grow_on_second_node(&nodes), "PolicyViolation");
     succeed(nodes.node(1), "topic adopt t");
     assert_eq!(nodes.ottla(&["consume", "t"], ""), "kept\n");
     succeed(nodes.node(1), "topic alter t -p 3");
@@ -367,6 +368,27 @@ fn a_kept_result_reaches_adopted_partitions_and_waits_for_no_stray_of_another_to
         assert_eventually!(Connection::open(&node).last_stable_offset(topic, index) == 2, "it hangs in {topic}");
         assert!(said(&node, &format!("consume {topic} --read-committed")).contains("committed\n"));
     }
+}
+
+#[test]
+fn a_transaction_stops_waiting_for_a_stray_that_goes_with_its_topic() {
+    let mut nodes = Nodes::start(2);
+    Connection::open(nodes.node(1)).create_topic_on("__transaction_state", &[1], &[]);
+    let mut writer = Writer::with(Connection::open(nodes.node(1)), Connection::open(nodes.node(2)), "writer", 600_000);
+    Connection::open(nodes.node(2)).create_topic_on("t", &[2], &[]);
+    nodes.0.iter().for_each(back_up);
+    assert_eq!(grow_on_second_node(&nodes), "None");
+    Connection::open(nodes.node(2)).await_leader("t", 1);
+    assert_eq!([0, 1].map(|index| writer.write("t", index, &[Record::of("aborted")])), [0, 0]);
+    nodes.0.iter_mut().rev().for_each(|node| assert!(node.stop().success()));
+    nodes.0.iter().for_each(restore);
+    nodes.start_together(None);
+    succeed(nodes.node(1), ACCEPT_EARLY);
+    writer.reconnect(Connection::open(nodes.node(1)), Connection::open(nodes.node(2)));
+    assert_eq!(writer.end(false), "None");
+    assert_eventually!(Connection::open(nodes.node(2)).latest_offset("t", 0) == Ok(2), "the first marker is missing");
+    succeed(nodes.node(1), "topic delete t --now");
+    assert_eventually!(said(nodes.node(1), "txn list").contains("CompleteAbort"), "the transaction doesn't end");
 }
 
 /// Returns a node whose metadata has lost `__transaction_state`, while a transaction is open in the topic `t`.
