@@ -178,7 +178,7 @@ structs! {
     describe_events::DescribeEventsResponse<'static> { throttle_time_ms, error_code, nodes }
     describe_events::NodeEvents<'static> { node_id, error_message, events, has_more, kept_since }
     describe_events::DescribedEvent<'static> { timestamp, kind, text, topics, group, cause, user }
-    describe_events::EventTopic<'static> { name, partitions }
+    describe_events::EventTopic<'static> { name, partitions, topic_id }
 
     report_sizes::ReportSizesRequest<'static> {
         broker_id, broker_epoch, metadata_offset, total_bytes, usable_bytes, logs,

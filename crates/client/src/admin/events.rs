@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use record::{BrokerId, PartitionIndex, Timestamp};
+use record::{BrokerId, PartitionIndex, Timestamp, TopicId};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use wire::messages::describe_events::{DescribeEventsRequest, DescribeEventsResponse, DescribedEvent, NodeEvents};
@@ -59,6 +59,8 @@ pub struct ClusterEvent {
     pub text: String,
     /// The partitions that the event concerns, by topic. A topic without any is concerned as a whole.
     pub topics: BTreeMap<String, Vec<PartitionIndex>>,
+    /// The ids of the topics that were created or deleted, by name. Events before Ottla 0.22 have none.
+    pub topic_ids: BTreeMap<String, TopicId>,
     /// The group that the event concerns.
     pub group: Option<String>,
     /// The cause in words.
@@ -156,6 +158,7 @@ fn event(node: BrokerId, described: &DescribedEvent<'_>) -> ClusterEvent {
         kind: described.kind.to_owned(),
         text: described.text.to_owned(),
         topics: topics.map(|of| (of.name.to_owned(), of.partitions.iter().map(PartitionIndex).collect())).collect(),
+        topic_ids: described.topic_ids().collect(),
         group: described.group.map(str::to_owned),
         cause: described.cause.to_owned(),
         user: described.user.map(str::to_owned),

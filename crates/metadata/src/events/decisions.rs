@@ -85,10 +85,10 @@ impl Changes {
 
     fn add(&mut self, image: &Image, record: &Record) {
         match record {
-            Record::Topic(topic) => self.event(kind::TOPIC, CREATED_TOPICS).add(&topic.name, None),
+            Record::Topic(topic) => self.event(kind::TOPIC, CREATED_TOPICS).add_with_id(&topic.name, topic.topic_id),
             Record::RemoveTopic(removed) => {
                 if let Some(topic) = image.topic_by_id(removed.topic_id) {
-                    self.event(kind::TOPIC, DELETED_TOPICS).add(&topic.name, None);
+                    self.event(kind::TOPIC, DELETED_TOPICS).add_with_id(&topic.name, topic.id);
                 }
             }
             Record::Partition(new) => {

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use record::TopicId;
+
 /// The largest number of topics, partitions or users that the sentence of an event names.
 pub(super) const NAMES_MAX: usize = 5;
 
@@ -39,6 +41,8 @@ pub struct Event {
     pub text: String,
     /// The partitions that the event concerns, by topic. A topic without any is concerned as a whole.
     pub topics: BTreeMap<String, Vec<i32>>,
+    /// The ids of the topics that were created or deleted, by name.
+    pub topic_ids: BTreeMap<String, TopicId>,
     /// The group that the event concerns.
     pub group: Option<String>,
     /// The cause in words.
@@ -51,6 +55,12 @@ impl Event {
     /// Creates an event that concerns no topic or group, and that no user has caused.
     pub fn new(kind: &str, text: impl Into<String>, cause: impl Into<String>) -> Event {
         Event { kind: kind.to_owned(), text: text.into(), cause: cause.into(), ..Event::default() }
+    }
+
+    /// Adds a topic that was created or deleted.
+    pub fn add_with_id(&mut self, topic: &str, id: TopicId) {
+        self.add(topic, None);
+        self.topic_ids.insert(topic.to_owned(), id);
     }
 
     /// Adds a topic that the event concerns, or one of its partitions.

@@ -1,6 +1,8 @@
 //! DescribeEvents: returns the events that a node keeps, and those of the nodes that are only controllers. The API is
 //! an extension of Ottla. ApiVersions does not list it, and Apache Kafka's brokers close the connection.
 
+use record::Uuid;
+
 use crate::{Array, ErrorCode, Message};
 
 /// A request for the latest events in a range of time. Timestamps are milliseconds since 1970.
@@ -70,4 +72,17 @@ pub struct EventTopic<'a> {
     pub name: &'a str,
     /// The indexes of the partitions; none if the event concerns the whole topic.
     pub partitions: Array<'a, i32>,
+    /// The id of a topic that was created or deleted; otherwise zero, as in all events before Ottla 0.22.
+    #[kafka(tag = 0)]
+    pub topic_id: Uuid,
+}
+
+impl DescribedEvent<'_> {
+    /// Returns the names and ids of the topics whose ids the event has.
+    pub fn topic_ids(&self) -> impl Iterator<Item = (String, Uuid)> {
+        self.topics
+            .iter()
+            .filter(|topic| topic.topic_id != Uuid::ZERO)
+            .map(|topic| (topic.name.to_owned(), topic.topic_id))
+    }
 }
