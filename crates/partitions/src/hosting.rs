@@ -524,11 +524,21 @@ impl HostedLogs {
             retired.extend(moved.map(|partition| (&**hosted, partition, partition.retire_replica())));
         }
         if !Arc::ptr_eq(view.image().deleted_topics(), image.deleted_topics()) {
-            let is_listed = |id| image.deleted_topics().by_id(id).is_some();
-            self.opener.dirs.all().iter().for_each(|dir| dir.keep_only(is_listed));
+            self.retire_kept(image, now);
         }
         self.retire_strays(view.image(), image, now);
         self.delete(retired, image, now);
+    }
+
+    /// Gives up the kept logs of the topics that `image` no longer lists. That happens at once, because after a stop
+    /// older metadata would take the logs for wanted.
+    fn retire_kept(&self, image: &Image, now: Duration) {
+        for dir in self.opener.dirs.all() {
+            dir.keep_only(|id| image.deleted_topics().by_id(id).is_some());
+            // After an error the periodic tasks try again, and report it.
+            let logs = dir.give_up_unwanted().unwrap_or_default();
+            logs.into_iter().for_each(|path| self.trash.add_log(path, Reason::TopicDeleted, now));
+        }
     }
 
     /// Applies the deletions of topics between `before` and `image` to their strays, which stay as long as kept logs.

@@ -138,6 +138,15 @@ impl LogDir {
         state.topics.iter_mut().filter(|(id, _)| !is_wanted(**id)).for_each(|(_, topic)| topic.until = UNWANTED);
     }
 
+    /// Stops keeping the topics that [`LogDir::keep_only`] has marked, durably. Returns the directories of their logs,
+    /// which the caller removes. Does no I/O without such topics.
+    pub fn give_up_unwanted(&self) -> io::Result<Vec<PathBuf>> {
+        let mut state = lock(&self.kept.state);
+        let unwanted = state.removable().filter(|(_, topic)| topic.until == UNWANTED && !self.failed());
+        let unwanted: Vec<Uuid> = unwanted.map(|(id, _)| id).collect();
+        self.give_up(&mut state, &unwanted, GiveUpReason::TimeIsOver)
+    }
+
     /// Stops keeping the topics that have expired at `now`, and the oldest topics while the disk is short of room.
     /// Returns the directories of their logs, which the caller removes with [`LogDir::delete_dir`].
     pub fn give_up_kept(&self, now: Timestamp) -> io::Result<Vec<PathBuf>> {

@@ -9,7 +9,6 @@ use deletion::{DirKind, Reason, delete_file};
 use record::{Offset, Uuid};
 
 use super::LogDir;
-use super::kept_topic_file::KeptTopic;
 use crate::files::{self, checkpoint};
 
 const STRAY_START: &str = "stray-start";
@@ -23,12 +22,8 @@ impl LogDir {
     /// Copies the log start offsets of the kept logs of the topic `id` into their directories, because the metadata
     /// has lost the deletion of that topic.
     pub fn keep_revived_starts(&self, id: Uuid) -> io::Result<()> {
-        for log in KeptTopic::read(&self.disk, &self.path, id)?.into_iter().flat_map(|topic| topic.logs) {
-            if self.has(&log.dir_name)? {
-                self.write_stray_start(&log.dir_name, log.start)?;
-            }
-        }
-        Ok(())
+        let mut logs = self.stored_kept_topic(id)?.into_iter().flat_map(|topic| topic.logs);
+        logs.try_for_each(|log| self.write_stray_start(&log.dir_name, log.start))
     }
 
     fn write_stray_start(&self, name: &str, start: Offset) -> io::Result<()> {
