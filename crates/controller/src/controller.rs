@@ -305,6 +305,7 @@ impl Controller {
                 let mut reply = self.sessions.reply(&self.quorum.image(), &heartbeat);
                 // This ends the lease of the broker, whose next report then lets others take over.
                 reply.is_caught_up &= !self.detector.stalled.steps_aside(heartbeat.broker);
+                reply.is_caught_up &= !self.gets_no_metadata(heartbeat.broker);
                 ControllerResponse::Heartbeat(reply)
             }
             PendingResponse::Balancer => {

@@ -241,6 +241,30 @@ fn a_firewall_that_refuses_connections_loses_no_partition_and_leaves_one_leader(
     });
 }
 
+#[test(needs_tools)]
+fn a_leader_without_a_vote_that_no_node_can_call_is_replaced_although_it_sends_heartbeats() {
+    Network::run(2, |network| {
+        let start = |id: i32, options: &[&str]| {
+            let mut node =
+                Broker::unstarted(BrokerPlacement { network: Some(network.process(id)), ..BrokerPlacement::default() });
+            let listener = format!("listeners=PLAINTEXT://{}:9092", address(id as usize));
+            node.set_options([options, &["--set", &listener]].concat().into_iter().map(str::to_owned).collect());
+            node.start_again();
+            node
+        };
+        let nodes = Nodes::of(vec![start(1, &["--cluster"]), start(2, &["--join", &format!("{}:9092", address(1))])]);
+        let (topic, single) = (create(&nodes, 1, &[&[2, 1]]), create(&nodes, 1, &[&[2]]));
+        [&topic, &single].iter().for_each(|topic| write_until(nodes.node(2), (topic, 0), -1, None));
+        nodes.until_in_sync(&topic);
+        network.cut_calls(1, 2);
+        write_until(nodes.node(1), (&topic, 0), -1, None);
+        assert!(write(nodes.node(2), &topic, 0, 1).is_err(), "the replaced leader acknowledges a record");
+        write(nodes.node(2), &single, 0, -1).expect("the partition without another replica stays");
+        network.heal();
+        nodes.until(&topic, "the preferred replica leads again", are_preferred);
+    });
+}
+
 #[test]
 fn clients_that_keep_the_controller_busy_do_not_depose_it() {
     let nodes = start(&[&[][..]; 3]);

@@ -45,7 +45,7 @@ impl Controller {
     /// Passes a message from another controller to the quorum. [`Controller::work`] must follow.
     pub fn receive(&mut self, message: RaftMessage, now: CurrentTime) -> Result<(), RaftMessageError> {
         let sender = message.from().node;
-        self.detector.heard(sender, now.monotonic);
+        self.detector.reached(sender, now.monotonic);
         if let Some((_, heard_at)) = self.former.as_mut().filter(|(node, _)| *node == sender)
             && !planted::is(Bug::FormerLeaderStaysSilent)
         {
@@ -123,7 +123,9 @@ impl Controller {
                 // Before the session is renewed: a former process must not keep its successor's session alive
                 // (KIP-631).
                 check_epoch(&image, heartbeat.broker, heartbeat.epoch)?;
-                self.detector.heard(heartbeat.broker, now.monotonic);
+                if !self.gets_no_metadata(heartbeat.broker) {
+                    self.detector.heard(heartbeat.broker, now.monotonic);
+                }
                 self.reported_logs.heard(heartbeat.broker, &image);
                 // The session is renewed even if the heartbeat must wait for a decision.
                 let is_routine = self.sessions.beat(&image, heartbeat, now.monotonic) == BrokerTransition::None;
@@ -136,6 +138,13 @@ impl Controller {
             },
             _ => Ok(None),
         }
+    }
+
+    /// Returns whether `broker` is a learner of the quorum that this controller can't call. Unlike a voter it keeps
+    /// sending heartbeats. They give no lease and are no sign of life, so that it becomes a suspect.
+    pub(super) fn gets_no_metadata(&self, broker: BrokerId) -> bool {
+        self.detector.is_unreachable(broker, &self.quorum.image())
+            && self.quorum.status().learners.iter().any(|learner| learner.member.node == broker)
     }
 
     /// Lets other replicas take over from suspects, also in partitions that were created after the suspicion arose.

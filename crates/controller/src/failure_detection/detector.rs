@@ -33,6 +33,8 @@ pub(crate) struct FailureDetector {
     /// `false` if silence makes no suspects, because the operator has chosen a session timeout.
     suspects_silent: bool,
     nodes: BTreeMap<BrokerId, NodeLiveness>,
+    /// The number of probes since a node has answered one, or has sent a message of the quorum.
+    unreached: BTreeMap<BrokerId, u32>,
     pub(crate) stalled: StalledBrokers,
 }
 
@@ -48,11 +50,18 @@ enum NodeLiveness {
 
 impl FailureDetector {
     pub(crate) fn new(suspects_silent: bool) -> FailureDetector {
-        FailureDetector { suspects_silent, nodes: BTreeMap::new(), stalled: StalledBrokers::default() }
+        FailureDetector {
+            suspects_silent,
+            nodes: BTreeMap::new(),
+            unreached: BTreeMap::new(),
+            stalled: StalledBrokers::default(),
+        }
     }
 
     /// Takes the result of a probe. `image` tells how many brokers there are.
     pub(crate) fn probed(&mut self, node: BrokerId, probe: ProbeResult, image: &Image, now: Duration) {
+        let unreached = self.unreached.entry(node).or_default();
+        *unreached = if probe == ProbeResult::Answered { 0 } else { unreached.saturating_add(1) };
         let next = match (probe, self.nodes.get(&node)) {
             (ProbeResult::Answered, _) => NodeLiveness::Trusted { unanswered: 0 },
             // A node that has never answered may lie behind a firewall, and stays unknown.
@@ -90,6 +99,18 @@ impl FailureDetector {
             Some(NodeLiveness::Refusing { .. } | NodeLiveness::Silent) => drop(self.nodes.remove(&node)),
             None => {}
         }
+    }
+
+    /// Takes a message of the quorum from `node`.
+    pub(crate) fn reached(&mut self, node: BrokerId, now: Duration) {
+        self.unreached.remove(&node);
+        self.heard(node, now);
+    }
+
+    /// Returns whether no call of this controller arrives at `node`, while most other brokers answer.
+    pub(crate) fn is_unreachable(&self, node: BrokerId, image: &Image) -> bool {
+        let has_missed = |id, probes| self.unreached.get(&id).is_some_and(|unreached| *unreached >= probes);
+        self.suspects_silent && has_missed(node, SILENT) && !are_many(image, |id| has_missed(id, QUIET))
     }
 
     /// Returns whether the process of `node` has given a sign of life a moment ago, and is worth waiting for.
