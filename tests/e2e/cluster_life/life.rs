@@ -84,7 +84,12 @@ impl Life {
 
     /// Runs `ottla` against the cluster, and notes the command with its result. Returns stdout, or stderr as the error.
     pub fn ottla(&self, line: &str) -> Result<String, String> {
-        let (began, result) = (self.began.elapsed().as_secs_f64(), ottla_at(&bootstrap(), line));
+        self.ottla_with_warnings(line).map(|[stdout, _]| stdout)
+    }
+
+    /// Runs `ottla` like [`Life::ottla`], and returns stdout and stderr.
+    pub fn ottla_with_warnings(&self, line: &str) -> Result<[String; 2], String> {
+        let (began, result) = (self.began.elapsed().as_secs_f64(), both_outputs(&bootstrap(), line));
         self.note(format!("`{line}` from {began:.1} s: {}", result.as_ref().err().map_or("done", String::as_str)));
         result
     }
@@ -127,11 +132,15 @@ pub fn bootstrap() -> String {
 
 /// Runs `ottla` with the words of `line`. Returns stdout, or stdout and stderr as the error.
 pub fn ottla_at(bootstrap: &str, line: &str) -> Result<String, String> {
+    both_outputs(bootstrap, line).map(|[stdout, _]| stdout)
+}
+
+fn both_outputs(bootstrap: &str, line: &str) -> Result<[String; 2], String> {
     let ended = run(Command::new(ottla_binary()).args(line.split(' ')).args(["--bootstrap", bootstrap]), b"");
     let [stdout, stderr] = [&ended.stdout, &ended.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
     // The other codes are those of a wrong command line and of a panic.
     assert!(matches!(ended.status.code(), Some(0 | 1 | 3 | 4)), "`{line}` ended with {}: {stderr}", ended.status);
-    if ended.status.success() { Ok(stdout) } else { Err(stderr + &stdout) }
+    if ended.status.success() { Ok([stdout, stderr]) } else { Err(stderr + &stdout) }
 }
 
 /// Returns a client with the time-outs that docs/cluster.md advises.

@@ -15,6 +15,9 @@ use super::model::{eventually, has_orders, none, number, read, text};
 use crate::client_library::block_on;
 use crate::random::Random;
 
+/// The topics that an operator deletes by mistake, and undeletes.
+pub const UNDELETED: [&str; 2] = ["jobs", "credits"];
+
 /// The number of partitions to which a topic grows.
 const PARTITIONS_MAX: usize = 8;
 /// The number of records in a topic that an operator creates.
@@ -210,7 +213,7 @@ fn remove(life: &Life, topic: &str) {
 
 /// Deletes a topic under its queue or its transactions, and brings it back. The model checks the records.
 fn delete_and_undelete(life: &Life, random: &mut Random) {
-    let topic = ["jobs", "credits"][random.below(2) as usize];
+    let topic = UNDELETED[random.below(2) as usize];
     // A deletion without an answer may happen at any later time, so the operator repeats it until it has happened.
     life.insist("a topic can be deleted", || match life.ottla(&format!("topic delete {topic}")) {
         Err(error) if !error.contains("UNKNOWN_TOPIC_OR_PARTITION") => Err(error),

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use super::life::{Life, bootstrap, ottla_at};
 use super::model::none;
+use super::operators::UNDELETED;
 use crate::harness::{Broker, BrokerPlacement, ottla_binary};
 use crate::random::Random;
 use crate::replication::disks::Disks;
@@ -97,7 +98,12 @@ impl<'s> Site<'s> {
             self.draining = life.ottla(&format!("cluster drain {id} --no-wait")).is_ok().then_some(id);
             return;
         };
-        life.insist(format!("node {id} is drained"), || life.ottla(&format!("cluster drain {id}")).map(drop));
+        life.insist(format!("node {id} is drained"), || {
+            let [_, warnings] = life.ottla_with_warnings(&format!("cluster drain {id}"))?;
+            // An undelete may need the logs that the node keeps, so the operator waits for it.
+            let is_needed = UNDELETED.iter().any(|topic| warnings.contains(&format!("`{topic}` (kept until")));
+            if is_needed { Err(warnings) } else { Ok(()) }
+        });
         self.await_health();
         self.stop(id);
         life.insist(format!("node {id} is removed"), || life.ottla(&format!("cluster remove {id}")).map(drop));
