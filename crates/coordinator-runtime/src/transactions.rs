@@ -7,11 +7,13 @@
 //! - `thread` creates the coordinators, and starts and stops their threads.
 //! - `verification` asks the coordinator of a producer before the first batch of a transaction enters a partition.
 //! - `state_changes` changes a transactional id for a request, and waits until the change is committed.
+//! - `lost_results` keeps a producer out of partitions in which its earlier transaction hangs.
 //! - `completion` ends the transactions whose result is decided: all their partitions get a marker. `completion_queue`
 //!   has the shards with such transactions, and `markers` writes to the partitions of this node.
 
 mod completion;
 mod completion_queue;
+mod lost_results;
 mod markers;
 mod state_changes;
 mod thread;
@@ -31,6 +33,7 @@ use wire::ErrorCode;
 use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards};
 use completion_queue::TxnCompletionQueue;
+use lost_results::InheritedTransactions;
 pub use markers::mark;
 pub use thread::{CoordinatorDependencies, TransactionCoordinatorThreads};
 pub use verification::{PartitionToVerify, TransactionVerification};
@@ -58,6 +61,7 @@ pub struct TransactionCoordinators {
     completion_queue: Arc<TxnCompletionQueue>,
     /// Wakes the requests that wait for the end of a transaction.
     ended: Notify,
+    inherited: InheritedTransactions,
 }
 
 impl TransactionCoordinators {
@@ -93,6 +97,7 @@ impl TransactionCoordinators {
     /// Adapts the shards to a new view of the cluster: opens and unloads them.
     pub fn published(&self, next: &View) {
         self.shards.host(next.topic(TRANSACTIONS_TOPIC));
+        self.inherited.forget_outdated(next.image());
         // A shard may have been loaded before it could be found.
         for shard in self.shards.all() {
             self.completion_queue.add(shard.partition().index());

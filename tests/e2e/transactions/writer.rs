@@ -153,6 +153,11 @@ impl Writer {
 
     /// Adds the partitions of several topics to the transaction.
     pub fn add_all(&mut self, topics: &[(&str, &[i32])]) {
+        assert_eq!(settled(|| self.try_to_add(topics)), "None");
+    }
+
+    /// Sends the request of [`Writer::add_all`] once, and returns its error code.
+    pub fn try_to_add(&mut self, topics: &[(&str, &[i32])]) -> i16 {
         let topics = topics.iter().map(|(name, partitions)| {
             AddPartitionsToTxnTopic::default().with_name(topic_name(name)).with_partitions(partitions.to_vec())
         });
@@ -161,11 +166,7 @@ impl Writer {
             .with_v3_and_below_producer_id(ProducerId(self.identity.producer_id))
             .with_v3_and_below_producer_epoch(self.identity.epoch)
             .with_v3_and_below_topics(topics.collect());
-        let added = settled(|| {
-            let response = self.coordinator.call(3, &adding);
-            response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code
-        });
-        assert_eq!(added, "None");
+        self.coordinator.call(3, &adding).results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code
     }
 
     /// Commits an offset of a group for partition 0 of a topic, as a part of the transaction. The group's coordinator

@@ -33,7 +33,7 @@ pub async fn check_acceptance(client: &Client) -> Result<(), CommandError> {
     check_no_transaction_hangs(&survey).await
 }
 
-/// Fails for a transaction whose result is lost. Once its producer is back, the next result would decide on it.
+/// Fails for a transaction whose result is lost. It holds up its producer, and consumers of committed records.
 async fn check_no_transaction_hangs(survey: &ClusterStatus) -> Result<(), CommandError> {
     let (topics, deadline) = (survey.admin.list_topics().await?, Instant::now() + PATIENCE);
     loop {
@@ -44,8 +44,7 @@ async fn check_no_transaction_hangs(survey: &ClusterStatus) -> Result<(), Comman
             return Ok(());
         }
         if Instant::now() >= deadline {
-            let hint =
-                "end such transactions before their producers start again. --force accepts the metadata as it is";
+            let hint = "their producers wait until such transactions have ended. --force accepts the metadata as it is";
             return Err(CommandError::failed(obstacles.join(";\n")).with_hint(Some(hint)));
         }
         sleep(PAUSE).await;

@@ -2,7 +2,9 @@
 
 use std::pin::pin;
 
-use coordinator::transactions::{TransactionError, TransactionStep, TransactionalIdStates};
+use coordinator::transactions::{
+    TransactionError, TransactionPartitions, TransactionStep, TransactionalIdStates, TransactionalProducerIdentity,
+};
 use record::{ProducerId, Uuid};
 use tokio::time::{Instant, timeout_at};
 use wire::ErrorCode;
@@ -62,6 +64,25 @@ impl TransactionCoordinators {
                 }
             }
         }
+    }
+
+    /// Adds partitions to the transaction of `sender`, and waits until that is safe.
+    ///
+    /// # Errors
+    /// The error code for the client.
+    pub async fn add_partitions(
+        &self,
+        sender: &TransactionalProducerIdentity<'_>,
+        partitions: &TransactionPartitions,
+    ) -> Result<(), ErrorCode> {
+        self.check_none_hangs(sender.transactional_id, sender.producer, partitions).await?;
+        let no_id = async || unreachable!("an addition needs no producer id");
+        self.change(
+            sender.transactional_id,
+            no_id,
+            |state, step, _| Ok(state.add_partitions(step, sender, partitions)?),
+        )
+        .await
     }
 
     /// Waits until it is certain that this node still coordinates a transactional id, if one of `errors` would make its

@@ -17,6 +17,7 @@ use tokio::sync::{Notify, oneshot};
 
 use super::completion::complete_all;
 use super::completion_queue::TxnCompletionQueue;
+use super::lost_results::InheritedTransactions;
 use super::{TransactionCoordinators, TransactionShard};
 use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
@@ -94,6 +95,7 @@ impl TransactionCoordinatorThreads {
         })?;
         let coordinators = Arc::new(TransactionCoordinators {
             shards: HostedShards::new(context),
+            inherited: InheritedTransactions::default(),
             groups,
             verification_connections: PerProducerConnections::new(runtime.handle(), &route),
             marker_connections: PerProducerConnections::new(runtime.handle(), &route),

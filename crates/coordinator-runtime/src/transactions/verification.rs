@@ -48,6 +48,11 @@ pub type VerificationResults = Vec<Result<(), ErrorCode>>;
 impl TransactionCoordinators {
     /// Asks the coordinator of a producer if that is this node and can agree at once; otherwise returns `None`.
     pub fn complete_verification_at_once(&self, verification: &TransactionVerification) -> Option<VerificationResults> {
+        let may_hang =
+            |one: &PartitionToVerify| self.may_hang(verification.producer.id, &one.topic, one.partition.index());
+        if verification.adds && verification.partitions.iter().any(may_hang) {
+            return None;
+        }
         let answers = self.ask_local(verification).ok().filter(|ran| ran.commit.is_none())?.value;
         // A refusal needs `confirm`, or a wait for the previous transaction, and both take time.
         if answers.iter().any(Result::is_err) {
@@ -80,6 +85,14 @@ impl TransactionCoordinators {
     async fn ask(&self, verification: &TransactionVerification) -> Result<VerificationResults, ErrorCode> {
         match self.coordinator_of(&verification.transactional_id) {
             Some(broker) if broker == self.broker => {
+                if verification.adds {
+                    self.check_none_hangs(
+                        &verification.transactional_id,
+                        verification.producer,
+                        &verification.by_topic(),
+                    )
+                    .await?;
+                }
                 let answers = self.ask_local(verification)?.committed().await?;
                 let errors: Vec<ErrorCode> = answers.iter().filter_map(|answer| answer.err()).collect();
                 self.confirm(&verification.transactional_id, errors).await?;

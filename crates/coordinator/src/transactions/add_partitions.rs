@@ -46,6 +46,9 @@ impl TransactionalIdStates {
         if is_open && transaction.has_all(partitions) {
             return Ok(());
         }
+        if partitions.keys().any(|topic| self.owes_marker(step.image, sender.producer.id, topic)) {
+            return Err(ErrorCode::CONCURRENT_TRANSACTIONS);
+        }
         let (id, mut next) = (Arc::clone(id), transaction.clone());
         if !is_open {
             // The timeout counts from the first partition. Further ones don't prolong it.

@@ -8,13 +8,13 @@ use std::sync::Arc;
 
 use metadata::decide::has_outlived_a_quorum;
 use metadata::records::KeptTopicRecord;
-use metadata::{Image, rollback};
+use metadata::{Image, Topic, rollback};
 use record::{ProducerEpoch, ProducerId, Timestamp, TopicId, TransactionResult};
 
 use super::end_txn::DecidedTransaction;
 use super::records::{KeptMarker, Transaction, TransactionRecord, TransactionState};
 use super::state_transitions::next_epoch;
-use super::{ProducerIdentity, TransactionStep, TransactionalIdStates};
+use super::{ProducerIdentity, TransactionPartitions, TransactionStep, TransactionalIdStates};
 
 impl TransactionalIdStates {
     /// Returns the results of the transactions that `producers` have left open in the logs of the deleted `topic`.
@@ -74,9 +74,7 @@ impl TransactionalIdStates {
     /// all partitions, and then calls [`TransactionalIdStates::revived_topic_marked`].
     pub fn take_revived_markers(&mut self, image: &Image) -> Vec<(TopicId, DecidedTransaction)> {
         let ending = |(&(topic_id, id), marker): (&(TopicId, ProducerId), &KeptMarker)| {
-            let topic =
-                image.topic_by_id(topic_id).filter(|topic| topic.partitions.iter().any(has_outlived_a_quorum))?;
-            let partitions = [(Arc::clone(&topic.name), topic.partitions().map(|(index, _)| index.0).collect())];
+            image.topic_by_id(topic_id).filter(|topic| is_revived(topic))?;
             let ending = DecidedTransaction {
                 // No transactional id is empty, so the progress of these markers completes no transaction.
                 transactional_id: "".into(),
@@ -84,11 +82,18 @@ impl TransactionalIdStates {
                 result: marker.result,
                 has_own_epoch: false,
                 started_at: Timestamp(0),
-                partitions: partitions.into(),
+                partitions: TransactionPartitions::new(),
             };
             self.taken_markers.insert((topic_id, id)).then_some((topic_id, ending))
         };
         self.kept_markers.iter().filter_map(ending).collect()
+    }
+
+    /// Returns whether a kept marker of `producer` has yet to reach `topic`, where it would end a later transaction.
+    pub(super) fn owes_marker(&self, image: &Image, producer: ProducerId, topic: &str) -> bool {
+        image
+            .topic(topic)
+            .is_some_and(|topic| self.kept_markers.contains_key(&(topic.id, producer)) && is_revived(topic))
     }
 
     /// Removes a marker of [`TransactionalIdStates::take_revived_markers`], unless its topic is deleted again.
@@ -125,6 +130,11 @@ impl TransactionalIdStates {
         let found = all.find(|(_, transaction)| transaction.producer_id == producer.id);
         found.filter(|(_, transaction)| may_end(transaction.epoch, producer))
     }
+}
+
+/// Returns whether `topic`, for which markers are kept, is back because the metadata has lost its deletion.
+fn is_revived(topic: &Topic) -> bool {
+    topic.partitions.iter().any(has_outlived_a_quorum)
 }
 
 /// Returns whether a marker with `epoch` may end a transaction whose records `producer` has written.

@@ -1,6 +1,7 @@
 //! All controllers get their metadata back from an older backup, while the logs stay as they are.
 
 use std::process::Command;
+use std::time::Duration;
 
 use kafka_protocol::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
@@ -262,18 +263,89 @@ fn a_topic_that_was_created_and_deleted_comes_back_only_by_its_name() {
 fn a_node_that_has_missed_a_deletion_brings_no_topic_back() {
     let mut nodes = Nodes::start(2);
     nodes.0.iter().for_each(back_up);
-    for topic in ["kept", "erased", "live"] {
+    for topic in ["kept", "erased", "renewed", "live"] {
         Connection::open(nodes.node(2)).create_topic_on(topic, &[2, 1], &[]);
     }
     assert!(nodes.node_mut(2).stop().success());
-    ["topic delete kept", "topic delete erased --now"].into_iter().for_each(|command| succeed(nodes.node(1), command));
+    for command in ["topic delete kept", "topic delete erased renewed --now"] {
+        succeed(nodes.node(1), command);
+    }
+    Connection::open(nodes.node(1)).create_topic_on("renewed", &[1], &[]);
     assert!(nodes.node_mut(1).stop().success());
     nodes.0.iter().for_each(restore);
     nodes.start_together(None);
     for command in ["topic adopt --all", ACCEPT, "topic adopt --all"] {
         succeed(nodes.node(1), command);
     }
-    assert_eq!(Connection::open(nodes.node(1)).topics(), ["live"]);
+    assert_eq!(Connection::open(nodes.node(1)).topics(), ["live", "renewed"]);
+    assert_eq!(Nodes::partitions_at(nodes.node(1), "renewed")[0].replicas, [1]);
+}
+
+#[test]
+fn a_topic_that_was_deleted_for_good_right_before_the_stop_leaves_no_stray() {
+    let mut node = Broker::own(&[]);
+    back_up(&node);
+    Connection::open(&node).create_topic("erased", 1);
+    succeed(&node, "topic delete erased --now");
+    assert!(node.stop().success());
+    restore(&node);
+    node.start_again();
+    assert!(!said(&node, "topic list --strays").contains("erased"));
+}
+
+#[test]
+fn kept_logs_that_the_metadata_lacks_expire_only_after_the_acceptance() {
+    let mut node = Broker::own(&["--set", "log.segment.delete.delay.ms=15000"]);
+    back_up(&node);
+    Connection::open(&node).create_topic("expired", 1);
+    succeed(&node, "topic delete expired");
+    assert!(node.stop().success());
+    restore(&node);
+    testkit::pass_time(Duration::from_secs(15), "the time for an undelete");
+    node.start_again();
+    assert!(said(&node, "topic list --strays").contains("expired"));
+    succeed(&node, ACCEPT);
+    assert!(node.stop().success());
+    node.start_again();
+    let names = || std::fs::read_dir(node.data_dir()).unwrap().map(|entry| entry.unwrap().file_name());
+    assert_eventually!(!names().any(|name| name.to_string_lossy().starts_with("expired-0")), "the log stays");
+}
+
+#[test]
+fn the_next_commit_of_a_producer_does_not_decide_on_its_transaction_whose_result_is_lost() {
+    for coordinator in [1, 2] {
+        let mut nodes = Nodes::start(2);
+        let connect = |nodes: &Nodes| [coordinator, 2].map(|id| Connection::open(nodes.node(id)));
+        let [mut to_coordinator, mut to_leader] = connect(&nodes);
+        to_coordinator.create_topic_on("__transaction_state", &[coordinator], &[]);
+        ["t", "other"].into_iter().for_each(|topic| to_leader.create_topic_on(topic, &[2], &[]));
+        let mut writer = Writer::with(to_coordinator, to_leader, "writer", 600_000);
+        writer.write("t", 0, &[Record::of("aborted")]);
+        nodes.0.iter().for_each(back_up);
+        // The copy stands for the log of a node that has missed the abort and the deletion.
+        shell(nodes.node(2), "cp -a t-0 $BACKUP");
+        writer.abort();
+        succeed(nodes.node(2), "topic delete t --now");
+        assert_eventually!(!nodes.node(2).data_dir().join("t-0").exists(), "the log stays");
+        nodes.0.iter_mut().rev().for_each(|node| assert!(node.stop().success()));
+        nodes.0.iter().for_each(restore);
+        shell(nodes.node(2), "rm -rf t-0.* .kafka_cleanshutdown; cp -a $BACKUP/t-0 .");
+        nodes.start_together(None);
+        succeed(nodes.node(1), ACCEPT_EARLY);
+
+        let [to_coordinator, mut to_leader] = connect(&nodes);
+        to_leader.await_leader("t", 0);
+        writer.reconnect(to_coordinator, to_leader);
+        writer.write("other", 0, &[Record::of("goes on")]);
+        assert_eq!(error_name(writer.try_to_add(&[("t", &[0])])), "ConcurrentTransactions");
+        writer.commit();
+        let abort = "txn abort --topic t --partition 0 --start-offset 0";
+        assert_eventually!(said(nodes.node(1), "cluster --check").contains(abort), "no finding names the transaction");
+        succeed(nodes.node(1), abort);
+        writer.write("t", 0, &[Record::of("committed")]);
+        writer.commit();
+        assert_eq!(nodes.ottla(&["consume", "t", "--read-committed"], ""), "committed\n");
+    }
 }
 
 /// Asks for a second partition of the topic `t` on node 2, and returns the name of the error.
@@ -363,6 +435,10 @@ fn a_kept_result_reaches_adopted_partitions_and_waits_for_no_stray_of_another_to
     assert!(node.stop().success());
     restore(&node);
     node.start_again();
+    // The kept commit goes to all partitions, and would end a later transaction there.
+    writer.reconnect(Connection::open(&node), Connection::open(&node));
+    writer.add("renewed", 0);
+    assert_eq!(error_name(writer.try_to_add(&[("grown", &[0])])), "ConcurrentTransactions");
     succeed(&node, "topic adopt grown");
     for (topic, index) in partitions {
         assert_eventually!(Connection::open(&node).last_stable_offset(topic, index) == 2, "it hangs in {topic}");

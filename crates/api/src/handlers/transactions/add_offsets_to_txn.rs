@@ -11,7 +11,6 @@ use net::Outbox;
 use wire::ErrorCode;
 use wire::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 
-use super::producer_id_allocation::fresh_producer_id;
 use super::{identity, known_to};
 use crate::call::{Call, HandlerResult};
 use crate::node::Node;
@@ -53,10 +52,5 @@ async fn add(node: &Node, id: &str, producer: ProducerIdentity, group: &str) -> 
     let partition = node.coordinators.groups.partition_of(group).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
     let partitions = TransactionPartitions::from([(OFFSETS_TOPIC.into(), [partition.0].into())]);
     let sender = TransactionalProducerIdentity { transactional_id: id, producer, has_own_epochs: false };
-    let fresh = async || fresh_producer_id(node).await;
-    let add = node
-        .coordinators
-        .transactions
-        .change(id, fresh, |state, step, _| state.add_partitions(step, &sender, &partitions).map_err(Into::into));
-    add.await
+    node.coordinators.transactions.add_partitions(&sender, &partitions).await
 }

@@ -17,7 +17,6 @@ use wire::messages::add_partitions_to_txn::{
 };
 use wire::{Array, ErrorCode};
 
-use super::producer_id_allocation::fresh_producer_id;
 use super::{identity, known_to};
 use crate::call::{Call, HandlerResult};
 use crate::node::Node;
@@ -150,10 +149,7 @@ impl PartitionsToAddToTxn {
         }
         let producer = self.producer;
         let sender = TransactionalProducerIdentity { transactional_id: id, producer, has_own_epochs: is_of_broker };
-        let fresh = async || fresh_producer_id(node).await;
-        let add = node.coordinators.transactions.change(id, fresh, |state, step, _| {
-            state.add_partitions(step, &sender, &self.partitions).map_err(Into::into)
-        });
+        let add = node.coordinators.transactions.add_partitions(&sender, &self.partitions);
         let code = known_to(version, FENCED_FROM, add.await.err().unwrap_or(ErrorCode::NONE));
         self.results(|_, _| code)
     }

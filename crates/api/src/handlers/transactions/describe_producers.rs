@@ -49,8 +49,12 @@ fn hosted<'c>(call: &'c Call<'_>, topic: &str) -> Result<&'c HostedTopic, KafkaE
     // The response repeats the message for every partition, so a name that is too long is cut.
     let shown = &topic[..topic.floor_char_boundary(MAX_TOPIC_NAME_LEN)];
     check_topic_name(topic).map_err(|error| KafkaError::new(ErrorCode::INVALID_TOPIC_EXCEPTION, error.told(shown)))?;
-    let checked = call.authorization().check(Operation::Read, Resource::topic(topic));
-    checked.map_err(|code| KafkaError::new(code, code.message()))?;
+    let authorization = call.authorization();
+    // Coordinators of transactions ask too, and nodes need no ACLs on topics.
+    if !authorization.may(Operation::ClusterAction, Resource::CLUSTER) {
+        let checked = authorization.check(Operation::Read, Resource::topic(topic));
+        checked.map_err(|code| KafkaError::new(code, code.message()))?;
+    }
     let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
     call.view.topic(topic).ok_or_else(|| KafkaError::new(unknown, unknown.message()))
 }

@@ -1,0 +1,140 @@
+//! Keeps a producer out of a partition in which its earlier transaction hangs after a loss of metadata (ADR 38).
+//!
+//! A log that returns may lack a marker that no coordinator has any longer. It can't tell the producer's next
+//! transaction from the open one, so the next marker would decide on both. The coordinator can: a partition that a
+//! transaction is about to add must have no open records of its producer.
+//!
+//! A log returns only with a new leader epoch. So the leader is asked once in each epoch, and after that only for the
+//! producers that had a transaction open then.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use coordinator::transactions::{ProducerIdentity, TransactionPartitions};
+use metadata::Image;
+use metadata::decide::has_outlived_a_quorum;
+use record::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, TopicId};
+use tokio::time::timeout;
+use wire::ErrorCode;
+use wire::messages::describe_producers::{DescribeProducersRequest, DescribeProducersResponse, TopicRequest};
+
+use super::TransactionCoordinators;
+
+/// The longest wait for a leader. The producer then asks again, and another broker may lead by then.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// A partition in one leader epoch.
+type Tenure = (TopicId, PartitionIndex, LeaderEpoch);
+/// Producers, each with `true` once a warning has named it.
+type Producers = BTreeMap<ProducerId, bool>;
+
+/// The producers that had a transaction open in a partition whenever its present leader was asked.
+#[derive(Default)]
+pub(super) struct InheritedTransactions(Mutex<HashMap<Tenure, Producers>>);
+
+/// A partition in which an earlier transaction of a producer may hang.
+struct Doubt {
+    topic: Arc<str>,
+    tenure: Tenure,
+    leader: Option<BrokerId>,
+}
+
+impl InheritedTransactions {
+    /// Forgets the partitions that are gone or have another leader epoch in `image`.
+    pub(super) fn forget_outdated(&self, image: &Image) {
+        self.lock().retain(|&(id, index, epoch), _| {
+            image.topic_by_id(id).and_then(|topic| topic.partition(index)).is_some_and(|now| now.leader_epoch == epoch)
+        });
+    }
+
+    fn doubt(&self, image: &Image, producer: ProducerId, topic: &str, index: PartitionIndex) -> Option<Doubt> {
+        let topic = image.topic(topic)?;
+        let partition = topic.partition(index).filter(|partition| has_outlived_a_quorum(partition))?;
+        let tenure = (topic.id, index, partition.leader_epoch);
+        let may_hang = self.lock().get(&tenure).is_none_or(|open| open.contains_key(&producer));
+        may_hang.then(|| Doubt { topic: Arc::clone(&topic.name), tenure, leader: partition.leader })
+    }
+
+    /// Takes the producers whose transactions are `open` now. Returns whether that of `producer` hangs.
+    fn resolve(&self, doubt: &Doubt, producer: ProducerId, open: &HashSet<ProducerId>) -> bool {
+        let mut all = self.lock();
+        let inherited = all.entry(doubt.tenure).or_insert_with(|| open.iter().map(|id| (*id, false)).collect());
+        inherited.retain(|id, _| open.contains(id));
+        let was_named = inherited.get_mut(&producer).map(|is_named| std::mem::replace(is_named, true));
+        drop(all);
+        if was_named == Some(false) {
+            tracing::warn!(
+                topic = &*doubt.topic,
+                partition = doubt.tenure.1.0,
+                producer = producer.0,
+                "a producer waits because its earlier transaction is still open in the partition; see `ottla cluster`"
+            );
+        }
+        was_named.is_some()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<Tenure, Producers>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl TransactionCoordinators {
+    /// Returns whether a leader must be asked before `producer` adds a partition to its transaction.
+    pub(super) fn may_hang(&self, producer: ProducerId, topic: &str, index: PartitionIndex) -> bool {
+        self.inherited.doubt(self.published.load().image(), producer, topic, index).is_some()
+    }
+
+    /// Checks that no earlier transaction of `producer` is open in the `partitions` that it wants to add.
+    ///
+    /// # Errors
+    /// CONCURRENT_TRANSACTIONS if one is open, or if that is unknown. Producers retry after it.
+    pub(super) async fn check_none_hangs(
+        &self,
+        transactional_id: &str,
+        producer: ProducerIdentity,
+        partitions: &TransactionPartitions,
+    ) -> Result<(), ErrorCode> {
+        for doubt in self.doubts(producer.id, partitions) {
+            let is_added = self.shard_of(transactional_id)?.read(|state| {
+                Ok(state.verify(transactional_id, producer)?.has_partition(&doubt.topic, doubt.tenure.1.0))
+            });
+            match is_added?.value {
+                Ok(false) => {}
+                Err(ErrorCode::CONCURRENT_TRANSACTIONS) => return Err(ErrorCode::CONCURRENT_TRANSACTIONS),
+                // The addition itself refuses a fenced producer.
+                Ok(true) | Err(_) => continue,
+            }
+            let open = self.open_transactions(&doubt, producer.id).await;
+            if open.is_none_or(|open| self.inherited.resolve(&doubt, producer.id, &open)) {
+                return Err(ErrorCode::CONCURRENT_TRANSACTIONS);
+            }
+        }
+        Ok(())
+    }
+
+    fn doubts(&self, producer: ProducerId, partitions: &TransactionPartitions) -> Vec<Doubt> {
+        let view = self.published.load();
+        let doubt =
+            |topic: &str, index: &i32| self.inherited.doubt(view.image(), producer, topic, PartitionIndex(*index));
+        partitions.iter().flat_map(|(topic, of)| of.iter().filter_map(move |index| doubt(topic, index))).collect()
+    }
+
+    /// Returns the producers with an open transaction in a partition; `None` if its leader doesn't tell them.
+    async fn open_transactions(&self, doubt: &Doubt, asker: ProducerId) -> Option<HashSet<ProducerId>> {
+        let (leader, (id, index, _)) = (doubt.leader?, doubt.tenure);
+        if leader == self.broker {
+            let producers = self.published.load().topic_by_id(id)?.partition(index).ok()?.active_producers().ok()?;
+            return Some(producers.iter().filter(|one| one.transaction_start.is_some()).map(|one| one.id).collect());
+        }
+        let topic = TopicRequest { name: &doubt.topic, partition_indexes: vec![index.0].into() };
+        let request = DescribeProducersRequest { topics: vec![topic].into() };
+        let frame = timeout(PATIENCE, self.marker_connections.of(asker).call(leader, &request)).await.ok()??;
+        let response: DescribeProducersResponse<'_> = frame.read().ok()?;
+        let partition = response.topics.iter().next()?.partitions.iter().next()?;
+        let open = partition.active_producers.iter().filter(|one| one.current_txn_start_offset >= 0);
+        // Apache Kafka and earlier releases answer only a node that may read the topic. Nobody waits for them.
+        matches!(partition.error_code, ErrorCode::NONE | ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+            .then(|| open.map(|one| ProducerId(one.producer_id)).collect())
+    }
+}
