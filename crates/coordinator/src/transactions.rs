@@ -18,6 +18,7 @@ mod settings;
 mod state_transitions;
 #[cfg(test)]
 mod tests;
+mod topic_ids;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -39,6 +40,7 @@ pub use init_producer_id::ProducerInitRequest;
 pub use list_transactions::{ListedTransaction, TransactionFilter};
 pub use records::{KeptMarker, Transaction, TransactionRecord, TransactionState};
 pub use settings::TransactionSettings;
+pub use topic_ids::AddedTopicIds;
 
 /// The partitions of a transaction: the partition numbers by topic name.
 pub type TransactionPartitions = BTreeMap<Arc<str>, BTreeSet<i32>>;

@@ -60,9 +60,10 @@ impl ClusterStrays {
         }
     }
 
-    /// Returns whether a stray belongs to a topic of this name that nobody has deleted.
-    pub fn has_topic(&self, topic: &str) -> bool {
-        self.named.values().flatten().any(|(_, stray)| !stray.is_deleted && is_name_of(&stray.topic, topic))
+    /// Returns whether a stray belongs to a topic that nobody has deleted: that with `id`, or else of this name.
+    pub fn has_topic(&self, topic: &str, id: Option<TopicId>) -> bool {
+        let mut live = self.named.values().flatten().filter(|(_, stray)| !stray.is_deleted);
+        live.any(|((of, _), stray)| id.map_or_else(|| is_name_of(&stray.topic, topic), |id| id == *of))
     }
 
     /// Returns whether a stray belongs to the topic with this id.

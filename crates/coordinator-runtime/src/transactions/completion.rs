@@ -146,11 +146,18 @@ impl TransactionCompletion {
         self.published.load().image().topic_by_id(id).map(all).into_iter().collect()
     }
 
+    /// Returns a partition of the transaction; `None` if `image` lacks it, or has an older topic under its name.
+    fn find<'i>(&self, image: &'i Image, topic: &str, index: i32) -> Option<&'i metadata::Partition> {
+        image
+            .topic(topic)
+            .filter(|_| !self.ending.topic_ids.is_replaced(topic, image))?
+            .partition(PartitionIndex(index))
+    }
+
     /// Asks the brokers for their strays if the metadata lacks any of `partitions`.
     async fn update_strays(&self, strays: &mut ClusterStrays, partitions: &TransactionPartitions) {
         let view = self.published.load_full();
-        let lacks = |topic: &str, index| view.image().topic(topic).is_none_or(|it| it.partition(index).is_none());
-        if each(partitions).any(|(topic, index)| lacks(topic, PartitionIndex(index))) {
+        if each(partitions).any(|(topic, index)| self.find(view.image(), topic, index).is_none()) {
             let connections = self.coordinators.marker_connections.of(self.ending.producer.id);
             strays.update(&view, self.coordinators.broker, connections).await;
         }
@@ -176,10 +183,10 @@ impl TransactionCompletion {
         let precedes_rollback = self.revived.is_none()
             && rollback::noticed_ms(view.image()).is_some_and(|ms| self.ending.started_at.0 < ms);
         for (topic, index) in each(partitions) {
-            let Some(found) = view.image().topic(topic).and_then(|found| found.partition(PartitionIndex(index))) else {
-                // The shard stores the marker of a deleted topic for an undelete. A stray may come back too, and the
-                // producer's next marker would then decide on its part of this transaction.
-                if !precedes_rollback && !strays.has_topic(topic) {
+            let Some(found) = self.find(view.image(), topic, index) else {
+                // The shard stores the marker of a deleted topic for an undelete. A stray may come back too, and its
+                // part of this transaction would then hang.
+                if !precedes_rollback && !strays.has_topic(topic, self.ending.topic_ids.of(topic)) {
                     done.entry(Arc::clone(topic)).or_default().insert(index);
                 }
                 continue;

@@ -8,6 +8,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use coordinator::transactions::{ProducerIdentity, Transaction, TransactionPartitions, TransactionalProducerIdentity};
+use metadata::Image;
 use partitions::partition::Partition;
 use record::{BrokerId, Uuid};
 use storage::TxnVerificationGuard;
@@ -117,7 +118,7 @@ impl TransactionCoordinators {
         let shard = self.shard_of(transactional_id)?;
         if !adds {
             return shard.read(|state| match state.verify(transactional_id, *producer) {
-                Ok(transaction) => verification.verified_by(transaction),
+                Ok(transaction) => verification.verified_by(transaction, self.published.load().image()),
                 Err(code) => verification.all(Err(code)),
             });
         }
@@ -180,8 +181,8 @@ impl TransactionVerification {
         vec![answer; self.partitions.len()]
     }
 
-    fn verified_by(&self, transaction: &Transaction) -> VerificationResults {
-        let has = |one: &PartitionToVerify| transaction.has_partition(&one.topic, one.partition.index().0);
+    fn verified_by(&self, transaction: &Transaction, image: &Image) -> VerificationResults {
+        let has = |one: &PartitionToVerify| transaction.may_write_to(image, &one.topic, one.partition.index().0);
         self.partitions.iter().map(|one| has(one).then_some(()).ok_or(ErrorCode::TRANSACTION_ABORTABLE)).collect()
     }
 

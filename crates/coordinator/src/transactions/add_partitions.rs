@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use metadata::Image;
 use record::ProducerId;
 use wire::ErrorCode;
 
@@ -42,6 +43,9 @@ impl TransactionalIdStates {
         if !is_open && transaction.epoch > EPOCH_MAX {
             return Err(ErrorCode::PRODUCER_FENCED);
         }
+        if is_open && partitions.keys().any(|topic| transaction.topic_ids.is_replaced(topic, step.image)) {
+            return Err(ErrorCode::TRANSACTION_ABORTABLE);
+        }
         // A repeated request needs no record.
         if is_open && transaction.has_all(partitions) {
             return Ok(());
@@ -57,6 +61,7 @@ impl TransactionalIdStates {
         }
         for (topic, added) in partitions {
             next.partitions.entry(Arc::clone(topic)).or_default().extend(added);
+            next.topic_ids.set(Arc::clone(topic), step.image.topic(topic).map(|found| found.id).unwrap_or_default());
         }
         next.state = TransactionState::Ongoing;
         next.previous_producer_id = next.producer_id;
@@ -68,7 +73,7 @@ impl TransactionalIdStates {
     }
 
     /// Checks that a transaction is open, for brokers that got records of it. Whether it has a partition, its
-    /// [`Transaction::has_partition`] tells.
+    /// [`Transaction::may_write_to`] tells.
     ///
     /// # Errors
     /// CONCURRENT_TRANSACTIONS while the transaction ends, or the error code for an unknown or fenced producer.
@@ -80,6 +85,11 @@ impl TransactionalIdStates {
 }
 
 impl Transaction {
+    /// Returns whether the transaction may write to a partition of `image`, which then gets its marker.
+    pub fn may_write_to(&self, image: &Image, topic: &str, partition: i32) -> bool {
+        self.has_partition(topic, partition) && !self.topic_ids.is_replaced(topic, image)
+    }
+
     fn has_all(&self, partitions: &TransactionPartitions) -> bool {
         partitions.iter().all(|(topic, wanted)| self.partitions.get(topic).is_some_and(|has| has.is_superset(wanted)))
     }

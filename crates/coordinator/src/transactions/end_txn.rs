@@ -8,6 +8,7 @@ use wire::ErrorCode;
 use super::add_partitions::TransactionalProducerIdentity;
 use super::records::{Transaction, TransactionState};
 use super::state_transitions::{EPOCH_MAX, next_epoch};
+use super::topic_ids::AddedTopicIds;
 use super::{ProducerIdentity, TransactionError, TransactionPartitions, TransactionStep, TransactionalIdStates};
 
 /// A transaction whose end is decided. Its partitions still need a marker.
@@ -25,6 +26,8 @@ pub struct DecidedTransaction {
     pub started_at: Timestamp,
     /// The partitions that have no marker yet.
     pub partitions: TransactionPartitions,
+    /// The ids of their topics.
+    pub topic_ids: AddedTopicIds,
 }
 
 /// The answer to a request to end a transaction: what the coordinator has to do for it.
@@ -144,6 +147,7 @@ impl TransactionalIdStates {
     fn ending(&self, id: &Arc<str>) -> Option<DecidedTransaction> {
         let transaction = self.get(id).filter(|transaction| transaction.state.is_ending())?;
         Some(DecidedTransaction {
+            topic_ids: transaction.topic_ids.clone(),
             transactional_id: Arc::clone(id),
             producer: transaction.identity(),
             result: transaction.state.result(),

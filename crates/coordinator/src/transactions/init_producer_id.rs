@@ -101,6 +101,7 @@ impl TransactionalIdStates {
 /// Returns the state of a new transactional id.
 fn begin(producer_id: ProducerId, timeout_ms: i32) -> Transaction {
     Transaction {
+        topic_ids: Default::default(),
         producer_id,
         previous_producer_id: producer_id,
         next_producer_id: ProducerId::NONE,

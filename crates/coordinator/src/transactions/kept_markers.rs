@@ -83,6 +83,7 @@ impl TransactionalIdStates {
                 has_own_epoch: false,
                 started_at: Timestamp(0),
                 partitions: TransactionPartitions::new(),
+                topic_ids: Default::default(),
             };
             self.taken_markers.insert((topic_id, id)).then_some((topic_id, ending))
         };

@@ -1,5 +1,6 @@
 //! The records of `__transaction_state`. Each transactional id has one in Kafka's format; the newest one counts. Ottla
-//! adds a type for the results of transactions in deleted topics, which Kafka and earlier releases skip.
+//! adds a type for the results of transactions in deleted topics, and a tagged field with the id of each topic. Kafka
+//! and earlier releases skip both.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,6 +9,7 @@ use record::{ProducerEpoch, ProducerId, TopicId, TransactionResult, Uuid};
 use wire::{Array, Message, Reader, Writer};
 
 use super::TransactionPartitions;
+use super::topic_ids::AddedTopicIds;
 use crate::records::key_and_value::EncodedOffsetsRecordValue;
 use crate::records::{DecodeError, EncodedRecord, StoredRecord};
 
@@ -57,6 +59,8 @@ pub struct Transaction {
     pub state: TransactionState,
     /// The partitions of the transaction. If it is about to end, those that have no marker yet.
     pub partitions: TransactionPartitions,
+    /// The ids that the topics had when the transaction added them.
+    pub topic_ids: AddedTopicIds,
     /// The time of the last change, in milliseconds since 1970.
     pub updated_at: i64,
     /// The time at which the transaction began, in milliseconds since 1970; -1 if there was none yet.
@@ -139,6 +143,8 @@ struct TxnLogValueSchema<'a> {
 struct TxnLogTopicSchema<'a> {
     topic: &'a str,
     partitions: Array<'a, i32>,
+    #[kafka(versions = 1.., tag = 20000)]
+    topic_id: Uuid,
 }
 
 #[derive(Clone, Debug, PartialEq, Message)]
@@ -203,10 +209,11 @@ impl StoredRecord for TransactionRecord {
 
 impl Transaction {
     fn layout(&self) -> TxnLogValueSchema<'_> {
-        let partitions = self
-            .partitions
-            .iter()
-            .map(|(topic, partitions)| TxnLogTopicSchema { topic, partitions: partitions.iter().copied().collect() });
+        let partitions = self.partitions.iter().map(|(topic, partitions)| TxnLogTopicSchema {
+            topic,
+            partitions: partitions.iter().copied().collect(),
+            topic_id: self.topic_ids.of(topic).unwrap_or_default(),
+        });
         TxnLogValueSchema {
             producer_id: self.producer_id.0,
             previous_producer_id: self.previous_producer_id.0,
@@ -231,8 +238,11 @@ impl Transaction {
         reader.set_flexible(version >= 1);
         let layout = TxnLogValueSchema::decode(&mut reader, version).map_err(malformed)?;
         let state = TransactionState::ALL.into_iter().find(|state| *state as i8 == layout.status);
+        let mut topic_ids = AddedTopicIds::default();
+        layout.partitions.iter().flatten().for_each(|one| topic_ids.set(one.topic.into(), one.topic_id));
         let topics = layout.partitions.iter().flat_map(|topics| topics.iter());
         Ok(Transaction {
+            topic_ids,
             producer_id: ProducerId(layout.producer_id),
             previous_producer_id: ProducerId(layout.previous_producer_id),
             next_producer_id: ProducerId(layout.next_producer_id),

@@ -134,6 +134,7 @@ impl TransactionalIdStates {
         // A new producer id takes over only now, because the markers needed the old one (KIP-890).
         let ProducerIdentity { id: producer_id, epoch } = decided.next_identity();
         let completed = Transaction {
+            topic_ids: Default::default(),
             state,
             previous_producer_id: decided.producer_id,
             producer_id,

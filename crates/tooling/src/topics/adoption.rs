@@ -29,8 +29,9 @@ pub struct StrayTopic {
 pub enum AdoptionError {
     /// A topic with another id has the name.
     #[error(
-        "another topic has the name `{0}` now. Delete that one first; if it has records, keep them with `ottla topic \
-         fork {0} NAME`. It has no logs if the strays are from its undelete"
+        "another topic has the name `{0}` now. Delete that one first. To keep its records, run `ottla topic fork {0} \
+         NAME` before; a fork ends at the first open transaction, so if `ottla txn list` shows one, also run `ottla \
+         topic undelete {0} OTHER` afterwards. It has no logs if the strays are from its undelete"
     )]
     NameIsTaken(String),
     /// The strays have the id of the topic with the second name.

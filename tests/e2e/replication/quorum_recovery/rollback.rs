@@ -34,6 +34,13 @@ fn restore(node: &Broker) {
     shell(node, "for dir in cluster-metadata __cluster_metadata-0; do rm -r $dir; cp -a $BACKUP/$dir .; done");
 }
 
+/// Returns whether `node` has a log of `partition`, also as a stray or as a kept one.
+fn has_log(node: &Broker, partition: &str) -> bool {
+    std::fs::read_dir(node.data_dir())
+        .unwrap()
+        .any(|entry| entry.unwrap().file_name().to_string_lossy().starts_with(partition))
+}
+
 fn said(node: &Broker, command: &str) -> String {
     ended(node, &command.split(' ').collect::<Vec<_>>()).1
 }
@@ -270,6 +277,7 @@ fn a_node_that_has_missed_a_deletion_brings_no_topic_back() {
     for command in ["topic delete kept", "topic delete erased renewed --now"] {
         succeed(nodes.node(1), command);
     }
+    assert_eventually!(!has_log(nodes.node(1), "renewed-0"), "the log stays");
     Connection::open(nodes.node(1)).create_topic_on("renewed", &[1], &[]);
     assert!(nodes.node_mut(1).stop().success());
     nodes.0.iter().for_each(restore);
@@ -307,8 +315,7 @@ fn kept_logs_that_the_metadata_lacks_expire_only_after_the_acceptance() {
     succeed(&node, ACCEPT);
     assert!(node.stop().success());
     node.start_again();
-    let names = || std::fs::read_dir(node.data_dir()).unwrap().map(|entry| entry.unwrap().file_name());
-    assert_eventually!(!names().any(|name| name.to_string_lossy().starts_with("expired-0")), "the log stays");
+    assert_eventually!(!has_log(&node, "expired-0"), "the log stays");
 }
 
 #[test]
@@ -346,6 +353,29 @@ fn the_next_commit_of_a_producer_does_not_decide_on_its_transaction_whose_result
         writer.commit();
         assert_eq!(nodes.ottla(&["consume", "t", "--read-committed"], ""), "committed\n");
     }
+}
+
+#[test]
+fn a_commit_in_a_lost_topic_does_not_reach_the_older_topic_of_its_name() {
+    let mut node = Broker::own(&["--set", "transaction.state.log.num.partitions=1"]);
+    Connection::open(&node).create_topic("t", 1);
+    let mut writer = Writer::start(&node, "writer", 600_000);
+    writer.write("t", 0, &[Record::of("aborted")]);
+    back_up(&node);
+    shell(&node, "cp -a t-0 $BACKUP");
+    writer.abort();
+    succeed(&node, "topic delete t --now");
+    Connection::open(&node).create_topic("t", 1);
+    writer.write("t", 0, &[Record::of("committed")]);
+    assert!(node.stop().success());
+    restore(&node);
+    shell(&node, "rm -rf t-0* .kafka_cleanshutdown; cp -a $BACKUP/t-0 .");
+    node.start_again();
+    succeed(&node, ACCEPT_EARLY);
+    writer.reconnect(Connection::open(&node), Connection::open(&node));
+    writer.commit();
+    assert_eq!(Connection::open(&node).last_stable_offset("t", 0), 0);
+    assert!(said(&node, "cluster --check").contains("txn abort --topic t"));
 }
 
 /// Asks for a second partition of the topic `t` on node 2, and returns the name of the error.

@@ -165,10 +165,12 @@ impl PartitionsToAddToTxn {
     async fn verify(&self, node: &Node) -> Result<PartitionErrorCodes, ErrorCode> {
         let id = &self.transactional_id;
         let read = node.coordinators.transactions.shard_of(id)?.read(|state| match state.verify(id, self.producer) {
-            Ok(transaction) => self.results(|topic, index| match transaction.has_partition(topic, index) {
-                true => ErrorCode::NONE,
-                false => ErrorCode::TRANSACTION_ABORTABLE,
-            }),
+            Ok(transaction) => {
+                self.results(|topic, index| match transaction.may_write_to(node.view().image(), topic, index) {
+                    true => ErrorCode::NONE,
+                    false => ErrorCode::TRANSACTION_ABORTABLE,
+                })
+            }
             Err(code) => self.results(|_, _| code),
         });
         // The partition's leader appends on this result, so it must survive a change of coordinator.
