@@ -123,8 +123,9 @@ impl Controller {
                 // Before the session is renewed: a former process must not keep its successor's session alive
                 // (KIP-631).
                 check_epoch(&image, heartbeat.broker, heartbeat.epoch)?;
-                if !self.gets_no_metadata(heartbeat.broker) {
-                    self.detector.heard(heartbeat.broker, now.monotonic);
+                match self.gets_no_metadata(heartbeat.broker) {
+                    true => self.detector.expect_answers(heartbeat.broker),
+                    false => self.detector.heard(heartbeat.broker, now.monotonic),
                 }
                 self.reported_logs.heard(heartbeat.broker, &image);
                 // The session is renewed even if the heartbeat must wait for a decision.

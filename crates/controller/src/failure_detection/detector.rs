@@ -107,6 +107,11 @@ impl FailureDetector {
         self.heard(node, now);
     }
 
+    /// Lets the unanswered probes of `node` count from now on, even if it has never answered one.
+    pub(crate) fn expect_answers(&mut self, node: BrokerId) {
+        self.nodes.entry(node).or_insert(NodeLiveness::Trusted { unanswered: 0 });
+    }
+
     /// Returns whether no call of this controller arrives at `node`, while most other brokers answer.
     pub(crate) fn is_unreachable(&self, node: BrokerId, image: &Image) -> bool {
         let has_missed = |id, probes| self.unreached.get(&id).is_some_and(|unreached| *unreached >= probes);
