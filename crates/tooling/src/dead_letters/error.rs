@@ -10,6 +10,15 @@ pub enum RedriveError {
     /// The queue with this name has no topic for dead letters.
     #[error("the queue `{0}` has no errors.deadletterqueue.topic.name")]
     NoTopic(String),
+    /// The only wanted letter doesn't exist, or a redrive has handled it.
+    #[error("letter {0} was sent back or left out before, or is no letter of this queue")]
+    NotWaiting(LetterId),
+    /// The job of the only wanted letter can't go back to this partition.
+    #[error("letter {0} can't be sent back: {1} no longer exists, or neither it nor the letter has the job")]
+    Gone(LetterId, TopicPartition),
+    /// The stored progress has no room for a further letter that is sent before its turn.
+    #[error("too many letters of the partition were sent back one by one; send all that are left, or skip them")]
+    TooManyAlone,
     /// The job of a letter was not stored in its topic.
     #[error("the job of letter {0} was not stored: {1}")]
     NotStored(LetterId, SendError),

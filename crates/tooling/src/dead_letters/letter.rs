@@ -8,7 +8,7 @@ use client::{ConsumerRecord, Offset, PartitionIndex, TopicPartition};
 use crate::invalid_input::InvalidInput;
 
 /// The beginning of the keys of all headers that brokers add to a letter (KIP-1191).
-const PREFIX: &[u8] = b"__dlq.errors.";
+pub const HEADER_PREFIX: &[u8] = b"__dlq.errors.";
 /// The time in milliseconds by which the clock of one machine may be ahead of another one's: the default of
 /// `message.timestamp.after.max.ms`.
 pub(super) const CLOCK_SKEW_MS: i64 = 60 * 60 * 1_000;
@@ -73,9 +73,7 @@ pub(super) struct Job {
 impl Letter {
     /// Returns `record` as a letter; `None` if it is no letter of `queue`.
     pub fn read(record: ConsumerRecord, queue: &str) -> Option<Letter> {
-        fact(&record, "group").filter(|group| *group == queue)?;
-        let topic = fact(&record, "topic")?.to_owned();
-        let partition = PartitionIndex(fact(&record, "partition")?.parse().ok()?);
+        let (_, TopicPartition { topic, partition }) = origin_of(&record).filter(|(group, _)| *group == queue)?;
         let job_offset = Offset(fact(&record, "offset")?.parse().ok().filter(|offset| *offset >= 0)?);
         let made_up_key = format!("{queue}:{topic}:{partition}:{job_offset}");
         let has_made_up_key = record.key.as_deref() == Some(made_up_key.as_bytes());
@@ -104,7 +102,7 @@ impl Letter {
 
 impl Job {
     fn of(record: &ConsumerRecord) -> Job {
-        let own = record.headers.iter().filter(|(key, _)| !key.starts_with(PREFIX));
+        let own = record.headers.iter().filter(|(key, _)| !key.starts_with(HEADER_PREFIX));
         Job {
             key: record.key.as_deref().map(<[u8]>::to_vec),
             value: record.value.as_deref().map(<[u8]>::to_vec),
@@ -120,8 +118,16 @@ impl Job {
     }
 }
 
+/// Returns the queue and the partition whose dead letter `record` is; `None` for other records.
+pub fn origin_of(record: &ConsumerRecord) -> Option<(&str, TopicPartition)> {
+    let (topic, partition) =
+        (fact(record, "topic")?.to_owned(), PartitionIndex(fact(record, "partition")?.parse().ok()?));
+    Some((fact(record, "group")?, TopicPartition { topic, partition }))
+}
+
 /// Returns the text of the broker's header `__dlq.errors.NAME`.
 fn fact<'r>(record: &'r ConsumerRecord, name: &str) -> Option<&'r str> {
-    let (_, value) = record.headers.iter().rfind(|(key, _)| key.strip_prefix(PREFIX) == Some(name.as_bytes()))?;
+    let (_, value) =
+        record.headers.iter().rfind(|(key, _)| key.strip_prefix(HEADER_PREFIX) == Some(name.as_bytes()))?;
     std::str::from_utf8(value.as_deref()?).ok()
 }

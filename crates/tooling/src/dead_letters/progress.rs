@@ -4,6 +4,8 @@
 //! queues also deliver the records of aborted transactions. Instead the offset gets a note with the time before the
 //! first job is sent, and each job a header that names its letter. A redrive that finds such a note reads the jobs
 //! since that time, as their queue sees them.
+//!
+//! The offset also lists the later letters that were sent one by one: `sent 7,12; `, before any note.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -23,6 +25,8 @@ pub(super) const MARK_KEY: &[u8] = b"__dlq.errors.ottla.letter";
 /// The metadata of a committed offset behind which letters may have been sent. A timestamp follows, and the
 /// beginning of the marks, because an undelete gives the topic another id.
 const NOTE: &str = "sending since ";
+/// The largest number of letters that an offset lists. Brokers take 4,096 bytes of metadata by default.
+pub(super) const LISTED_MAX: usize = 190;
 /// The longest wait for the end of other producers' transactions: a little more than their default time-out.
 const TRANSACTION_WAIT: Duration = Duration::from_secs(75);
 
@@ -31,6 +35,8 @@ pub(super) struct PartitionProgress {
     pub partition: TopicPartition,
     /// The offsets that are left to read. The letters of jobs that fail again are for the next redrive.
     pub unread: Range<Offset>,
+    /// The offsets of the letters that were sent before their turn.
+    pub sent_alone: BTreeSet<Offset>,
     group: String,
     /// The beginning of the marks. It has the id of the topic, because a new topic of the name uses the same offsets.
     mark_prefix: String,
@@ -54,7 +60,9 @@ impl PartitionProgress {
         let mut all = Vec::new();
         for ((partition, start), (_, end)) in starts.into_iter().zip(ends) {
             let stored = stored.remove(&partition).transpose()?.unwrap_or_else(|| Offset(0).into());
-            let note = stored.metadata.strip_prefix(NOTE).and_then(|note| note.split_once(' '));
+            let listed = stored.metadata.strip_prefix("sent ").and_then(|rest| rest.split_once("; "));
+            let (sent_alone, note) = listed.unwrap_or(("", &stored.metadata));
+            let note = note.strip_prefix(NOTE).and_then(|note| note.split_once(' '));
             let since = note.and_then(|(time, _)| time.parse().ok()).map(Timestamp);
             let end = end?.offset.unwrap_or_default();
             if stored.offset > end {
@@ -62,6 +70,7 @@ impl PartitionProgress {
             }
             all.push(PartitionProgress {
                 unread: stored.offset.max(start?.offset.unwrap_or_default())..end,
+                sent_alone: sent_alone.split(',').filter_map(|offset| offset.parse().ok()).map(Offset).collect(),
                 group: group.to_owned(),
                 mark_prefix: note
                     .map_or_else(|| format!("{}:{}:", topic.id, partition.partition), |(_, prefix)| prefix.to_owned()),
@@ -95,9 +104,25 @@ impl PartitionProgress {
             .sending_since
             .filter(|_| !self.unread.is_empty())
             .map(|since| format!("{NOTE}{} {}", since.0, self.mark_prefix));
-        let offset = CommittedOffset { metadata: note.unwrap_or_default(), ..self.unread.start.into() };
+        let listed = Vec::from_iter(self.sent_alone.range(self.unread.start..).map(Offset::to_string)).join(",");
+        let listed = (!listed.is_empty()).then(|| format!("sent {listed}; "));
+        let offset = CommittedOffset { metadata: listed.into_iter().chain(note).collect(), ..self.unread.start.into() };
         let outcomes = admin.alter_group_offsets(&self.group, &[(self.partition.clone(), offset)].into()).await?;
         Ok(outcomes.into_iter().try_for_each(|(_, outcome)| outcome)?)
+    }
+
+    /// Notes that the job of the letter at `offset` has arrived, and that this redrive has sent no other one.
+    pub fn finish_alone(&mut self, offset: Offset) {
+        self.sent_alone.insert(offset);
+        self.sending_since = self.unfinished_since;
+        while self.sent_alone.remove(&self.unread.start) {
+            self.unread.start = self.unread.start + 1;
+        }
+    }
+
+    /// Returns whether a redrive has yet to decide on the record at `offset`.
+    pub fn is_waiting(&self, offset: Offset) -> bool {
+        self.unread.contains(&offset) && !self.sent_alone.contains(&offset)
     }
 
     /// Returns whether an unfinished redrive has sent the job of `letter` so that a queue with `isolation` gets it.

@@ -15,7 +15,7 @@ use host::Clock;
 use super::error::RedriveError;
 use super::letter::{Job, Letter, LetterFate, LetterId};
 use super::originals::Originals;
-use super::progress::{MARK_KEY, PartitionProgress};
+use super::progress::{LISTED_MAX, MARK_KEY, PartitionProgress};
 use super::topic_check::TOPIC_KEY;
 use crate::config_keys::value_of;
 
@@ -50,10 +50,12 @@ pub struct HandledLetter {
     pub fate: LetterFate,
 }
 
+/// A letter with the job to send for it.
+type Decision = (HandledLetter, Option<Job>);
+
 /// The letters of one transaction.
 struct Round {
-    /// The letters, each with the job to send for it.
-    letters: Vec<(HandledLetter, Option<Job>)>,
+    letters: Vec<Decision>,
     /// The offset at which the next round begins.
     end: Offset,
 }
@@ -104,27 +106,65 @@ impl Redrive {
     pub async fn next_round(&mut self) -> Result<Option<Vec<HandledLetter>>, RedriveError> {
         let Some(mut progress) = self.partitions.pop_front() else { return Ok(None) };
         let round = self.read_round(&mut progress).await?;
+        self.send(&round.letters, &mut progress).await?;
+        progress.unread.start = round.end;
+        if self.producer.is_some() {
+            progress.store(&self.client.admin()).await?;
+        }
+        if !progress.unread.is_empty() {
+            self.partitions.push_front(progress);
+        }
+        Ok(Some(round.letters.into_iter().map(|(letter, _)| letter).collect()))
+    }
+
+    /// Returns whether the letter `id` was there when this pass began, and no finished redrive has handled it.
+    pub fn is_waiting(&self, id: LetterId) -> bool {
+        self.partitions.iter().any(|of| of.partition.partition == id.partition && of.is_waiting(id.offset))
+    }
+
+    /// Handles only the letter `id`, in place of all rounds. The other letters keep waiting.
+    ///
+    /// # Errors
+    /// No such letter waits, its job is gone, or a round would have failed.
+    pub async fn only(&mut self, id: LetterId) -> Result<HandledLetter, RedriveError> {
+        let found =
+            self.partitions.drain(..).find(|of| of.partition.partition == id.partition && of.is_waiting(id.offset));
+        let mut progress = found.ok_or(RedriveError::NotWaiting(id))?;
+        if progress.sent_alone.range(progress.unread.start..).count() >= LISTED_MAX && id.offset > progress.unread.start
+        {
+            return Err(RedriveError::TooManyAlone);
+        }
+        self.letters.assign(&self.topic, Some(&[id.partition]), Start::Offset(id.offset)).await?;
+        let letter = self.letters.next().await?.and_then(|record| Letter::read(record, &self.queue));
+        let letter = letter.filter(|letter| letter.id == id).ok_or(RedriveError::NotWaiting(id))?;
+        let decided = self.decide(letter, &mut progress).await?.ok_or(RedriveError::NotWaiting(id))?;
+        if decided.1.is_none() {
+            return Err(RedriveError::Gone(id, decided.0.source));
+        }
+        self.send(std::slice::from_ref(&decided), &mut progress).await?;
+        if self.producer.is_some() {
+            progress.finish_alone(id.offset);
+            progress.store(&self.client.admin()).await?;
+        }
+        Ok(decided.0)
+    }
+
+    /// Sends the jobs of `letters` in one transaction, unless this pass is only a plan.
+    async fn send(&mut self, letters: &[Decision], progress: &mut PartitionProgress) -> Result<(), RedriveError> {
         let admin = self.client.admin();
         if let Some(producer) = &mut self.producer
-            && round.letters.iter().any(|(_, job)| job.is_some())
+            && letters.iter().any(|(_, job)| job.is_some())
         {
             progress.announce(&admin, Timestamp(Clock::real().now_ms())).await?;
             let transaction = producer.begin().await?;
-            if let Err(error) = send_jobs(&transaction, &round, &progress).await {
+            if let Err(error) = send_jobs(&transaction, letters, progress).await {
                 // If the abort fails too, the next redrive or the time-out ends the transaction.
                 let _ = transaction.abort().await;
                 return Err(error);
             }
             transaction.commit().await?;
         }
-        progress.unread.start = round.end;
-        if self.producer.is_some() {
-            progress.store(&admin).await?;
-        }
-        if !progress.unread.is_empty() {
-            self.partitions.push_front(progress);
-        }
-        Ok(Some(round.letters.into_iter().map(|(letter, _)| letter).collect()))
+        Ok(())
     }
 
     async fn new(client: &Client, queue: &str, topic: Option<&str>) -> Result<Redrive, RedriveError> {
@@ -146,9 +186,13 @@ impl Redrive {
         })
     }
 
-    /// Returns the transactional id, which is also the name of the group that stores the progress.
+    /// Returns the transactional id for `queue`, which is also the name of the group that stores the progress.
+    pub fn name_for(queue: &str) -> String {
+        format!("ottla-redrive.{queue}")
+    }
+
     fn name(&self) -> String {
-        format!("ottla-redrive.{}", self.queue)
+        Redrive::name_for(&self.queue)
     }
 
     async fn with_progress(mut self) -> Result<Redrive, RedriveError> {
@@ -174,22 +218,35 @@ impl Redrive {
             };
             round.end = record.offset + 1;
             let Some(letter) = Letter::read(record, &self.queue) else { continue };
-            let (fate, job) = if self.skipped.contains(&letter.id) {
-                (LetterFate::Skipped, None)
-            } else if !self.originals.has_partition(&letter.source).await? {
-                (LetterFate::PartitionGone, None)
-            } else if progress.was_sent(&self.client, &letter, self.isolation).await? {
-                continue;
-            } else {
-                self.job_of(&letter).await?.map_or((LetterFate::JobGone, None), |job| (LetterFate::Sent, Some(job)))
-            };
+            let Some((letter, job)) = self.decide(letter, progress).await? else { continue };
             bytes += job.as_ref().map_or(0, Job::bytes);
-            round.letters.push((HandledLetter { id: letter.id, source: letter.source, fate }, job));
+            round.letters.push((letter, job));
             if bytes >= ROUND_BYTES {
                 break;
             }
         }
         Ok(round)
+    }
+
+    /// Returns the decision on `letter`; `None` if its job was sent before.
+    async fn decide(
+        &mut self,
+        letter: Letter,
+        progress: &mut PartitionProgress,
+    ) -> Result<Option<Decision>, RedriveError> {
+        if !progress.is_waiting(letter.id.offset) {
+            return Ok(None);
+        }
+        let (fate, job) = if self.skipped.contains(&letter.id) {
+            (LetterFate::Skipped, None)
+        } else if !self.originals.has_partition(&letter.source).await? {
+            (LetterFate::PartitionGone, None)
+        } else if progress.was_sent(&self.client, &letter, self.isolation).await? {
+            return Ok(None);
+        } else {
+            self.job_of(&letter).await?.map_or((LetterFate::JobGone, None), |job| (LetterFate::Sent, Some(job)))
+        };
+        Ok(Some((HandledLetter { id: letter.id, source: letter.source, fate }, job)))
     }
 
     async fn job_of(&mut self, letter: &Letter) -> Result<Option<Job>, RedriveError> {
@@ -201,15 +258,15 @@ impl Redrive {
     }
 }
 
-/// Sends the jobs of `round`, and waits until they are stored. They get the present time, because retention could
+/// Sends the jobs of `letters`, and waits until they are stored. They get the present time, because retention could
 /// delete an old job at once.
 async fn send_jobs(
     transaction: &Transaction<'_>,
-    round: &Round,
+    letters: &[Decision],
     progress: &PartitionProgress,
 ) -> Result<(), RedriveError> {
     let mut deliveries = Vec::new();
-    for (HandledLetter { id, source, .. }, job) in &round.letters {
+    for (HandledLetter { id, source, .. }, job) in letters {
         let Some(Job { key, value, headers }) = job else { continue };
         let mark = progress.mark(id.offset);
         let own = headers.iter().map(|(key, value)| Header { key, value: value.as_deref() });

@@ -39,6 +39,9 @@ pub struct GroupRedriveArgs {
     /// Leave out this letter, also in later runs; can be repeated
     #[arg(long, value_name = "PARTITION:OFFSET")]
     skip: Vec<LetterId>,
+    /// Send only this letter; the others keep waiting
+    #[arg(long, value_name = "PARTITION:OFFSET", conflicts_with = "skip")]
+    only: Option<LetterId>,
     /// Send the jobs
     #[arg(long)]
     execute: bool,
@@ -62,6 +65,9 @@ pub async fn run(args: &GroupRedriveArgs, client: &Client, output: OutputFormat)
     };
     redrive.skip(&args.skip);
     let mut counts = LetterCounts::default();
+    if let Some(letter) = args.only {
+        counts.add(vec![redrive.only(letter).await?]);
+    }
     let ended = run_rounds(&mut redrive, &mut counts).await;
     if ended.is_ok() || !counts.sent.is_empty() {
         counts.print(args, redrive.topic(), output)?;
@@ -150,6 +156,9 @@ impl From<RedriveError> for CommandError {
             RedriveError::Request(error) => return error.into(),
             RedriveError::Read(error) => return error.into(),
             RedriveError::Transaction(TransactionError::Request(error)) => return (&*error).into(),
+            RedriveError::NotWaiting(_) | RedriveError::Gone(..) | RedriveError::TooManyAlone => {
+                return CommandError::failed(error);
+            }
             RedriveError::NoTopic(_) => "--from-topic names a topic that has earlier letters of the queue",
             RedriveError::NotStored(..) => {
                 "remove the cause, such as a low max.message.bytes, and run the command again, or leave the letter out \
