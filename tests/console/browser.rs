@@ -35,6 +35,11 @@ impl Browser {
 
     /// Starts a browser for the console at `url`. Ends the test as not run if Chromium or the driver is missing.
     pub fn new(url: &str) -> Browser {
+        Browser::visiting(&[url])
+    }
+
+    /// Starts a browser for the console at the first of `urls`, which may also go to the others.
+    pub fn visiting(urls: &[&str]) -> Browser {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let installed = root.join("target/foreign/browser");
         let node = installed.join("bin/node");
@@ -42,7 +47,7 @@ impl Browser {
         testkit::require(Command::new(&node).arg("-v"));
         testkit::require(Command::new(chromium).arg("--version"));
         let mut command = Command::new(node);
-        command.arg(root.join("tests/foreign/browser/driver.js")).arg(url).env("OTTLA_NODE_MODULES", installed);
+        command.arg(root.join("tests/foreign/browser/driver.js")).args(urls).env("OTTLA_NODE_MODULES", installed);
         let mut driver = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let responses = lines_of(driver.stdout.take().unwrap());
         Browser { driver, responses }

@@ -195,7 +195,10 @@ fn a_form_applies_only_previewed_values_and_its_notice_shows_once() {
     assert_eq!(apply("second").status, 409);
     let applied = apply("first");
     let next = applied.header("Location").unwrap();
-    assert!(http.get(next).text.contains("Created topic") && !http.get(next).text.contains("Created topic"));
+    let notice = ("Cookie", applied.header("Set-Cookie").unwrap().split(';').next().unwrap());
+    let shown = http.send("GET", next, &[notice], b"");
+    assert!(shown.header("Set-Cookie").unwrap().contains("-notice=; Max-Age=0"));
+    assert!(shown.text.contains("Created topic") && !http.get(next).text.contains("Created topic"));
     let json = [("Content-Type", "application/json")];
     assert_eq!(http.send("POST", "/api/v1/actions/create-topic?preview=true", &json, br#"{"topic": "t"}"#).status, 400);
     assert_eq!(site.json(&["topic", "list"]).len(), 1);
@@ -217,8 +220,8 @@ fn a_session_lasts_until_the_logout_and_guesses_are_limited() {
     assert_eq!(attributes, "Path=/; HttpOnly; SameSite=Strict");
     let cookie = ("Cookie", cookie);
 
-    let statuses: Vec<u16> = (0..11).map(|_| log_in(&browser, "", "guess").status).collect();
-    assert_eq!(statuses, [[401; 10].as_slice(), &[429]].concat());
+    let statuses: Vec<u16> = (0..21).map(|number| log_in(&browser, "", &format!("guess-{number}")).status).collect();
+    assert_eq!(statuses, [[401; 10].as_slice(), &[429; 11]].concat());
     assert_eq!(log_in(&browser, "", &password).status, 429);
     assert_eq!(log_in(&browser.clone().with_source(Ipv4Addr::new(127, 0, 0, 2)), "", &password).status, 303);
 

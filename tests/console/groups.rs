@@ -1,7 +1,7 @@
 //! Tests of the pages and actions for groups, queues and transactions.
 
 mod actions;
-mod fixtures;
+pub mod fixtures;
 mod transactions;
 mod views;
 

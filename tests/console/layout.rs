@@ -120,7 +120,7 @@ fn refreshing(site: &Site, browser: &mut Browser, topic: &str) {
          time.dataset.time = '2026-11-21T20:00:00.000Z'
          document.body.append(time)",
     );
-    assert_eq!(browser.evaluate("time.textContent"), "2026-11-22 01:30:00");
+    assert_eq!(browser.evaluate("time.textContent"), "2026-11-22 01:30:00 +05:30");
     site.ottla(&["group", "delete", &first, &second], b"");
 }
 

@@ -40,6 +40,7 @@ mod access;
 mod browser;
 mod closed;
 mod groups;
+mod ingress;
 mod layout;
 mod logins;
 mod overview;
@@ -47,9 +48,11 @@ mod records;
 mod registry;
 mod rest;
 mod schemas;
+mod search;
 mod site;
 mod topics;
 mod tours;
+mod truthful_actions;
 
 fn main() -> std::process::ExitCode {
     testkit::main()

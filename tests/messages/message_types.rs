@@ -274,6 +274,8 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     adopt_strays::AdoptStraysResponse
     check_links::CheckLinksRequest
     check_links::CheckLinksResponse
+    console_session::ConsoleSessionRequest
+    console_session::ConsoleSessionResponse
     report_stall::ReportStallRequest
     report_stall::ReportStallResponse
     describe_events::DescribeEventsRequest

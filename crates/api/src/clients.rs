@@ -7,7 +7,7 @@ pub mod produce_rate;
 pub mod recompression_budget;
 pub mod telemetry;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use config::Config;
 use host::Clock;
@@ -39,7 +39,12 @@ pub struct Clients {
     pub recompression_budget: RecompressionBudget,
     /// The presence of small producers, from whom bulk producers are kept apart.
     pub small_producers: SmallProducers,
+    /// The sessions of this node's console, once it is in use.
+    pub console_sessions: OnceLock<ConsoleSessions>,
 }
+
+/// A function that answers the message of another node's console. It must not block.
+pub type ConsoleSessions = Box<dyn Fn(&[u8]) -> Option<Vec<u8>> + Send + Sync>;
 
 impl Clients {
     /// Returns the state of a node that no client has used yet.
@@ -52,6 +57,7 @@ impl Clients {
             connection_limits: DynamicConnectionLimits::default(),
             recompression_budget: RecompressionBudget::new(config.request_budget_bytes),
             small_producers: SmallProducers::default(),
+            console_sessions: OnceLock::new(),
         }
     }
 }

@@ -64,6 +64,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         broker_heartbeat::BrokerHeartbeatResponse
         broker_registration::BrokerRegistrationResponse
         commit_topic_copy::CommitTopicCopyResponse
+        console_session::ConsoleSessionResponse
         controller_registration::ControllerRegistrationResponse
         envelope::EnvelopeResponse
         export_scram_credentials::ExportScramCredentialsResponse

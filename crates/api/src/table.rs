@@ -181,6 +181,7 @@ pub const TABLE: &[Api] = &[
     api!(everywhere cluster::describe_events::DescribeEventsRequest),
     api!(cluster::check_links::CheckLinksRequest),
     api!(decided topics::adopt_strays::AdoptStraysRequest),
+    api!(security::console_session::ConsoleSessionRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

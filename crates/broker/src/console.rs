@@ -2,14 +2,17 @@
 //!
 //! The pages are in the crate `console`, which knows nothing of the broker. `commands` joins the two.
 
+mod peers;
 mod plan;
 mod users;
 
 use std::io;
 use std::sync::Arc;
 
+use config::ConsoleConfig;
 use net::http::{HttpListener, HttpTls};
 
+pub use peers::ConsolePeers;
 pub use plan::{ConsolePlan, ConsoleSettingsError};
 pub use users::{ConsoleSecret, ConsoleUser, ConsoleUsers};
 
@@ -19,8 +22,10 @@ pub struct NodeConsole {
     pub plan: ConsolePlan,
     /// The check of logins, and the source of the users' connections.
     pub users: ConsoleUsers,
-    /// `true` if the console changes nothing.
-    pub is_read_only: bool,
+    /// The way to the sessions of other nodes.
+    pub peers: ConsolePeers,
+    /// The settings of the console.
+    pub settings: ConsoleConfig,
     /// The names under which browsers may reach the console, beside `localhost` and IP addresses.
     pub host_names: Vec<String>,
     /// The address that the console's listener advertises to clients.

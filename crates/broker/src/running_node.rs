@@ -24,7 +24,7 @@ use security::encryption::{CertificateRenewalThread, EncryptedListener};
 use security::listeners::insecure::{self, ListenerSecurityLevel};
 use tokio::sync::watch;
 
-use crate::console::{ConsolePlan, ConsoleSettingsError, ConsoleUsers, NodeConsole};
+use crate::console::{ConsolePeers, ConsolePlan, ConsoleSettingsError, ConsoleUsers, NodeConsole};
 use crate::monitoring::MonitoredNode;
 use crate::threads::audit::AuditThreads;
 use crate::threads::hosting::LogHostingThread;
@@ -151,8 +151,9 @@ impl RunningNode {
         if let ConsoleAddress::At(named) = &config.console.address {
             host_names.push(named.bind_host().to_ascii_lowercase());
         }
-        let (is_read_only, certificates) = (config.console.is_read_only, certificates(plan.listener));
-        Ok(Some(NodeConsole { plan, users, is_read_only, host_names, bootstrap, certificates }))
+        let peers = ConsolePeers::new(&self.node);
+        let (settings, certificates) = (config.console.clone(), certificates(plan.listener));
+        Ok(Some(NodeConsole { plan, users, peers, settings, host_names, bootstrap, certificates }))
     }
 
     /// Returns the first log directory, which has the files of a private certificate authority.

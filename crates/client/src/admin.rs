@@ -55,7 +55,9 @@ pub use groups::{
     SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology, UnreadRecords,
 };
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
-pub use nodes::{AdoptedPartition, Adoption, BrokenLink, HistoryStep, Latencies, NodeHistory, StrayLog};
+pub use nodes::{
+    AdoptedPartition, Adoption, BrokenLink, HistoryStep, Latencies, NodeHistory, Standstill, StrayLog, TopicThroughput,
+};
 pub use nodes::{
     NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StalledDisk,
     StopBlocker,

@@ -34,7 +34,7 @@ use partition_reader::PartitionReader;
 
 pub use batch_reader::{BatchReader, BatchReaderConfig, BatchRequest, BatchSpan, PartitionBatches};
 pub use config::{ConsumerConfig, Reset, Start};
-pub use filter::{DecodedParts, JsonField, JsonFieldError, RecordFilter};
+pub use filter::{DecodedParts, JsonField, JsonFieldError, RecordFilter, RecordParts};
 pub use record::{ConsumerRecord, Damage, PollError};
 
 /// A consumer of the partitions that the caller assigns to it. The records of each partition come in order.

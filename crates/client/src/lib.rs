@@ -86,13 +86,13 @@ pub use admin::{
     UnknownClients,
 };
 pub use admin::{CopiedPartition, CopiedTopic, DeletedTopic, KeptReplicas, TopicCopy};
-pub use admin::{HistoryStep, Latencies, NodeHistory};
+pub use admin::{HistoryStep, Latencies, NodeHistory, Standstill, TopicThroughput};
 pub use admin::{RefusedAttempt, RefusedAttempts, RefusedStep};
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;
 pub use consumer::{BatchReader, BatchReaderConfig, BatchRequest, BatchSpan, PartitionBatches};
 pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, RecordFilter, Reset, Start};
-pub use consumer::{DecodedParts, JsonField, JsonFieldError};
+pub use consumer::{DecodedParts, JsonField, JsonFieldError, RecordParts};
 pub use coordinator::CommittedOffset;
 pub use error::{Outcomes, Refusal, RequestError};
 pub use group::{Assignor, GroupConfig, GroupConsumer, GroupError, GroupEvent, GroupProtocol};

@@ -73,7 +73,7 @@ pub use load::LoadedConfig;
 pub use settings::authorization::{AuthorizerMode, STANDARD_AUTHORIZER};
 pub use settings::cluster::{ClusterConfig, ClusterTimeouts, ProcessRoles, SeedAddress};
 pub use settings::connection_limits::{ConnectionLimits, ListenerLimits};
-pub use settings::console::{ConsoleAddress, ConsoleConfig};
+pub use settings::console::{ClusterLabel, ConsoleAddress, ConsoleConfig, ConsoleIngress, OidcConfig};
 pub use settings::cordoned_log_dirs;
 pub use settings::group_coordinator::GroupCoordinatorConfig;
 pub use settings::initial_credentials::{InitialScramUser, JaasFile};

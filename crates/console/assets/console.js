@@ -53,14 +53,32 @@
 
   // ---- Times
 
+  const two = (part) => String(part).padStart(2, '0')
+
+  function offsetAt(date) {
+    const minutes = Math.abs(date.getTimezoneOffset())
+    return `${date.getTimezoneOffset() > 0 ? '-' : '+'}${two(Math.floor(minutes / 60))}:${two(minutes % 60)}`
+  }
+
+  // A time with its date has its offset, so that a copy of it means the same in each form and command.
   function localTime(date, precision) {
-    const two = (part) => String(part).padStart(2, '0')
     const days = `${two(date.getMonth() + 1)}-${two(date.getDate())}`
     const minutes = `${two(date.getHours())}:${two(date.getMinutes())}`
     const seconds = `${minutes}:${two(date.getSeconds())}`
     const whole = `${date.getFullYear()}-${days} ${seconds}`
     const milliseconds = `${whole}.${String(date.getMilliseconds()).padStart(3, '0')}`
-    return { days, minutes, seconds, milliseconds }[precision] ?? whole
+    return { days, minutes, seconds }[precision] ?? `${precision ? milliseconds : whole} ${offsetAt(date)}`
+  }
+
+  // The server reads a time without an offset as UTC, but a user types the times that the pages show.
+  function addOffset({ target }) {
+    const typed = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?$/.exec(target.value.trim())
+    if (!typed || !target.matches('input:is([name=from], [name=since], [name=until], [name=value])')) return
+    const [, day, time = '00:00'] = typed
+    const date = new Date(`${day}T${time}`)
+    if (!date.toJSON()) return
+    target.value = `${day} ${time} ${offsetAt(date)}`
+    target.dispatchEvent(new Event('input', { bubbles: true }))
   }
 
   function showLocalTimes(within) {
@@ -116,7 +134,7 @@
     const legend = plot.parentElement.querySelectorAll('.legend li')
     const row = (label, index) =>
       element('li', legend[index].className, label, ' ', element('strong', '', values[index]))
-    const heading = element('div', 'muted', localTime(new Date(time), 'seconds'))
+    const heading = element('div', 'muted', localTime(new Date(time)))
     const reading = element('div', 'reading', heading, element('ul', 'legend', ...labels.map(row)))
     const cursor = element('div', 'cursor')
     plot.append(cursor, reading)
@@ -140,10 +158,13 @@
     try {
       const headers = { 'X-Ottla-Script': '1' }
       const response = await fetch(url, { ...options, headers, signal: AbortSignal.timeout(deadlineMs) })
-      if (response.status === 401 || new URL(response.url).pathname === '/ui/login') {
+      if (response.status === 401 || new URL(response.url).pathname === `${root.dataset.prefix}/ui/login`) {
         return { failure: 'Your login has ended.', isLoggedOut: true }
       }
-      const page = new DOMParser().parseFromString(await response.text(), 'text/html')
+      const text = await response.text()
+      // The guards refuse in plain text, with their advice.
+      if (response.headers.get('Content-Type')?.startsWith('text/plain')) return { failure: text.slice(0, 1000) }
+      const page = new DOMParser().parseFromString(text, 'text/html')
       if (!page.getElementById('page')) return { failure: `The server answers with the status ${response.status}.` }
       showLocalTimes(page)
       return { page, isOk: response.ok }
@@ -334,15 +355,16 @@
     systemIsDark.addEventListener('change', () => showTheme(root.dataset.theme))
     onClick('[data-theme-switch]', switchTheme)
     onClick('[data-copy]', copy)
-    onClick('[data-back]', () => (history.length > 1 ? history.back() : location.assign('/ui/')))
+    onClick('[data-back]', () => (history.length > 1 ? history.back() : location.assign(`${root.dataset.prefix}/ui/`)))
     document.addEventListener('keydown', pressKey)
+    document.addEventListener('change', addOffset)
     document.addEventListener('pointermove', point)
     document.addEventListener('pointerdown', point)
 
     showLocalTimes(document)
     new MutationObserver(() => showLocalTimes(document)).observe(document.body, { childList: true, subtree: true })
     const zone = document.querySelector('[data-zone]')
-    if (zone) zone.textContent = 'Times in your zone'
+    if (zone) zone.textContent = `Times in your zone, now ${offsetAt(new Date())}`
 
     if (byId('page')?.dataset.refreshMs) startRefreshing(byId('page'))
     const form = document.querySelector('form[data-action]')

@@ -24,5 +24,5 @@ mod server;
 mod ui;
 mod web;
 
-pub use server::{Admission, Console, ConsoleOptions};
-pub use web::{Connector, Credentials, Gate, Identity, LoginRefused};
+pub use server::{Admission, Console, ConsoleOptions, PeerAnswer, Peers, SessionAnswers};
+pub use web::{Connector, Credentials, Gate, Identity, LoginRefused, Rights};

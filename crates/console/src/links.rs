@@ -138,3 +138,8 @@ pub fn cluster() -> Url {
 pub fn node(id: i32) -> Url {
     Url::page("/nodes").segment(id)
 }
+
+/// Returns the address of the form that sends the dead letters of `queue` in `topic` back.
+pub fn redrive(queue: &str, topic: &str) -> Url {
+    Url::action("redrive").with("group", queue).with("from_topic", topic)
+}

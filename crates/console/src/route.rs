@@ -6,6 +6,7 @@
 mod action;
 mod action_flow;
 mod endpoint;
+mod needed_rights;
 mod openapi;
 mod outcome;
 mod view;
@@ -13,6 +14,7 @@ mod visibility;
 
 pub use action::{Action, ActionRoute, Done};
 pub use endpoint::Endpoint;
+pub use needed_rights::without_denied_links;
 pub use openapi::OpenApi;
 pub use outcome::Outcome;
 pub use view::{View, ViewRoute};

@@ -2,24 +2,30 @@
 //!
 //! `dispatch` takes each request through these steps:
 //!
-//! 1. `guards` refuses foreign hosts and origins, also where no login is needed.
-//! 2. `logins` finds the credentials, and `admissions` has the gate check them.
+//! 1. `ingress` undoes the work of proxies. `guards` refuses foreign hosts and origins, also without logins.
+//! 2. `logins` finds the credentials, in the request or in `sessions`, and `admissions` has the gate check them.
 //! 3. `routes` finds the route, and the request waits for one of its user's `places`.
 //! 4. Only then the body is read, and the route responds.
 
 mod admissions;
 mod assets;
+mod cookie;
 mod dispatch;
 mod expiring;
-mod failed_logins;
 mod guards;
+mod identity_provider;
+mod ingress;
+mod login_attempts;
 mod login_page;
 mod logins;
 mod options;
 mod page_frame;
 mod places;
 mod routes;
+mod session;
+mod session_store;
 mod sessions;
+mod single_sign_on;
 
 use std::cell::LazyCell;
 use std::io;
@@ -31,6 +37,7 @@ use net::http::{HttpLimits, HttpListener, HttpOptions, HttpServer, Responder};
 
 use dispatch::Dispatcher;
 pub use options::{Admission, ConsoleOptions};
+pub use sessions::{PeerAnswer, Peers, SessionAnswers};
 
 /// A running console. Dropping it closes its listener and all connections at once.
 #[derive(Debug)]

@@ -6,8 +6,12 @@
 //! several nodes can be added up.
 
 pub mod group_lags;
+pub mod standstills;
 pub mod steps;
+pub mod topic_traffic;
 mod traffic;
+
+use std::sync::Arc;
 
 pub use traffic::Traffic;
 
@@ -18,4 +22,8 @@ pub struct History {
     pub steps: steps::StepRing,
     /// The lag of the groups that the node coordinates.
     pub group_lags: group_lags::GroupLagRings,
+    /// The committed offsets that had lag at the latest measurement.
+    pub standstills: Arc<standstills::Standstills>,
+    /// The traffic of single topics.
+    pub topics: topic_traffic::RecentTopicTraffic,
 }

@@ -1,5 +1,7 @@
 //! Parsers for times and durations in arguments, in the formats of Kafka's tools and in shorter ones.
 
+use host::Clock;
+
 use crate::invalid_input::InvalidInput;
 
 /// Parses a time and returns it in milliseconds since 1970.
@@ -14,6 +16,11 @@ pub fn parse(text: &str) -> Result<i64, InvalidInput> {
     parsed.map(|ms: i64| ms.max(0)).ok_or_else(|| {
         InvalidInput::new("a time such as 2026-11-21T14:02:00.000Z, or @ and milliseconds since 1970, is expected")
     })
+}
+
+/// Parses a time like [`parse`], or `-` and a duration before now, such as `-1h`.
+pub fn parse_or_ago(text: &str) -> Result<i64, InvalidInput> {
+    text.strip_prefix('-').map_or_else(|| parse(text), |ago| Ok(before(Clock::real().now_ms(), parse_duration(ago)?)))
 }
 
 /// Parses a date with an optional time, such as `2026-11-21T14:02:00.500+01:00`, and returns it in milliseconds
@@ -53,7 +60,7 @@ fn zone(time: &str) -> Option<(&str, i64)> {
         return Some((utc, 0));
     }
     let Some(at) = time.find(['+', '-']) else { return Some((time, 0)) };
-    let (time, zone) = time.split_at(at);
+    let (time, zone) = (time[..at].trim_end(), &time[at..]);
     let (sign, zone) = if let Some(zone) = zone.strip_prefix('-') { (-1, zone) } else { (1, &zone[1..]) };
     let (hours, minutes) = match zone.split_once(':') {
         Some((hours, minutes)) => (number(hours, 2)?, number(minutes, 2)?),

@@ -29,6 +29,7 @@ pub fn kept_since(node: BrokerId, time: Timestamp) -> String {
 
 /// Parses a time, or a duration that ends at `now`, such as `1h`.
 pub fn parse_moment(text: &str, now: Timestamp) -> Result<Timestamp, InvalidInput> {
+    let text = text.strip_prefix('-').unwrap_or(text);
     let is_time = text.starts_with('@') || text.contains('-');
     let ms = if is_time { datetime::parse(text)? } else { now.0.saturating_sub(datetime::parse_duration(text)?) };
     Ok(Timestamp(ms))

@@ -138,6 +138,7 @@ api_keys! { OWN_DEFINITIONS:
     20026 DESCRIBE_EVENTS "DescribeEvents" 0..=0 0;
     20027 CHECK_LINKS "CheckLinks" 0..=0 0;
     20028 ADOPT_STRAYS "AdoptStrays" 0..=0 0;
+    20029 CONSOLE_SESSION "ConsoleSession" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

@@ -25,6 +25,7 @@ pub mod broker_registration;
 pub mod check_access;
 pub mod check_links;
 pub mod commit_topic_copy;
+pub mod console_session;
 pub mod consumer_group_describe;
 pub mod consumer_group_heartbeat;
 pub mod controller_registration;

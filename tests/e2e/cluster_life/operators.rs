@@ -6,7 +6,9 @@ use std::ops::Range;
 use std::thread::Scope;
 use std::time::Duration;
 
-use client::{Acknowledgement, Client, GroupProtocol, PartitionIndex, ProducerConfig, ProducerRecord, ShareConfig};
+use client::{
+    Acknowledgement, Client, ConsumerRecord, GroupProtocol, PartitionIndex, ProducerConfig, ProducerRecord, ShareConfig,
+};
 
 use super::backups::back_up_and_restore;
 use super::clients::{POLL, member};
@@ -44,13 +46,14 @@ pub fn set_up(life: &Life) {
 
 /// Starts three operators, who work until the life is quiet.
 pub fn start<'s>(scope: &'s Scope<'s, '_>, life: &'s Life, random: &mut Random) {
-    start_one(scope, life, random, 4, async move |client, random, round| match random.below(7) {
+    start_one(scope, life, random, 4, async move |client, random, round| match random.below(8) {
         0 => begin_queue(life, client, round).await,
         1 => reset_group(life, client, round).await,
         2 => fork(life, client, round).await,
         3 => grow_queue(life, client, round).await,
         4 => purge_queue(life, client, round).await,
         5 => endanger_schemas(life),
+        6 => send_letter_back(life, client, round).await,
         _ => grow(life, client, ["orders", "jobs"][random.below(2) as usize]).await,
     });
     start_one(scope, life, random, 20, async move |_, random, _| delete_and_undelete(life, random));
@@ -158,6 +161,35 @@ async fn purge_queue(life: &Life, client: &Client, round: u64) {
             headers.any(|(_, value)| value.as_deref() == Some(topic.as_bytes())).then_some(()).ok_or("none".into())
         });
         life.expect(format!("a rejected job of the purged queue {topic} has a letter"), has_letter.await);
+    }
+    remove(life, &topic);
+}
+
+/// Sends one dead letter back, and then all. Its job must arrive once, wherever the first command has failed.
+async fn send_letter_back(life: &Life, client: &Client, round: u64) {
+    let Some(topic) = filled_topic(life, client, round).await else { return };
+    let settings = "--set share.auto.offset.reset=earliest --set errors.deadletterqueue.topic.name=dlq.purged";
+    let letter = async {
+        life.ottla(&format!("config alter --group {topic} {settings}")).ok()?;
+        let mut worker = client.share_consumer(ShareConfig::new(&topic));
+        worker.subscribe(&[&topic]);
+        let job =
+            eventually(async || worker.poll(POLL).await.map_err(text)?.pop().ok_or("no job".into())).await.ok()?;
+        worker.acknowledge(&job, Acknowledgement::Reject);
+        worker.commit().await.into_iter().find_map(|(_, result)| result.ok())?;
+        let is_own = |letter: &ConsumerRecord| {
+            letter.headers.iter().any(|(_, value)| value.as_deref() == Some(topic.as_bytes()))
+        };
+        eventually(async || read(client, "dlq.purged").await?.into_iter().find(is_own).ok_or("none".into())).await.ok()
+    };
+    if let Some(letter) = letter.await.map(|letter| format!("{}:{}", letter.partition, letter.offset)) {
+        let _ = life.ottla(&format!("group redrive {topic} --only {letter} --execute"));
+        life.insist("a redrive ends", || life.ottla(&format!("group redrive {topic} --execute")).map(drop));
+        let search = format!("consume {topic} --filter headers['__dlq.errors.ottla.letter'].endsWith(':{letter}')");
+        life.insist("the job of a letter arrives once", || match life.ottla(&search)?.lines().count() {
+            1 => Ok(()),
+            count => Err(format!("{count} times in {topic}")),
+        });
     }
     remove(life, &topic);
 }

@@ -322,6 +322,7 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(CLUSTER: report_logs::ReportLogsRequest -> ReportLogsResponse, 0),
         denied!(CLUSTER: adopt_strays::AdoptStraysRequest -> AdoptStraysResponse, 0),
         denied!(CLUSTER: check_links::CheckLinksRequest -> CheckLinksResponse, 0),
+        denied!(CLUSTER: console_session::ConsoleSessionRequest -> ConsoleSessionResponse, 0),
         denied!(HIDDEN: describe_events::DescribeEventsRequest -> DescribeEventsResponse, 0,
             until: i64::MAX, max_events: 100
         ),

@@ -19,7 +19,8 @@ const NARROW = { width: 400, height: 800 }
 const DARK_PAGES = 4
 const WCAG = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa']
 
-const origin = new URL(process.argv[2]).origin
+// The console comes first. An identity provider may follow.
+const origins = process.argv.slice(2).map((url) => new URL(url).origin)
 const screenshots = process.env.OTTLA_SCREENSHOTS
 const checkedKinds = new Set()
 // The errors that the page has caused since the last job.
@@ -61,7 +62,8 @@ function watch() {
     if (/Content.Security.Policy/i.test(message.text())) faults.push(message.text())
   })
   page.on('request', (request) => {
-    if (new URL(request.url()).origin !== origin) faults.push(`a request went to another origin: ${request.url()}`)
+    const url = new URL(request.url())
+    if (!origins.includes(url.origin)) faults.push(`a request went to another origin: ${url}`)
   })
   page.on('response', (response) => {
     const isAsset = ['stylesheet', 'script', 'image'].includes(response.request().resourceType())
@@ -92,7 +94,7 @@ const squeezed = (text) => text.replace(/\s+/g, ' ')
 async function settle() {
   const state = await until('the page to load and to finish its preview or search', () =>
     page.evaluate(() => {
-      const isBusy = document.querySelector('[data-state=pending], [aria-busy=true]')
+      const isBusy = document.querySelector('[data-state=pending], [aria-busy=true], [data-leaves]')
       if (document.readyState !== 'complete' || isBusy) return null
       const isNew = !window.isKnownToDriver
       window.isKnownToDriver = true
@@ -127,6 +129,7 @@ async function check(name) {
   if (checkedKinds.size <= DARK_PAGES || name !== undefined) {
     await page.emulateMedia({ colorScheme: 'dark' })
     await checkAccessibility('dark', 'html', { type: 'rule', values: ['color-contrast'] })
+    if (name !== undefined) await photograph(`${name} dark`)
     await page.emulateMedia({ colorScheme: 'light' })
   }
   await page.setViewportSize(NARROW)
@@ -184,7 +187,7 @@ function control(name) {
 
 const jobs = {
   async open({ path }) {
-    await page.goto(origin + path)
+    await page.goto(origins[0] + path)
     await settle()
   },
 

@@ -170,6 +170,8 @@ structs! {
     check_links::CheckLinksRequest { timeout_ms }
     check_links::CheckLinksResponse<'static> { throttle_time_ms, error_code, unreachable }
     check_links::UnreachableBroker<'static> { broker_id, reason }
+    console_session::ConsoleSessionRequest<'static> { message }
+    console_session::ConsoleSessionResponse<'static> { error_code, session }
 
     report_stall::ReportStallRequest<'static> { broker_id, level, has_lease, path, lacks_descriptors }
     report_stall::ReportStallResponse { error_code }
@@ -211,16 +213,18 @@ structs! {
     schema_registry::SchemaRegistryResponse<'static> {
         throttle_time_ms, error_code, error_message, leader_host, leader_port, status, body, topic,
     }
-    describe_history::DescribeHistoryRequest<'static> { include_node, groups }
+    describe_history::DescribeHistoryRequest<'static> { include_node, groups, topics }
     describe_history::DescribeHistoryResponse<'static> {
-        throttle_time_ms, error_code, step_ms, latency_bounds_us, steps, groups,
+        throttle_time_ms, error_code, step_ms, latency_bounds_us, steps, groups, topics,
     }
     describe_history::HistoryStep<'static> {
         timestamp, measured_ms, records_in, bytes_in, bytes_out, produce_latencies, commit_latencies, lag,
         is_lag_partial,
     }
-    describe_history::GroupLagHistory<'static> { error_code, error_message, points }
+    describe_history::GroupLagHistory<'static> { error_code, error_message, points, standstills }
     describe_history::LagPoint { timestamp, lag }
+    describe_history::Standstill<'static> { topic, partition_index, offset, duration_ms }
+    describe_history::TopicTraffic { measured_ms, records_in, bytes_in, bytes_out }
 
     explain_group::ExplainGroupRequest<'static> { group_id }
     explain_group::ExplainGroupResponse<'static> { error_code, entries }

@@ -34,12 +34,13 @@ const TRIES_MAX: u32 = 5;
 /// The time for which searches run while other threads keep all cores busy.
 const BUSY_TIME: Duration = Duration::from_secs(4);
 const BY_TEXT: &str = "contains=no-such-text";
-/// The searches by name. Each record has the value of the last one in another field, so each must be parsed.
-const SEARCHES: [(&str, &str); 4] = [
+/// The searches by name. Each record has the value of the last two in another field, so each must be parsed.
+const SEARCHES: [(&str, &str); 5] = [
     ("text", BY_TEXT),
     ("key", "key=no-such-key"),
     ("field", "field=customer.country%3Dnowhere"),
     ("field with a common value", "field=customer.country%3Dde"),
+    ("expression", "filter=value.customer.country%3D%3D%27de%27"),
 ];
 
 /// The size of one read of [`Company::FileReader`], in bytes.

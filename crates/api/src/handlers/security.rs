@@ -3,6 +3,7 @@
 mod acl_request_checks;
 pub mod alter_user_scram_credentials;
 pub mod check_access;
+pub mod console_session;
 pub mod create_acls;
 pub mod create_delegation_token;
 mod delegation_token_changes;

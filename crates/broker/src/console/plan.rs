@@ -5,7 +5,8 @@
 use std::cmp::Reverse;
 use std::net::{Ipv4Addr, SocketAddr};
 
-use config::{Config, ConsoleAddress, ConsoleConfig, Endpoint};
+use config::{Config, ConsoleAddress, ConsoleConfig, Endpoint, OidcConfig};
+use net::outgoing::Url;
 use security::encryption::ServeCertificateOptions;
 use security::listeners::insecure::{ListenerSecurityLevel, is_on_network};
 
@@ -38,6 +39,9 @@ pub enum ConsoleSettingsError {
     /// `ottla.console.listener.name` names no listener for clients.
     #[error("ottla.console.listener.name={0}: no listener for clients has this name")]
     UnknownListener(String),
+    /// The settings of single sign-on are incomplete or unsafe.
+    #[error("ottla.console.oidc.issuer: {0}")]
+    SingleSignOn(&'static str),
     /// Other machines could reach a console that lacks TLS or a login.
     #[error(
         "the console at {address} is on the network, so it needs TLS and a login, which listener {listener} lacks: add \
@@ -101,6 +105,7 @@ impl ConsolePlan {
         if config.console.address == ConsoleAddress::Off || !config.cluster.roles.broker {
             return Ok(None);
         }
+        check_single_sign_on(&config.console.oidc).map_err(ConsoleSettingsError::SingleSignOn)?;
         let for_clients = config.listeners.iter().enumerate().filter(|(_, one)| !config.is_for_controllers(&one.name));
         let candidates = for_clients.map(|(index, listener)| {
             let (level, needs_certificate) = protection(index);
@@ -124,6 +129,15 @@ impl ConsolePlan {
     /// Returns the scheme of the console's URLs.
     pub fn scheme(&self) -> &'static str {
         if self.is_encrypted { "https" } else { "http" }
+    }
+}
+
+fn check_single_sign_on(oidc: &OidcConfig) -> Result<(), &'static str> {
+    match (oidc.issuer.is_empty(), oidc.client_id.is_empty()) {
+        (true, true) => Ok(()),
+        (false, false) if oidc.issuer.parse::<Url>()?.is_protected() => Ok(()),
+        (false, false) => Err("a provider on another machine needs https"),
+        _ => Err("single sign-on needs both this key and ottla.console.oidc.client.id"),
     }
 }
 

@@ -4,12 +4,13 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use access::Principal;
+use access::{Client, Operation, Principal, Resource, ResourceType};
 use api::clients::activity::tracker::ConnectionTracker;
 use api::login;
 use api::node::Node;
 use net::outgoing::{Address, ClientSecurity, Impersonation};
 use net::{ConnectionEnd, LocalConnections};
+use sasl::Mechanism;
 use security::audit::AuditedClient;
 use security::authentication::{LoginSecret, RefusedSecret, SaslListener};
 use tls::rustls::pki_types::CertificateDer;
@@ -85,6 +86,25 @@ impl ConsoleUsers {
                 self.refuse(&refusal, address);
                 None
             }
+        }
+    }
+
+    /// Returns whether the console's listener takes tokens of an identity provider.
+    pub fn takes_tokens(&self) -> bool {
+        let logins = self.node.security.authentication.at(self.listener);
+        logins.is_some_and(|logins| logins.mechanisms.contains(&Mechanism::OauthBearer))
+    }
+
+    /// Returns a function that tells whether the ACLs allow `user` an operation on a resource, or without a name
+    /// on any resource of a type. It counts no denial.
+    pub fn rights_of(&self, user: &Impersonation) -> impl Fn(Operation, ResourceType, Option<&str>) -> bool + use<> {
+        let (node, principal, host) = (Arc::clone(&self.node), Principal::user(&user.user), user.host);
+        move |operation, kind, name| {
+            let client = Client { principal: principal.as_str(), host };
+            node.view().authorizer().is_none_or(|authorizer| match name {
+                Some(name) => authorizer.decide(&client, operation, Resource { kind, name }).is_allowed(),
+                None => authorizer.decide_any(&client, operation, kind).is_allowed(),
+            })
         }
     }
 

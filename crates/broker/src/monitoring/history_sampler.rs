@@ -89,11 +89,12 @@ impl HistorySampler {
             self.metrics.lock_history().steps.add(Step {
                 start_ms: now_ms - measured_ms,
                 measured_ms,
-                traffic,
+                traffic: traffic.total(),
                 produces: LatencyCounts::between(&earlier.produces, &later.produces),
                 commits: LatencyCounts::between(&earlier.commits, &later.commits),
                 lag: self.lag,
             });
+            self.metrics.lock_history().topics.add(measured_ms, traffic);
             earlier = later;
         }
     }
@@ -113,7 +114,9 @@ impl HistorySampler {
     async fn count_lag(&mut self, now_ms: i64) {
         let step = Some(now_ms.div_euclid(group_lags::STEP_MS));
         let Some(counter) = self.lag_counter.as_ref().filter(|_| step != self.skipped_lag_step) else { return };
-        let CountedLag { measurement, visited } = counter.count().await;
+        let earlier = Arc::clone(&self.metrics.lock_history().standstills);
+        let CountedLag { measurement, standstills, visited } = counter.count(&earlier).await;
+        self.metrics.lock_history().standstills = Arc::new(standstills);
         self.metrics.lock_history().group_lags.add(now_ms, &measurement);
         self.lag = Some(total(&measurement));
         self.skipped_lag_step = step.filter(|_| visited > FREQUENT_LAG_MAX);

@@ -3,6 +3,10 @@
 mod caseless_text;
 mod json_field;
 mod needle;
+mod predicate;
+
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
 
 use ::record::{Header, Record};
 
@@ -10,6 +14,8 @@ use super::record::ConsumerRecord;
 use caseless_text::CaselessText;
 pub use json_field::{JsonField, JsonFieldError};
 use needle::Needle;
+use predicate::Predicate;
+pub use predicate::RecordParts;
 
 /// Conditions on the key, the headers, the text and the JSON of a record. The default has none, and so matches every
 /// record.
@@ -23,6 +29,7 @@ pub struct RecordFilter {
     texts: Vec<Needle>,
     caseless_texts: Vec<CaselessText>,
     fields: Vec<JsonField>,
+    predicates: Vec<Predicate>,
 }
 
 /// The key and the value of a record as JSON, for a record that was written with a schema.
@@ -71,6 +78,16 @@ impl RecordFilter {
         self
     }
 
+    /// Demands that `test` accepts a record. It gets only the records that meet the other conditions.
+    #[must_use]
+    pub fn predicate(
+        mut self,
+        test: impl Fn(&RecordParts<'_>) -> bool + Send + Sync + RefUnwindSafe + 'static,
+    ) -> RecordFilter {
+        self.predicates.push(Predicate(Arc::new(test)));
+        self
+    }
+
     /// Returns whether the filter has no condition.
     pub fn is_empty(&self) -> bool {
         *self == RecordFilter::default()
@@ -86,6 +103,7 @@ impl RecordFilter {
     pub fn matches_decoded(&self, record: &ConsumerRecord, decoded: DecodedParts<'_>) -> bool {
         let headers = record.headers.iter().map(|(key, value)| Header { key, value: value.as_deref() });
         self.matches_parts(record.key.as_deref(), record.value.as_deref(), headers, decoded)
+            && self.predicates.iter().all(|test| test.0(&RecordParts::of(record, decoded)))
     }
 
     /// Returns whether a record that still lies in its batch meets the conditions of [`RecordFilter::matches`].
@@ -96,16 +114,20 @@ impl RecordFilter {
     /// Returns whether a record that still lies in its batch meets the conditions of [`RecordFilter::matches_decoded`].
     pub fn matches_decoded_in_batch(&self, record: &Record<'_>, decoded: DecodedParts<'_>) -> bool {
         self.matches_parts(record.key, record.value, record.headers, decoded)
+            && self.predicates.iter().all(|test| test.0(&RecordParts::in_batch(record, decoded)))
     }
 
     /// Returns whether a record that doesn't match may match with its decoded key.
     pub fn reads_decoded_key(&self) -> bool {
-        !(self.keys.is_empty() && self.texts.is_empty() && self.caseless_texts.is_empty())
+        !(self.keys.is_empty() && self.texts.is_empty() && self.caseless_texts.is_empty() && self.predicates.is_empty())
     }
 
     /// Returns whether a record that doesn't match may match with its decoded value.
     pub fn reads_decoded_value(&self) -> bool {
-        !(self.fields.is_empty() && self.texts.is_empty() && self.caseless_texts.is_empty())
+        !(self.fields.is_empty()
+            && self.texts.is_empty()
+            && self.caseless_texts.is_empty()
+            && self.predicates.is_empty())
     }
 
     /// Returns `false` if no record can match whose key, value and headers lie in `bytes`, such as the uncompressed

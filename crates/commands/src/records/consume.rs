@@ -11,7 +11,7 @@ mod stdout_writer;
 
 use std::io::{self, BufWriter, Write};
 
-use client::{ConsumerConfig, Isolation, PartitionIndex, Reset, Start};
+use client::{ConsumerConfig, Isolation, PartitionIndex, Reset, Start, TopicPartition};
 use tooling::records::start_position::StartPosition;
 
 use crate::command_error::CommandError;
@@ -62,6 +62,10 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
             }
         };
         let Some(record) = record else { break };
+        if args.until.is_some_and(|until| record.timestamp.0 > until) {
+            consumer.unassign(&TopicPartition { topic: record.topic.to_string(), partition: record.partition });
+            continue;
+        }
         if let Some(decoded) = search.take(&record, &mut decoding).await? {
             formatter.write(&mut out, &record, &decoded)?;
         }

@@ -3,11 +3,14 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use broker::console::{ConsoleSecret, ConsoleUser, ConsoleUsers, NodeConsole};
+use broker::console::{ConsolePeers, ConsoleSecret, ConsoleUser, ConsoleUsers, NodeConsole};
 use broker::{LoginSecret, RunningNode, ServeCertificateOptions, ServeOptions};
-use client::{Client, ClientConfig, Password};
+use client::{BrokerId, Client, ClientConfig, Password};
 use config::{ConsoleAddress, ConsoleConfig, InvalidConfigValue};
-use console::{Admission, Connector, Console, ConsoleOptions, Credentials, Gate, Identity, LoginRefused};
+use console::{
+    Admission, Connector, Console, ConsoleOptions, Credentials, Gate, Identity, LoginRefused, PeerAnswer, Peers,
+    Rights, SessionAnswers,
+};
 use host::Disk;
 use net::http::HttpListener;
 
@@ -87,16 +90,24 @@ impl BoundConsole {
         if console.plan.is_insecure() {
             tracing::warn!("others on the network can use the console, or read along: add --tls and --login");
         }
+        let mut oidc = Some(console.settings.oidc.clone()).filter(|oidc| !oidc.issuer.is_empty());
+        if oidc.take_if(|_| !console.users.takes_tokens()).is_some() {
+            tracing::warn!("the console has no single sign-on: its listener needs OAUTHBEARER to check the tokens");
+        }
         let url = url(console.plan.scheme(), listener.address(), &console.bootstrap.host);
         let options = ConsoleOptions {
             admission: if console.plan.needs_login { Admission::Login } else { Admission::Anonymous },
             tls: console.tls(),
-            is_read_only: console.is_read_only,
+            is_read_only: console.settings.is_read_only,
             cluster: console.bootstrap.to_string(),
             command_options: command_options(&console, node, serve),
             schema_registry: None,
             host_names: console.host_names,
             gate: Arc::new(NodeGate(console.users)),
+            peers: Some(Arc::new(NodePeers(console.peers))),
+            ingress: console.settings.ingress,
+            label: console.settings.label,
+            oidc,
         };
         Some(BoundConsole { listener, options, url })
     }
@@ -166,10 +177,28 @@ impl Gate for NodeGate {
         let admitted = self.0.admit(&secret, peer.to_canonical());
         let ConsoleUser { name, lifetime, impersonation, protection } =
             admitted.ok_or_else(|| LoginRefused { message: refusal.to_owned() })?;
+        let rights = Rights::new(self.0.rights_of(&impersonation));
         let connector = Connector::new(move || {
             let config = ClientConfig { client_id: CLIENT_ID.to_owned(), ..ClientConfig::default() };
             Client::impersonating(Arc::clone(&impersonation), config, protection.clone())
         });
-        Ok(Identity { user: name, connector, expires: lifetime })
+        Ok(Identity { user: name, connector, rights, expires: lifetime })
+    }
+}
+
+/// The consoles of the other nodes.
+struct NodePeers(ConsolePeers);
+
+impl Peers for NodePeers {
+    fn own_id(&self) -> BrokerId {
+        self.0.own_id()
+    }
+
+    fn serve(&self, answers: SessionAnswers) {
+        self.0.serve(answers);
+    }
+
+    fn ask<'a>(&'a self, node: BrokerId, message: &'a [u8]) -> PeerAnswer<'a> {
+        Box::pin(self.0.ask(node, message))
     }
 }

@@ -8,8 +8,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use broker::CertificateFiles;
 use client::Client;
-use config::ConsoleConfig;
-use console::{Admission, Connector, Console, ConsoleOptions, Credentials, Gate, Identity, LoginRefused};
+use config::{ClusterLabel, ConsoleConfig, ConsoleIngress};
+use console::{Admission, Connector, Console, ConsoleOptions, Credentials, Gate, Identity, LoginRefused, Rights};
 use host::{Clock, Disk, Rng};
 use net::http::{HttpListener, HttpTls};
 use serde_json::json;
@@ -58,6 +58,12 @@ pub struct ConsoleArgs {
     /// Serve a network address without TLS, so that others can read the token and all pages
     #[arg(long)]
     insecure: bool,
+    /// Name of the cluster on each page, such as Production
+    #[arg(long, value_name = "NAME")]
+    cluster_name: Option<String>,
+    /// Color that marks each page
+    #[arg(long, value_name = "COLOR", value_parser = ClusterLabel::COLORS)]
+    cluster_color: Option<String>,
 }
 
 /// Prints the address of the console, and serves it until a signal comes.
@@ -82,6 +88,13 @@ pub async fn run(args: ConsoleArgs, connect: &ConnectionArgs, output: OutputForm
         command_options: connect.words(),
         schema_registry,
         gate: Arc::new(CommandGate(client)),
+        peers: None,
+        ingress: ConsoleIngress::default(),
+        label: ClusterLabel {
+            name: args.cluster_name.unwrap_or_default(),
+            color: args.cluster_color.unwrap_or_default(),
+        },
+        oidc: None,
     };
     let _console = Console::start(listener, options)?;
     let entry = format!("{url}/ui/?token={token}");
@@ -137,6 +150,11 @@ impl Gate for CommandGate {
             return Err(LoginRefused { message: "Open the address that `ottla console` has printed.".to_owned() });
         }
         let (client, user) = (self.0.clone(), self.0.user().map(str::to_owned));
-        Ok(Identity { user, connector: Connector::new(move || client.with_own_connections(CLIENT_ID)), expires: None })
+        Ok(Identity {
+            user,
+            connector: Connector::new(move || client.with_own_connections(CLIENT_ID)),
+            rights: Rights::default(),
+            expires: None,
+        })
     }
 }

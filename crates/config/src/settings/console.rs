@@ -1,5 +1,10 @@
 //! The settings of the console, the web pages that a node serves.
 
+use std::fmt;
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
 use crate::error::{ConfigError, InvalidConfigValue};
 use crate::settings::listener_addresses::{Endpoint, entries};
 
@@ -20,6 +25,108 @@ pub struct ConsoleConfig {
     pub listener: Option<String>,
     /// `true` if the console changes nothing (`ottla.console.read.only`).
     pub is_read_only: bool,
+    /// The way from browsers to the console.
+    pub ingress: ConsoleIngress,
+    /// The marks by which users tell this cluster from others.
+    pub label: ClusterLabel,
+    /// The settings of single sign-on.
+    pub oidc: OidcConfig,
+}
+
+/// The settings for a console behind proxies.
+#[derive(Debug, Clone, Default)]
+pub struct ConsoleIngress {
+    /// The path before all others, such as `/kafka`; empty for none (`ottla.console.path.prefix`).
+    pub path_prefix: String,
+    /// The networks of the proxies whose `X-Forwarded-*` headers count (`ottla.console.trusted.proxies`).
+    pub trusted_proxies: Vec<IpNet>,
+}
+
+/// The name and the color of a cluster on each page.
+#[derive(Debug, Clone, Default)]
+pub struct ClusterLabel {
+    /// The name; empty for none (`ottla.console.cluster.name`).
+    pub name: String,
+    /// One of [`ClusterLabel::COLORS`]; empty for none (`ottla.console.cluster.color`).
+    pub color: String,
+}
+
+/// The console as a client of an OpenID Connect provider. The keys begin with `ottla.console.oidc.`.
+#[derive(Clone, Default)]
+pub struct OidcConfig {
+    /// The URL of the provider; empty without single sign-on (`issuer`).
+    pub issuer: String,
+    /// The id under which the provider knows the console (`client.id`).
+    pub client_id: String,
+    /// The secret for that id; empty for a public client (`client.secret`).
+    pub client_secret: String,
+    /// The requested scopes, separated by spaces (`scopes`).
+    pub scopes: String,
+    /// Further parameters of the authorization request, as the query of a URL (`parameters`).
+    pub parameters: String,
+    /// `true` if the ID token names the user, and not the access token (`use.id.token`).
+    pub uses_id_token: bool,
+    /// The PEM file with the authorities of the provider's certificate; empty for those of the system (`ca.file`).
+    pub ca_file: String,
+}
+
+impl fmt::Debug for OidcConfig {
+    /// Leaves out the secret.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OidcConfig").field("issuer", &self.issuer).finish_non_exhaustive()
+    }
+}
+
+impl ConsoleIngress {
+    /// The first segments of the console's own paths. It serves them without the prefix too.
+    const ROOTS: [&str; 12] = [
+        "ui",
+        "api",
+        "topics",
+        "v1",
+        "v3",
+        "subjects",
+        "schemas",
+        "config",
+        "mode",
+        "compatibility",
+        "contexts",
+        "associations",
+    ];
+
+    /// Returns whether `address` is that of a trusted proxy.
+    pub fn trusts(&self, address: IpAddr) -> bool {
+        self.trusted_proxies.iter().any(|network| network.contains(&address.to_canonical()))
+    }
+
+    pub(crate) fn parse_prefix(value: &str) -> Result<String, InvalidConfigValue> {
+        let segments: Vec<&str> = value.trim().split('/').filter(|segment| !segment.is_empty()).collect();
+        let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_');
+        if !segments.iter().all(|segment| segment.bytes().all(is_letter) && !segment.starts_with('.')) {
+            return Err(InvalidConfigValue::new("expected a path of letters, digits and hyphens, such as /kafka"));
+        }
+        if segments.first().is_some_and(|first| ConsoleIngress::ROOTS.contains(first)) {
+            return Err(InvalidConfigValue::new("a path of the console itself begins like that"));
+        }
+        Ok(segments.iter().flat_map(|segment| ["/", segment]).collect())
+    }
+
+    pub(crate) fn parse_proxies(value: &str) -> Result<Vec<IpNet>, InvalidConfigValue> {
+        let network = |text: &str| text.parse().or_else(|_| text.parse().map(|one: IpAddr| one.to_canonical().into()));
+        let networks: Result<_, _> = entries(value).map(network).collect();
+        networks.map_err(|_| InvalidConfigValue::new("expected IP addresses or networks, such as 10.0.0.0/8"))
+    }
+}
+
+impl ClusterLabel {
+    /// The colors, which have enough contrast in both themes.
+    pub const COLORS: [&str; 6] = ["red", "orange", "green", "blue", "purple", "gray"];
+
+    pub(crate) fn parse_color(value: &str) -> Result<String, InvalidConfigValue> {
+        let color = Some(value.trim().to_ascii_lowercase());
+        let color = color.filter(|color| color.is_empty() || ClusterLabel::COLORS.contains(&color.as_str()));
+        color.ok_or_else(|| InvalidConfigValue::new("expected red, orange, green, blue, purple or gray"))
+    }
 }
 
 /// The address on which the console listens.

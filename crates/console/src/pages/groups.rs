@@ -12,6 +12,7 @@ mod lists;
 mod members;
 mod problems;
 mod queue;
+mod redrive;
 mod removal;
 mod reset;
 mod summary;
@@ -26,6 +27,7 @@ pub fn routes() -> Vec<Route> {
         Route::view::<lists::QueueList>(),
         Route::view::<queue::QueueView>(),
         Route::action::<reset::ResetOffsets>(),
+        Route::action::<redrive::SendBack>(),
         Route::action::<removal::DeleteGroup>(),
         Route::action::<removal::DeleteGroupOffsets>(),
         Route::action::<removal::RemoveGroupMember>(),

@@ -1,5 +1,6 @@
 //! The records of a topic: the list with its search, one record, the live view, events, exports, and producing.
 
+mod columns;
 mod csv;
 mod events;
 mod export;
@@ -12,10 +13,12 @@ mod record_form;
 mod rows;
 mod schema_form;
 mod shown_bytes;
+mod shown_guess;
 mod shown_schema;
 mod single;
 
 use crate::route::Route;
+pub(super) use rows::in_brief;
 
 /// Returns the routes that read and produce records.
 pub fn routes() -> Vec<Route> {

@@ -4,6 +4,7 @@
 //! doesn't respond. An action carries the id of its topic, so that it never applies to a new topic of the same name.
 
 mod actions;
+mod activity;
 mod findings;
 mod health;
 mod lookup;

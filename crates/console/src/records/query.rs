@@ -1,6 +1,6 @@
 //! [`RecordQuery`]: the records that a request asks for.
 
-use client::{Client, Isolation, PartitionIndex, RecordFilter, Start};
+use client::{Client, Isolation, PartitionIndex, RecordFilter, Start, Timestamp};
 use tooling::records::start_position::StartPosition;
 use tooling::schemas::{Decoder, Registry, Remote};
 
@@ -18,6 +18,8 @@ pub struct RecordQuery {
     pub order: ReadOrder,
     /// The place at which the read begins. A record at this offset or time is included in both directions.
     pub from: StartPosition,
+    /// The time before whose first later record each partition ends.
+    pub until: Option<Timestamp>,
     /// The cursor that an earlier read has returned. It replaces `from` for each partition that was reached.
     pub cursor: Option<String>,
     /// The isolation level, which decides on records of open and aborted transactions.
@@ -45,6 +47,7 @@ impl RecordQuery {
             partition: None,
             order: ReadOrder::Newest,
             from: StartPosition::At(Start::End),
+            until: None,
             cursor: None,
             isolation: Isolation::ReadCommitted,
             filter: RecordFilter::default(),

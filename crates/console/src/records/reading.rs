@@ -333,6 +333,11 @@ impl Reading {
             let log = &mut self.places[index].log;
             log.end = end.unwrap_or_default().max(log.start);
         }
+        let Some(until) = self.query.until else { return Ok(()) };
+        for (index, later) in self.offsets(OffsetSpec::At(Timestamp(until.0.saturating_add(1))), |_| true).await? {
+            let log = &mut self.places[index].log;
+            log.end = later.map_or(log.end, |later| later.clamp(log.start, log.end));
+        }
         Ok(())
     }
 

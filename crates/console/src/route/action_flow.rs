@@ -5,6 +5,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::action::{ActionRoute, Done, Plan};
+use super::needed_rights;
 use super::outcome::Outcome;
 use crate::ui::{self, ActionForm, Page};
 use crate::web::{Call, Command, Fields, Param, ParamKind, Problem, Reply, Url, Values};
@@ -123,7 +124,12 @@ impl ActionRoute {
     }
 
     async fn preview(&self, call: &Call) -> FormState {
-        match self.checked_plan(call).await {
+        let values = Fields(call.values().given().map(|(name, value)| (name.to_owned(), value.to_owned())).collect());
+        let plan = match needed_rights::missing(call.rights(), self.name, &values) {
+            Some(needed) => Err(Problem::new(403, "You may not do this.").advice(format!("You need {needed}."))),
+            None => self.checked_plan(call).await,
+        };
+        match plan {
             Ok(plan) => FormState { preview: Some((plan.markup(), plan.same_command(call))), problem: None },
             Err(problem) => FormState { preview: None, problem: Some(problem) },
         }

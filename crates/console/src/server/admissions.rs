@@ -11,13 +11,11 @@ use net::http::network_of;
 use tokio::time::Instant;
 
 use super::expiring::Expiring;
-use super::failed_logins::FailedLogins;
+use super::login_attempts::{Attempt, LoginAttempts, Standing};
 use crate::web::{Credentials, Gate, Identity, Permits, Problem, Secret, UserClients};
 
 /// The time after which the gate checks credentials again, so that a removed user is out within a minute.
 const RECHECK_AFTER: Duration = Duration::from_secs(55);
-/// The time for which credentials that were right don't count as a guess.
-const REMEMBER_FOR: Duration = Duration::from_secs(300);
 /// The largest number of credentials whose admission is cached.
 const ADMITTED_MAX: usize = 1024;
 /// The time after which the clients of a user are replaced, which closes the connections of users who have left.
@@ -46,7 +44,7 @@ pub enum Source {
     Request,
     /// The login form brings the credentials.
     Form,
-    /// A session has kept the credentials since its login.
+    /// A session has kept the credentials since its login, or the identity provider has sent them.
     Session,
 }
 
@@ -74,21 +72,8 @@ impl Claim {
         }
     }
 
-    fn user_of_password(&self) -> Option<&str> {
-        match &self.credentials {
-            Credentials::Password { user, .. } => Some(user),
-            _ => None,
-        }
-    }
-
-    /// Returns whether both claims come from one address, and both or neither from a browser's login. The cache keeps
-    /// these two kinds apart, so that guesses in headers can't be tested against the admissions of sessions.
-    fn has_origin_of(&self, other: &Claim) -> bool {
-        self.peer == other.peer && (self.source == Source::Request) == (other.source == Source::Request)
-    }
-
     fn is_same(&self, other: &Claim) -> bool {
-        self.has_origin_of(other) && self.proof.matches(other.proof.reveal())
+        self.peer == other.peer && self.proof.matches(other.proof.reveal())
     }
 }
 
@@ -119,7 +104,7 @@ pub struct Admissions {
     gate: Arc<dyn Gate>,
     checks: Permits,
     admitted: RefCell<Expiring<Rc<Admitted>>>,
-    failed: RefCell<FailedLogins>,
+    attempts: RefCell<LoginAttempts>,
     clients: RefCell<Expiring<KeptClients>>,
 }
 
@@ -130,72 +115,72 @@ impl Admissions {
             gate,
             checks: Permits::new(CHECKS_MAX, 1),
             admitted: RefCell::new(Expiring::new(ADMITTED_MAX)),
-            failed: RefCell::new(FailedLogins::new()),
+            attempts: RefCell::new(LoginAttempts::new()),
             clients: RefCell::new(Expiring::new(CLIENTS_MAX)),
         }
     }
 
     /// Returns the gate's consent to `claim`. Only the problem with status 401 says that the credentials are wrong.
     pub async fn admit(&self, claim: &Rc<Claim>) -> Result<Rc<Admitted>, Problem> {
-        if let Some(admitted) = self.fresh(claim) {
-            return Ok(admitted);
-        }
-        let is_guess = self.is_guess(claim);
-        let is_counted = is_guess && self.forget_other_password(claim);
-        if is_counted {
-            self.failed.borrow_mut().begin(claim.peer, Instant::now())?;
+        let (attempt, arrived) = (self.attempt_of(claim), Instant::now());
+        let standing =
+            || attempt.map_or(Standing::Right, |one| self.attempts.borrow_mut().look_up(one, Instant::now()));
+        if let Some(verdict) = self.known_verdict(claim, &standing(), arrived) {
+            return verdict;
         }
         let permit = self.checks.take(&network_of(claim.peer).to_string(), CHECK_PATIENCE).await;
         let permit = permit.ok_or_else(|| Problem::new(503, "Too many logins are being checked. Try again."))?;
         // Requests that arrive together with the same credentials need one check.
-        if let Some(admitted) = self.fresh(claim) {
-            return Ok(admitted);
+        let standing = standing();
+        if let Some(verdict) = self.known_verdict(claim, &standing, arrived) {
+            return verdict;
         }
-        if is_guess && !is_counted {
-            self.failed.borrow_mut().begin(claim.peer, Instant::now())?;
-        }
+        let guess = attempt.filter(|_| standing == Standing::Guess);
+        guess.map_or(Ok(()), |guess| self.attempts.borrow_mut().begin_guess(guess, Instant::now()))?;
         let (gate, credentials, peer) = (Arc::clone(&self.gate), claim.credentials.clone(), claim.peer);
         let checked = Instant::now();
         // The permit goes along, because the check runs on if the request is dropped.
         let check = tokio::task::spawn_blocking(move || (gate.admit(&credentials, peer), permit));
         let (verdict, _permit) = check.await.map_err(|_| Problem::new(500, "The check of the login has failed."))?;
-        self.admitted.borrow_mut().remove(|admitted| admitted.claim.is_same(claim));
-        let identity = verdict.map_err(|refused| Problem::new(401, refused.message))?;
-        if is_guess {
-            self.failed.borrow_mut().succeed(peer, Instant::now());
+        if let Some(attempt) = attempt {
+            let refusal = verdict.as_ref().err().map(|refused| refused.message.clone());
+            self.attempts.borrow_mut().end(attempt, guess.is_some(), refusal, Instant::now());
         }
+        self.admitted.borrow_mut().retain(|admitted| !admitted.claim.is_same(claim));
+        let identity = verdict.map_err(|refused| Problem::new(401, refused.message))?;
         let admitted = Rc::new(Admitted { claim: Rc::clone(claim), identity, checked });
-        self.admitted.borrow_mut().insert(Rc::clone(&admitted), checked + REMEMBER_FOR);
+        self.admitted.borrow_mut().insert(Rc::clone(&admitted), admitted.valid_until(checked + RECHECK_AFTER));
         Ok(admitted)
     }
 
-    fn remembered(&self, claim: &Claim) -> Option<Rc<Admitted>> {
-        // Every login by the form reaches the gate, which counts and audits it.
-        if claim.source == Source::Form {
-            return None;
+    /// Returns the attempt that `claim` is; `None` if the limit on guesses doesn't apply. Users who are in stay in.
+    fn attempt_of(&self, claim: &Claim) -> Option<Attempt> {
+        let user = match &claim.credentials {
+            Credentials::Password { user, .. } => Some(user.as_str()),
+            Credentials::Bearer(_) => None,
+            // A handshake has verified a certificate, which a browser also offers to a gate that wants a password.
+            Credentials::None | Credentials::Certificate(_) => return None,
+        };
+        (claim.source != Source::Session)
+            .then(|| self.attempts.borrow().attempt(claim.peer, user, claim.proof.reveal()))
+    }
+
+    /// Returns the verdict on a claim that has `arrived` at this time, unless it needs a call of the gate.
+    fn known_verdict(
+        &self,
+        claim: &Claim,
+        standing: &Standing,
+        arrived: Instant,
+    ) -> Option<Result<Rc<Admitted>, Problem>> {
+        match standing {
+            // Every login by the form reaches the gate, which counts and audits it.
+            Standing::Right if claim.source != Source::Form => {
+                let mut admitted = self.admitted.borrow_mut();
+                admitted.find(Instant::now(), |one| one.claim.is_same(claim)).map(|entry| Ok(Rc::clone(&entry.value)))
+            }
+            Standing::Wrong(refused, message) if *refused > arrived => Some(Err(Problem::new(401, message))),
+            _ => None,
         }
-        let mut admitted = self.admitted.borrow_mut();
-        admitted.find(Instant::now(), |admitted| admitted.claim.is_same(claim)).map(|entry| Rc::clone(&entry.value))
-    }
-
-    fn fresh(&self, claim: &Claim) -> Option<Rc<Admitted>> {
-        self.remembered(claim)
-            .filter(|admitted| Instant::now() < admitted.valid_until(admitted.checked + RECHECK_AFTER))
-    }
-
-    /// Returns whether the limit on failed logins applies. Users who are in stay in while their address is blocked.
-    fn is_guess(&self, claim: &Claim) -> bool {
-        // A handshake has verified a certificate, which a browser also offers to a gate that wants a password.
-        let is_secret = matches!(claim.credentials, Credentials::Password { .. } | Credentials::Bearer(_));
-        is_secret && claim.source != Source::Session && self.remembered(claim).is_none()
-    }
-
-    /// Forgets the admission of another password of the same user, and returns whether there was one. Otherwise the
-    /// cache would confirm the right one among any number of guesses, past the limit on failed logins.
-    fn forget_other_password(&self, claim: &Claim) -> bool {
-        let Some(user) = claim.user_of_password().filter(|_| claim.source == Source::Request) else { return false };
-        let is_other = |other: &Claim| other.has_origin_of(claim) && other.user_of_password() == Some(user);
-        self.admitted.borrow_mut().remove(|admitted| is_other(&admitted.claim))
     }
 
     /// Returns the clients that all requests of the admitted user from one address share.
@@ -219,7 +204,7 @@ impl Admissions {
     /// Drops all that has expired: credentials, counts of failures, and clients with their connections.
     pub fn sweep(&self, now: Instant) {
         self.admitted.borrow_mut().sweep(now);
-        self.failed.borrow_mut().sweep(now);
+        self.attempts.borrow_mut().sweep(now);
         self.clients.borrow_mut().sweep(now);
     }
 }
@@ -246,7 +231,12 @@ mod tests {
             match credentials {
                 Credentials::Password { user, password } if password.reveal() == "right" => {
                     let connector = Connector::new(|| unreachable!("the tests need no client"));
-                    Ok(Identity { user: Some(user.clone()), connector, expires: self.expires })
+                    Ok(Identity {
+                        user: Some(user.clone()),
+                        connector,
+                        rights: Default::default(),
+                        expires: self.expires,
+                    })
                 }
                 _ => Err(LoginRefused { message: "wrong".to_owned() }),
             }
@@ -299,14 +289,30 @@ mod tests {
         for (user, source) in [("victim", Source::Request), ("victim", Source::Form), ("other", Source::Request)] {
             assert_eq!(status(&admissions, user, "right", source).await, 200);
         }
-        for attempt in 0..12 {
+        for attempt in 0..21 {
+            assert_eq!(status(&admissions, "victim", "right", Source::Request).await, 200);
             let expected = if attempt < 10 { 401 } else { 429 };
-            assert_eq!(status(&admissions, "victim", "wrong", Source::Request).await, expected);
+            assert_eq!(status(&admissions, "victim", &format!("wrong-{attempt}"), Source::Request).await, expected);
         }
         assert_eq!(status(&admissions, "victim", "right", Source::Request).await, 429);
         assert_eq!(status(&admissions, "victim", "right", Source::Form).await, 429);
         assert_eq!(status(&admissions, "victim", "right", Source::Session).await, 200);
         assert_eq!(status(&admissions, "other", "right", Source::Request).await, 200);
         assert_eq!(gate.calls.load(Relaxed), 13);
+        assert_eq!(status(&admissions, "other", "right", Source::Form).await, 200);
+    }
+
+    #[tokio::test]
+    async fn an_old_password_counts_once_and_its_requests_share_their_checks() {
+        let (admissions, gate) = admissions(None);
+        for _ in 0..30 {
+            assert_eq!(status(&admissions, "shop", "old", Source::Request).await, 401);
+        }
+        let busy = admissions.checks.try_take("127.0.0.1");
+        let together =
+            futures_util::future::join_all((0..5).map(|_| status(&admissions, "shop", "old", Source::Request)));
+        assert_eq!(futures_util::future::join(together, async { drop(busy) }).await.0, [401; 5]);
+        assert_eq!(gate.calls.load(Relaxed), 31);
+        assert_eq!(status(&admissions, "shop", "right", Source::Request).await, 200);
     }
 }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::header::{ALLOW, AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, COOKIE, SET_COOKIE, WWW_AUTHENTICATE};
+use config::ConsoleIngress;
+use http::header::{ALLOW, AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, COOKIE, WWW_AUTHENTICATE};
 use http::{HeaderMap, Response};
 use net::http::{HttpRequest, RequestBody, ResponseBody};
 use serde_json::json;
@@ -13,16 +14,17 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::spawn_local;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::cookie::Cookie;
 use super::guards::{self, Guards};
 use super::logins::{Login, Logins};
 use super::options::{Admission, ConsoleOptions};
 use super::page_frame::PageFrame;
 use super::places::Places;
 use super::routes::{Routes, Target};
-use super::{assets, login_page};
+use super::{assets, ingress, login_page, single_sign_on};
 use crate::route::Outcome;
 use crate::ui::Section;
-use crate::web::{Call, CallContext, CallRequest, Fields, Permit, Problem, Reply, Url, Visitor, within};
+use crate::web::{Call, CallContext, CallRequest, Fields, Permit, Problem, Reply, Url, Visitor, set_prefix, within};
 use crate::{registry_api, rest};
 
 /// The size of the largest body of a request, in bytes.
@@ -72,6 +74,8 @@ impl Surface {
 
 /// The state of a console that is in use.
 pub struct Dispatcher {
+    ingress: ConsoleIngress,
+    has_tls: bool,
     guards: Guards,
     logins: Rc<Logins>,
     routes: Routes,
@@ -85,9 +89,9 @@ pub struct Dispatcher {
 impl Dispatcher {
     /// Builds the routes, and starts the task that drops what has expired.
     pub fn start(options: ConsoleOptions) -> Rc<Dispatcher> {
-        let (has_tls, scheme) = (options.tls.is_some(), options.scheme());
+        set_prefix(&options.ingress.path_prefix);
+        let logins = Rc::new(Logins::new(&options));
         let context = CallContext::new(options.is_read_only, options.command_options, options.schema_registry);
-        let logins = Rc::new(Logins::new(options.gate, options.admission, has_tls));
         let swept = Rc::clone(&logins);
         spawn_local(async move {
             loop {
@@ -96,18 +100,21 @@ impl Dispatcher {
             }
         });
         Rc::new(Dispatcher {
-            guards: Guards { host_names: options.host_names, has_tls },
+            ingress: options.ingress,
+            has_tls: options.tls.is_some(),
+            guards: Guards { host_names: options.host_names },
             logins,
             routes: Routes::new(),
             places: Places::new(),
             response_budget: Arc::new(Semaphore::new(LARGE_RESPONSES_BYTES_MAX)),
-            frame: PageFrame::new(options.cluster),
-            context: Rc::new(context.with_scheme(scheme)),
+            frame: PageFrame::new(options.cluster, options.label),
+            context: Rc::new(context.serving_applications(!matches!(options.admission, Admission::Token(_)))),
         })
     }
 
     /// Returns the response to a request.
-    pub async fn respond(self: Rc<Self>, request: HttpRequest) -> Response<ResponseBody> {
+    pub async fn respond(self: Rc<Self>, mut request: HttpRequest) -> Response<ResponseBody> {
+        ingress::restore(&mut request, &self.ingress, self.has_tls);
         let surface = Surface::of(request.head.uri.path());
         let media_type = (surface == Surface::Registry).then(|| registry_api::accepted_type(&request.head.headers));
         let mut reply = self.let_in(request, surface).await.unwrap_or_else(|problem| surface.failure(&problem));
@@ -138,6 +145,9 @@ impl Dispatcher {
         match head.uri.path() {
             "/" | "/ui" => Ok(registry_api::greeting(head).unwrap_or_else(|| Reply::redirect(&Url::page("/")))),
             login_page::PATH => login_page::respond(&self.logins, &self.frame, request, &query).await,
+            single_sign_on::START | single_sign_on::CALLBACK => {
+                Ok(single_sign_on::respond(&self.logins, &self.frame, &request, &query).await)
+            }
             _ => match self.logins.let_in(&request).await {
                 Ok((login, visitor)) => Ok(self.serve(request, query, login, visitor).await),
                 Err(problem) if problem.status == 401 => Ok(self.ask_for_login(&request, surface, &problem)),
@@ -150,7 +160,10 @@ impl Dispatcher {
         let headers = &request.head.headers;
         let has_login_page = surface == Surface::Pages && !matches!(self.logins.admission, Admission::Anonymous);
         if has_login_page && !headers.contains_key(AUTHORIZATION) {
-            return login_page::redirect_from(&request.head);
+            let reply = login_page::redirect_from(&request.head);
+            // The node of the session may only be away, and the browser must not be logged in when it is back.
+            let is_logout = request.head.uri.path() == "/ui/logout" && !request.head.method.is_safe();
+            return if is_logout { reply.cookie(&Cookie::of(headers, "").removal()) } else { reply };
         }
         // A challenge for Basic makes a browser ask for a password in a dialog, and keep it beyond a logout.
         let is_browser = headers.contains_key("sec-fetch-site") || headers.contains_key(COOKIE);
@@ -191,8 +204,12 @@ impl Dispatcher {
             true => (within(RESPONSE_DEADLINE, self.routes.respond(&target, &call, true)).await, Some(place)),
             false => self.change(target, call.clone(), place).await,
         };
+        let outcome = match outcome {
+            Ok(Outcome::Logout) => self.logins.end_session(&login).await.map(|()| Outcome::Logout),
+            other => other,
+        };
         let reply = outcome
-            .map(|outcome| self.reply_for(outcome, &call, section, &login))
+            .map(|outcome| self.reply_for(outcome, &call, section))
             // The response to a change must not be replaced by a refusal.
             .and_then(|reply| if only_reads { charged(reply, &self.response_budget) } else { Ok(reply) })
             .unwrap_or_else(|problem| self.failure(&call, section, &problem));
@@ -235,13 +252,12 @@ impl Dispatcher {
         (Err(problem.advice("Look at the result before you repeat the request.")), None)
     }
 
-    fn reply_for(&self, outcome: Outcome, call: &Call, section: Section, login: &Login) -> Reply {
+    fn reply_for(&self, outcome: Outcome, call: &Call, section: Section) -> Reply {
         match outcome {
             Outcome::Page { status, page, json } => self.frame.page(call, section, status, *page, json),
-            Outcome::Notice { message, next } => self.frame.redirect_with_notice(call, message, &next),
+            Outcome::Notice { message, next } => self.frame.redirect_with_notice(call, &message, &next),
             Outcome::Logout => {
-                let cookie = self.logins.log_out(login, &call.request().headers);
-                Reply::redirect(&Url::page("/login")).header(SET_COOKIE, &cookie)
+                Reply::redirect(&Url::page("/login")).cookie(&Cookie::of(&call.request().headers, "").removal())
             }
             Outcome::Reply(reply) => reply,
         }

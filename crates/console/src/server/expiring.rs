@@ -47,11 +47,9 @@ impl<T> Expiring<T> {
         }
     }
 
-    /// Removes all entries that `matches`, and returns whether there was one.
-    pub fn remove(&mut self, matches: impl Fn(&T) -> bool) -> bool {
-        let len = self.entries.len();
-        self.entries.retain(|entry| !matches(&entry.value));
-        self.entries.len() < len
+    /// Keeps only the entries for which `keeps` returns `true`. It may change them.
+    pub fn retain(&mut self, mut keeps: impl FnMut(&mut T) -> bool) {
+        self.entries.retain_mut(|entry| keeps(&mut entry.value));
     }
 
     /// Drops the entries that have expired at `now`.

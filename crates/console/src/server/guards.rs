@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use http::header::{self, HOST, ORIGIN};
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
 
-use crate::web::Problem;
+use crate::web::{Problem, is_secure};
 
 const CONTENT_SECURITY_POLICY: &str =
     "default-src 'self'; base-uri 'none'; object-src 'none'; form-action 'self'; frame-ancestors 'none'";
@@ -14,8 +14,6 @@ const CONTENT_SECURITY_POLICY: &str =
 pub struct Guards {
     /// The names that the header `Host` may have, beyond `localhost` and IP addresses.
     pub host_names: Vec<String>,
-    /// `true` if the console's own connections are encrypted.
-    pub has_tls: bool,
 }
 
 impl Guards {
@@ -31,7 +29,7 @@ impl Guards {
         }
         match self.is_from_other_origin(method, headers) {
             true => Err(Problem::new(403, "The request comes from a page of another origin.")
-                .advice("Behind a proxy, pass the header Host on unchanged.")),
+                .advice("Behind a proxy, pass the header Host on with its port; in nginx as `$http_host`.")),
             false => Ok(()),
         }
     }
@@ -50,7 +48,7 @@ impl Guards {
         let is_own = |origin: &HeaderValue| match origin.to_str().unwrap_or_default().split_once("://") {
             // A proxy may encrypt for a console that doesn't.
             Some(("https", authority)) => authority.eq_ignore_ascii_case(host),
-            Some(("http", authority)) => !self.has_tls && authority.eq_ignore_ascii_case(host),
+            Some(("http", authority)) => !is_secure(headers) && authority.eq_ignore_ascii_case(host),
             _ => false,
         };
         // Other sites may link to pages, but not load them in the background and watch the time or the status.
@@ -92,8 +90,11 @@ mod tests {
         let header = |&(name, value): &(&'static str, &'static str)| {
             (HeaderName::from_static(name), HeaderValue::from_static(value))
         };
-        let guards = Guards { host_names: vec!["Kafka.example".to_owned()], has_tls };
-        guards.check(&method, &lines.iter().map(header).collect()).map_or_else(|problem| problem.status, |()| 200)
+        let guards = Guards { host_names: vec!["Kafka.example".to_owned()] };
+        let scheme = (crate::web::SCHEME_HEADER, if has_tls { "https" } else { "http" });
+        guards
+            .check(&method, &lines.iter().chain([&scheme]).map(header).collect())
+            .map_or_else(|problem| problem.status, |()| 200)
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The login page, and the link with a token that `ottla console` prints.
 
 use client::Password;
-use http::header::{LOCATION, SET_COOKIE};
+use http::header::LOCATION;
 use http::request::Parts;
 use http::{Method, Uri};
 use maud::{Markup, html};
@@ -10,8 +10,9 @@ use net::http::HttpRequest;
 use super::logins::Logins;
 use super::options::Admission;
 use super::page_frame::PageFrame;
+use super::single_sign_on;
 use crate::ui::{self, Page};
-use crate::web::{Credentials, Fields, Param, ParamKind, Problem, Reply, Url};
+use crate::web::{Credentials, Fields, Param, ParamKind, Problem, Reply, Url, prefix};
 
 /// The path of the login page.
 pub const PATH: &str = "/ui/login";
@@ -28,7 +29,7 @@ const OWN_TOKEN: Param = Param { help: "The token in the link that `ottla consol
 pub fn redirect_from(head: &Parts) -> Reply {
     // After a POST the browser would return with a GET, which the route may not take.
     let next = head.uri.path_and_query().filter(|_| head.method == Method::GET);
-    Reply::redirect(&Url::page("/login").with_some("next", next))
+    Reply::redirect(&Url::page("/login").with_some("next", next.map(|next| format!("{}{next}", prefix()))))
 }
 
 /// Responds to a request for the login page, whose query is `query`.
@@ -38,7 +39,7 @@ pub async fn respond(
     request: HttpRequest,
     query: &Fields,
 ) -> Result<Reply, Problem> {
-    let next = query.first("next").filter(|next| is_page(next)).unwrap_or("/ui/");
+    let next = &page_or_first(query.first("next"));
     let onward = Reply::empty(303).header(LOCATION, next);
     if matches!(logins.admission, Admission::Anonymous) {
         return Ok(onward);
@@ -56,7 +57,7 @@ pub async fn respond(
         }
     };
     Ok(match logins.log_in(credentials, request.peer, &request.head.headers).await {
-        Ok(cookie) => onward.header(SET_COOKIE, &cookie),
+        Ok(cookie) => onward.cookie(&cookie),
         Err(problem) => frame.entrance(problem.status, page(logins, next, user, Some(&problem))),
     })
 }
@@ -66,11 +67,17 @@ pub async fn follow_link(logins: &Logins, frame: &PageFrame, request: &HttpReque
     let takes_links = matches!(logins.admission, Admission::Token(_)) && request.head.method == Method::GET;
     let token = query.first(OWN_TOKEN.name).filter(|_| takes_links)?;
     let next = Url::new(request.head.uri.path(), query.0.clone()).without(OWN_TOKEN.name).to_string();
-    let next = if is_page(&next) { next.as_str() } else { "/ui/" };
+    let next = &page_or_first(Some(&next));
     Some(match logins.log_in(Credentials::Bearer(token.to_owned()), request.peer, &request.head.headers).await {
-        Ok(cookie) => Reply::empty(303).header(LOCATION, next).header(SET_COOKIE, &cookie),
+        Ok(cookie) => Reply::empty(303).header(LOCATION, next).cookie(&cookie),
         Err(problem) => frame.entrance(problem.status, page(logins, next, "", Some(&problem))),
     })
+}
+
+/// Returns `target` if it is a page of the console, and otherwise the first page.
+pub fn page_or_first(target: Option<&str>) -> String {
+    let page = target.filter(|target| target.strip_prefix(prefix()).is_some_and(is_page));
+    page.map_or_else(|| Url::page("/").to_string(), str::to_owned)
 }
 
 /// Returns whether `target` is a page of the console, so that a link to the login can lead nowhere else.
@@ -82,12 +89,13 @@ fn is_page(target: &str) -> bool {
     target.starts_with("/ui/") && target.bytes().all(|byte| byte.is_ascii_graphic()) && stays_within
 }
 
-fn page(logins: &Logins, next: &str, user: &str, problem: Option<&Problem>) -> Page {
+/// Returns the form, which leads to the page `next`.
+pub fn page(logins: &Logins, next: &str, user: &str, problem: Option<&Problem>) -> Page {
     let form = |fields: Markup, button: &str| {
         html! {
             form.stack method="post" action=(Url::page("/login").with("next", next)) {
                 (fields)
-                button.primary { (button) }
+                button.primary[logins.provider.is_none()] { (button) }
             }
         }
     };
@@ -96,6 +104,10 @@ fn page(logins: &Logins, next: &str, user: &str, problem: Option<&Problem>) -> P
         @if matches!(logins.admission, Admission::Token(_)) {
             (form(ui::field(&OWN_TOKEN, "", None), "Log in"))
         } @else {
+            @if logins.provider.is_some() {
+                @let start = Url::new(single_sign_on::START, Vec::new()).with("next", next);
+                (ui::primary_button("Log in with single sign-on", start))
+            }
             @let password = ui::login_field(&PASSWORD, "", "current-password");
             (form(html! { (ui::login_field(&USER, user, "username")) (password) }, "Log in"))
             details {

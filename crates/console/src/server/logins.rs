@@ -1,7 +1,5 @@
 //! [`Logins`]: finds out who has sent a request, and begins and ends sessions.
 
-use std::cell::RefCell;
-use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -9,53 +7,69 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use client::Password;
+use host::Clock;
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue};
 use net::http::HttpRequest;
 use tokio::sync::watch;
+use tokio::task::spawn_local;
 use tokio::time::{Instant, sleep};
 
 use super::admissions::{Admissions, Admitted, Claim, Source};
-use super::options::Admission;
-use super::sessions::{Session, SessionCookie, Sessions};
-use crate::web::{Credentials, Gate, Problem, Secret, Visitor};
+use super::cookie::Cookie;
+use super::identity_provider::{IdentityProvider, Tokens};
+use super::options::{Admission, ConsoleOptions};
+use super::session::{Renewal, Session, SessionKey};
+use super::session_store::Step;
+use super::sessions::Sessions;
+use crate::web::{Credentials, Problem, Secret, Visitor};
 
 /// The time between two checks that the login of a stream has not ended.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
+/// The longest time that a request with an expired token waits for the next one.
+const RENEWAL_PATIENCE: Duration = Duration::from_secs(10);
+const RENEWAL_PAUSE: Duration = Duration::from_millis(50);
 
 /// The logins of a console.
 pub struct Logins {
     /// The proof that a user must bring.
     pub admission: Admission,
-    has_tls: bool,
+    /// The provider of single sign-on.
+    pub provider: Option<IdentityProvider>,
     admissions: Admissions,
-    sessions: RefCell<Sessions>,
-    /// The random key from which the tokens of forms follow.
-    form_key: RandomState,
+    sessions: Sessions,
+    /// The key from which the tokens of forms follow for users without a session.
+    form_key: Secret,
 }
 
 /// The login by which one request came in.
 pub struct Login {
     claim: Rc<Claim>,
-    session: Option<Rc<Session>>,
+    session: Option<SessionKey>,
 }
 
 impl Logins {
     /// Creates the logins of a console without sessions.
-    pub fn new(gate: Arc<dyn Gate>, admission: Admission, has_tls: bool) -> Logins {
-        let sessions = RefCell::new(Sessions::new());
-        Logins { admission, has_tls, admissions: Admissions::new(gate), sessions, form_key: RandomState::new() }
+    pub fn new(options: &ConsoleOptions) -> Logins {
+        Logins {
+            admission: options.admission.clone(),
+            provider: options.oidc.clone().map(IdentityProvider::new),
+            admissions: Admissions::new(Arc::clone(&options.gate)),
+            sessions: Sessions::new(options.peers.clone()),
+            form_key: Secret::random(),
+        }
     }
 
     /// Returns the user who has sent `request`. The problem has status 401 if credentials are missing or wrong.
-    pub async fn let_in(&self, request: &HttpRequest) -> Result<(Login, Visitor), Problem> {
-        let login = self.login_of(request)?;
+    pub async fn let_in(self: &Rc<Self>, request: &HttpRequest) -> Result<(Login, Visitor), Problem> {
+        let login = self.login_of(request).await?;
         let admitted = self.admit(&login).await?;
         let user = admitted.identity.user.clone();
-        let owner = (login.session.as_ref().map(|session| session.id.reveal()), user.as_deref());
-        let [high, low] = [0_u8, 1].map(|half| self.form_key.hash_one((half, owner)));
+        let of_user = || self.form_key.derived(user.as_deref().unwrap_or_default());
         let visitor = Visitor {
-            form_token: Secret::new(format!("{high:016x}{low:016x}")),
+            form_token: login.session.as_ref().map_or_else(of_user, SessionKey::form_token),
+            has_session: login.session.is_some(),
+            rights: admitted.identity.rights.clone(),
             user,
             peer: request.peer,
             login_options: login.claim.login_options(),
@@ -66,7 +80,7 @@ impl Logins {
     }
 
     /// Returns the credentials of a request: those of its header, or else of its session, or else its certificate.
-    fn login_of(&self, request: &HttpRequest) -> Result<Login, Problem> {
+    async fn login_of(self: &Rc<Self>, request: &HttpRequest) -> Result<Login, Problem> {
         let headers = &request.head.headers;
         let login = |credentials, source, session| {
             Ok(Login { claim: Rc::new(Claim::new(credentials, request.peer, source)), session })
@@ -77,9 +91,10 @@ impl Logins {
         if let Some(header) = headers.get(AUTHORIZATION) {
             return login(self.for_gate(credentials_in(header)?)?, Source::Request, None);
         }
-        let id = SessionCookie::of(headers, self.has_tls).value(headers);
-        if let Some(session) = id.and_then(|id| self.sessions.borrow_mut().resume(id, Instant::now())) {
-            return login(session.credentials.clone(), Source::Session, Some(session));
+        if let Some(key) = Cookie::of(headers, "").value().and_then(SessionKey::parse)
+            && let Some(credentials) = self.credentials_of(&key, Step::Resume, request.peer).await?
+        {
+            return login(credentials, Source::Session, Some(key));
         }
         match self.admission {
             Admission::Login if !request.certificates.is_empty() => {
@@ -89,6 +104,76 @@ impl Logins {
                 .advice("Send a name and a password by Basic authentication, a bearer token, or a certificate.")),
             _ => Err(needs_token()),
         }
+    }
+
+    /// Reads the credentials of a session by `step`; `None` if it has ended. Renews a token whose time is half over.
+    async fn credentials_of(
+        self: &Rc<Self>,
+        key: &SessionKey,
+        step: Step,
+        peer: IpAddr,
+    ) -> Result<Option<Credentials>, Problem> {
+        let deadline = Instant::now() + RENEWAL_PATIENCE;
+        while Instant::now() < deadline {
+            let sealed = self.sessions.take(key, step.clone()).await?.unwrap_or_default();
+            let (session, now_ms) = (key.open(&sealed), Clock::real().now_ms());
+            if let Some(Session::Token { renewal: Some(renewal), .. }) = &session
+                && now_ms >= renewal.due_ms
+            {
+                // A task of its own, because the provider's answer must not get lost with this request.
+                let (logins, key, refresh_token) = (Rc::clone(self), key.clone(), renewal.refresh_token.clone());
+                spawn_local(async move {
+                    if let Err(problem) = logins.renew(&key, sealed, refresh_token, peer).await {
+                        tracing::warn!(reason = problem.message, "the token of a login at the console was not renewed");
+                    }
+                });
+                if now_ms >= renewal.expires_ms {
+                    sleep(RENEWAL_PAUSE).await;
+                    continue;
+                }
+            }
+            return Ok(session.map(Session::credentials));
+        }
+        Err(Problem::new(401, "The identity provider has not renewed your login."))
+    }
+
+    /// Gives the session with the content `sealed` its next token, unless another request does. A refusal ends it.
+    async fn renew(
+        &self,
+        key: &SessionKey,
+        sealed: Vec<u8>,
+        refresh_token: String,
+        peer: IpAddr,
+    ) -> Result<(), Problem> {
+        let Some(provider) = &self.provider else { return Ok(()) };
+        let Some(_) = self.sessions.take(key, Step::Reserve(sealed)).await? else { return Ok(()) };
+        let renewed = async {
+            let grant = [("grant_type", "refresh_token"), ("refresh_token", &refresh_token)];
+            let mut tokens = provider.tokens("renewals", &grant).await?;
+            tokens.refresh_token.get_or_insert(refresh_token);
+            self.session_with(tokens, peer).await
+        };
+        let step = match renewed.await {
+            Ok((_, session)) => Step::Replace(key.seal(&session)),
+            Err(problem) if problem.status == 401 => Step::End,
+            Err(problem) => return Err(problem),
+        };
+        self.sessions.take(key, step).await.map(drop)
+    }
+
+    /// Has the gate check `tokens`, which come from the provider and so are no guess. Returns their user and session.
+    async fn session_with(&self, tokens: Tokens, peer: IpAddr) -> Result<(Option<String>, Session), Problem> {
+        let (Tokens { token, refresh_token }, now_ms) = (tokens, Clock::real().now_ms());
+        let claim = Rc::new(Claim::new(Credentials::Bearer(token.clone()), peer, Source::Session));
+        let admitted = self.admissions.admit(&claim).await?;
+        // The gate allows for skewed clocks, and so may accept a token without any time left.
+        let left_ms = admitted.identity.expires.unwrap_or_default().max(2 * WATCH_INTERVAL).as_millis() as i64;
+        let renewal = |refresh_token| Renewal {
+            refresh_token,
+            due_ms: now_ms + left_ms / 2,
+            expires_ms: now_ms + left_ms * 9 / 10,
+        };
+        Ok((admitted.identity.user.clone(), Session::Token { token, renewal: refresh_token.map(renewal) }))
     }
 
     /// Returns the credentials that the gate must check. A console with its own token checks that itself.
@@ -106,40 +191,45 @@ impl Logins {
     async fn admit(&self, login: &Login) -> Result<Rc<Admitted>, Problem> {
         let admitted = self.admissions.admit(&login.claim).await;
         if admitted.as_ref().is_err_and(|problem| problem.status == 401) {
-            self.end_session(login);
+            self.end_session(login).await?;
         }
         admitted
     }
 
-    fn end_session(&self, login: &Login) {
-        if let Some(session) = &login.session {
-            self.sessions.borrow_mut().end(session);
-        }
+    /// Ends the session of `login` on all nodes, if it has one.
+    pub async fn end_session(&self, login: &Login) -> Result<(), Problem> {
+        let Some(key) = &login.session else { return Ok(()) };
+        self.sessions.take(key, Step::End).await.map(drop)
     }
 
     /// Begins a session, and returns the header `Set-Cookie` for it.
     pub async fn log_in(&self, given: Credentials, peer: IpAddr, headers: &HeaderMap) -> Result<String, Problem> {
         let credentials = self.for_gate(given)?;
         let admitted = self.admissions.admit(&Rc::new(Claim::new(credentials.clone(), peer, Source::Form))).await?;
-        let session = self.sessions.borrow_mut().begin(admitted.identity.user.clone(), credentials, Instant::now());
-        Ok(SessionCookie::of(headers, self.has_tls).setting(Some(&session)))
+        let key = self.sessions.begin(admitted.identity.user.clone(), &Session::of(credentials));
+        Ok(Cookie::of(headers, "").setting(&key.reveal()))
     }
 
-    /// Ends the session of `login`, and returns the header `Set-Cookie` that removes its cookie.
-    pub fn log_out(&self, login: &Login, headers: &HeaderMap) -> String {
-        self.end_session(login);
-        SessionCookie::of(headers, self.has_tls).setting(None)
+    /// Begins a session like [`Logins::log_in`] with the `tokens` of single sign-on.
+    pub async fn log_in_with(&self, tokens: Tokens, peer: IpAddr, headers: &HeaderMap) -> Result<String, Problem> {
+        let (user, session) = self.session_with(tokens, peer).await?;
+        Ok(Cookie::of(headers, "").setting(&self.sessions.begin(user, &session).reveal()))
     }
 
     /// Keeps `alive` until `login` has ended, or until the work that outlasts its request has dropped all receivers.
-    pub async fn watch(self: Rc<Self>, login: Login, alive: watch::Sender<()>) {
+    pub async fn watch(self: Rc<Self>, mut login: Login, alive: watch::Sender<()>) {
         loop {
             tokio::select! {
                 () = alive.closed() => return,
                 () = sleep(WATCH_INTERVAL) => {}
             }
-            let has_ended = |session: &Rc<Session>| !self.sessions.borrow_mut().has(session, Instant::now());
-            if login.session.as_ref().is_some_and(has_ended) || self.admit(&login).await.is_err() {
+            if let Some(key) = &login.session {
+                let Ok(Some(credentials)) = self.credentials_of(key, Step::Peek, login.claim.peer).await else {
+                    return;
+                };
+                login.claim = Rc::new(Claim::new(credentials, login.claim.peer, Source::Session));
+            }
+            if self.admit(&login).await.is_err() {
                 return;
             }
         }
@@ -147,7 +237,7 @@ impl Logins {
 
     /// Drops the sessions, credentials and clients that have expired.
     pub fn sweep(&self, now: Instant) {
-        self.sessions.borrow_mut().sweep(now);
+        self.sessions.sweep(now);
         self.admissions.sweep(now);
     }
 }

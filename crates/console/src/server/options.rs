@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use config::{ClusterLabel, ConsoleIngress, OidcConfig};
 use net::http::HttpTls;
 use tooling::schemas::Remote;
 
+use super::sessions::Peers;
 use crate::web::Gate;
 
 /// The settings of a console.
@@ -25,14 +27,14 @@ pub struct ConsoleOptions {
     pub command_options: Vec<String>,
     /// The registry whose schemas the pages show and use; `None` for that of the cluster.
     pub schema_registry: Option<Remote>,
-}
-
-impl ConsoleOptions {
-    /// Returns the scheme with which applications reach the port; `None` for a console that one person runs.
-    pub(super) fn scheme(&self) -> Option<&'static str> {
-        let scheme = if self.tls.is_some() { "https" } else { "http" };
-        (!matches!(self.admission, Admission::Token(_))).then_some(scheme)
-    }
+    /// The consoles that share their sessions with this one; `None` if there are none.
+    pub peers: Option<Arc<dyn Peers>>,
+    /// The way from browsers to the console. All consoles of a process must have the same prefix.
+    pub ingress: ConsoleIngress,
+    /// The name and the color of the cluster.
+    pub label: ClusterLabel,
+    /// The provider of single sign-on, whose tokens the gate checks.
+    pub oidc: Option<OidcConfig>,
 }
 
 /// The proof that a user of a console must bring.

@@ -10,7 +10,7 @@ use percent_encoding::percent_decode_str;
 use crate::registry_api::{self, RegistryRequest};
 use crate::route::{ActionRoute, Endpoint, OpenApi, Outcome, Route, ViewRoute};
 use crate::ui::Section;
-use crate::web::{Call, Fields, Problem, Reply};
+use crate::web::{Call, Fields, Problem, Reply, prefix};
 use crate::{pages, rest};
 
 /// The code that responds at one path.
@@ -131,7 +131,11 @@ fn describe() -> Bytes {
         }
     }
     let base = include_str!("../../assets/openapi.json").parse().expect("the fixed part is JSON");
-    description.finish(base).to_string().into()
+    let mut description = description.finish(base);
+    if !prefix().is_empty() {
+        description["servers"] = serde_json::json!([{ "url": prefix() }]);
+    }
+    description.to_string().into()
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! The document around a page: the head, the navigation, the heading and the footer.
 
+use config::ClusterLabel;
 use maud::{DOCTYPE, Markup, html};
 
 use super::assets::{ASSETS, SCRIPT, STYLE_SHEET};
@@ -9,7 +10,7 @@ use super::inline::{badge, command, link, name, text};
 use super::page::{Page, Section};
 use super::tone::Tone;
 use crate::links;
-use crate::web::Url;
+use crate::web::{Url, prefix};
 
 /// The facts about a request that every page shows.
 pub struct Frame<'a> {
@@ -19,6 +20,10 @@ pub struct Frame<'a> {
     pub user: Option<&'a str>,
     /// The address of the cluster.
     pub cluster: &'a str,
+    /// The name and the color of the cluster.
+    pub label: &'a ClusterLabel,
+    /// True if the user may describe the cluster, which the sections for clients and access need.
+    pub sees_cluster: bool,
     /// True if the console applies no action.
     pub is_read_only: bool,
     /// The result of the action that led to the page.
@@ -33,8 +38,8 @@ pub struct Frame<'a> {
 pub fn document(frame: &Frame<'_>, page: Page) -> Markup {
     html! {
         (DOCTYPE)
-        html lang="en" {
-            (head(&page))
+        html lang="en" data-prefix=(prefix()) data-color=[Some(&frame.label.color).filter(|one| !one.is_empty())] {
+            (head(&page, &frame.label.name))
             @if let Some(section) = frame.section {
                 body.framed {
                     a.skip href="#main" { "Skip to the content" }
@@ -48,21 +53,24 @@ pub fn document(frame: &Frame<'_>, page: Page) -> Markup {
     }
 }
 
-fn head(page: &Page) -> Markup {
+fn head(page: &Page, cluster: &str) -> Markup {
     let tab = page.tabs.iter().find(|tab| tab.is_current && tab.label != page.title);
     html! {
         head {
             meta charset="utf-8";
             meta name="viewport" content="width=device-width, initial-scale=1";
-            title { (page.title) @if let Some(tab) = tab { " · " (tab.label) } " · Ottla" }
+            title {
+                @if !cluster.is_empty() { (text(cluster)) ": " }
+                (page.title) @if let Some(tab) = tab { " · " (tab.label) } " · Ottla"
+            }
             @for asset in ASSETS {
                 @if asset.content_type == STYLE_SHEET {
-                    link rel="stylesheet" href=(asset.path);
+                    link rel="stylesheet" href={ (prefix()) (asset.path) };
                 } @else if asset.content_type == SCRIPT {
                     // The main script sets the theme, which has to happen before the first paint.
-                    script src=(asset.path) defer[!asset.path.ends_with("/console.js")] {}
+                    script src={ (prefix()) (asset.path) } defer[!asset.path.ends_with("/console.js")] {}
                 } @else {
-                    link rel="icon" type=(asset.content_type) href=(asset.path);
+                    link rel="icon" type=(asset.content_type) href={ (prefix()) (asset.path) };
                 }
             }
         }
@@ -70,7 +78,11 @@ fn head(page: &Page) -> Markup {
 }
 
 fn brand() -> Markup {
-    html! { img src="/ui/assets/icon.svg" alt="" width="24" height="24"; "Ottla" }
+    html! { img src=(Url::page("/assets/icon.svg")) alt="" width="24" height="24"; "Ottla" }
+}
+
+fn cluster_name(label: &ClusterLabel) -> Markup {
+    html! { @if !label.name.is_empty() { span.cluster-name { (text(&label.name)) } } }
 }
 
 fn sidebar(frame: &Frame<'_>, current: Section) -> Markup {
@@ -85,15 +97,19 @@ fn sidebar(frame: &Frame<'_>, current: Section) -> Markup {
         (Section::Access, "Access", icons::ACCESS, links::users()),
         (Section::Cluster, "Cluster", icons::CLUSTER, links::cluster()),
     ];
+    let entries = entries
+        .iter()
+        .filter(|(section, ..)| frame.sees_cluster || !matches!(section, Section::Clients | Section::Access));
     html! {
         header.sidebar {
             div.identity {
                 a.brand href=(links::overview()) { (brand()) }
+                (cluster_name(frame.label))
                 span.address title=(frame.cluster) { (frame.cluster) }
                 @if frame.is_read_only { (badge(Tone::Neutral, "Read-only")) }
             }
             nav.sections aria-label="Sections" {
-                @for (section, label, icon, url) in &entries {
+                @for (section, label, icon, url) in entries {
                     a href=(url) aria-current=[(*section == current).then_some("true")] { (icon) span { (label) } }
                 }
             }
@@ -182,7 +198,7 @@ fn footer(frame: &Frame<'_>, page: &Page) -> Markup {
 fn entrance(frame: &Frame<'_>, page: &Page) -> Markup {
     html! {
         main id="main" {
-            div.brand { (brand()) }
+            div.brand { (brand()) (cluster_name(frame.label)) }
             (notice(frame))
             div.card {
                 div.stack {

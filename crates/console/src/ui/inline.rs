@@ -172,7 +172,7 @@ pub fn time(ms: i64) -> Markup {
     }
     let utc = formatting::time(Timestamp(ms));
     let seconds = utc.split('.').next().unwrap_or_default().replace('T', " ");
-    html! { time datetime=(utc) title=(utc) data-time=(utc) { (seconds) } }
+    html! { time datetime=(utc) title=(utc) data-time=(utc) { (seconds) " +00:00" } }
 }
 
 /// Shows the distance of a time from now, such as `2 min 13 s ago` and `in 5 s`.

@@ -16,6 +16,8 @@ fn foreign_text_stays_text() {
         section: Some(Section::Topics),
         user: Some(HOSTILE),
         cluster: "localhost:9092",
+        label: &config::ClusterLabel { name: HOSTILE.to_owned(), color: String::new() },
+        sees_cluster: true,
         is_read_only: false,
         notice: Some(HOSTILE),
         form_token: "",

@@ -15,6 +15,8 @@ use super::gate::Connector;
 use super::param::Param;
 use super::permits::{Permit, Permits};
 use super::problem::Problem;
+use super::public_address::base_url;
+use super::rights::Rights;
 use super::url::Url;
 use super::values::{Fields, Values};
 use super::visitor::Visitor;
@@ -55,8 +57,8 @@ pub struct CallContext {
     is_read_only: bool,
     command_options: Vec<String>,
     schema_registry: Option<Remote>,
-    /// The scheme with which applications reach the console's port; `None` if the port is not for them.
-    scheme: Option<&'static str>,
+    /// `false` for a console that one person runs.
+    serves_applications: bool,
     searches: Permits,
     streams: Permits,
 }
@@ -66,12 +68,12 @@ impl CallContext {
     /// Schemas come from `schema_registry`, or else from the cluster.
     pub fn new(is_read_only: bool, command_options: Vec<String>, schema_registry: Option<Remote>) -> CallContext {
         let (searches, streams) = (Permits::new(4, 2), Permits::new(32, 8));
-        CallContext { is_read_only, command_options, schema_registry, scheme: None, searches, streams }
+        CallContext { is_read_only, command_options, schema_registry, serves_applications: false, searches, streams }
     }
 
-    /// Sets the scheme, such as `https`, with which applications reach the registry at the console's port.
-    pub fn with_scheme(self, scheme: Option<&'static str>) -> CallContext {
-        CallContext { scheme, ..self }
+    /// Sets whether applications reach the registry at the console's port.
+    pub fn serving_applications(self, serves_applications: bool) -> CallContext {
+        CallContext { serves_applications, ..self }
     }
 }
 
@@ -141,7 +143,7 @@ impl Call {
 
     /// Returns the URL at which applications reach the registry; `None` if the console doesn't know it.
     pub fn registry_url(&self) -> Option<String> {
-        let own = || Some(format!("{}://{}", self.request.context.scheme?, self.header("host")?));
+        let own = || self.request.context.serves_applications.then(|| base_url(&self.request.headers));
         self.registry().url().map(str::to_owned).or_else(own)
     }
 
@@ -159,6 +161,11 @@ impl Call {
     /// Returns the name of the user; `None` for an anonymous one.
     pub fn user(&self) -> Option<&str> {
         self.request.visitor.user.as_deref()
+    }
+
+    /// Returns what the user may do.
+    pub fn rights(&self) -> &Rights {
+        &self.request.visitor.rights
     }
 
     /// Returns whether the console refuses all changes.
@@ -226,7 +233,11 @@ impl Call {
     /// Returns the fields of a posted form. Refuses a form without the user's token in its field `token`.
     pub fn form(&self) -> Result<Fields, Problem> {
         let fields = Fields::parse(self.body())?;
-        match self.request.visitor.form_token.matches(fields.first("token").unwrap_or_default()) {
+        let (visitor, token) = (&self.request.visitor, fields.first("token").unwrap_or_default());
+        // Without a session each node has its own token. The guards have checked the origin, if the browser names it.
+        let may_be_of_other_node =
+            !visitor.has_session && self.header("origin").is_some() && token.len() == visitor.form_token.reveal().len();
+        match may_be_of_other_node || visitor.form_token.matches(token) {
             true => Ok(fields),
             false => Err(Problem::new(403, "The form is from an earlier login or start, so nothing was changed.")
                 .advice("Go back, load the page again, and repeat the step.")),

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use client::{Client, Password};
 
+use super::rights::Rights;
+
 /// The proof of a user's identity that a request has brought.
 #[derive(Clone)]
 pub enum Credentials {
@@ -31,6 +33,8 @@ pub struct Identity {
     pub user: Option<String>,
     /// The source of clients that act as the user.
     pub connector: Connector,
+    /// The rights of the user, as far as the gate knows them.
+    pub rights: Rights,
     /// The time from now after which the identity and its connector must not be used; `None` for no limit.
     pub expires: Option<Duration>,
 }

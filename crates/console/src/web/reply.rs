@@ -1,7 +1,7 @@
 //! [`Reply`]: the response to a request, whole or as a stream.
 
 use bytes::Bytes;
-use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, LOCATION};
+use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, LOCATION, SET_COOKIE};
 use http::{HeaderName, HeaderValue, Response, StatusCode};
 use net::http::{BodySender, ResponseBody};
 use serde::Serialize;
@@ -60,6 +60,12 @@ impl Reply {
     /// Sets a header. The value must contain no control characters.
     pub fn header(mut self, name: HeaderName, value: &str) -> Reply {
         self.0.headers_mut().insert(name, HeaderValue::from_str(value).expect("the console encodes header values"));
+        self
+    }
+
+    /// Adds a header `Set-Cookie`.
+    pub fn cookie(mut self, setting: &str) -> Reply {
+        self.0.headers_mut().append(SET_COOKIE, HeaderValue::from_str(setting).expect("the console encodes cookies"));
         self
     }
 

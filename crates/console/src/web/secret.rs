@@ -1,5 +1,6 @@
 //! [`Secret`]: text whose comparison doesn't reveal it.
 
+use aws_lc_rs::hmac;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use host::Rng;
 
@@ -18,6 +19,16 @@ impl Secret {
         let mut bytes = [0; 32];
         Rng::os().fill(&mut bytes);
         Secret(BASE64_URL_SAFE_NO_PAD.encode(bytes))
+    }
+
+    /// Returns 256 bits for `purpose`, which reveal neither this secret nor the bits for other purposes.
+    pub fn key_for(&self, purpose: &str) -> hmac::Tag {
+        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.0.as_bytes()), purpose.as_bytes())
+    }
+
+    /// Returns the bits of [`Secret::key_for`] in characters that are safe in cookies and URLs.
+    pub fn derived(&self, purpose: &str) -> Secret {
+        Secret(BASE64_URL_SAFE_NO_PAD.encode(self.key_for(purpose)))
     }
 
     /// Returns the text, which must never be logged.

@@ -6,6 +6,8 @@ use maud::Render;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Serialize, Serializer};
 
+use super::public_address::prefix;
+
 /// All characters but those that have no meaning in any part of a URL (RFC 3986, section 2.3).
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
@@ -76,7 +78,7 @@ impl Url {
         }
     }
 
-    /// Returns the encoded path, without the query.
+    /// Returns the encoded path, without the prefix and the query.
     pub fn path(&self) -> &str {
         &self.path
     }
@@ -84,7 +86,7 @@ impl Url {
 
 impl Display for Url {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.path)?;
+        write!(f, "{}{}", prefix(), self.path)?;
         for (index, (name, value)) in self.query.iter().enumerate() {
             let separator = if index == 0 { '?' } else { '&' };
             write!(f, "{separator}{}={}", utf8_percent_encode(name, RESERVED), utf8_percent_encode(value, RESERVED))?;

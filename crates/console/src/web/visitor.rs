@@ -9,6 +9,7 @@ use client::{Client, Producer, ProducerConfig};
 use net::http::network_of;
 
 use super::gate::Connector;
+use super::rights::Rights;
 use super::secret::Secret;
 
 /// The longest time for which the console's producers try to store a record.
@@ -28,6 +29,10 @@ pub struct Visitor {
     pub clients: Rc<UserClients>,
     /// The token that the user's forms carry, and that pages of other sites can't know.
     pub form_token: Secret,
+    /// `true` if the user has a session, for which all nodes have the same token.
+    pub has_session: bool,
+    /// The rights of the user.
+    pub rights: Rights,
 }
 
 impl Visitor {

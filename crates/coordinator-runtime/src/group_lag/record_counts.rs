@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use metadata::Topic;
 use metrics::history::group_lags::{LagMeasurement, MeasuredLag};
+use metrics::history::standstills::{Standstill, Standstills};
 use net::YieldPace;
 use partitions::partition::ReadUpperBound;
 use partitions::view::View;
@@ -34,6 +35,8 @@ pub type MayDescribe = Box<dyn Fn(&View, &str) -> bool + Send + Sync>;
 pub struct CountedLag {
     /// The lag of each group in each topic.
     pub measurement: LagMeasurement,
+    /// The committed offsets with lag.
+    pub standstills: Standstills,
     /// The number of committed offsets and partitions that the count has visited, which is a measure of its cost.
     pub visited: usize,
 }
@@ -58,20 +61,26 @@ impl LagCounter {
 
     /// Returns the lag of the groups that this node coordinates. Waits at most two seconds for other brokers; the lag
     /// that depends on a missing response is unknown.
-    pub async fn count(&self) -> CountedLag {
+    pub async fn count(&self, earlier: &Standstills) -> CountedLag {
         let (commits, unread_shards) = commits::of_all_shards(&self.leaders.groups).await;
         let topics = self.bounds(&commits).await;
         // Added up once for each topic, because many groups may each have committed in few of its partitions.
         let totals: HashMap<TopicId, _> = topics.iter().map(|(id, bounds)| (*id, bounds.all_records())).collect();
         let mut visited = topics.values().map(|bounds| bounds.ends.len()).sum();
         let (mut lags, mut pace) = (Vec::with_capacity(commits.len()), YieldPace::default());
+        let (mut standstills, now) = (Standstills::default(), self.leaders.groups.context().clock.monotonic());
         for TopicCommits { group, topic, offsets } in commits {
             let records = topics[&topic.id].lag(&offsets, totals[&topic.id]);
+            standstills.add(
+                (Arc::clone(&group), Arc::clone(&topic.name)),
+                topics[&topic.id].behind(&offsets, now),
+                earlier,
+            );
             lags.push(MeasuredLag { group, topic: Arc::clone(&topic.name), records });
             visited += offsets.len();
             pace.after(offsets.len()).await;
         }
-        CountedLag { measurement: LagMeasurement { lags, lacks_groups: unread_shards > 0 }, visited }
+        CountedLag { measurement: LagMeasurement { lags, lacks_groups: unread_shards > 0 }, standstills, visited }
     }
 
     async fn bounds(&self, commits: &[TopicCommits]) -> HashMap<TopicId, TopicBounds> {
@@ -124,6 +133,12 @@ struct AllRecords {
 }
 
 impl TopicBounds {
+    /// Returns those of the committed `offsets` that are known to have lag at the time `since`.
+    fn behind(&self, offsets: &[(usize, Offset)], since: Duration) -> Box<[Standstill]> {
+        let behind = offsets.iter().filter(|(at, offset)| self.ends[*at] > Some(*offset));
+        behind.map(|(at, offset)| Standstill { partition: *at as i32, offset: offset.0, since }).collect()
+    }
+
     fn unknown(topic: &Arc<Topic>) -> TopicBounds {
         let none = vec![None; topic.partitions.len()];
         TopicBounds { topic: Arc::clone(topic), needs_starts: false, starts: none.clone(), ends: none }

@@ -1,12 +1,18 @@
 //! The plan of an offset reset: the partitions that it changes, and the old and the new offset of each.
 
 use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
 
-use client::{Admin, ErrorCode, Offset, OffsetSpec, PartitionIndex, Refusal, TopicPartition};
+use client::{Admin, BrokerId, ErrorCode, Offset, OffsetSpec, Operation, PartitionIndex, Refusal, TopicPartition};
+use tokio::time::{Instant, sleep};
 
 use super::change_error::GroupChangeError;
+use super::removal::check_allowed;
 use super::reset_plan::{OffsetResetTarget, PartitionOffsets, TopicPartitionSelection, new_offset};
-use super::stored_offsets::CommitResults;
+use super::stored_offsets::{CommitResults, StoredOffsets, check_readable};
+
+/// The time that a plan gives the election of a leader.
+const ELECTION_TIME: Duration = Duration::from_secs(3);
 
 /// The partitions that a reset changes, each with the place at which the group is to go on.
 pub type ResetTargets = BTreeMap<TopicPartition, OffsetResetTarget>;
@@ -28,10 +34,18 @@ impl OffsetChange {
     }
 
     /// Returns the number of existing offsets that the change skips; a negative number counts those that are read
-    /// again. Returns `None` if the group has no offset before the change.
-    pub fn distance(&self) -> Option<i64> {
-        Some(self.after - self.before.limit(self.before.committed?))
+    /// again. Without an offset, all records count as unread, as in the lag.
+    pub fn distance(&self) -> i64 {
+        self.after - self.before.limit(self.before.committed.unwrap_or_default())
     }
+}
+
+/// The changes of a reset, for the command and for the page.
+pub struct ResetPlan {
+    /// The present and the new offset of each partition.
+    pub changes: Vec<OffsetChange>,
+    /// The reason why the cluster would refuse the changes now: members of the group, or a missing right.
+    pub obstacle: Option<GroupChangeError>,
 }
 
 /// Returns `target` for each of the chosen partitions of `topics`.
@@ -65,11 +79,43 @@ pub fn listed_targets(offsets: Vec<(TopicPartition, Offset)>) -> ResetTargets {
     offsets.into_iter().map(|(partition, offset)| (partition, OffsetResetTarget::Offset(offset))).collect()
 }
 
-/// Returns the present and the new committed offset of each partition in `targets`. Changes nothing.
+/// Plans the reset of the `stored` offsets to `targets`. Changes nothing.
 ///
 /// # Errors
-/// A partition doesn't exist, has no leader, or has no offset in `committed` that could be shifted.
-pub async fn plan(
+/// A partition doesn't exist, has no leader, or has no offset that could be shifted.
+pub async fn plan(targets: ResetTargets, stored: &StoredOffsets, admin: &Admin) -> Result<ResetPlan, GroupChangeError> {
+    let mut topics: Vec<&str> = targets.keys().map(|partition| partition.topic.as_str()).collect();
+    topics.dedup();
+    check_leaders(&topics, &targets, admin).await?;
+    let obstacle = check_accepted(&topics, stored, admin).await.err();
+    Ok(ResetPlan { changes: changes(targets, &stored.offsets, admin).await?, obstacle })
+}
+
+async fn check_accepted(topics: &[&str], stored: &StoredOffsets, admin: &Admin) -> Result<(), GroupChangeError> {
+    stored.check_no_members()?;
+    check_allowed(&[&stored.group], Operation::Read, admin).await?;
+    check_readable(topics, admin).await
+}
+
+/// Refuses a partition that gets no leader soon. The lookup of its offsets would wait long, and not name it.
+async fn check_leaders(topics: &[&str], targets: &ResetTargets, admin: &Admin) -> Result<(), GroupChangeError> {
+    let deadline = Instant::now() + ELECTION_TIME;
+    loop {
+        let described: Vec<_> =
+            admin.describe_topics(topics).await?.into_iter().filter_map(|(_, topic)| topic.ok()).collect();
+        let mut leaderless = described.iter().flat_map(|topic| {
+            let partitions = topic.partitions.iter().filter(|partition| partition.leader == BrokerId::NONE);
+            partitions.map(|one| TopicPartition { topic: topic.name.clone(), partition: one.index })
+        });
+        let Some(missing) = leaderless.find(|partition| targets.contains_key(partition)) else { return Ok(()) };
+        if Instant::now() >= deadline {
+            return Err(GroupChangeError::NoLeader(missing));
+        }
+        sleep(ELECTION_TIME / 10).await;
+    }
+}
+
+async fn changes(
     targets: ResetTargets,
     committed: &BTreeMap<TopicPartition, Offset>,
     admin: &Admin,

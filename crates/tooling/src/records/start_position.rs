@@ -25,13 +25,16 @@ pub fn read_from(text: &str) -> Result<StartPosition, InvalidInput> {
     let last = || text.strip_prefix('-').and_then(offset).map(StartPosition::Last);
     let time = || match text.strip_prefix('@') {
         Some(ms) => offset(ms),
-        None => datetime::parse(text).ok(),
+        None => datetime::parse_or_ago(text).ok(),
     };
     let found = last()
         .or(at.map(StartPosition::At))
         .or_else(|| time().map(|ms| StartPosition::At(Start::Timestamp(Timestamp(ms)))));
     found.ok_or_else(|| {
-        InvalidInput::new("expected beginning, end, an offset, -N for the last N records, a time such as 2026-11-21T14:00, or @ and milliseconds since 1970")
+        InvalidInput::new(
+            "expected beginning, end, an offset, -N for the last N records, a time such as 2026-11-21T14:00 or -1h, \
+             or @ and milliseconds since 1970",
+        )
     })
 }
 

@@ -5,6 +5,8 @@ use crate::{Array, ErrorCode, Message};
 
 /// The most groups in one request.
 pub const GROUPS_MAX: usize = 100;
+/// The most topics in one request.
+pub const TOPICS_MAX: usize = 10_000;
 
 /// A request for the last hour of one node, and of groups that the node coordinates.
 #[derive(Clone, Debug, PartialEq, Message)]
@@ -14,6 +16,9 @@ pub struct DescribeHistoryRequest<'a> {
     pub include_node: bool,
     /// The ids of at most [`GROUPS_MAX`] groups whose lag the response shall contain.
     pub groups: Array<'a, &'a str>,
+    /// The names of at most [`TOPICS_MAX`] topics whose traffic the response shall contain.
+    #[kafka(tag = 0)]
+    pub topics: Array<'a, &'a str>,
 }
 
 /// The last hour of one node.
@@ -33,6 +38,9 @@ pub struct DescribeHistoryResponse<'a> {
     pub steps: Array<'a, HistoryStep<'a>>,
     /// One result for each group, in the order of the request.
     pub groups: Array<'a, GroupLagHistory<'a>>,
+    /// One result for each topic, in the order of the request; empty before Ottla 0.22.
+    #[kafka(tag = 0)]
+    pub topics: Array<'a, TopicTraffic>,
 }
 
 /// The figures of a node in one step of time.
@@ -68,6 +76,9 @@ pub struct GroupLagHistory<'a> {
     pub error_message: Option<&'a str>,
     /// The points at equal distances, the oldest first. The last one may follow sooner.
     pub points: Array<'a, LagPoint>,
+    /// The committed offsets that have not moved for the longest time although records follow them.
+    #[kafka(tag = 0)]
+    pub standstills: Array<'a, Standstill<'a>>,
 }
 
 /// The lag of a group at one time.
@@ -77,4 +88,30 @@ pub struct LagPoint {
     pub timestamp: i64,
     /// The number of records that the group had not committed; -1 if unknown.
     pub lag: i64,
+}
+
+/// A committed offset that doesn't move although records follow it.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct Standstill<'a> {
+    /// The name of the topic.
+    pub topic: &'a str,
+    /// The number of the partition.
+    pub partition_index: i32,
+    /// The committed offset.
+    pub offset: i64,
+    /// The time for which the node has seen that, in milliseconds.
+    pub duration_ms: i64,
+}
+
+/// The traffic of one topic at a node, in about the last minute.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct TopicTraffic {
+    /// The time that the counts cover, in milliseconds; 0 if the client may not describe the topic.
+    pub measured_ms: i64,
+    /// The number of records that producers have sent.
+    pub records_in: i64,
+    /// The bytes of the batches that producers have sent.
+    pub bytes_in: i64,
+    /// The bytes of the batches that consumers have got.
+    pub bytes_out: i64,
 }

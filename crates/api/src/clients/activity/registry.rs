@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use access::Principal;
 use host::Clock;
-use metrics::history::Traffic;
+use metrics::history::topic_traffic::TopicTraffic;
 use record::Timestamp;
 use tokio::sync::Semaphore;
 
@@ -25,7 +25,7 @@ pub struct ConnectionRegistry {
     /// One permit for each further topic that an open connection may count.
     pub(super) shared_topics: Arc<Semaphore>,
     /// The traffic of closed connections that the history of the node has not taken yet.
-    pub(super) closed_traffic: Mutex<Traffic>,
+    pub(super) closed_traffic: Mutex<TopicTraffic>,
     state: Mutex<RegistryState>,
 }
 
@@ -95,9 +95,9 @@ impl ConnectionRegistry {
         let details = record.details();
         let (is_silent, topics, has_error) =
             (record.is_silent(&details), details.topics.len(), details.last_error().is_some());
-        let traffic: Traffic = details.topics.iter().map(|topic| topic.take_traffic()).sum();
-        drop(details);
-        *self.closed_traffic.lock().unwrap_or_else(PoisonError::into_inner) += traffic;
+        let mut traffic = self.closed_traffic.lock().unwrap_or_else(PoisonError::into_inner);
+        details.topics.iter().for_each(|topic| traffic.add(&topic.name, topic.take_traffic()));
+        drop((traffic, details));
         let mut state = self.lock();
         let Some(record) = state.open.remove(&record.id).filter(|_| !is_silent) else { return };
         state.closed_count += 1;

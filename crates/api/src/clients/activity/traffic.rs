@@ -5,19 +5,19 @@
 
 use std::sync::PoisonError;
 
-use metrics::history::Traffic;
+use metrics::history::topic_traffic::TopicTraffic;
 use net::YieldPace;
 
 use super::registry::ConnectionRegistry;
 
 /// Returns the traffic of all connections since the previous call, including those that have ended meanwhile.
-pub async fn take(registry: &ConnectionRegistry) -> Traffic {
+pub async fn take(registry: &ConnectionRegistry) -> TopicTraffic {
     let mut sum = std::mem::take(&mut *registry.closed_traffic.lock().unwrap_or_else(PoisonError::into_inner));
     let mut pace = YieldPace::default();
     for record in registry.snapshot().open {
         let topics = {
             let details = record.details();
-            sum += details.topics.iter().map(|topic| topic.take_traffic()).sum::<Traffic>();
+            details.topics.iter().for_each(|topic| sum.add(&topic.name, topic.take_traffic()));
             details.topics.len()
         };
         pace.after(1 + topics).await;

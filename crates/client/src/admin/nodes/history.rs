@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use record::{BrokerId, Timestamp};
+use record::{BrokerId, Offset, PartitionIndex, Timestamp};
 use wire::Array;
 use wire::messages::describe_history::{self, DescribeHistoryRequest, DescribeHistoryResponse, GroupLagHistory};
 
-use crate::{Address, Admin, Outcomes, Refusal, RequestError};
+use crate::{Address, Admin, Outcomes, Refusal, RequestError, TopicPartition};
 
 /// The lag of a group over time, the oldest first. `None` stands for a time at which the lag was unknown.
 type LagPoints = Vec<(Timestamp, Option<i64>)>;
@@ -55,6 +55,30 @@ pub struct Latencies {
     buckets: Vec<(u64, u64, u64)>,
 }
 
+/// A committed offset that has not moved although records follow it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Standstill {
+    /// The partition of the offset.
+    pub partition: TopicPartition,
+    /// The committed offset at the coordinator's latest measurement, which may be a minute old.
+    pub offset: Offset,
+    /// The time since the coordinator has first seen the offset with lag.
+    pub duration: Duration,
+}
+
+/// The traffic of clients with one topic per second, in about the last minute.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct TopicThroughput {
+    /// The records that producers have sent.
+    pub records_in: f64,
+    /// The bytes of the batches that producers have sent.
+    pub bytes_in: f64,
+    /// The bytes of the batches that consumers have got.
+    pub bytes_out: f64,
+}
+
 impl Admin {
     /// Returns the last hour of `node`, with the lag of at most 100 `groups` that the node coordinates. Needs Describe
     /// on the cluster.
@@ -65,7 +89,7 @@ impl Admin {
         if self.client.address_of(node).is_err() {
             self.describe_cluster().await?;
         }
-        let request = DescribeHistoryRequest { include_node: true, groups: groups.into() };
+        let request = DescribeHistoryRequest { include_node: true, groups: groups.into(), ..Default::default() };
         self.history_at(&self.client.address_of(node)?, &request, &format!("the history of node {node}")).await
     }
 
@@ -78,9 +102,48 @@ impl Admin {
     /// POLICY_VIOLATION if it leaves this group out.
     pub async fn lag_history(&self, group: &str) -> Result<Vec<(Timestamp, Option<i64>)>, RequestError> {
         let coordinator = self.find_coordinator(group).await?;
-        let request = DescribeHistoryRequest { include_node: false, groups: vec![group].into() };
+        let request = DescribeHistoryRequest { groups: vec![group].into(), ..Default::default() };
         let mut history = self.history_at(&coordinator.address, &request, "the history of lag").await?;
         Ok(history.groups.pop().map_or(Ok(Vec::new()), |(_, points)| points)?)
+    }
+
+    /// Returns the committed offsets of `group` that have lag, those first that have not moved for the longest time.
+    ///
+    /// # Errors
+    /// The coordinator keeps no history, or did not respond.
+    pub async fn standstills(&self, group: &str) -> Result<Vec<Standstill>, RequestError> {
+        let coordinator = self.find_coordinator(group).await?;
+        let request = DescribeHistoryRequest { groups: vec![group].into(), ..Default::default() };
+        let frame = self.client.call_own(&coordinator.address, &request, "the history of lag").await?;
+        let told = frame.read::<DescribeHistoryResponse<'_>>()?.groups.iter().next().unwrap_or_default();
+        let standstill = |one: describe_history::Standstill<'_>| Standstill {
+            partition: TopicPartition { topic: one.topic.to_owned(), partition: PartitionIndex(one.partition_index) },
+            offset: Offset(one.offset),
+            duration: Duration::from_millis(unsigned(one.duration_ms)),
+        };
+        Ok(told.standstills.iter().map(standstill).collect())
+    }
+
+    /// Returns the rates of each of `topics` at one node; `None` where the node has measured nothing yet, is older than
+    /// Ottla 0.22, or doesn't let this client describe the topic. The client must have listed or described a topic.
+    ///
+    /// # Errors
+    /// The node keeps no history, or did not respond.
+    pub async fn topic_throughput(
+        &self,
+        node: BrokerId,
+        topics: &[&str],
+    ) -> Result<Vec<Option<TopicThroughput>>, RequestError> {
+        let request = DescribeHistoryRequest { topics: topics.into(), ..Default::default() };
+        let frame = self.client.call_own(&self.client.address_of(node)?, &request, "the rates of topics").await?;
+        let rates = |one: describe_history::TopicTraffic| {
+            let per_second = |count: i64| count as f64 * 1000.0 / one.measured_ms as f64;
+            let [records_in, bytes_in, bytes_out] = [one.records_in, one.bytes_in, one.bytes_out].map(per_second);
+            (one.measured_ms > 0).then_some(TopicThroughput { records_in, bytes_in, bytes_out })
+        };
+        let mut told: Vec<_> = frame.read::<DescribeHistoryResponse<'_>>()?.topics.iter().map(rates).collect();
+        told.resize(topics.len(), None);
+        Ok(told)
     }
 
     async fn history_at(

@@ -1,14 +1,15 @@
 //! `ottla group reset`: changes the committed offsets of a group.
 
-use std::io::Read;
+use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use client::{Admin, Offset, Timestamp};
 use config::text_encoding::decode;
 use serde_json::{Value, json};
 use tooling::datetime;
+use tooling::escape::on_one_line;
 use tooling::formatting::plural;
-use tooling::groups::reset::{self, OffsetChange, ResetTargets};
+use tooling::groups::reset::{self, OffsetChange, ResetPlan, ResetTargets};
 use tooling::groups::reset_plan::{OffsetResetTarget, TopicPartitionSelection, from_file, topic_partitions};
 use tooling::groups::{CommitResults, GroupChangeError, OffsetKind, StoredOffsets};
 use tooling::invalid_input::InvalidInput;
@@ -65,7 +66,7 @@ struct ResetTargetArgs {
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     shift_by: Option<i64>,
     /// Set the committed offset to the first record from this time on; in UTC without a zone
-    #[arg(long, value_name = "TIME", value_parser = datetime::parse)]
+    #[arg(long, value_name = "TIME", value_parser = datetime::parse_or_ago, allow_hyphen_values = true)]
     to_datetime: Option<i64>,
     /// Set the committed offset to the first record of the last DURATION, such as 2h or P1DT2H
     #[arg(long, value_name = "DURATION", value_parser = datetime::parse_duration)]
@@ -113,10 +114,14 @@ pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> 
         stored => stored?,
     };
     let targets = targets(args, &stored.topics, admin).await?;
-    let changes = reset::plan(targets, &stored.offsets, admin).await?;
+    let ResetPlan { changes, obstacle } = reset::plan(targets, &stored, admin).await?;
     if !args.execute {
+        if let Some(obstacle) = obstacle {
+            writeln!(io::stderr(), "warning: --execute would be refused: {}", on_one_line(&obstacle.to_string()))?;
+        }
         return show(&changes, None, output);
     }
+    obstacle.map_or(Ok(()), Err)?;
     let outcomes = stored.replace(reset::new_offsets(&changes), admin).await?;
     show(&changes, Some(&outcomes), output)?;
     let failed = reset::first_failure(&changes, &outcomes);

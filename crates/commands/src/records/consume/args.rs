@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal};
 
 use client::Acknowledgement;
+use tooling::datetime::parse_or_ago;
 use tooling::records::start_position::{StartPosition, read_from};
 
 use super::decoding::{DecodingMode, DecodingPlan};
@@ -23,6 +24,7 @@ Examples:
   ottla consume orders --key order-17 --pretty           records with a key, their JSON indented
   ottla consume orders -H source=shop --contains berlin -i --max 1
   ottla consume orders --field customer.id=17            records whose JSON has this field
+  ottla consume orders --from -1h --filter 'value.total > 800 && has(headers.source)'
   ottla consume orders --decode | jq .total              records with a schema, as JSON
   ottla consume readings -K --hex=value                  binary values
   ottla consume orders --json | ottla produce copy --input json
@@ -65,10 +67,14 @@ pub struct ConsumeArgs {
     #[arg(short, long, value_name = "N", conflicts_with = "group")]
     pub partition: Vec<i32>,
     /// First record to read: beginning, end, an OFFSET, -N for the last N records of each partition, a TIME such as
-    /// 2026-11-21T14:00:00+01:00 (in UTC without a zone), or @MS since 1970. A group begins at its committed offsets,
-    /// if it has any
+    /// 2026-11-21T14:00:00+01:00 (in UTC without a zone), -1h for an hour ago, or @MS since 1970. A group begins at its
+    /// committed offsets, if it has any
     #[arg(long, value_name = "WHERE", default_value = "beginning", value_parser = read_from, allow_hyphen_values = true)]
     pub from: StartPosition,
+    /// End each partition before its first record that is later than TIME, such as 2026-11-21T15:00+01:00 or -30m
+    #[arg(long, value_name = "TIME", value_parser = parse_or_ago, allow_hyphen_values = true)]
+    #[arg(conflicts_with_all = ["group", "queue", "follow"])]
+    pub until: Option<i64>,
     /// Wait for more records at the end of the partitions
     #[arg(short, long)]
     pub follow: bool,
@@ -189,7 +195,7 @@ impl ConsumeArgs {
     /// Returns the search that the options describe. Refuses one that would take the records that don't match from a
     /// group or queue, unless the user has asked for that.
     pub fn search(&self) -> Result<RecordSearch, CommandError> {
-        let search = RecordSearch::new(self.search.filter()?);
+        let search = RecordSearch::new(self.search.filter(&self.topics)?, self.search.hint());
         let (message, hint) = match (&self.group, &self.queue) {
             (Some(_), _) if search.is_filtering() && !self.search.commits_unmatched() => (
                 "the group would also commit the records that don't match, and never get them again",

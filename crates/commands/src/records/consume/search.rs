@@ -6,9 +6,10 @@ use std::os::unix::ffi::OsStrExt;
 use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
-use client::{ConsumerRecord, JsonField, RecordFilter};
+use client::{ConsumerRecord, JsonField, JsonFieldError, RecordFilter};
 use tokio::time::Instant;
 use tooling::formatting::{count, plural};
+use tooling::records::expression::{Expression, hint_for_field};
 use tooling::records::hex;
 use tooling::schemas::DecodedRecord;
 
@@ -39,16 +40,29 @@ pub struct SearchArgs {
     ignore_case: bool,
     /// Print only records whose value is JSON, or has a schema, with this field, such as customer.id=17 or
     /// items.*.sku=A7, with any content unless one is given; if repeated, with all of the fields
-    #[arg(long, value_name = "PATH[=VALUE]")]
-    field: Vec<JsonField>,
+    #[arg(long, value_name = "PATH[=VALUE]", value_parser = field_with_hint)]
+    field: Vec<(JsonField, Option<String>)>,
+    /// Print only records for which this expression in CEL is true, such as 'value.total > 800 && key != "test"'. It
+    /// has the variables key, value, headers, offset and timestamp
+    #[arg(long, value_name = "EXPRESSION")]
+    filter: Vec<String>,
     /// With --group: commit the offsets of records that don't match too, so that the group never gets them again
     #[arg(long, requires = "group")]
     commit_unmatched: bool,
 }
 
+fn field_with_hint(text: &str) -> Result<(JsonField, Option<String>), JsonFieldError> {
+    Ok((text.parse()?, hint_for_field(text, "--filter")))
+}
+
 impl SearchArgs {
-    /// Returns the filter that the options describe.
-    pub fn filter(&self) -> Result<RecordFilter, CommandError> {
+    /// Returns advice for the case that no record matches.
+    pub fn hint(&self) -> Option<String> {
+        self.field.iter().find_map(|(_, hint)| hint.clone())
+    }
+
+    /// Returns the filter that the options describe for `topics`.
+    pub fn filter(&self, topics: &[String]) -> Result<RecordFilter, CommandError> {
         let mut filter = self.key.iter().fold(RecordFilter::default(), |filter, key| filter.key(key.as_bytes()));
         for digits in &self.key_hex {
             filter = filter.key(hex::decode(digits).map_err(|why| CommandError::usage(format!("--key-hex: {why}")))?);
@@ -57,7 +71,12 @@ impl SearchArgs {
             let mut parts = header.as_bytes().splitn(2, |&byte| byte == b'=');
             filter = filter.header(parts.next().unwrap_or_default(), parts.next().map(<[u8]>::to_vec));
         }
-        let filter = self.field.iter().cloned().fold(filter, RecordFilter::json_field);
+        for text in &self.filter {
+            let added = Expression::parse(text, if let [only] = topics { only } else { "" })
+                .and_then(|one| one.added_to(filter));
+            filter = added.map_err(|why| CommandError::usage(format!("--filter: {why}")))?;
+        }
+        let filter = self.field.iter().map(|(field, _)| field.clone()).fold(filter, RecordFilter::json_field);
         Ok(self.contains.iter().fold(filter, |filter, text| match self.ignore_case {
             true => filter.text_in_any_case(text),
             false => filter.text(text),
@@ -74,6 +93,8 @@ impl SearchArgs {
 pub struct RecordSearch {
     /// The conditions of the search; `None` if all records are printed.
     filter: Option<RecordFilter>,
+    /// The advice for a search without a match.
+    hint: Option<String>,
     tested: u64,
     matched: u64,
     /// The time of the last check for progress, and the number of matches then.
@@ -82,9 +103,9 @@ pub struct RecordSearch {
 
 impl RecordSearch {
     /// Starts a search with counts of zero.
-    pub fn new(filter: RecordFilter) -> RecordSearch {
+    pub fn new(filter: RecordFilter, hint: Option<String>) -> RecordSearch {
         let filter = (!filter.is_empty()).then_some(filter);
-        RecordSearch { filter, tested: 0, matched: 0, last_progress: (Instant::now(), 0) }
+        RecordSearch { filter, hint, tested: 0, matched: 0, last_progress: (Instant::now(), 0) }
     }
 
     /// Returns whether the search has a condition.
@@ -126,6 +147,9 @@ impl RecordSearch {
             // A closed stderr must not fail the command.
             let _ =
                 writeln!(io::stderr(), "{} of {} matched{more}", count(self.matched), plural(self.tested, "record"));
+            if let Some(hint) = self.hint.as_ref().filter(|_| self.matched == 0) {
+                let _ = writeln!(io::stderr(), "hint: {hint}");
+            }
         }
     }
 }

@@ -5,11 +5,11 @@ use metadata::balance::settings as balance;
 use metadata::decide::AlterConfigs;
 use metadata::rollback;
 
-use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, list, long, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, list, long, password, text};
 use crate::definition::value_parsers::{boolean, millis, number, put};
 use crate::error::InvalidConfigValue;
 use crate::settings::Config;
-use crate::settings::console::{ConsoleAddress, ConsoleConfig};
+use crate::settings::console::{ClusterLabel, ConsoleAddress, ConsoleConfig, ConsoleIngress};
 use crate::settings::registry::RegistryConfig;
 use crate::settings::replication::REASSIGNMENT_RATE;
 
@@ -97,6 +97,12 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.console.allows_insecure, boolean(v)))
         .doc("Lets the console serve a network address although its listener lacks TLS or a login."),
+    text("ottla.console.cluster.color")
+.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.label.color, ClusterLabel::parse_color(v)))
+.doc("The color that marks all pages of the console: red, orange, green, blue, purple or gray."),
+    text("ottla.console.cluster.name")
+.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.label.name, Ok(v.trim().to_owned())))
+.doc("The name of the cluster on all pages of the console, such as Production."),
     list(ConsoleConfig::HOST_NAMES)
         .default("")
         .internal()
@@ -115,11 +121,42 @@ pub const KEYS: &[ConfigKey<Config>] = &[
             "The listener whose users may log in at the console, and whose certificate the console presents. Empty: \
              the node chooses one that fits the console's address.",
         ),
+    text("ottla.console.oidc.ca.file")
+.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.ca_file, Ok(v.trim().to_owned())))
+.doc("A PEM file with the authorities of the identity provider's certificate, in place of those of the \
+             system."),
+    text("ottla.console.oidc.client.id")
+.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.client_id, Ok(v.trim().to_owned())))
+.doc("The id under which the identity provider knows the console."),
+    password("ottla.console.oidc.client.secret")
+.internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.client_secret, Ok(v.trim().to_owned())))
+.doc("The secret of the console at the identity provider. A public client has none."),
+    text("ottla.console.oidc.issuer")
+.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.issuer, Ok(v.trim().to_owned())))
+.doc("The URL of an OpenID Connect provider, with which users log in to the console. The console's listener \
+             checks the tokens, so it needs OAUTHBEARER."),
+    text("ottla.console.oidc.parameters")
+.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.parameters, Ok(v.trim().to_owned())))
+.doc("Further parameters of the request to the identity provider, as in a URL, such as audience=kafka."),
+    text("ottla.console.oidc.scopes")
+.default("openid").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.scopes, Ok(v.trim().replace(',', " "))))
+.doc("The scopes that the console requests, separated by spaces. Some providers renew tokens only with \
+             offline_access."),
+    flag("ottla.console.oidc.use.id.token")
+.default("false").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.uses_id_token, boolean(v)))
+.doc("Has the ID token checked in place of the access token, for a provider whose access tokens are no JWTs."),
+    text("ottla.console.path.prefix")
+.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.ingress.path_prefix, ConsoleIngress::parse_prefix(v)))
+.doc("The path under which a proxy serves the console, such as /kafka. The proxy may remove it or pass it on."),
     flag(ConsoleConfig::READ_ONLY)
         .default("false")
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.console.is_read_only, boolean(v)))
         .doc("Makes the console refuse all actions, and all records that are produced over HTTP."),
+    list("ottla.console.trusted.proxies")
+.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.ingress.trusted_proxies, ConsoleIngress::parse_proxies(v)))
+.doc("The IP addresses or networks of the proxies whose X-Forwarded-For, X-Forwarded-Host and \
+             X-Forwarded-Proto the console believes."),
     long(rollback::NOTICED_MS).scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|c: &mut Config, v| put(&mut c.reports_rollback, Ok(!v.trim().is_empty()))).doc(
         "The time at which the controller noticed that the cluster's metadata has lost changes. Retention, compaction \
          and the automatic creation of topics wait until an operator removes it from the defaults of all brokers. \

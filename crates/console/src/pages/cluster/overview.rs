@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use client::{Operation, Topic};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -15,7 +16,7 @@ use super::nodes::{self, ClusterNode};
 use super::survey;
 use crate::links;
 use crate::route::View;
-use crate::ui::{self, Page, Section};
+use crate::ui::{self, Page, Section, Tone};
 use crate::web::{Call, PART_DEADLINE, Part, Problem, Url, within};
 
 /// The state of the whole cluster. The response has the status 200 also if no node answers.
@@ -38,12 +39,14 @@ pub struct Overview {
 }
 
 /// The numbers of topics and partitions. Those of unhealthy partitions include internal topics.
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, JsonSchema)]
 struct OverviewTopics {
     /// The number of topics, without internal ones.
     count: u64,
     /// The number of partitions, without those of internal topics.
     partitions: u64,
+    #[serde(skip)]
+    internal_partitions: usize,
     /// The number of partitions without a leader.
     partitions_without_leader: u64,
     /// The number of partitions with a replica that is not in sync.
@@ -58,6 +61,9 @@ impl View for Overview {
     const SECTION: Section = Section::Overview;
 
     async fn load(call: &Call) -> Result<Overview, Problem> {
+        if call.is_page() && !call.rights().allow_on_cluster(Operation::Describe) {
+            return Ok(Overview::without_the_cluster(call).await);
+        }
         let status = match survey::status(call).await {
             Ok(status) => status,
             Err(problem) => return Ok(Overview::unknown(&problem)),
@@ -79,6 +85,13 @@ impl View for Overview {
     }
 
     fn page(&self, call: &Call) -> Page {
+        if matches!(&self.disks, Part::Unknown { unknown } if unknown.is_denied()) && self.health.tone == Tone::Unknown
+        {
+            let note = "These are the topics and groups that you may see. The health of the cluster, its nodes and its \
+                        charts need Describe on the cluster.";
+            return Page::new("Overview", html! { (self.figures()) (ui::note(note)) })
+                .command(call.command(&["topic", "list"]));
+        }
         let is_new = self.topics.known().is_some_and(|topics| topics.count == 0) && self.disks.known().is_some();
         let body = html! {
             (self.health.show())
@@ -99,6 +112,20 @@ impl View for Overview {
 }
 
 impl Overview {
+    /// Returns the overview for a user who may not describe the cluster, without any request that would be refused.
+    async fn without_the_cluster(call: &Call) -> Overview {
+        let admin = call.admin();
+        let (topics, groups) = tokio::join!(
+            within(PART_DEADLINE, admin.list_topics()),
+            within(PART_DEADLINE, admin.list_groups(&[], &[]))
+        );
+        Overview {
+            topics: topics.map(|topics| OverviewTopics::counted(&topics)).into(),
+            groups: groups.map(|groups| groups.len() as u64).into(),
+            ..Overview::unknown(&Problem::new(403, "You may not describe the cluster."))
+        }
+    }
+
     fn unknown(problem: &Problem) -> Overview {
         Overview {
             cluster_id: None,
@@ -117,12 +144,20 @@ impl Overview {
             html! { (all.iter().filter(|node| node.is_running).count()) span.muted { " of " (all.len()) } }
         });
         let topics = self.topics.known();
-        let mut figures = vec![
-            ("Nodes running", linked(links::cluster(), running)),
+        // The nodes count the partitions of internal topics too.
+        let partitions = html! {
+            (nodes::count_or_unknown(topics.map(|topics| topics.partitions)))
+            @if let Some(count @ 1..) = topics.map(|topics| topics.internal_partitions) {
+                (ui::note(format!("and {count} internal")))
+            }
+        };
+        let mut figures =
+            Vec::from_iter(self.cluster_id.is_some().then(|| ("Nodes running", linked(links::cluster(), running))));
+        figures.extend([
             ("Topics", linked(links::topics(), topics.map(|topics| ui::count(topics.count)))),
-            ("Partitions", nodes::count_or_unknown(topics.map(|topics| topics.partitions))),
+            ("Partitions", partitions),
             ("Groups", linked(links::groups(), self.groups.known().copied().map(ui::count))),
-        ];
+        ]);
         if let Some(point) = self.history.known().and_then(LastHour::latest) {
             let sum = |figure: Option<Markup>, is_partial: bool| match figure {
                 Some(figure) if is_partial || !point.missing_nodes.is_empty() => {
@@ -155,16 +190,26 @@ impl Overview {
 }
 
 impl OverviewTopics {
+    fn counted(all: &[Topic]) -> OverviewTopics {
+        let topics = |are_internal| all.iter().filter(move |topic| topic.is_internal == are_internal);
+        let [own, internal_partitions] =
+            [false, true].map(|kind| topics(kind).map(|topic| topic.partitions.len()).sum());
+        OverviewTopics {
+            count: topics(false).count() as u64,
+            partitions: own as u64,
+            internal_partitions,
+            ..Default::default()
+        }
+    }
+
     fn of(overview: &ClusterOverview) -> Result<OverviewTopics, Problem> {
         let outdated = || Problem::new(503, "Without a quorum, the state of the partitions is unknown.");
         let health = overview.health.ok_or_else(outdated)?;
-        let topics = || overview.topics.iter().filter(|topic| !topic.is_internal);
         Ok(OverviewTopics {
-            count: topics().count() as u64,
-            partitions: topics().map(|topic| topic.partitions.len() as u64).sum(),
             partitions_without_leader: health.without_leader as u64,
             partitions_under_replicated: health.under_replicated as u64,
             partitions_with_too_few_in_sync: health.too_few_in_sync as u64,
+            ..OverviewTopics::counted(&overview.topics)
         })
     }
 }

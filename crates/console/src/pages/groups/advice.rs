@@ -1,17 +1,20 @@
 //! Finds the problems of a group, and their remedies. This file sends no requests.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
-use tooling::formatting::plural;
+use tooling::formatting::{duration, plural};
 
 use super::events::GroupEventView;
 use super::lag::{GroupPartitionLag, GroupTopicLag};
 use super::members::GroupMemberView;
 use super::summary::GroupSummary;
+use crate::links;
 use crate::ui::{self, Tone};
+use crate::web::Url;
 
 const MINUTE_MS: i64 = 60_000;
 /// The number of minutes in which rebalances and the growth of lag are judged.
@@ -19,6 +22,10 @@ const RECENT_MINUTES: i64 = 15;
 /// The number of recent minutes with a rebalance from which a group counts as restless. The start of many members
 /// causes many rebalances too, but in one or two minutes.
 const RESTLESS_MINUTES: usize = 4;
+/// The time without progress from which a partition counts as stuck. Kafka Connect commits once a minute.
+const STUCK_AFTER: Duration = Duration::from_secs(90);
+/// The kind of the finding for such a partition.
+pub const STUCK: &str = "stuck_partition";
 
 /// A problem of a group, or a remark on it.
 #[derive(Serialize, JsonSchema)]
@@ -31,6 +38,9 @@ pub struct GroupFinding {
     pub message: String,
     /// The remedy for the finding.
     pub advice: &'static str,
+    /// The page of the record that the finding is about.
+    #[serde(skip)]
+    pub record: Option<Url>,
 }
 
 /// The facts about a group from which findings follow.
@@ -51,8 +61,8 @@ pub struct GroupFacts<'a> {
 
 /// Returns the findings about a group.
 pub fn findings(facts: &GroupFacts<'_>) -> Vec<GroupFinding> {
-    let checks: [fn(&GroupFacts<'_>) -> Option<GroupFinding>; 9] =
-        [lost, not_ready, stalled, beyond_the_end, held, restless, unread_topics, unknown_lag, idle_members];
+    let checks: [fn(&GroupFacts<'_>) -> Option<GroupFinding>; 10] =
+        [lost, not_ready, stalled, beyond_the_end, held, stuck, restless, unread_topics, unknown_lag, idle_members];
     checks.iter().filter_map(|check| check(facts)).collect()
 }
 
@@ -60,11 +70,14 @@ pub fn findings(facts: &GroupFacts<'_>) -> Vec<GroupFinding> {
 pub fn show(findings: &[GroupFinding]) -> Markup {
     let mut sorted: Vec<&GroupFinding> = findings.iter().collect();
     sorted.sort_by_key(|finding| std::cmp::Reverse(finding.tone));
-    html! { @for one in sorted { (ui::callout(one.tone, ui::text(&one.message), Some(ui::prose(one.advice)))) } }
+    let advice = |one: &GroupFinding| {
+        html! { (ui::prose(one.advice)) @if let Some(url) = &one.record { " " a href=(url) { "Show the record" } } }
+    };
+    html! { @for one in sorted { (ui::callout(one.tone, ui::text(&one.message), Some(advice(one)))) } }
 }
 
 fn finding(kind: &'static str, tone: Tone, message: String, advice: &'static str) -> Option<GroupFinding> {
-    Some(GroupFinding { kind, tone, message, advice })
+    Some(GroupFinding { kind, tone, message, advice, record: None })
 }
 
 /// Returns the number of the partitions for which `test` holds, with its noun; `None` if there are none.
@@ -130,6 +143,29 @@ fn held(facts: &GroupFacts<'_>) -> Option<GroupFinding> {
         message,
         "The page Transactions shows its producer, and can abort it.",
     )
+}
+
+fn stuck(facts: &GroupFacts<'_>) -> Option<GroupFinding> {
+    // Without a known record, a small lag may consist of transaction markers, which many consumers don't commit.
+    let has_record =
+        |one: &&GroupPartitionLag| !one.is_held_by_transaction && (one.lag_ms > Some(0) || one.lag_records > Some(10));
+    let stands = |one: &&GroupPartitionLag| one.standstill >= STUCK_AFTER && !one.readers.is_empty();
+    let all = Vec::from_iter(facts.partitions.iter().filter(has_record).filter(stands));
+    let worst = all.iter().max_by_key(|one| (one.standstill, one.lag_records))?;
+    let (topic, partition, offset) = (&worst.topic, worst.partition, worst.first_unread_offset?);
+    let member = facts.members.iter().find(|member| member.reads(topic, partition));
+    let (member, time) =
+        (member.map_or_else(|| worst.readers[0].clone(), GroupMemberView::in_words), duration(worst.standstill));
+    let mut message =
+        format!("Partition {partition} of topic {topic} has stood at offset {offset} for at least {time}.");
+    message += &format!(" Its reader is {member}.");
+    if all.len() > 1 {
+        message += &format!(" The group stands still in {} too.", plural(all.len() as u64 - 1, "other partition"));
+    }
+    let advice = "The member may fail on this record or one soon after it, hang, or no longer commit: look at its log. \
+                  To skip a record, stop the members and reset the offset of the partition.";
+    let record = Some(links::record(topic, partition, offset));
+    Some(GroupFinding { kind: STUCK, tone: Tone::Warning, message, advice, record })
 }
 
 fn restless(facts: &GroupFacts<'_>) -> Option<GroupFinding> {

@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
-use client::{ConfigResource, ConsumerRecord, ErrorCode, RecordFilter};
+use client::{
+    ConfigResource, ConsumerRecord, ErrorCode, Offset, Operation, PartitionIndex, RecordFilter, ResourceType,
+};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
+use tooling::dead_letters::{LetterId, Redrive};
 use tooling::escape::{KeptControlChars, escaped};
 
 use super::advice::GroupFinding;
@@ -64,6 +67,9 @@ struct DeadLetter {
     origin: Option<DeadLetterOrigin>,
     /// The beginning of the copied value as text, with escapes; null without a copy.
     value_excerpt: Option<String>,
+    /// True if a redrive is known to have sent the letter back, or to have left it out.
+    #[serde(skip)]
+    is_handled: bool,
 }
 
 /// The place of a record that a queue has given up.
@@ -83,8 +89,14 @@ impl DeadLetters {
         let filter = RecordFilter::default().header(GROUP_HEADER, Some(queue.as_bytes().to_vec()));
         let limits = ScanLimits { records: 10, time: Duration::from_millis(100), ..ScanLimits::PAGE };
         let search = records::read(call, RecordQuery { filter, ..RecordQuery::newest(topic) }, limits, newest_of);
-        let (is_usable, newest) =
+        let (is_usable, mut newest) =
             tokio::join!(within(PART_DEADLINE, is_usable(call, topic)), within(PART_DEADLINE * 2, search));
+        if let Ok(newest) = &mut newest
+            && call.is_page()
+            && !newest.letters.is_empty()
+        {
+            mark_handled(call, queue, topic, &mut newest.letters).await;
+        }
         DeadLetters { topic: topic.to_owned(), is_usable: is_usable.ok(), newest: newest.into() }
     }
 
@@ -96,7 +108,22 @@ impl DeadLetters {
             message: format!("Topic {} is missing, or doesn't allow dead letters.", self.topic),
             advice: "Create the topic with errors.deadletterqueue.group.enable=true. Until then, failed records stay \
                      unfinished, and enough of them stop their partition.",
+            record: None,
         })
+    }
+}
+
+async fn mark_handled(call: &Call, queue: &str, topic: &str, letters: &mut [DeadLetter]) {
+    if call.rights().allow(Operation::Describe, ResourceType::Group, Some(&Redrive::name_for(queue)))
+        && let Ok(redrive) = within(PART_DEADLINE, Redrive::plan(call.client(), queue, Some(topic))).await
+    {
+        letters.iter_mut().for_each(|letter| letter.is_handled = !redrive.is_waiting(letter.id()));
+    }
+}
+
+impl DeadLetter {
+    fn id(&self) -> LetterId {
+        LetterId { partition: PartitionIndex(self.partition), offset: Offset(self.offset) }
     }
 }
 
@@ -141,6 +168,7 @@ fn letter(record: &ConsumerRecord) -> DeadLetter {
         delivery_count: header("delivery.count").and_then(|count| count.parse().ok()),
         origin: origin(),
         value_excerpt: record.value.as_deref().map(excerpt),
+        is_handled: false,
     }
 }
 
@@ -155,13 +183,12 @@ fn excerpt(bytes: &[u8]) -> String {
 pub fn card(call: &Call, queue: &GroupSummary, letters: &Part<Option<DeadLetters>>) -> Markup {
     let all =
         letters.known().and_then(Option::as_ref).filter(|letters| letters.newest.known().is_some()).map(|letters| {
-            ui::button(
-                "All dead letters",
-                links::records(&letters.topic).with("header", format!("{GROUP_HEADER}={}", queue.id)),
-            )
+            let all = links::records(&letters.topic).with("header", format!("{GROUP_HEADER}={}", queue.id));
+            let back = links::redrive(&queue.id, &letters.topic);
+            html! { (ui::button("All dead letters", all)) (ui::button("Send all back", back)) }
         });
     let body = ui::part(letters, |letters| match letters {
-        Some(letters) => ui::part(&letters.newest, |newest| table(&letters.topic, newest)),
+        Some(letters) => ui::part(&letters.newest, |newest| table(&queue.id, &letters.topic, newest)),
         None => ui::empty("Failed records are skipped without a trace", how_to_begin(call, queue)),
     });
     ui::card_with("Dead letters", all.unwrap_or_default(), body)
@@ -179,7 +206,7 @@ fn how_to_begin(call: &Call, queue: &GroupSummary) -> Markup {
     }
 }
 
-fn table(topic: &str, newest: &NewestDeadLetters) -> Markup {
+fn table(queue: &str, topic: &str, newest: &NewestDeadLetters) -> Markup {
     let row = |letter: &DeadLetter| {
         let origin = ui::optional(letter.origin.as_ref(), |DeadLetterOrigin { topic, partition, offset }| {
             ui::link(&format!("{topic} / {partition} / {offset}"), links::record(topic, *partition, *offset))
@@ -190,6 +217,10 @@ fn table(topic: &str, newest: &NewestDeadLetters) -> Markup {
             ui::optional(letter.delivery_count, ui::count),
             origin,
             ui::optional(letter.value_excerpt.as_deref(), ui::code),
+            match letter.is_handled {
+                true => ui::badge(Tone::Neutral, "Handled"),
+                false => ui::button("Send back", links::redrive(queue, topic).with("letter", letter.id())),
+            },
         ]
     };
     let columns = [
@@ -198,6 +229,7 @@ fn table(topic: &str, newest: &NewestDeadLetters) -> Markup {
         Column::number("Attempts"),
         Column::text("Origin"),
         Column::text("Value"),
+        Column::buttons(),
     ];
     html! {
         (summary::gaps(&newest.gaps))

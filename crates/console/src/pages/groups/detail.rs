@@ -16,7 +16,7 @@ use super::problems;
 use super::summary::{self, GroupSummary};
 use crate::links;
 use crate::ui::{self, Page, Paging};
-use crate::web::{Call, Param, ParamKind, Part, Problem, Url};
+use crate::web::{Call, PART_DEADLINE, Param, ParamKind, Part, Problem, Url, within};
 
 /// The parameter that names the group of a page.
 pub const ID: Param = Param::new("id", "Group", ParamKind::Fixed, "The id of the group.").required();
@@ -56,11 +56,21 @@ impl GroupDetail {
         let (summary, progress) = (GroupSummary::of(group), group.partitions.as_deref().unwrap_or_default());
         let is_listed = |topic: &str| call.text(&TOPIC).is_none_or(|only| only == topic);
         let timed = lag::most_behind(progress.iter().filter(|one| is_listed(&one.partition.topic)));
-        let (unread, events) = tokio::join!(survey.first_unread(&timed), events::load(call, &summary.id));
+        let admin = call.admin();
+        let standstills = within(PART_DEADLINE, admin.standstills(&summary.id));
+        let (unread, events, standstills) =
+            tokio::join!(survey.first_unread(&timed), events::load(call, &summary.id), standstills);
+        // The place of the chart says why a coordinator has no history.
+        let standstills = standstills.unwrap_or_default();
         let (now_ms, events) = (call.now().0, Part::from(events));
         let described = group.description.as_ref().ok().map(|group| group.description());
-        let mut partitions =
-            lag::by_partition(progress, described.map_or(&[], |group| group.members.as_slice()), &unread, now_ms);
+        let mut partitions = lag::by_partition(
+            progress,
+            described.map_or(&[], |group| group.members.as_slice()),
+            &unread,
+            &standstills,
+            now_ms,
+        );
         let (topic_lags, lag_ms) = (lag::by_topic(&partitions), lag::oldest_ms(&partitions));
         let members = Part::from(group.description.as_ref().map(members::of));
         let findings = advice::findings(&GroupFacts {

@@ -48,7 +48,10 @@ impl View for GroupView {
             tokio::join!(GroupDetail::load(call, survey, &group), within(PART_DEADLINE, admin.lag_history(id)));
         let mut detail = detail?;
         let history = history.map(|points| points.into_iter().map(|(time, lag)| (time.0, lag)).collect::<Vec<_>>());
-        if let Ok(history) = &history {
+        // A partition that stands still explains a growing lag.
+        if let Ok(history) = &history
+            && detail.findings.iter().all(|finding| finding.kind != advice::STUCK)
+        {
             detail.findings.extend(advice::growing(history, &detail.summary, call.now().0));
         }
         let point = |(time_ms, lag_records)| GroupLagPoint { time_ms, lag_records };

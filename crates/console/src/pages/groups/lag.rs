@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::time::Duration;
 
-use client::{FirstUnread, GroupMember, PartitionProgress, TopicPartition};
+use client::{FirstUnread, GroupMember, PartitionProgress, Standstill, TopicPartition};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -42,6 +42,9 @@ pub struct GroupPartitionLag {
     pub is_held_by_transaction: bool,
     /// The members that read the partition, each by its instance id or else its client id.
     pub readers: Vec<String>,
+    /// The time for which the committed offset has had lag and has not moved, as far as the coordinator has seen.
+    #[serde(skip)]
+    pub standstill: Duration,
 }
 
 /// The progress of a group in one topic.
@@ -76,6 +79,7 @@ pub fn by_partition(
     partitions: &[PartitionProgress],
     members: &[GroupMember],
     unread: &HashMap<TopicPartition, FirstUnread>,
+    standstills: &[Standstill],
     now_ms: i64,
 ) -> Vec<GroupPartitionLag> {
     let mut readers: HashMap<&TopicPartition, Vec<String>> = HashMap::new();
@@ -83,6 +87,7 @@ pub fn by_partition(
         let name = member.instance_id.as_ref().unwrap_or(&member.client_id);
         member.assigned.iter().for_each(|partition| readers.entry(partition).or_default().push(name.clone()));
     }
+    let stood: HashMap<_, _> = standstills.iter().map(|one| ((&one.partition, one.offset), one.duration)).collect();
     let mut rows = Vec::with_capacity(partitions.len());
     for progress in partitions {
         let first = unread.get(&progress.partition);
@@ -100,6 +105,10 @@ pub fn by_partition(
                 .zip(progress.committed)
                 .map_or(0, |(start, committed)| (start - committed).max(0)),
             is_held_by_transaction: first.is_some_and(|first| first.is_held),
+            standstill: progress
+                .committed
+                .and_then(|offset| stood.get(&(&progress.partition, offset)).copied())
+                .unwrap_or_default(),
             readers: readers.remove(&progress.partition).unwrap_or_default(),
         });
     }

@@ -68,6 +68,22 @@ pub struct GroupSubtopology {
     changelog_topics: Vec<String>,
 }
 
+impl GroupMemberView {
+    /// Returns whether the member has a partition.
+    pub fn reads(&self, topic: &str, partition: i32) -> bool {
+        self.assignment.iter().any(|assigned| assigned.topic == topic && assigned.partitions.contains(&partition))
+    }
+
+    /// Returns the words by which an operator finds the member's process.
+    pub fn in_words(&self) -> String {
+        format!(
+            "{:.100} at {}",
+            self.instance_id.as_ref().unwrap_or(&self.client_id),
+            self.host.trim_start_matches('/')
+        )
+    }
+}
+
 /// Returns the members of `group`, sorted by instance id and client id.
 pub fn of(group: &AnyGroup) -> Vec<GroupMemberView> {
     let tasks = if let AnyGroup::Streams(_, application) = group { application.members.as_slice() } else { &[] };

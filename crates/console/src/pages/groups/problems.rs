@@ -3,7 +3,7 @@
 use client::{ErrorCode, SurveyGap};
 use tooling::groups::GroupChangeError;
 
-use crate::web::Problem;
+use crate::web::{Problem, sentence};
 
 const STOP_MEMBERS: &str = "Stop the members of the group first. A member that was killed stays until its session \
                             ends, 45 s by default.";
@@ -25,6 +25,8 @@ impl From<GroupChangeError> for Problem {
             GroupChangeError::OtherType { group, type_name } => {
                 Problem::new(409, format!("Group `{group}` is a {type_name} group, which doesn't allow this change."))
             }
+            GroupChangeError::NoLeader(_) => Problem::new(503, sentence(&error.to_string()))
+                .advice("Start the nodes that have its replicas, or name only the other partitions, as in orders:0,3."),
             GroupChangeError::NothingToShift(partition) => {
                 Problem::new(409, format!("The group has no offset in {partition} that could be shifted."))
                     .advice("Choose only partitions with an offset, or another target.")

@@ -1,22 +1,24 @@
 //! The action that changes the offsets at which a group or a queue goes on.
 
-use client::{Admin, BrokerId, Offset, Operation, Timestamp, TopicPartition};
+use client::{Isolation, Offset, Start, Timestamp};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tooling::datetime;
 use tooling::formatting::plural;
-use tooling::groups::removal::check_allowed;
-use tooling::groups::reset::{self, OffsetChange, ResetTargets};
+use tooling::groups::reset::{self, OffsetChange, ResetPlan, ResetTargets};
 use tooling::groups::reset_plan::{OffsetResetTarget, TopicPartitionSelection, from_file, topic_partitions};
-use tooling::groups::{OffsetKind, StoredOffsets, check_readable};
+use tooling::groups::{OffsetKind, StoredOffsets};
 use tooling::invalid_input::InvalidInput;
+use tooling::records::start_position::StartPosition;
 
 use super::removal::{GROUP, PLAN_DEADLINE};
 use super::summary;
+use crate::pages::records::in_brief;
+use crate::records::{self, Decoding, ReadOrder, RecordQuery, ScanLimits};
 use crate::route::{Action, Done};
 use crate::ui::{self, Column, Section, Tone};
-use crate::web::{Call, Command, Param, ParamKind, Problem, within};
+use crate::web::{Call, Command, PART_DEADLINE, Param, ParamKind, Part, Problem, within};
 
 const TARGETS: &[(&str, &str)] = &[
     ("earliest", "The first record"),
@@ -33,8 +35,8 @@ const VALUE: Param = Param::new(
     "value",
     "Value",
     ParamKind::Text,
-    "The time (2026-11-21T14:00:00Z, in UTC without a zone), the duration (2h), the offset (1200), or the number of \
-     records (-100 goes back).",
+    "The time (2026-11-21 14:00 +01:00), the duration (2h), the offset (1200), or the number of records \
+     (-100 goes back).",
 );
 const TOPICS: Param = Param::new(
     "topics",
@@ -51,6 +53,8 @@ const OFFSETS: Param = Param::new(
 )
 .example("orders,0,1200");
 const ROWS_MAX: usize = 500;
+/// The number of partitions whose next record a preview shows.
+const FIRST_RECORDS_MAX: usize = 3;
 
 /// The plan of an offset reset.
 #[derive(Serialize, JsonSchema)]
@@ -59,7 +63,7 @@ pub struct ResetOffsets {
     group: String,
     /// The old and the new offset of each partition.
     partitions: Vec<PartitionReset>,
-    /// The offsets that the group will never read.
+    /// The offsets that the group will never read. Without an old offset they count from the first record.
     skipped_records: i64,
     /// The offsets that the group will read again.
     repeated_records: i64,
@@ -69,6 +73,9 @@ pub struct ResetOffsets {
     stored: StoredOffsets,
     #[serde(skip)]
     changes: Vec<OffsetChange>,
+    /// The records at some of the new offsets, for the page.
+    #[serde(skip)]
+    first_records: Part<Vec<Markup>>,
 }
 
 /// The change of a group's offset in one partition.
@@ -99,7 +106,11 @@ impl Action for ResetOffsets {
     const IS_DESTRUCTIVE: bool = true;
 
     async fn plan(call: &Call) -> Result<ResetOffsets, Problem> {
-        within(PLAN_DEADLINE, plan(call)).await
+        let mut plan = within(PLAN_DEADLINE, plan(call)).await?;
+        if call.is_page() {
+            plan.first_records = within(PART_DEADLINE, first_records(call, &plan.changes)).await.into();
+        }
+        Ok(plan)
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -122,24 +133,32 @@ impl Action for ResetOffsets {
     }
 
     fn preview(&self) -> Markup {
-        let row = |one: &PartitionReset| {
+        let row = |(one, change): (&PartitionReset, &OffsetChange)| {
             vec![
                 ui::name(&one.topic),
                 ui::offset(one.partition.into()),
                 ui::optional(one.old_offset, ui::offset),
                 ui::offset(one.new_offset),
-                ui::optional(one.skipped_records.filter(|count| *count > 0), ui::count),
+                ui::optional(Some(change.distance()).filter(|count| *count > 0), ui::count),
                 ui::optional(one.repeated_records.filter(|count| *count > 0), ui::count),
                 ui::count(one.lag_records),
             ]
         };
+        let rows = self.partitions.iter().zip(&self.changes).take(ROWS_MAX).map(row).collect();
+        let first_records = ui::part(&self.first_records, |records| {
+            html! {
+                @if !records.is_empty() { p { strong { "The group goes on with" } } }
+                @for record in records { (record) }
+            }
+        });
         let mut columns = vec![Column::text("Topic")];
         columns.extend(["Partition", "Old", "New", "Skipped", "Read again", "Lag"].map(Column::number));
         html! {
             p { (self.effect()) }
             @for warning in &self.warnings { (ui::callout(Tone::Warning, *warning, None)) }
-            (ui::table("Old and new offsets", &columns, self.partitions.iter().take(ROWS_MAX).map(row).collect()))
+            (ui::table("Old and new offsets", &columns, rows))
             (summary::cut_off(self.partitions.len(), ROWS_MAX))
+            (first_records)
         }
     }
 
@@ -167,39 +186,39 @@ async fn plan(call: &Call) -> Result<ResetOffsets, Problem> {
     let (group, admin) = (call.required(&GROUP), call.admin());
     let stored = StoredOffsets::read(group, None, &admin).await?;
     stored.check_exists()?;
-    stored.check_no_members()?;
-    check_allowed(&[group], Operation::Read, &admin).await?;
     let targets = targets(call, &stored).await?;
-    let mut topics: Vec<&str> = targets.keys().map(|partition| partition.topic.as_str()).collect();
-    topics.dedup();
-    check_readable(&topics, &admin).await?;
-    check_leaders(&topics, &targets, &admin).await?;
-    let changes = reset::plan(targets.clone(), &stored.offsets, &admin).await?;
+    let ResetPlan { changes, obstacle } = reset::plan(targets.clone(), &stored, &admin).await?;
+    obstacle.map_or(Ok(()), Err)?;
     let partitions: Vec<PartitionReset> = changes.iter().map(partition_reset).collect();
     Ok(ResetOffsets {
         group: group.to_owned(),
-        skipped_records: partitions.iter().filter_map(|one| one.skipped_records).fold(0, i64::saturating_add),
+        skipped_records: changes.iter().map(|change| change.distance().max(0)).fold(0, i64::saturating_add),
         repeated_records: partitions.iter().filter_map(|one| one.repeated_records).fold(0, i64::saturating_add),
         partitions,
         warnings: warnings(call.required(&TO), &targets, &changes, &stored),
         stored,
         changes,
+        first_records: Part::Known(Vec::new()),
     })
 }
 
-/// Refuses a reset of a partition without a leader, whose offsets the plan would wait for until its deadline.
-async fn check_leaders(topics: &[&str], targets: &ResetTargets, admin: &Admin) -> Result<(), Problem> {
-    for topic in admin.describe_topics(topics).await?.into_iter().filter_map(|(_, topic)| topic.ok()) {
-        let leaderless = topic.partitions.iter().filter(|partition| partition.leader == BrokerId::NONE);
-        let mut named = leaderless.map(|one| TopicPartition { topic: topic.name.clone(), partition: one.index });
-        if let Some(missing) = named.find(|partition| targets.contains_key(partition)) {
-            let message = format!("Nothing was changed, because {missing} has no leader that could tell its offsets.");
-            return Err(Problem::new(503, message).advice(
-                "Start the nodes that have its replicas, or name only the other partitions, as in orders:0,3.",
-            ));
-        }
+/// Shows the first record that the group will read, in the partitions with the largest lag.
+async fn first_records(call: &Call, changes: &[OffsetChange]) -> Result<Vec<Markup>, Problem> {
+    let (mut behind, mut shown) = (Vec::from_iter(changes.iter().filter(|change| change.lag() > 0)), Vec::new());
+    behind.sort_by_key(|change| -change.lag());
+    for OffsetChange { partition, after, .. } in behind.into_iter().take(FIRST_RECORDS_MAX) {
+        let query = RecordQuery {
+            partition: Some(partition.partition),
+            order: ReadOrder::Oldest,
+            from: StartPosition::At(Start::Offset(*after)),
+            isolation: Isolation::ReadUncommitted,
+            decoding: Decoding::of(call),
+            ..RecordQuery::newest(&partition.topic)
+        };
+        let limits = ScanLimits { records: 1, ..ScanLimits::PAGE };
+        shown.extend(records::read(call, query, limits, |found| found.records.first().map(in_brief)).await?);
     }
-    Ok(())
+    Ok(shown)
 }
 
 fn partition_reset(change: &OffsetChange) -> PartitionReset {
@@ -208,8 +227,8 @@ fn partition_reset(change: &OffsetChange) -> PartitionReset {
         partition: change.partition.partition.0,
         old_offset: change.before.committed.map(|offset| offset.0),
         new_offset: change.after.0,
-        skipped_records: change.distance().map(|distance| distance.max(0)),
-        repeated_records: change.distance().map(|distance| (-distance).max(0)),
+        skipped_records: change.before.committed.map(|_| change.distance().max(0)),
+        repeated_records: change.before.committed.map(|_| (-change.distance()).max(0)),
         lag_records: change.lag(),
     }
 }
@@ -247,7 +266,7 @@ fn target(to: &str, value: Option<&str>, now_ms: i64) -> Result<OffsetResetTarge
         "earliest" | "latest" if value.is_some() => Err(InvalidInput::new("this target takes no value")),
         "earliest" => Ok(OffsetResetTarget::Earliest),
         "latest" => Ok(OffsetResetTarget::Latest),
-        "time" => Ok(OffsetResetTarget::Time(Timestamp(datetime::parse(text)?))),
+        "time" => Ok(OffsetResetTarget::Time(Timestamp(datetime::parse_or_ago(text)?))),
         "duration" => Ok(OffsetResetTarget::Time(Timestamp(datetime::before(now_ms, datetime::parse_duration(text)?)))),
         "offset" => number
             .filter(|offset| *offset >= 0)

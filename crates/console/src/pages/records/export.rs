@@ -7,7 +7,7 @@ use bytes::Bytes;
 use client::Client;
 
 use super::params::{
-    self, CONTAINS, FIELD, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION, TOPIC, UNCOMMITTED,
+    self, CONTAINS, FIELD, FILTER, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION, TOPIC, UNCOMMITTED, UNTIL,
 };
 use super::{csv, json};
 use crate::records::{self, FoundRecord, Output, Patience, Pieces, Reading, RecordQuery, ScanLimits};
@@ -29,7 +29,22 @@ pub(super) const EXPORT: Endpoint = Endpoint {
     path: "/api/v1/topics/{topic}/export",
     summary: "Downloads all records that the same parameters find in the list, partition by partition and oldest \
               first. After a failure the response ends without its last chunk.",
-    params: &[TOPIC, FORMAT, PARTITION, FROM, ORDER, CONTAINS, IGNORE_CASE, KEY, KEY_HEX, HEADER, FIELD, UNCOMMITTED],
+    params: &[
+        TOPIC,
+        FORMAT,
+        PARTITION,
+        FROM,
+        ORDER,
+        CONTAINS,
+        IGNORE_CASE,
+        KEY,
+        KEY_HEX,
+        HEADER,
+        FIELD,
+        FILTER,
+        UNTIL,
+        UNCOMMITTED,
+    ],
     media_type: "application/x-ndjson",
     handle: |call| Box::pin(export(call)),
 };

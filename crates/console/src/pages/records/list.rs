@@ -4,11 +4,13 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tooling::formatting::{count, plural};
+use tooling::records::expression::hint_for_field;
 
+use super::columns::{COLUMNS, Columns};
 use super::json::RecordJson;
 use super::params::{
-    self, CONDITIONS, CONTAINS, CURSOR, FIELD, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION, TOPIC,
-    UNCOMMITTED, carry,
+    self, CONDITIONS, CONTAINS, CURSOR, FIELD, FILTER, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION,
+    TOPIC, UNCOMMITTED, UNTIL, carry,
 };
 use super::rows;
 use crate::links;
@@ -16,8 +18,8 @@ use crate::records::{
     self, DeletedOffsets, Findings, PartitionProgress, ReadOrder, RecordQuery, ScanLimits, StopReason, UnreadPartition,
 };
 use crate::route::View;
-use crate::ui::{self, Page, Section};
-use crate::web::{Call, Param, ParamKind, Problem, Url};
+use crate::ui::{self, Page, Section, Tone};
+use crate::web::{Call, Param, ParamKind, Problem, Url, sentence};
 
 const LIMIT: Param =
     Param::new("limit", "Limit", ParamKind::Integer, "The largest number of records, from 1 to 1000.").default("50");
@@ -52,6 +54,9 @@ pub struct RecordList {
     deleted: Vec<DeletedOffsets>,
     /// The number of uncompressed bytes that were searched.
     searched_bytes: u64,
+    /// Advice for a search by `field` that has found nothing, and looks like an expression for `filter`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hint: Option<String>,
     #[serde(skip)]
     shown: ShownRecords,
 }
@@ -59,6 +64,7 @@ pub struct RecordList {
 /// The parts of a list that only its page has.
 #[derive(Default)]
 struct ShownRecords {
+    heading: Markup,
     rows: Markup,
     count: usize,
     partition_count: usize,
@@ -82,6 +88,9 @@ impl View for RecordList {
         KEY_HEX,
         HEADER,
         FIELD,
+        FILTER,
+        UNTIL,
+        COLUMNS,
         UNCOMMITTED,
         LIMIT,
         BUDGET_BYTES,
@@ -90,12 +99,16 @@ impl View for RecordList {
 
     async fn load(call: &Call) -> Result<RecordList, Problem> {
         let (order, is_page) = (params::order(call), call.is_page());
-        let (query, limits) = match request(call) {
+        let (query, limits, columns) = match request(call) {
             Ok(request) => request,
             Err(mistake) if is_page => return Ok(RecordList::refused(order, mistake)),
             Err(mistake) => return Err(mistake),
         };
-        let mut list = records::read(call, query, limits, move |found| RecordList::new(found, order, is_page)).await?;
+        let mut list =
+            records::read(call, query, limits, move |found| RecordList::new(found, order, is_page, &columns)).await?;
+        let in_vain = call.text(&FIELD).filter(|_| list.records.is_empty() && list.shown.count == 0);
+        let option = if is_page { "the field Expression" } else { "the parameter `filter`" };
+        list.hint = in_vain.and_then(|field| hint_for_field(field, option)).map(|hint| sentence(&hint));
         // A program that reads one partition must not take a failure for the lack of new records.
         if !is_page && list.partitions.is_empty() && list.records.is_empty() && !list.unread.is_empty() {
             return Err(list.unread.swap_remove(0).problem);
@@ -107,10 +120,11 @@ impl View for RecordList {
         let topic = call.required(&TOPIC);
         let export = |format: &str| {
             let url = carry(call, &CONDITIONS, links::topic(topic).segment("export").api());
-            carry(call, &[FROM, ORDER], url).with("format", format)
+            carry(call, &[FROM, UNTIL, ORDER], url).with("format", format)
         };
         let body = html! {
             div.record-search { (form(call)) }
+            @if let Some(hint) = &self.hint { (ui::callout(Tone::Warning, ui::text(hint), None)) }
             @match &self.shown.mistake {
                 Some(mistake) => { (ui::problem(mistake)) }
                 None => { (self.list(call)) }
@@ -130,7 +144,7 @@ impl View for RecordList {
 }
 
 impl RecordList {
-    fn new(found: Findings, order: ReadOrder, is_page: bool) -> RecordList {
+    fn new(found: Findings, order: ReadOrder, is_page: bool, columns: &Columns) -> RecordList {
         let (for_page, for_json) = found.records.split_at(if is_page { found.records.len() } else { 0 });
         RecordList {
             records: for_json.iter().map(RecordJson::whole).collect(),
@@ -143,8 +157,10 @@ impl RecordList {
             unread: found.unread,
             deleted: found.deleted,
             searched_bytes: found.scanned_bytes,
+            hint: None,
             shown: ShownRecords {
-                rows: rows::rows(for_page),
+                heading: rows::heading(columns),
+                rows: rows::rows(for_page, columns),
                 count: for_page.len(),
                 partition_count: found.partition_count,
                 end_cursor: found.end_cursor,
@@ -165,15 +181,17 @@ impl RecordList {
             unread: Vec::new(),
             deleted: Vec::new(),
             searched_bytes: 0,
+            hint: None,
             shown: ShownRecords { mistake: Some(mistake), ..ShownRecords::default() },
         }
     }
 
     fn list(&self, call: &Call) -> Markup {
         let topic = call.required(&TOPIC);
-        let is_at_end = self.order == ReadOrder::Newest && call.text(&FROM).or(call.text(&CURSOR)).is_none();
-        let live =
-            carry(call, &CONDITIONS, links::topic(topic).segment("live")).with(CURSOR.name, &self.shown.end_cursor);
+        let is_at_end =
+            self.order == ReadOrder::Newest && [FROM, UNTIL, CURSOR].iter().all(|param| call.text(param).is_none());
+        let with_search = |url| carry(call, &[COLUMNS], carry(call, &CONDITIONS, url));
+        let live = with_search(links::topic(topic).segment("live")).with(CURSOR.name, &self.shown.end_cursor);
         html! {
             section.records aria-label="Records" data-records data-limit=(call.required(&LIMIT))
                 data-live=[is_at_end.then_some(live)] {
@@ -184,13 +202,13 @@ impl RecordList {
                         @if is_at_end {
                             button.scripted type="button" data-toggle-live { "Live" }
                         } @else {
-                            @let newest = carry(call, &CONDITIONS, links::records(topic));
+                            @let newest = with_search(links::records(topic));
                             a.button.scripted href={ (newest) "#live" } { "Live" }
                         }
                     }
                 }
                 div.records-notices { (rows::notices(&self.unread, &self.deleted)) }
-                (rows::heading())
+                (self.shown.heading)
                 div.records-rows { (self.shown.rows) }
                 div.records-end { (self.end(call)) }
             }
@@ -224,7 +242,11 @@ impl RecordList {
 
     /// Returns the part below the rows: the way to further records, or the reason why there are none.
     fn end(&self, call: &Call) -> Markup {
-        let first = carry(call, &[FROM, ORDER], carry(call, &CONDITIONS, links::records(call.required(&TOPIC))));
+        let first = carry(
+            call,
+            &[FROM, UNTIL, ORDER, COLUMNS],
+            carry(call, &CONDITIONS, links::records(call.required(&TOPIC))),
+        );
         let next = call.url().with(CURSOR.name, &self.cursor);
         let label = match (self.stopped_by, self.order) {
             (StopReason::Budget, _) => Some("Continue the search"),
@@ -249,7 +271,7 @@ impl RecordList {
         let topic = call.required(&TOPIC);
         let has_offsets = self.partitions.iter().any(|one| one.end_offset > one.start_offset);
         let all = ui::button("Show all records", links::records(topic));
-        if !has_offsets && call.text(&PARTITION).is_none() {
+        if !has_offsets && call.text(&PARTITION).or(call.text(&UNTIL)).is_none() {
             let first = call.command(&["produce"]).arg(topic).stdin("hello\n");
             let produce = ui::primary_button("Produce a record", Url::action("produce").with("topic", topic));
             let open = "Records of an open transaction appear when it commits.";
@@ -258,9 +280,13 @@ impl RecordList {
                 html! { p { "Produce one here or in a terminal." br; (open) } (ui::command(&first)) (produce) },
             )
         } else if params::is_search(call) {
+            let rule = match call.text(&FILTER) {
+                Some(_) => "A record that lacks a field of the expression, or has it with another type, doesn't match.",
+                None => "A key, a header and a JSON field must match as a whole.",
+            };
             ui::empty(
                 if call.text(&CURSOR).is_some() { "No further record matches" } else { "No record matches" },
-                html! { p { "A key, a header and a JSON field must match as a whole." } (all) },
+                html! { p { (rule) } (all) },
             )
         } else {
             ui::empty("No records here", html! { p { "There is no record from this place on." } (all) })
@@ -268,9 +294,9 @@ impl RecordList {
     }
 }
 
-fn request(call: &Call) -> Result<(RecordQuery, ScanLimits), Problem> {
+fn request(call: &Call) -> Result<(RecordQuery, ScanLimits, Columns), Problem> {
     let bytes = call.number(&BUDGET_BYTES)?.unwrap_or(u64::MAX).min(ScanLimits::PAGE.bytes);
-    Ok((params::query(call)?, ScanLimits { records: limit(call)?, bytes, ..ScanLimits::PAGE }))
+    Ok((params::query(call)?, ScanLimits { records: limit(call)?, bytes, ..ScanLimits::PAGE }, Columns::of(call)?))
 }
 
 fn limit(call: &Call) -> Result<usize, Problem> {
@@ -289,7 +315,21 @@ fn form(call: &Call) -> Markup {
     let limit = Param { kind: ParamKind::Fixed, default: None, ..LIMIT };
     ui::filters(
         call,
-        &[CONTAINS, key, HEADER, FIELD, partition, FROM, order, IGNORE_CASE, UNCOMMITTED, limit],
+        &[
+            CONTAINS,
+            key,
+            HEADER,
+            FIELD,
+            FILTER,
+            COLUMNS,
+            partition,
+            order,
+            FROM,
+            UNTIL,
+            IGNORE_CASE,
+            UNCOMMITTED,
+            limit,
+        ],
         "Search",
     )
 }

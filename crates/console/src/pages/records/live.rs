@@ -7,12 +7,15 @@ use client::Client;
 use maud::html;
 use tooling::formatting::plural;
 
+use super::columns::{COLUMNS, Columns};
 use super::events::{Event, respond, send};
-use super::params::{self, CONTAINS, CURSOR, FIELD, HEADER, IGNORE_CASE, KEY, KEY_HEX, PARTITION, TOPIC, UNCOMMITTED};
+use super::params::{
+    self, CONTAINS, CURSOR, FIELD, FILTER, HEADER, IGNORE_CASE, KEY, KEY_HEX, PARTITION, TOPIC, UNCOMMITTED,
+};
 use super::rows;
 use crate::records::{self, Output, Patience, ReadOrder, Reading, RecordQuery, ScanLimits};
-use crate::route::Endpoint;
-use crate::web::{Call, Problem, Reply};
+use crate::route::{Endpoint, without_denied_links};
+use crate::web::{Call, Problem, Reply, Rights};
 
 /// The pause between two looks for new records.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -21,17 +24,36 @@ pub(super) const LIVE: Endpoint = Endpoint {
     method: http::Method::GET,
     path: "/ui/topics/{topic}/live",
     summary: "Sends the rows of new records to the list.",
-    params: &[TOPIC, PARTITION, CONTAINS, IGNORE_CASE, KEY, KEY_HEX, HEADER, FIELD, UNCOMMITTED, CURSOR],
+    params: &[
+        TOPIC,
+        PARTITION,
+        CONTAINS,
+        IGNORE_CASE,
+        KEY,
+        KEY_HEX,
+        HEADER,
+        FIELD,
+        FILTER,
+        COLUMNS,
+        UNCOMMITTED,
+        CURSOR,
+    ],
     media_type: "text/event-stream",
     handle: |call| Box::pin(live(call)),
 };
 
 async fn live(call: &Call) -> Result<Reply, Problem> {
-    let query = params::stream_query(call)?;
-    respond(call, records::stream(call, move |client, out| Box::pin(watch(client, query, out)))?).await
+    let (query, columns, rights) = (params::stream_query(call)?, Columns::of(call)?, call.rights().clone());
+    respond(call, records::stream(call, move |client, out| Box::pin(watch(client, query, columns, rights, out)))?).await
 }
 
-async fn watch(client: Client, query: RecordQuery, out: Output) -> Result<(), Problem> {
+async fn watch(
+    client: Client,
+    query: RecordQuery,
+    columns: Columns,
+    rights: Rights,
+    out: Output,
+) -> Result<(), Problem> {
     let mut reading = Reading::open(&client, query, Patience::Short).await?;
     reading.check_right().await?;
     let (mut told, mut told_unread) = (Vec::new(), None);
@@ -47,13 +69,17 @@ async fn watch(client: Client, query: RecordQuery, out: Output) -> Result<(), Pr
         if positions != told {
             let rows = html! {
                 div {
-                    (rows::rows(&records))
+                    (rows::rows(&records, &columns))
                     @if skipped > 0 {
                         p.record-gap { "Skipped " (plural(skipped, "offset")) " here, to keep up with the topic." }
                     }
                 }
             };
-            events.push(Event::new("rows", Some(reading.cursor(ReadOrder::Oldest, &positions)), rows.0));
+            events.push(Event::new(
+                "rows",
+                Some(reading.cursor(ReadOrder::Oldest, &positions)),
+                without_denied_links(&rows.0, &rights),
+            ));
             told = positions;
         }
         send(&out, events).await?;

@@ -1,6 +1,8 @@
 //! The parameters that choose records. They have the names and meanings of the options of `ottla consume`.
 
-use client::{Isolation, JsonField, Offset, PartitionIndex, RecordFilter, Start};
+use client::{Isolation, JsonField, Offset, PartitionIndex, RecordFilter, Start, Timestamp};
+use tooling::datetime;
+use tooling::records::expression::Expression;
 use tooling::records::hex;
 use tooling::records::start_position::{StartPosition, read_from};
 
@@ -29,16 +31,30 @@ pub(super) const FIELD: Param = Param::new(
     "A field that the value has: PATH, or PATH=VALUE. A step of the path is a name, an index, or * for any.",
 )
 .example("customer.id=17");
+pub(super) const FILTER: Param = Param::new(
+    "filter",
+    "Expression",
+    ParamKind::Text,
+    "A condition in CEL, with the variables key, value, headers, offset and timestamp.",
+)
+.example(r#"value.status == "paid" && value.total > 800"#);
 pub(super) const PARTITION: Param =
     Param::new("partition", "Partition", ParamKind::Integer, "The only partition to read. Without it, all are read.");
 pub(super) const FROM: Param = Param::new(
     "from",
     "From",
     ParamKind::Text,
-    "The first record: an offset, a time such as 2026-11-21T14:00 (UTC without a zone), @ and milliseconds since 1970, \
-     -N for N offsets before the end of each partition, beginning, or end.",
+    "The first record: an offset, a time such as 2026-11-21 14:00 +01:00 (UTC without an offset) or -1h, @ and \
+     milliseconds since 1970, -N for N offsets before the end of each partition, beginning, or end.",
 )
-.example("offset, or time in UTC");
+.example("offset, time or -1h");
+pub(super) const UNTIL: Param = Param::new(
+    "until",
+    "Until",
+    ParamKind::Text,
+    "A time such as 2026-11-21 15:00 +01:00 or -30m. Each partition ends before its first later record.",
+)
+.example("time or -30m");
 pub(super) const ORDER: Param = Param::new(
     "order",
     "Order",
@@ -65,13 +81,19 @@ pub(super) const OFFSET: Param =
     Param::new("offset", "Offset", ParamKind::Fixed, "The offset of the record.").required();
 
 /// The parameters that decide whether a record matches, wherever a read begins.
-pub(super) const CONDITIONS: [Param; 8] = [CONTAINS, IGNORE_CASE, KEY, KEY_HEX, HEADER, FIELD, PARTITION, UNCOMMITTED];
+pub(super) const CONDITIONS: [Param; 9] =
+    [CONTAINS, IGNORE_CASE, KEY, KEY_HEX, HEADER, FIELD, FILTER, PARTITION, UNCOMMITTED];
 
 /// Returns the query of a request that has the parameter [`ORDER`].
 pub(super) fn query(call: &Call) -> Result<RecordQuery, Problem> {
     let order = order(call);
     let start = if order == ReadOrder::Oldest { Start::Beginning } else { Start::End };
-    query_from(call, order, start)
+    let until = call.text(&UNTIL).map(|text| datetime::parse_or_ago(text.trim()).map(Timestamp)).transpose();
+    let until = until.map_err(|why| invalid(&UNTIL, &why))?;
+    if until.is_some() && order == ReadOrder::Newest && call.text(&FROM).is_some() {
+        return Err(Problem::invalid(&ORDER, "A range from one place until a time is read with the oldest first."));
+    }
+    Ok(RecordQuery { until, ..query_from(call, order, start)? })
 }
 
 /// Returns the query of a stream, which begins with the next new record unless the request says otherwise.
@@ -96,6 +118,7 @@ fn query_from(call: &Call, order: ReadOrder, start: Start) -> Result<RecordQuery
         partition: call.number(&PARTITION)?.map(PartitionIndex),
         order,
         from: from.map_err(|why| invalid(&FROM, &why))?.unwrap_or(StartPosition::At(start)),
+        until: None,
         cursor: call.text(&CURSOR).map(str::to_owned),
         isolation: if call.flag(&UNCOMMITTED) { Isolation::ReadUncommitted } else { Isolation::ReadCommitted },
         filter: filter(call)?,
@@ -118,6 +141,10 @@ fn filter(call: &Call) -> Result<RecordFilter, Problem> {
     if let Some(field) = call.text(&FIELD) {
         filter = filter.json_field(field.parse::<JsonField>().map_err(|why| invalid(&FIELD, &why))?);
     }
+    if let Some(text) = call.text(&FILTER) {
+        let added = Expression::parse(text, call.required(&TOPIC)).and_then(|one| one.added_to(filter));
+        filter = added.map_err(|why| invalid(&FILTER, &why))?;
+    }
     Ok(match call.text(&CONTAINS) {
         Some(text) if call.flag(&IGNORE_CASE) => filter.text_in_any_case(text),
         Some(text) => filter.text(text),
@@ -127,7 +154,7 @@ fn filter(call: &Call) -> Result<RecordFilter, Problem> {
 
 /// Returns whether the request has a condition on the content of records.
 pub(super) fn is_search(call: &Call) -> bool {
-    [CONTAINS, KEY, KEY_HEX, HEADER, FIELD].iter().any(|param| call.text(param).is_some())
+    [CONTAINS, KEY, KEY_HEX, HEADER, FIELD, FILTER].iter().any(|param| call.text(param).is_some())
 }
 
 /// Splits `NAME=VALUE` or `NAME`.
@@ -160,17 +187,19 @@ pub(super) fn command(call: &Call, limit: usize) -> Command {
     let is_forward = order(call) == ReadOrder::Oldest;
     let from = match call.text(&FROM) {
         from if is_forward => from.map(|from| from.trim().to_owned()),
-        None if !is_search(call) => Some(format!("-{limit}")),
+        None if !is_search(call) && call.text(&UNTIL).is_none() => Some(format!("-{limit}")),
         _ => None,
     };
     call.schema_command(&["consume"])
         .arg(call.required(&TOPIC))
         .option_some("--partition", call.text(&PARTITION))
         .option_some("--from", from)
+        .option_some("--until", call.text(&UNTIL).map(str::trim))
         .option_some("--key", call.text(&KEY))
         .option_some("--key-hex", call.text(&KEY_HEX))
         .option_some("--header", call.text(&HEADER))
         .option_some("--field", call.text(&FIELD))
+        .option_some("--filter", call.text(&FILTER))
         .option_some("--contains", call.text(&CONTAINS))
         .flag("--ignore-case", call.flag(&IGNORE_CASE) && call.text(&CONTAINS).is_some())
         .flag("--read-committed", !call.flag(&UNCOMMITTED))

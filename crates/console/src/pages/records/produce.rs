@@ -6,6 +6,7 @@ use client::{
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
+use tooling::dead_letters::{HEADER_PREFIX, origin_of};
 use tooling::escape::escaped_json;
 use tooling::formatting::{plural, size};
 
@@ -26,7 +27,13 @@ const PARTITION: Param = Param::new(
     "partition",
     "Partition",
     ParamKind::Integer,
-    "The partition that gets the record. Without one, the key decides.",
+    "The partition that gets the record. Without one, the key decides as in Java's producer.",
+);
+const ORIGINAL: Param = Param::new(
+    "original",
+    "Edited record",
+    ParamKind::Fixed,
+    "A record as TOPIC/PARTITION/OFFSET. With the same topic and key, the new one gets its partition by default.",
 );
 const TO_TOPIC: Param = Param::new(
     "to_topic",
@@ -86,17 +93,20 @@ impl Action for ProduceRecord {
         HEADERS,
         HEADERS_ENCODING,
         PARTITION,
+        ORIGINAL,
     ];
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
-        // The link "Edit and produce" names the record. The two names are no fields of the form.
+        // The link "Edit and produce" names the record. These names are no fields of the form.
         let like = |name| call.request().query.first(name);
         let partition = like("like_partition").and_then(|text| text.parse().ok());
         match (call.text(&TOPIC), partition, like("like_offset").and_then(|text| text.parse().ok())) {
             (Some(topic), Some(partition), Some(offset)) => {
-                let place = (topic, PartitionIndex(partition), Offset(offset));
-                let found = read_one(call, place, Decoding::of(call), |found, _| found).await?;
-                schema_form::fill(call, &found).await
+                let place = (like("like_topic").unwrap_or(topic), PartitionIndex(partition), Offset(offset));
+                let mut found = read_one(call, place, Decoding::of(call), |found, _| found).await?;
+                found.record.headers.retain(|(name, _)| !name.starts_with(HEADER_PREFIX));
+                let original = (ORIGINAL.name, format!("{}/{partition}/{offset}", place.0));
+                Ok([schema_form::fill(call, &found).await?, vec![original]].concat())
             }
             (Some(topic), ..) => Ok(schema_form::defaults(call, topic).await),
             _ => Ok(Vec::new()),
@@ -109,7 +119,11 @@ impl Action for ProduceRecord {
         let choices = schema_form::choices(call, &record)?;
         let unencoded = (!choices.is_empty()).then(|| schema_form::command_input(&record, &choices));
         let content = schema_form::encode(call, record, choices.clone()).await?;
-        let plan = ProduceRecord::new(topic.to_owned(), call.number(&PARTITION)?, content)?;
+        let partition = match (call.number(&PARTITION)?, call.text(&ORIGINAL)) {
+            (None, Some(original)) => kept_partition(call, original, &content).await?,
+            (chosen, _) => chosen,
+        };
+        let plan = ProduceRecord::new(topic.to_owned(), partition, content)?;
         ProduceRecord { choices, unencoded, ..plan }.checked(call, &TOPIC, &PARTITION).await
     }
 
@@ -162,6 +176,22 @@ impl Action for ProduceRecord {
             },
         })
     }
+}
+
+/// Returns the partition of the record at the place `original`, if `edited` has its topic and its key. Other producers
+/// may hash keys in another way, as librdkafka does. For a dead letter, the place of its job counts.
+async fn kept_partition(call: &Call, original: &str, edited: &FoundRecord) -> Result<Option<i32>, Problem> {
+    let mut parts = original.splitn(3, '/');
+    let mut place =
+        || Some((parts.next()?, PartitionIndex(parts.next()?.parse().ok()?), Offset(parts.next()?.parse().ok()?)));
+    let place = place().ok_or_else(|| Problem::invalid(&ORIGINAL, "TOPIC/PARTITION/OFFSET is expected."))?;
+    let found = read_one(call, place, Decoding::of(call), |found, _| found).await;
+    let found = found.map_err(|problem| problem.advice("Without the edited record, name the partition yourself."))?;
+    let of_job = origin_of(&found.record).map(|(_, source)| (source.topic, source.partition));
+    let home =
+        [(place.0.to_owned(), place.1)].into_iter().chain(of_job).find(|(topic, _)| topic == call.required(&TOPIC));
+    let has_same_key = found.record.key == edited.record.key || found.readable().0 == edited.readable().0;
+    Ok(home.filter(|_| has_same_key).map(|(_, partition)| partition.0))
 }
 
 impl ProduceRecord {

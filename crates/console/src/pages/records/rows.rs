@@ -2,10 +2,13 @@
 
 use client::{ConsumerRecord, Timestamp};
 use maud::{Markup, html};
+use tooling::dead_letters::origin_of;
 use tooling::formatting::{self, plural};
+use tooling::schemas::Side;
 
+use super::columns::Columns;
 use super::shown_bytes::{block, line};
-use super::shown_schema;
+use super::{shown_guess, shown_schema};
 use crate::links;
 use crate::records::{DeletedOffsets, FoundRecord, UnreadPartition, content_len};
 use crate::ui::{self, Tone};
@@ -21,21 +24,52 @@ const HEADERS_MAX: usize = 20;
 const NOTICES_MAX: usize = 3;
 
 /// Returns the labels above the rows. Screen readers get them within each row.
-pub(super) fn heading() -> Markup {
+pub(super) fn heading(columns: &Columns) -> Markup {
     html! {
         div.record-heading aria-hidden="true" {
             span.record-time { "Time" } span.record-partition { "Partition" } span.record-offset { "Offset" }
-            span.record-key { "Key" } span.record-value { "Value" } span.record-size { "Size" }
+            span.record-key { "Key" }
+            span.record-value { @if columns.is_empty() { "Value" } @else { (columns.headings()) } }
+            span.record-size { "Size" }
         }
     }
 }
 
-pub(super) fn rows(records: &[FoundRecord]) -> Markup {
-    html! { @for found in records { (row(found)) } }
+pub(super) fn rows(records: &[FoundRecord], columns: &Columns) -> Markup {
+    html! { @for found in records { (row(found, columns)) } }
 }
 
-fn row(found: &FoundRecord) -> Markup {
-    let (record, (key, value)) = (&found.record, found.readable());
+/// Shows the key or the value of `found` on one line, behind the name of its format.
+fn on_one_line(found: &FoundRecord, side: Side) -> Markup {
+    let (bytes, decoded, null) = match side {
+        Side::Key => (found.readable().0, &found.decoded.key, "null"),
+        Side::Value => (found.readable().1, &found.decoded.value, "tombstone"),
+    };
+    html! {
+        @if let Some((format, text)) = shown_guess::text(found, side) {
+            span.record-format title="Read without a schema" { (format) } " "
+            (line(Some(text.as_bytes()), null, LINE_BYTES))
+        } @else {
+            (shown_schema::mark(decoded.as_ref())) (line(bytes, null, LINE_BYTES))
+        }
+    }
+}
+
+/// Shows a link to `found`, its time, and the beginnings of its key and value.
+pub fn in_brief(found: &FoundRecord) -> Markup {
+    let ConsumerRecord { topic, partition, offset, timestamp, .. } = &found.record;
+    let place = ui::link(&format!("{topic} / {partition} / {offset}"), links::record(topic, partition.0, offset.0));
+    html! {
+        dl.record-content {
+            dt { "Record" } dd { (place) " of " (time(*timestamp)) }
+            dt { "Key" } dd.record-line { (on_one_line(found, Side::Key)) }
+            dt { "Value" } dd.record-line { (on_one_line(found, Side::Value)) }
+        }
+    }
+}
+
+fn row(found: &FoundRecord, columns: &Columns) -> Markup {
+    let record = &found.record;
     let label = |text: &str| html! { span.record-label { (text) " " } };
     html! {
         details.record {
@@ -43,12 +77,13 @@ fn row(found: &FoundRecord) -> Markup {
                 span.record-time { (time(record.timestamp)) } " "
                 span.record-partition { (label("partition")) (record.partition.0) } " "
                 span.record-offset { (label("offset")) (record.offset.0) } " "
-                span.record-key {
-                    (label("key")) (shown_schema::mark(found.decoded.key.as_ref())) (line(key, "null", LINE_BYTES))
-                } " "
+                span.record-key { (label("key")) (on_one_line(found, Side::Key)) } " "
                 span.record-value {
-                    (label("value")) (shown_schema::mark(found.decoded.value.as_ref()))
-                    (line(value, "tombstone", LINE_BYTES))
+                    @if columns.is_empty() || record.value.is_none() {
+                        (label("value")) (on_one_line(found, Side::Value))
+                    } @else {
+                        (columns.cells(found))
+                    }
                 } " "
                 span.record-size { (formatting::size(content_len(record) as u64)) }
             }
@@ -70,11 +105,15 @@ pub(super) fn content(found: &FoundRecord) -> Markup {
         dl.record-content {
             dt { "Key" }
             dd {
+                (shown_guess::above_bytes(found, Side::Key, BLOCK_BYTES / 8))
                 div.record-line { (line(key, "null", BLOCK_BYTES / 8)) }
                 (shown_schema::note(found.decoded.key.as_ref()))
             }
             dt { "Value" }
-            dd { (block(value, "tombstone", BLOCK_BYTES)) (shown_schema::note(found.decoded.value.as_ref())) }
+            dd {
+                (shown_guess::above_bytes(found, Side::Value, BLOCK_BYTES))
+                (block(value, "tombstone", BLOCK_BYTES)) (shown_schema::note(found.decoded.value.as_ref()))
+            }
             @if !record.headers.is_empty() { dt { "Headers" } dd { (headers(record, HEADERS_MAX, LINE_BYTES)) } }
         }
     }
@@ -95,12 +134,20 @@ pub(super) fn headers(record: &ConsumerRecord, count_max: usize, len_max: usize)
     }
 }
 
-/// Returns the links to the actions that produce `record` again, as it is or with changes.
+/// Returns the links to the actions that produce `record` again, as it is or with changes. The job in a dead letter
+/// goes back to its queue.
 pub(super) fn produce_buttons(record: &ConsumerRecord) -> Markup {
     let (topic, partition, offset) = (&record.topic, record.partition, record.offset);
     let again = Url::action("produce-again").with("topic", topic).with("partition", partition).with("offset", offset);
     let edit =
         Url::action("produce").with("topic", topic).with("like_partition", partition).with("like_offset", offset);
+    let (again, edit) = match origin_of(record) {
+        Some((queue, source)) => (
+            links::redrive(queue, topic).with("letter", format!("{partition}:{offset}")),
+            edit.with("topic", source.topic).with("like_topic", topic),
+        ),
+        None => (again, edit),
+    };
     html! { (ui::button("Produce again", again)) (ui::button("Edit and produce", edit)) }
 }
 
@@ -111,7 +158,7 @@ pub(super) fn time(timestamp: Timestamp) -> Markup {
     }
     let utc = formatting::time(timestamp);
     let shown = utc.trim_end_matches('Z').replace('T', " ");
-    html! { time datetime=(utc) title=(utc) data-time=(utc) data-show="milliseconds" { (shown) } }
+    html! { time datetime=(utc) title=(utc) data-time=(utc) data-show="milliseconds" { (shown) " +00:00" } }
 }
 
 /// Names the partitions whose records are missing from a list, with the reasons.

@@ -4,13 +4,13 @@ use client::Isolation;
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
-use tooling::schemas::Decoded;
+use tooling::schemas::{Decoded, Side};
 
 use super::json::RecordJson;
 use super::params::{FROM, ITS_PARTITION, KEY, KEY_HEX, OFFSET, ORDER, PARTITION, TOPIC, place};
 use super::rows;
 use super::shown_bytes::{block, hex_block, hex_digits, is_hidden};
-use super::shown_schema;
+use super::{shown_guess, shown_schema};
 use crate::links;
 use crate::records::{Decoding, FoundRecord, content_len, read_one};
 use crate::route::{Endpoint, View};
@@ -86,6 +86,8 @@ fn body(found: &FoundRecord, is_committed: bool) -> Markup {
     let (record, decoded, (key, value)) = (&found.record, &found.decoded, found.readable());
     let key = part(key, record.key.as_deref(), decoded.key.as_ref(), "null");
     let value = part(value, record.value.as_deref(), decoded.value.as_ref(), "tombstone");
+    let [key, value] = [(Side::Key, key), (Side::Value, value)]
+        .map(|(side, bytes)| html! { (shown_guess::above_bytes(found, side, SHOWN_BYTES)) (bytes) });
     let (topic, partition, offset) = (&*record.topic, record.partition.0, record.offset.0);
     let from_here =
         |order| links::records(topic).with(PARTITION.name, partition).with(FROM.name, offset).with(ORDER.name, order);

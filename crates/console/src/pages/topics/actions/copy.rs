@@ -33,7 +33,8 @@ const UNTIL: Param = Param::new(
     "until",
     "Until",
     ParamKind::Text,
-    "Each partition ends before its first batch with a later record. A time in UTC, or @ and milliseconds since 1970.",
+    "Each partition ends before its first batch with a later record. A time (UTC without an offset), or @ and \
+     milliseconds since 1970.",
 )
 .example("2026-11-21T14:00");
 const SETTINGS: Param =

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-use client::{Admin, Refusal, Topic, TopicConfig};
+use client::{Refusal, Topic, TopicConfig};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -12,6 +12,7 @@ use tooling::topics::configs::TopicConfigs;
 use tooling::topics::replication::replication_factor;
 
 use crate::links;
+use crate::pages::topics::activity::{self, TopicActivity};
 use crate::pages::topics::findings::{self, UnknownFigures};
 use crate::pages::topics::health::{self, Evidence, TopicHealth};
 use crate::pages::topics::lookup;
@@ -78,11 +79,13 @@ struct ListedTopic {
     size_bytes: Option<u64>,
     /// The rules by which the topic loses records, in a few words for people.
     retention: Option<String>,
+    #[serde(flatten)]
+    activity: TopicActivity,
 }
 
 impl View for TopicList {
     const PATH: &'static str = "/topics";
-    const SUMMARY: &'static str = "Lists the topics with their health, records and sizes.";
+    const SUMMARY: &'static str = "Lists the topics with their health, records, sizes, rates and lag.";
     const SECTION: Section = Section::Topics;
     const PARAMS: &'static [Param] = &[NAME, ORDER, PROBLEMS, INTERNAL, PAGE, LIMIT];
 
@@ -106,7 +109,7 @@ impl View for TopicList {
         outdated.into_iter().for_each(|problem| unknown_reasons.add(problem));
         let own = || all.iter().filter(|topic| !topic.is_internal);
         Ok(TopicList {
-            topics: describe(&admin, &visible, evidence, &mut unknown_reasons).await,
+            topics: describe(call, &visible, evidence, &mut unknown_reasons).await,
             paging,
             total_topics: own().count() as u64,
             total_partitions: own().map(|topic| topic.partitions.len() as u64).sum(),
@@ -192,7 +195,7 @@ async fn sort(call: &Call, topics: &mut [(&Topic, TopicHealth)]) {
 
 /// Asks the brokers about the topics of one page.
 async fn describe(
-    admin: &Admin,
+    call: &Call,
     topics: &[&Topic],
     known: Evidence<'_>,
     unknown: &mut UnknownFigures,
@@ -202,14 +205,16 @@ async fn describe(
     }
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
     let all: Vec<NamedPartition<'_>> = topics.iter().flat_map(|topic| partitions_of(topic)).collect();
-    let (configs, replicas, bounds) = tokio::join!(
+    let admin = &call.admin();
+    let (configs, replicas, bounds, activities) = tokio::join!(
         within(PART_DEADLINE, admin.describe_topic_configs(&names)),
         Replicas::load(admin, &all),
         Bounds::load(admin, &all),
+        activity::load(call, topics),
     );
     let mut configs: HashMap<String, Result<Vec<TopicConfig>, Refusal>> =
         unknown.note(configs).into_iter().flatten().collect();
-    let listed = |topic: &&Topic| {
+    let listed = |(topic, activity): (&&Topic, _)| {
         let partitions = partitions_of(topic);
         let configs =
             configs.remove(&topic.name).and_then(|configs| unknown.note(configs.map_err(lookup::unknown_configs)));
@@ -224,12 +229,13 @@ async fn describe(
             records: unknown.note(bounds.records(&partitions)),
             size_bytes: unknown.note(replicas.size(&partitions)),
             retention: configs.map(|configs| configs.retention().summary()),
+            activity,
         }
     };
-    topics.iter().map(listed).collect()
+    topics.iter().zip(activities).map(listed).collect()
 }
 
-fn columns(call: &Call) -> [Column; 7] {
+fn columns(call: &Call) -> [Column; 10] {
     let sorted = |column: Column, by: &str, order: Order| {
         let url = call.url().without(PAGE.name).with(ORDER.name, by);
         column.sorted_by(url, (call.required(&ORDER) == by).then_some(order))
@@ -241,6 +247,9 @@ fn columns(call: &Call) -> [Column; 7] {
         Column::number("Replicas"),
         Column::number("Records"),
         sorted(Column::number("Size"), "size", Order::Descending),
+        Column::number("In"),
+        Column::number("Out"),
+        Column::number("Lag"),
         Column::text("Retention"),
     ]
 }
@@ -251,6 +260,7 @@ impl ListedTopic {
             (ui::link(&self.name, links::topic(&self.name)))
             @if self.internal { " " (ui::badge(Tone::Neutral, "Internal")) }
         };
+        let [rate_in, rate_out, lag] = self.activity.cells();
         vec![
             name,
             self.health.badge(),
@@ -258,6 +268,9 @@ impl ListedTopic {
             ui::count(self.replication_factor),
             findings::count(self.records),
             findings::size(self.size_bytes),
+            rate_in,
+            rate_out,
+            lag,
             self.retention.as_deref().map_or_else(ui::unknown, ui::text),
         ]
     }

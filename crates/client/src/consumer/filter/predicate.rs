@@ -1,0 +1,60 @@
+//! [`Predicate`]: a condition on records that the user of a filter computes.
+
+use std::fmt;
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
+
+use ::record::{Header, Offset, Record, Timestamp};
+
+use super::DecodedParts;
+use crate::ConsumerRecord;
+
+/// A record as [`RecordFilter::predicate`](super::RecordFilter::predicate) shows it.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct RecordParts<'r> {
+    /// The offset of the record.
+    pub offset: Offset,
+    /// The timestamp of the record.
+    pub timestamp: Timestamp,
+    /// The key; `None` if it is null.
+    pub key: Option<&'r [u8]>,
+    /// The value; `None` for a tombstone.
+    pub value: Option<&'r [u8]>,
+    /// The headers in their order.
+    pub headers: Vec<Header<'r>>,
+    /// The JSON of the parts that were written with a schema.
+    pub decoded: DecodedParts<'r>,
+}
+
+impl<'r> RecordParts<'r> {
+    /// Returns the parts of `record`.
+    pub fn of(record: &'r ConsumerRecord, decoded: DecodedParts<'r>) -> RecordParts<'r> {
+        let headers = record.headers.iter().map(|(key, value)| Header { key, value: value.as_deref() }).collect();
+        let (key, value) = (record.key.as_deref(), record.value.as_deref());
+        RecordParts { offset: record.offset, timestamp: record.timestamp, key, value, headers, decoded }
+    }
+
+    pub(super) fn in_batch(record: &Record<'r>, decoded: DecodedParts<'r>) -> RecordParts<'r> {
+        let Record { offset, timestamp, key, value, headers, .. } = *record;
+        RecordParts { offset, timestamp, key, value, headers: headers.collect(), decoded }
+    }
+}
+
+/// A function that tests records. It equals only its clones.
+#[derive(Clone)]
+pub(super) struct Predicate(pub Arc<dyn Fn(&RecordParts<'_>) -> bool + Send + Sync + RefUnwindSafe>);
+
+impl fmt::Debug for Predicate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Predicate")
+    }
+}
+
+impl PartialEq for Predicate {
+    fn eq(&self, other: &Predicate) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl Eq for Predicate {}

@@ -1,0 +1,168 @@
+//! Expressions over records in the Common Expression Language (CEL), for filters and columns (ADR 40).
+//!
+//! Crate `cel` parses and evaluates. `analysis` refuses what could cost more than the size of a record times that of
+//! the expression, and `variables` builds only the fields that an expression reads.
+
+mod analysis;
+mod variables;
+
+use std::panic::AssertUnwindSafe;
+use std::sync::{Arc, LazyLock};
+use std::thread;
+
+use cel::extractors::This;
+use cel::{Context, Env, IdedExpr, Value};
+use client::{RecordFilter, RecordParts};
+
+use crate::invalid_input::InvalidInput;
+use analysis::Analysis;
+
+/// The length of the longest expression, in bytes.
+const BYTES_MAX: usize = 4_000;
+/// The deepest nesting of parentheses and calls.
+const NESTING_MAX: u16 = 16;
+/// The stack of the parser, which descends once for each operator of a chain.
+const PARSER_STACK_BYTES: usize = 256 << 20;
+
+static ENVIRONMENT: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
+
+/// A checked expression over the records of one topic.
+pub struct Expression {
+    tree: IdedExpr,
+    analysis: Arc<Analysis>,
+    topic: String,
+}
+
+impl Expression {
+    /// Parses and checks `text`.
+    ///
+    /// # Errors
+    /// The text is no CEL, has an unknown name, or may cost too much.
+    pub fn parse(text: &str, topic: &str) -> Result<Expression, InvalidInput> {
+        if text.len() > BYTES_MAX {
+            return Err(InvalidInput::new(format!("an expression has at most {BYTES_MAX} bytes")));
+        }
+        let checked = || {
+            let tree = syntax_tree(text)?;
+            Ok(Expression { analysis: Arc::new(Analysis::of(&tree)?), tree, topic: topic.to_owned() })
+        };
+        let parser = thread::Builder::new().name("expression".to_owned()).stack_size(PARSER_STACK_BYTES);
+        let parsed = thread::scope(|scope| parser.spawn_scoped(scope, checked).ok()?.join().ok());
+        parsed.unwrap_or_else(|| Err(InvalidInput::new("the parser has failed")))
+    }
+
+    /// Returns `filter` with the further demand that this expression is true. A record for which it fails doesn't
+    /// match, such as one that lacks a field. A record with too many values matches, so that none is hidden untested.
+    ///
+    /// # Errors
+    /// The expression can't be true, such as a number.
+    pub fn added_to(self, filter: RecordFilter) -> Result<RecordFilter, InvalidInput> {
+        if !analysis::may_be_true(&self.tree) {
+            return Err(InvalidInput::new(r#"a condition is expected, such as value.status == "paid""#));
+        }
+        // An evaluation changes nothing.
+        let expression = AssertUnwindSafe(self);
+        Ok(filter.predicate(move |record| matches!(expression.evaluate(record), None | Some(Ok(Value::Bool(true))))))
+    }
+
+    /// Returns the value of the expression for `record`; `None` if it has none, as for a missing field.
+    pub fn value_for(&self, record: &RecordParts<'_>) -> Option<serde_json::Value> {
+        self.evaluate(record)?.ok().map(|value| variables::to_json(&value))
+    }
+
+    /// Returns `None` if the record has too many values.
+    fn evaluate(&self, record: &RecordParts<'_>) -> Option<cel::ResolveResult> {
+        let mut context = Context::with_env(Arc::clone(&ENVIRONMENT));
+        for (name, wanted) in &self.analysis.variables.fields {
+            context.add_variable_from_value(name, variables::value_of(name, wanted, &self.topic, record)?);
+        }
+        if !self.analysis.patterns.is_empty() {
+            // The function of the library would compile its pattern for each record.
+            let analysis = Arc::clone(&self.analysis);
+            let matches =
+                move |This(text): This<Arc<String>>, pattern: Arc<String>| analysis.patterns[&*pattern].is_match(&text);
+            context.add_function("matches", matches).expect("the library is built without regular expressions");
+        }
+        Some(context.resolve(&self.tree))
+    }
+}
+
+fn syntax_tree(text: &str) -> Result<IdedExpr, InvalidInput> {
+    ENVIRONMENT.parser().max_recursion_depth(NESTING_MAX).error_recovery_limit(1).parse(text).map_err(|errors| {
+        let (column, reason) = errors.errors.first().map_or((1, ""), |first| (first.pos.1.max(1), &first.msg));
+        let reason = reason.trim_start_matches("Syntax error: ").split(" expecting ").next().unwrap_or_default();
+        let example = r#"value.total > 800 && !(key == "a" || has(headers.test))"#;
+        InvalidInput::new(format!("{reason} at character {column}; CEL is expected, such as {example}"))
+    })
+}
+
+/// Returns advice if `field`, a condition `PATH=VALUE`, looks like an expression, and so probably matches nothing.
+/// `option` names the option for expressions.
+pub fn hint_for_field(field: &str, option: &str) -> Option<String> {
+    let (path, value) = field.split_once('=').unwrap_or((field, ""));
+    let joins = ["&&", "||", " and ", " or "].iter().any(|word| value.to_ascii_lowercase().contains(word));
+    let has_operator = path.contains(['<', '>', '!', '[', '(', ' ', '"', '~']) || path.starts_with("$.");
+    (joins || has_operator || value.starts_with(['=', '"', '\'', ' ', '<', '>', '~'])).then(|| {
+        format!(
+            "a field is compared letter by letter, as in status=paid or items.0.sku=A7; quotes and operators need \
+             {option}, such as value.status == \"paid\" && value.total > 800"
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use client::{Header, Offset};
+
+    use super::*;
+
+    #[test]
+    fn expressions_read_fields_the_key_and_headers() {
+        let mut record = RecordParts::default();
+        record.value =
+            Some(br#" {"status":"paid","total":900.5,"id":9007199254740993,"items":[{"sku":"A7"}],"a-b":null}"#);
+        (record.key, record.offset) = (Some(b"\0\0\0\x11"), Offset(3));
+        record.headers = vec![Header { key: b"trace-id", value: Some(b"t1") }];
+        for (text, expected) in [
+            (r#"value.status == "paid" && value.total > 800"#, "true"),
+            ("value.total < 800 || !(value.status in ['new', 'paid'])", "false"),
+            ("value.id == 9007199254740992", "false"),
+            ("value.id", "9007199254740993"),
+            ("value.items.exists(item, item.sku.startsWith('A')) && value.items[0].sku.matches('^A[0-9]$')", "true"),
+            ("key == 17 && offset == 3 && headers['trace-id'] == 't1' && !has(headers.other)", "true"),
+            ("value['a-b'] == null && size(value) == 5", "true"),
+            ("value.missing == 1 || has(value.items)", "true"),
+            ("value.missing != 1", ""),
+            ("value.status > 1", ""),
+            ("value.items", r#"[{"sku":"A7"}]"#),
+        ] {
+            let value = Expression::parse(text, "t").unwrap().value_for(&record);
+            assert_eq!(value.map(|value| value.to_string()).unwrap_or_default(), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn mistakes_and_costly_expressions_are_refused() {
+        for (text, reason) in [
+            ("total > 800", "write value.total"),
+            ("value.status = 'paid'", "at character 14"),
+            ("value.a AND value.b", "CEL is expected"),
+            ("value.a.lower() == 'a'", "no function `lower`"),
+            ("value.a.contains()", "no function `contains`"),
+            ("value.a.matches('(')", "unclosed group"),
+            ("value.a.matches(key)", "a pattern in quotes"),
+            ("value.a.exists(x, x in value.a)", "only `x`"),
+            ("[1].all(x, [1].all(y, true))", "only a field"),
+            ("size(value.a.map(x, x)) > 0", "only exists and all"),
+            ("key in [value, value]", "only constants"),
+            ("'paid'", "a condition is expected"),
+            (&format!("{}true{}", "(".repeat(1_900), ")".repeat(1_900)), "CEL is expected"),
+            (&format!("value{}", ".a".repeat(1_900)), ""),
+            (&format!("key{} == ''", "+key".repeat(9)), "at most 8"),
+        ] {
+            let filter = Expression::parse(text, "t").and_then(|one| one.added_to(RecordFilter::default()));
+            let error = filter.unwrap_err().to_string();
+            assert!(error.contains(reason), "{text}: {error}");
+        }
+    }
+}

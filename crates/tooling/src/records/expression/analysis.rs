@@ -1,0 +1,158 @@
+//! Checks an expression before its first record: its names must exist, and its cost must be linear in a record's size.
+
+use std::collections::HashMap;
+
+use cel::IdedExpr;
+use cel::common::ast::{CallExpr, ComprehensionExpr, Expr, LiteralValue, operators};
+use regex::{Regex, RegexBuilder};
+
+use super::variables::{NAMES, Wanted};
+use crate::invalid_input::InvalidInput;
+
+/// The largest depth of a syntax tree, which the evaluation descends.
+const DEPTH_MAX: usize = 24;
+/// The largest number of `+`, each of which may copy a whole value.
+const ADDITIONS_MAX: u32 = 8;
+/// The size of the largest compiled pattern, in bytes. The time of a search grows with it.
+const PATTERN_BYTES_MAX: usize = 1 << 20;
+const PATTERNS_MAX: usize = 8;
+
+/// The facts about an expression that its evaluation needs.
+#[derive(Default)]
+pub(super) struct Analysis {
+    /// The variables that the expression reads, as the fields of one map.
+    pub variables: Wanted,
+    /// The patterns of `matches`.
+    pub patterns: HashMap<String, Regex>,
+    additions: u32,
+}
+
+/// The place of a node in its tree.
+#[derive(Clone, Copy, Default)]
+struct Scope<'t> {
+    depth: usize,
+    /// The innermost `exists` or `all` around the node.
+    within: Option<&'t ComprehensionExpr>,
+}
+
+impl Analysis {
+    pub fn of(tree: &IdedExpr) -> Result<Analysis, InvalidInput> {
+        let mut analysis = Analysis::default();
+        analysis.visit(tree, Vec::new(), Scope::default()).map(|()| analysis)
+    }
+
+    /// Checks `node`. `selected` has the fields that are selected from its value, the last one first.
+    fn visit<'t>(
+        &mut self,
+        node: &'t IdedExpr,
+        mut selected: Vec<&'t str>,
+        scope: Scope<'t>,
+    ) -> Result<(), InvalidInput> {
+        demand(scope.depth < DEPTH_MAX, "the expression is nested too deeply")?;
+        let scope = Scope { depth: scope.depth + 1, ..scope };
+        match &node.expr {
+            Expr::Literal(_) => Ok(()),
+            Expr::Ident(name) => self.visit_variable(name, &selected, scope),
+            Expr::Select(select) => {
+                selected.push(&select.field);
+                self.visit(&select.operand, selected, scope)
+            }
+            Expr::Call(call) => {
+                self.check_call(call)?;
+                call.target
+                    .as_deref()
+                    .into_iter()
+                    .chain(&call.args)
+                    .try_for_each(|one| self.visit(one, Vec::new(), scope))
+            }
+            Expr::List(list) => demand(
+                list.elements.iter().all(|one| matches!(one.expr, Expr::Literal(_))),
+                "a list may have only constants",
+            ),
+            Expr::Comprehension(each) => {
+                let is_test = matches!(each.accu_init.expr, Expr::Literal(LiteralValue::Boolean(_)));
+                demand(is_test, "of the macros for lists, only exists and all are available")?;
+                demand(is_field(&each.iter_range), "exists and all take only a field of the record")?;
+                self.visit(&each.iter_range, Vec::new(), scope)?;
+                self.visit(&each.loop_step, Vec::new(), Scope { within: Some(each), ..scope })
+            }
+            _ => demand(false, "an expression can't build maps or messages"),
+        }
+    }
+
+    fn visit_variable(&mut self, name: &str, selected: &[&str], scope: Scope<'_>) -> Result<(), InvalidInput> {
+        if let Some(ComprehensionExpr { iter_var, accu_var, .. }) = scope.within {
+            return demand(
+                name == iter_var || name == accu_var,
+                &format!("this exists or all may use only `{iter_var}`"),
+            );
+        }
+        demand(
+            NAMES.contains(&name),
+            &format!("`{name}` is unknown: write value.{name} for a field, or \"{name}\" for a text"),
+        )?;
+        self.variables.add(std::iter::once(name).chain(selected.iter().rev().copied()));
+        Ok(())
+    }
+
+    fn check_call(&mut self, call: &CallExpr) -> Result<(), InvalidInput> {
+        match (call.func_name.as_str(), call.target.is_some(), &call.args[..]) {
+            (operators::ADD, ..) => {
+                self.additions += 1;
+                demand(self.additions <= ADDITIONS_MAX, &format!("an expression has at most {ADDITIONS_MAX} +"))
+            }
+            ("matches", true, [pattern]) | ("matches", false, [_, pattern]) => self.compile(pattern),
+            ("contains" | "startsWith" | "endsWith", true, [_]) | ("size", true, []) => Ok(()),
+            ("size" | "int" | "uint" | "double" | "string" | "bytes", false, [_]) => Ok(()),
+            (name, ..) => {
+                let is_operator = name.contains(|one: char| !one.is_ascii_alphanumeric() && !"_.".contains(one));
+                let known =
+                    "has(x.y), size(x), int(x), double(x), string(x), x.contains(y), x.startsWith(y), x.endsWith(y)";
+                demand(
+                    is_operator,
+                    &format!("no function `{name}` takes these arguments; there are {known} and x.matches(y)"),
+                )
+            }
+        }
+    }
+
+    fn compile(&mut self, pattern: &IdedExpr) -> Result<(), InvalidInput> {
+        let Expr::Literal(LiteralValue::String(pattern)) = &pattern.expr else {
+            return demand(false, "matches takes a pattern in quotes");
+        };
+        if !self.patterns.contains_key(pattern.inner()) {
+            demand(self.patterns.len() < PATTERNS_MAX, &format!("an expression has at most {PATTERNS_MAX} patterns"))?;
+            let compiled =
+                RegexBuilder::new(pattern.inner()).size_limit(PATTERN_BYTES_MAX).build().map_err(|error| {
+                    InvalidInput::new(format!(
+                        "the pattern: {}",
+                        error.to_string().rsplit("error: ").next().unwrap_or_default()
+                    ))
+                })?;
+            self.patterns.insert(pattern.inner().to_owned(), compiled);
+        }
+        Ok(())
+    }
+}
+
+/// Returns `false` if the value of `node` is never a Boolean.
+pub(super) fn may_be_true(node: &IdedExpr) -> bool {
+    match &node.expr {
+        Expr::Literal(literal) => matches!(literal, LiteralValue::Boolean(_)),
+        Expr::Ident(_) | Expr::List(_) => false,
+        Expr::Call(call) => !matches!(&*call.func_name, "size" | "int" | "uint" | "double" | "string" | "bytes"),
+        _ => true,
+    }
+}
+
+fn is_field(node: &IdedExpr) -> bool {
+    match &node.expr {
+        Expr::Select(select) => is_field(&select.operand),
+        Expr::Call(call) => call.func_name == operators::INDEX && call.args.first().is_some_and(is_field),
+        other => matches!(other, Expr::Ident(_)),
+    }
+}
+
+fn demand(holds: bool, otherwise: &str) -> Result<(), InvalidInput> {
+    if holds { Ok(()) } else { Err(InvalidInput::new(otherwise)) }
+}
