@@ -77,6 +77,11 @@ fn forms_work_without_a_login_and_a_host_without_its_port_gets_advice() {
 #[test]
 fn a_logout_at_any_node_ends_the_session_at_all() {
     let site = Site::with_logins(3, &BEHIND_NGINX);
+    [false, true].into_iter().for_each(|is_frozen| log_in_and_out(&site, is_frozen));
+}
+
+/// Logs in at the first node, which `is_frozen` during the logout at the third.
+fn log_in_and_out(site: &Site, is_frozen: bool) {
     let at = |node| Http::new(&site.url_of(node)).with_source(nginx::SOURCE.parse().unwrap());
     let login = at(0).send(
         "POST",
@@ -89,11 +94,12 @@ fn a_logout_at_any_node_ends_the_session_at_all() {
     assert_eq!(statuses(), [200; 3]);
     let page = at(1).send("GET", "/kafka/ui/topics", &[HOST, cookie], b"").text;
     let token = page.split(r#"name="token" value=""#).nth(1).unwrap().split('"').next().unwrap();
-    assert_eq!(
-        at(2).send("POST", "/ui/logout", &[HOST, FORM, cookie], format!("token={token}").as_bytes()).status,
-        303
-    );
-    assert_eq!(statuses(), [401; 3]);
+    let signal = |name| site.shell(&format!("kill -{name} {}", site.nodes[0].pid()));
+    is_frozen.then(|| signal("STOP"));
+    let logout = at(2).send("POST", "/ui/logout", &[HOST, FORM, cookie], format!("token={token}").as_bytes());
+    signal("CONT");
+    assert!(logout.status == 303 && (is_frozen || statuses() == [401; 3]));
+    assert_eventually!(statuses() == [401; 3], "the session has outlasted its logout");
 }
 
 #[test]

@@ -2,10 +2,11 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use client::{ProducerRecord, Timestamp, TransactionConfig};
 use serde_json::{Value, json};
 
 use crate::browser::Browser;
-use crate::groups::fixtures::{column, commit};
+use crate::groups::fixtures::{column, commit, topic_with};
 use crate::site::Site;
 
 /// Returns a cluster whose topic `orders` has one record from each of the last four hours.
@@ -32,6 +33,7 @@ fn the_api_the_export_and_the_command_find_the_same_records() {
         (&[("filter", "!(key == 'k0' || value.items.exists(item, item.sku == 'A1'))")], json!([2, 3])),
         (&[("filter", "value.total < 920"), ("field", "status=paid"), ("until", "-90m")], json!([0, 2])),
         (&[("from", "-210m"), ("until", "-90m")], json!([1, 2])),
+        (&[("from", "-3"), ("until", "-90m")], json!([1, 2])),
         (&[("until", "2001-01-01 00:00:00 +05:30")], json!([])),
     ] {
         let query = String::from_iter(options.iter().map(|(name, value)| format!("&{name}=") + &encoded(value)));
@@ -46,6 +48,22 @@ fn the_api_the_export_and_the_command_find_the_same_records() {
         }
     }
     assert_eq!(column(&site.http().json("/topics/orders/records?until=-150m")["records"], "offset"), json!([1, 0]));
+}
+
+#[test]
+fn the_marker_of_a_later_commit_does_not_end_a_range_of_time() {
+    let site = Site::single();
+    topic_with(&site, "orders", 1, 0);
+    site.block_on(async {
+        let mut producer = site.client().transactional_producer("writer", TransactionConfig::default()).await.unwrap();
+        for time in [1_000, 2_000, 3_000] {
+            let transaction = producer.begin().await.unwrap();
+            let record = ProducerRecord { timestamp: Some(Timestamp(time)), ..ProducerRecord::to("orders") };
+            transaction.send(record).await.unwrap().await.unwrap();
+            transaction.commit().await.unwrap();
+        }
+    });
+    assert_eq!(column(&site.http().json("/topics/orders/records?until=@2500")["records"], "offset"), json!([2, 0]));
 }
 
 #[test]

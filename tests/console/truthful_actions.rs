@@ -82,10 +82,11 @@ fn a_partition_that_stands_still_is_named_with_its_member_and_its_record() {
     ]);
     topic_with(&site, "orders", 2, 30);
     leave_static_member(&site, "billing", "orders", "worker-7");
+    site.ottla(&["produce", "orders", "-p", "1"], b"never committed\n");
     let findings = || page_of(&site.http(), "/group", "billing")["findings"].clone();
     assert_eq!(findings(), json!([]));
     testkit::pass_time(Duration::from_secs(90), "the time after which a partition counts as stuck");
-    assert_eventually!(findings()[0]["kind"] == "stuck_partition", "{}", findings());
+    assert_eventually!(findings().to_string().contains("1 other partition"), "{}", findings());
     let message = findings()[0]["message"].to_string();
     assert!(
         message.contains("Partition 0 of topic orders has stood at offset 1") && message.contains("worker-7"),

@@ -7,12 +7,13 @@
 //! - `thread` creates the coordinators, and starts and stops their threads.
 //! - `verification` asks the coordinator of a producer before the first batch of a transaction enters a partition.
 //! - `state_changes` changes a transactional id for a request, and waits until the change is committed.
-//! - `lost_results` keeps a producer out of partitions in which its earlier transaction hangs.
+//! - `lost_results` keeps a producer out of partitions in which its earlier transaction hangs; `inherited` has these.
 //! - `completion` ends the transactions whose result is decided: all their partitions get a marker. `completion_queue`
 //!   has the shards with such transactions, and `markers` writes to the partitions of this node.
 
 mod completion;
 mod completion_queue;
+mod inherited;
 mod lost_results;
 mod markers;
 mod state_changes;
@@ -33,7 +34,7 @@ use wire::ErrorCode;
 use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards};
 use completion_queue::TxnCompletionQueue;
-use lost_results::InheritedTransactions;
+use inherited::InheritedTransactions;
 pub use markers::mark;
 pub use thread::{CoordinatorDependencies, TransactionCoordinatorThreads};
 pub use verification::{PartitionToVerify, TransactionVerification};

@@ -8,14 +8,14 @@ mod predicate;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
-use ::record::{Header, Record};
+use ::record::{Header, Record, Timestamp};
 
 use super::record::ConsumerRecord;
 use caseless_text::CaselessText;
 pub use json_field::{JsonField, JsonFieldError};
 use needle::Needle;
 use predicate::Predicate;
-pub use predicate::RecordParts;
+pub use predicate::{DecodedParts, RecordParts};
 
 /// Conditions on the key, the headers, the text and the JSON of a record. The default has none, and so matches every
 /// record.
@@ -30,15 +30,7 @@ pub struct RecordFilter {
     caseless_texts: Vec<CaselessText>,
     fields: Vec<JsonField>,
     predicates: Vec<Predicate>,
-}
-
-/// The key and the value of a record as JSON, for a record that was written with a schema.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct DecodedParts<'a> {
-    /// The JSON of the key; `None` if the key wasn't decoded.
-    pub key: Option<&'a str>,
-    /// The JSON of the value; `None` if the value wasn't decoded.
-    pub value: Option<&'a str>,
+    until: Option<Timestamp>,
 }
 
 impl RecordFilter {
@@ -78,6 +70,12 @@ impl RecordFilter {
         self
     }
 
+    /// Demands that the timestamp of a record is not later than `time`.
+    #[must_use]
+    pub fn until(self, time: Timestamp) -> RecordFilter {
+        RecordFilter { until: Some(time), ..self }
+    }
+
     /// Demands that `test` accepts a record. It gets only the records that meet the other conditions.
     #[must_use]
     pub fn predicate(
@@ -86,6 +84,11 @@ impl RecordFilter {
     ) -> RecordFilter {
         self.predicates.push(Predicate(Arc::new(test)));
         self
+    }
+
+    /// Returns whether the filter has a [predicate](RecordFilter::predicate), whose test of a record may take long.
+    pub fn has_predicate(&self) -> bool {
+        !self.predicates.is_empty()
     }
 
     /// Returns whether the filter has no condition.
@@ -103,6 +106,7 @@ impl RecordFilter {
     pub fn matches_decoded(&self, record: &ConsumerRecord, decoded: DecodedParts<'_>) -> bool {
         let headers = record.headers.iter().map(|(key, value)| Header { key, value: value.as_deref() });
         self.matches_parts(record.key.as_deref(), record.value.as_deref(), headers, decoded)
+            && self.until.is_none_or(|until| record.timestamp <= until)
             && self.predicates.iter().all(|test| test.0(&RecordParts::of(record, decoded)))
     }
 
@@ -114,6 +118,7 @@ impl RecordFilter {
     /// Returns whether a record that still lies in its batch meets the conditions of [`RecordFilter::matches_decoded`].
     pub fn matches_decoded_in_batch(&self, record: &Record<'_>, decoded: DecodedParts<'_>) -> bool {
         self.matches_parts(record.key, record.value, record.headers, decoded)
+            && self.until.is_none_or(|until| record.timestamp <= until)
             && self.predicates.iter().all(|test| test.0(&RecordParts::in_batch(record, decoded)))
     }
 

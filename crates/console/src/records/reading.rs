@@ -4,10 +4,11 @@ use std::ops::Range;
 use std::time::Duration;
 
 use client::{
-    BatchReader, BatchReaderConfig, BatchRequest, Client, ErrorCode, LeaderEpoch, Offset, OffsetSpec, PartitionIndex,
-    Refusal, Start, Timestamp,
+    BatchReader, BatchReaderConfig, BatchRequest, Client, ErrorCode, LeaderEpoch, Offset, OffsetSpec, PartitionBatches,
+    PartitionIndex, Refusal, Start, Timestamp,
 };
 use host::Clock;
+use record::Batch;
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -24,6 +25,9 @@ use crate::web::Problem;
 
 /// The interval at which a stream looks for new partitions, and tries those again that have failed.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+/// The size of the fetch that looks past a transaction marker, in bytes.
+const PROBE_BYTES: i32 = 32 << 10;
+const PROBES_AT_A_TIME: usize = 64;
 
 /// The time that a read gives a partition whose leader doesn't serve it.
 #[derive(Clone, Copy)]
@@ -108,6 +112,9 @@ impl Reading {
         reading.add_partitions(&content.positions);
         reading.places.iter_mut().zip(content.epochs).for_each(|(place, epoch)| place.epoch = epoch);
         reading.look_up(content.began).await?;
+        if let Some(until) = reading.query.until {
+            reading.end_after(until).await?;
+        }
         Ok(reading)
     }
 
@@ -328,15 +335,37 @@ impl Reading {
         Ok(())
     }
 
+    /// Leaves out the records after `until`, and ends each partition where they begin.
+    ///
+    /// The lookup by time may find a transaction marker, which has the time of its commit, while older records follow.
+    /// So only a visible batch counts, and a partition without one nearby is read to its end.
+    async fn end_after(&mut self, until: Timestamp) -> Result<(), Problem> {
+        self.query.filter = std::mem::take(&mut self.query.filter).until(until);
+        let found = self.offsets(OffsetSpec::At(Timestamp(until.0.saturating_add(1))), |_| true).await?;
+        let probe = |(index, from): (usize, Option<Offset>)| {
+            Some(BatchRequest { partition: self.places[index].partition, from: from?, max_bytes: PROBE_BYTES })
+        };
+        let probes = Vec::from_iter(found.into_iter().filter_map(probe));
+        for probes in probes.chunks(PROBES_AT_A_TIME) {
+            for (probe, fetched) in probes.iter().zip(self.reader.fetch(probes).await) {
+                let Some(end) = fetched.ok().and_then(|fetched| end_within(&fetched, probe.from, until)) else {
+                    continue;
+                };
+                let index = self.index_of(probe.partition);
+                let place = &mut self.places[index];
+                place.log.end = end.clamp(place.log.start, place.log.end);
+                if self.query.order == ReadOrder::Newest {
+                    place.position = place.position.min(Some(place.log.end));
+                }
+            }
+        }
+        Ok(())
+    }
+
     async fn look_up_ends(&mut self) -> Result<(), Problem> {
         for (index, end) in self.offsets(OffsetSpec::Latest, |_| true).await? {
             let log = &mut self.places[index].log;
             log.end = end.unwrap_or_default().max(log.start);
-        }
-        let Some(until) = self.query.until else { return Ok(()) };
-        for (index, later) in self.offsets(OffsetSpec::At(Timestamp(until.0.saturating_add(1))), |_| true).await? {
-            let log = &mut self.places[index].log;
-            log.end = later.map_or(log.end, |later| later.clamp(log.start, log.end));
         }
         Ok(())
     }
@@ -437,6 +466,18 @@ impl PartitionPlace {
             (Some(position), ReadOrder::Newest) => self.log.start..position,
         }
     }
+}
+
+/// Returns the offset at which a read ends, if `fetched` has a record after `until`. A lookup has `found` its start.
+fn end_within(fetched: &PartitionBatches, found: Offset, until: Timestamp) -> Option<Offset> {
+    // No marker is that large.
+    if fetched.needs_more_bytes {
+        return Some(found);
+    }
+    let is_later = |bytes| Batch::parse(bytes).is_ok_and(|batch| batch.header().max_timestamp > until);
+    let later =
+        fetched.batches.iter().find(|batch| batch.is_visible && is_later(&fetched.bytes[batch.bytes.clone()]))?;
+    Some(if later.offsets.contains(&found) { found } else { later.offsets.end })
 }
 
 /// Returns the number of offsets in `range`, which may end before its start.

@@ -34,8 +34,13 @@ pub(super) fn missing(rights: &Rights, action: &str, values: &Fields) -> Option<
         "redrive" => {
             let name = value("group").map(Redrive::name_for);
             let has = [(Write, TransactionalId, name.as_deref()), (Read, Group, name.as_deref()), (Write, Topic, None)];
-            let needed = "Write on the topics of the jobs, and the transactional id and the group ottla-redrive.QUEUE";
-            (has.into_iter().all(|(operation, kind, name)| rights.allow(operation, kind, name)), needed)
+            let needed = "Read on the letters, Write on the topics of the jobs, and the transactional id and the group \
+                          ottla-redrive.QUEUE";
+            (
+                on(Read, "from_topic")
+                    && has.into_iter().all(|(operation, kind, name)| rights.allow(operation, kind, name)),
+                needed,
+            )
         }
         "abort-transaction" => {
             (rights.allow(Write, TransactionalId, value("transactional_id")), "Write on the transactional id")

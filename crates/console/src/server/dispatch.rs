@@ -145,11 +145,16 @@ impl Dispatcher {
         match head.uri.path() {
             "/" | "/ui" => Ok(registry_api::greeting(head).unwrap_or_else(|| Reply::redirect(&Url::page("/")))),
             login_page::PATH => login_page::respond(&self.logins, &self.frame, request, &query).await,
-            single_sign_on::START | single_sign_on::CALLBACK => {
+            login_page::TO_PROVIDER | single_sign_on::CALLBACK => {
                 Ok(single_sign_on::respond(&self.logins, &self.frame, &request, &query).await)
             }
             _ => match self.logins.let_in(&request).await {
                 Ok((login, visitor)) => Ok(self.serve(request, query, login, visitor).await),
+                // The node of the session may only be away.
+                Err(problem) if problem.status == 401 && head.uri.path() == "/ui/logout" && !head.method.is_safe() => {
+                    self.logins.end_session_later(&request)?;
+                    Ok(self.ask_for_login(&request, surface, &problem).cookie(&Cookie::of(&head.headers, "").removal()))
+                }
                 Err(problem) if problem.status == 401 => Ok(self.ask_for_login(&request, surface, &problem)),
                 Err(problem) => Err(problem),
             },
@@ -160,10 +165,7 @@ impl Dispatcher {
         let headers = &request.head.headers;
         let has_login_page = surface == Surface::Pages && !matches!(self.logins.admission, Admission::Anonymous);
         if has_login_page && !headers.contains_key(AUTHORIZATION) {
-            let reply = login_page::redirect_from(&request.head);
-            // The node of the session may only be away, and the browser must not be logged in when it is back.
-            let is_logout = request.head.uri.path() == "/ui/logout" && !request.head.method.is_safe();
-            return if is_logout { reply.cookie(&Cookie::of(headers, "").removal()) } else { reply };
+            return login_page::redirect_from(&request.head);
         }
         // A challenge for Basic makes a browser ask for a password in a dialog, and keep it beyond a logout.
         let is_browser = headers.contains_key("sec-fetch-site") || headers.contains_key(COOKIE);

@@ -10,12 +10,13 @@ use net::http::HttpRequest;
 use super::logins::Logins;
 use super::options::Admission;
 use super::page_frame::PageFrame;
-use super::single_sign_on;
 use crate::ui::{self, Page};
 use crate::web::{Credentials, Fields, Param, ParamKind, Problem, Reply, Url, prefix};
 
 /// The path of the login page.
 pub const PATH: &str = "/ui/login";
+/// The path that leads to the identity provider.
+pub const TO_PROVIDER: &str = "/ui/login/oidc";
 /// The size of the largest login form, in bytes. Tokens with many claims have several kilobytes.
 const FORM_BYTES_MAX: usize = 32 << 10;
 
@@ -105,7 +106,7 @@ pub fn page(logins: &Logins, next: &str, user: &str, problem: Option<&Problem>) 
             (form(ui::field(&OWN_TOKEN, "", None), "Log in"))
         } @else {
             @if logins.provider.is_some() {
-                @let start = Url::new(single_sign_on::START, Vec::new()).with("next", next);
+                @let start = Url::new(TO_PROVIDER, Vec::new()).with("next", next);
                 (ui::primary_button("Log in with single sign-on", start))
             }
             @let password = ui::login_field(&PASSWORD, "", "current-password");

@@ -10,7 +10,7 @@ use client::Password;
 use host::Clock;
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue};
-use net::http::HttpRequest;
+use net::http::{HttpRequest, network_of};
 use tokio::sync::watch;
 use tokio::task::spawn_local;
 use tokio::time::{Instant, sleep};
@@ -20,15 +20,17 @@ use super::cookie::Cookie;
 use super::identity_provider::{IdentityProvider, Tokens};
 use super::options::{Admission, ConsoleOptions};
 use super::session::{Renewal, Session, SessionKey};
-use super::session_store::Step;
+use super::session_store::{IDLE_MAX, Step};
 use super::sessions::Sessions;
-use crate::web::{Credentials, Problem, Secret, Visitor};
+use crate::web::{Credentials, Permits, Problem, Secret, Visitor};
 
 /// The time between two checks that the login of a stream has not ended.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest time that a request with an expired token waits for the next one.
 const RENEWAL_PATIENCE: Duration = Duration::from_secs(10);
 const RENEWAL_PAUSE: Duration = Duration::from_millis(50);
+/// The pause before a failed renewal or logout is tried again.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// The logins of a console.
 pub struct Logins {
@@ -38,6 +40,8 @@ pub struct Logins {
     pub provider: Option<IdentityProvider>,
     admissions: Admissions,
     sessions: Sessions,
+    /// The limit on logouts that wait for the nodes of their sessions.
+    late_logouts: Permits,
     /// The key from which the tokens of forms follow for users without a session.
     form_key: Secret,
 }
@@ -56,6 +60,7 @@ impl Logins {
             provider: options.oidc.clone().map(IdentityProvider::new),
             admissions: Admissions::new(Arc::clone(&options.gate)),
             sessions: Sessions::new(options.peers.clone()),
+            late_logouts: Permits::new(256, 32),
             form_key: Secret::random(),
         }
     }
@@ -146,7 +151,7 @@ impl Logins {
         peer: IpAddr,
     ) -> Result<(), Problem> {
         let Some(provider) = &self.provider else { return Ok(()) };
-        let Some(_) = self.sessions.take(key, Step::Reserve(sealed)).await? else { return Ok(()) };
+        let Some(_) = self.sessions.take(key, Step::Reserve(sealed.clone())).await? else { return Ok(()) };
         let renewed = async {
             let grant = [("grant_type", "refresh_token"), ("refresh_token", &refresh_token)];
             let mut tokens = provider.tokens("renewals", &grant).await?;
@@ -156,7 +161,11 @@ impl Logins {
         let step = match renewed.await {
             Ok((_, session)) => Step::Replace(key.seal(&session)),
             Err(problem) if problem.status == 401 => Step::End,
-            Err(problem) => return Err(problem),
+            Err(problem) => {
+                // The next request may try again.
+                sleep(RETRY_PAUSE).await;
+                return self.sessions.take(key, Step::Replace(sealed)).await.and(Err(problem));
+            }
         };
         self.sessions.take(key, step).await.map(drop)
     }
@@ -200,6 +209,24 @@ impl Logins {
     pub async fn end_session(&self, login: &Login) -> Result<(), Problem> {
         let Some(key) = &login.session else { return Ok(()) };
         self.sessions.take(key, Step::End).await.map(drop)
+    }
+
+    /// Ends the session in the cookie of `request` as soon as its node answers.
+    pub fn end_session_later(self: &Rc<Self>, request: &HttpRequest) -> Result<(), Problem> {
+        let Some(key) = Cookie::of(&request.head.headers, "").value().and_then(SessionKey::parse) else {
+            return Ok(());
+        };
+        let place = self.late_logouts.try_take(&network_of(request.peer).to_string());
+        let place =
+            place.ok_or_else(|| Problem::new(503, "The login has not ended, because its node doesn't answer."))?;
+        let (logins, deadline) = (Rc::clone(self), Instant::now() + IDLE_MAX);
+        spawn_local(async move {
+            while Instant::now() < deadline && logins.sessions.take(&key, Step::End).await.is_err() {
+                sleep(RETRY_PAUSE).await;
+            }
+            drop(place);
+        });
+        Ok(())
     }
 
     /// Begins a session, and returns the header `Set-Cookie` for it.

@@ -9,7 +9,7 @@ use super::expiring::Expiring;
 use crate::web::Secret;
 
 /// The time without a request after which a session ends.
-const IDLE_MAX: Duration = Duration::from_secs(3600);
+pub const IDLE_MAX: Duration = Duration::from_secs(3600);
 /// The time after which every session ends.
 const AGE_MAX: Duration = Duration::from_secs(12 * 3600);
 /// The largest number of sessions. A further one ends the session that was idle for the longest time.

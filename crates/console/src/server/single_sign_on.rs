@@ -18,8 +18,6 @@ use super::page_frame::PageFrame;
 use crate::ui::Page;
 use crate::web::{Fields, Problem, Reply, Secret, base_url};
 
-/// The path that leads to the provider.
-pub const START: &str = "/ui/login/oidc";
 /// The path to which the provider sends the browser back.
 pub const CALLBACK: &str = "/ui/login/callback";
 /// The time that a user has at the provider.
@@ -27,12 +25,12 @@ const ATTEMPT_TIME: Duration = Duration::from_secs(15 * 60);
 /// The length of the longest address to which an attempt returns. A cookie has room for 4 KiB.
 const NEXT_BYTES_MAX: usize = 2_000;
 
-/// Responds to a request for [`START`] or [`CALLBACK`].
+/// Responds to a request for [`login_page::TO_PROVIDER`] or [`CALLBACK`].
 pub async fn respond(logins: &Logins, frame: &PageFrame, request: &HttpRequest, query: &Fields) -> Reply {
     let next = page_or_first(query.first("next").filter(|next| next.len() <= NEXT_BYTES_MAX));
     let reply = match &logins.provider {
         None => Err(Problem::not_found("This console has no single sign-on.")),
-        Some(provider) if request.head.uri.path() == START => start(provider, request, &next).await,
+        Some(provider) if request.head.uri.path() == login_page::TO_PROVIDER => start(provider, request, &next).await,
         Some(provider) => finish(provider, logins, frame, request, query).await,
     };
     reply.unwrap_or_else(|problem| frame.entrance(problem.status, login_page::page(logins, &next, "", Some(&problem))))

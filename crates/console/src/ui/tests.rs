@@ -59,7 +59,7 @@ fn numbers_of_64_bits_keep_all_digits() {
 #[test]
 fn times_are_shown_in_utc_or_as_a_distance() {
     let times = [time(1500), time(-1), ago(133_000, 0), ago(0, 5000), ago(900, 0)];
-    assert_eq!(times.map(shown), ["1970-01-01 00:00:01", "–", "2 min 13 s ago", "in 5 s", "just now"]);
+    assert_eq!(times.map(shown), ["1970-01-01 00:00:01 +00:00", "–", "2 min 13 s ago", "in 5 s", "just now"]);
 }
 
 #[test]

@@ -3,81 +3,21 @@
 //! A log that returns may lack a marker that no coordinator has any longer. It can't tell the producer's next
 //! transaction from the open one, so the next marker would decide on both. The coordinator can: a partition that a
 //! transaction is about to add must have no open records of its producer.
-//!
-//! A log returns only with a new leader epoch. So the leader is asked once in each epoch, and after that only for the
-//! producers that had a transaction open then.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::collections::HashSet;
 use std::time::Duration;
 
 use coordinator::transactions::{ProducerIdentity, TransactionPartitions};
-use metadata::Image;
-use metadata::decide::has_outlived_a_quorum;
-use record::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, TopicId};
+use record::{PartitionIndex, ProducerId};
 use tokio::time::timeout;
 use wire::ErrorCode;
 use wire::messages::describe_producers::{DescribeProducersRequest, DescribeProducersResponse, TopicRequest};
 
 use super::TransactionCoordinators;
+use super::inherited::Doubt;
 
 /// The longest wait for a leader. The producer then asks again, and another broker may lead by then.
 const PATIENCE: Duration = Duration::from_secs(2);
-
-/// A partition in one leader epoch.
-type Tenure = (TopicId, PartitionIndex, LeaderEpoch);
-/// Producers, each with `true` once a warning has named it.
-type Producers = BTreeMap<ProducerId, bool>;
-
-/// The producers that had a transaction open in a partition whenever its present leader was asked.
-#[derive(Default)]
-pub(super) struct InheritedTransactions(Mutex<HashMap<Tenure, Producers>>);
-
-/// A partition in which an earlier transaction of a producer may hang.
-struct Doubt {
-    topic: Arc<str>,
-    tenure: Tenure,
-    leader: Option<BrokerId>,
-}
-
-impl InheritedTransactions {
-    /// Forgets the partitions that are gone or have another leader epoch in `image`.
-    pub(super) fn forget_outdated(&self, image: &Image) {
-        self.lock().retain(|&(id, index, epoch), _| {
-            image.topic_by_id(id).and_then(|topic| topic.partition(index)).is_some_and(|now| now.leader_epoch == epoch)
-        });
-    }
-
-    fn doubt(&self, image: &Image, producer: ProducerId, topic: &str, index: PartitionIndex) -> Option<Doubt> {
-        let topic = image.topic(topic)?;
-        let partition = topic.partition(index).filter(|partition| has_outlived_a_quorum(partition))?;
-        let tenure = (topic.id, index, partition.leader_epoch);
-        let may_hang = self.lock().get(&tenure).is_none_or(|open| open.contains_key(&producer));
-        may_hang.then(|| Doubt { topic: Arc::clone(&topic.name), tenure, leader: partition.leader })
-    }
-
-    /// Takes the producers whose transactions are `open` now. Returns whether that of `producer` hangs.
-    fn resolve(&self, doubt: &Doubt, producer: ProducerId, open: &HashSet<ProducerId>) -> bool {
-        let mut all = self.lock();
-        let inherited = all.entry(doubt.tenure).or_insert_with(|| open.iter().map(|id| (*id, false)).collect());
-        inherited.retain(|id, _| open.contains(id));
-        let was_named = inherited.get_mut(&producer).map(|is_named| std::mem::replace(is_named, true));
-        drop(all);
-        if was_named == Some(false) {
-            tracing::warn!(
-                topic = &*doubt.topic,
-                partition = doubt.tenure.1.0,
-                producer = producer.0,
-                "a producer waits because its earlier transaction is still open in the partition; see `ottla cluster`"
-            );
-        }
-        was_named.is_some()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<Tenure, Producers>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
 
 impl TransactionCoordinators {
     /// Returns whether a leader must be asked before `producer` adds a partition to its transaction.

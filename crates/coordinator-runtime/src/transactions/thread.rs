@@ -17,7 +17,7 @@ use tokio::sync::{Notify, oneshot};
 
 use super::completion::complete_all;
 use super::completion_queue::TxnCompletionQueue;
-use super::lost_results::InheritedTransactions;
+use super::inherited::InheritedTransactions;
 use super::{TransactionCoordinators, TransactionShard};
 use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};

@@ -117,9 +117,12 @@ impl TransactionCoordinators {
         let TransactionVerification { transactional_id, producer, adds, .. } = verification;
         let shard = self.shard_of(transactional_id)?;
         if !adds {
-            return shard.read(|state| match state.verify(transactional_id, *producer) {
-                Ok(transaction) => verification.verified_by(transaction, self.published.load().image()),
-                Err(code) => verification.all(Err(code)),
+            return shard.run(Uuid::ZERO, |state, step| {
+                state.follow_topics(step, transactional_id, verification.partitions.iter().map(|one| &one.topic));
+                match state.verify(transactional_id, *producer) {
+                    Ok(transaction) => verification.verified_by(transaction, step.image),
+                    Err(code) => verification.all(Err(code)),
+                }
             });
         }
         shard.check_writable()?;

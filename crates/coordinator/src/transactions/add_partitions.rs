@@ -46,8 +46,9 @@ impl TransactionalIdStates {
         if is_open && partitions.keys().any(|topic| transaction.topic_ids.is_replaced(topic, step.image)) {
             return Err(ErrorCode::TRANSACTION_ABORTABLE);
         }
-        // A repeated request needs no record.
+        // A repeated request seldom needs a record.
         if is_open && transaction.has_all(partitions) {
+            self.follow_topics(step, sender.transactional_id, partitions.keys());
             return Ok(());
         }
         if partitions.keys().any(|topic| self.owes_marker(step.image, sender.producer.id, topic)) {
@@ -70,6 +71,27 @@ impl TransactionalIdStates {
         // Written before the producer may send records, so that each partition with records gets a marker (KIP-98).
         self.write(step, &id, next);
         Ok(())
+    }
+
+    /// Stores the new ids of those `topics` that were created anew during the open transaction, before it writes there.
+    pub fn follow_topics<'t>(
+        &mut self,
+        step: &mut TransactionStep<'_>,
+        transactional_id: &str,
+        topics: impl Iterator<Item = &'t Arc<str>>,
+    ) {
+        let image = step.image;
+        for topic in topics.filter_map(|name| image.topic(name)) {
+            if let Ok((id, transaction)) = self.known(transactional_id)
+                && transaction.state == TransactionState::Ongoing
+                && transaction.topic_ids.of(&topic.name).is_some_and(|added| added != topic.id)
+                && !transaction.topic_ids.is_replaced(&topic.name, step.image)
+            {
+                let (id, mut next) = (Arc::clone(id), transaction.clone());
+                next.topic_ids.set(Arc::clone(&topic.name), topic.id);
+                self.write(step, &id, next);
+            }
+        }
     }
 
     /// Checks that a transaction is open, for brokers that got records of it. Whether it has a partition, its

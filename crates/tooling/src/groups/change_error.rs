@@ -28,7 +28,7 @@ pub enum GroupChangeError {
     /// The offset of this partition is to be shifted, and the group has none there.
     #[error("{0} has no committed offset that could be shifted")]
     NothingToShift(TopicPartition),
-    /// This partition has no leader.
+    /// A partition has no leader.
     #[error("nothing was changed, because {0} has no leader that could tell its offsets")]
     NoLeader(TopicPartition),
 }

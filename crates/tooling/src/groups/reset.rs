@@ -182,9 +182,9 @@ mod tests {
             let partition = TopicPartition { topic: "t".to_owned(), partition: PartitionIndex(0) };
             OffsetChange { partition, before, after: Offset(after) }.distance()
         };
-        assert_eq!([distance(Some(50), 70), distance(Some(50), 10)], [Some(20), Some(-40)]);
-        assert_eq!(distance(Some(3), 10), Some(0), "retention has deleted the records in between");
-        assert_eq!(distance(Some(500), 90), Some(-10), "the committed offset lay beyond the end");
-        assert_eq!(distance(None, 10), None);
+        assert_eq!([distance(Some(50), 70), distance(Some(50), 10)], [20, -40]);
+        assert_eq!(distance(Some(3), 10), 0, "retention has deleted the records in between");
+        assert_eq!(distance(Some(500), 90), -10, "the committed offset lay beyond the end");
+        assert_eq!([distance(None, 10), distance(None, 100)], [0, 90], "without an offset all records are unread");
     }
 }

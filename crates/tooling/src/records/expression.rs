@@ -88,9 +88,11 @@ impl Expression {
 }
 
 fn syntax_tree(text: &str) -> Result<IdedExpr, InvalidInput> {
-    ENVIRONMENT.parser().max_recursion_depth(NESTING_MAX).error_recovery_limit(1).parse(text).map_err(|errors| {
+    let parser = ENVIRONMENT.parser().max_recursion_depth(NESTING_MAX).error_recovery_limit(1);
+    parser.enable_optional_syntax(false).parse(text).map_err(|errors| {
         let (column, reason) = errors.errors.first().map_or((1, ""), |first| (first.pos.1.max(1), &first.msg));
         let reason = reason.trim_start_matches("Syntax error: ").split(" expecting ").next().unwrap_or_default();
+        let reason = if reason.contains("ParseError {") { "too deep a nesting" } else { reason };
         let example = r#"value.total > 800 && !(key == "a" || has(headers.test))"#;
         InvalidInput::new(format!("{reason} at character {column}; CEL is expected, such as {example}"))
     })
@@ -119,14 +121,17 @@ mod tests {
     #[test]
     fn expressions_read_fields_the_key_and_headers() {
         let mut record = RecordParts::default();
-        record.value =
-            Some(br#" {"status":"paid","total":900.5,"id":9007199254740993,"items":[{"sku":"A7"}],"a-b":null}"#);
-        (record.key, record.offset) = (Some(b"\0\0\0\x11"), Offset(3));
+        record.value = Some(
+            br#" {"status":"paid","total":985.6906946328695,"id":9007199254740993,"items":[{"sku":"A7"}],"a-b":null}"#,
+        );
+        (record.key, record.offset) = (Some(b"\0\0\0\x11".as_slice()), Offset(3));
         record.headers = vec![Header { key: b"trace-id", value: Some(b"t1") }];
         for (text, expected) in [
             (r#"value.status == "paid" && value.total > 800"#, "true"),
             ("value.total < 800 || !(value.status in ['new', 'paid'])", "false"),
             ("value.id == 9007199254740992", "false"),
+            ("value.total == 985.6906946328695", "true"),
+            (r"value.status.matches(r'^\b[\w-]{1,64}\D?$')", "true"),
             ("value.id", "9007199254740993"),
             ("value.items.exists(item, item.sku.startsWith('A')) && value.items[0].sku.matches('^A[0-9]$')", "true"),
             ("key == 17 && offset == 3 && headers['trace-id'] == 't1' && !has(headers.other)", "true"),
@@ -150,6 +155,8 @@ mod tests {
             ("value.a.lower() == 'a'", "no function `lower`"),
             ("value.a.contains()", "no function `contains`"),
             ("value.a.matches('(')", "unclosed group"),
+            ("value.matches('a[ab]{9000}c')", "too large"),
+            ("value.a + 1", "a condition is expected"),
             ("value.a.matches(key)", "a pattern in quotes"),
             ("value.a.exists(x, x in value.a)", "only `x`"),
             ("[1].all(x, [1].all(y, true))", "only a field"),

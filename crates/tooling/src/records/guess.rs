@@ -1,6 +1,7 @@
 //! Reads binary keys and values that name no schema, by the formats that their bytes fit.
 
 mod consumer_offsets;
+mod input;
 mod protobuf;
 
 use serde_json::Value;
@@ -8,6 +9,7 @@ use serde_json::Value;
 pub use consumer_offsets::TOPIC as OFFSETS_TOPIC;
 
 use crate::schemas::Side;
+use input::as_text;
 
 /// A legible form of binary data.
 #[derive(Debug, PartialEq, Eq)]
@@ -24,39 +26,33 @@ pub fn of_record(topic: &str, side: Side, key: Option<&[u8]>, value: Option<&[u8
     match (side, topic) {
         (Side::Key, OFFSETS_TOPIC) => consumer_offsets::key(key?).map(of_group),
         (Side::Value, OFFSETS_TOPIC) => consumer_offsets::value(key?, value?).map(of_group),
-        (Side::Key, _) => of_bytes(key?),
+        // Many numbers happen to be valid messages, and keys are more often numbers.
+        (Side::Key, _) => as_integer(key?).or_else(|| of_bytes(key?)),
         (Side::Value, _) => of_bytes(value?),
     }
 }
 
 /// Returns the legible form of `bytes`; `None` for text, and for bytes that fit no format.
-pub fn of_bytes(bytes: &[u8]) -> Option<Guess> {
+fn of_bytes(bytes: &[u8]) -> Option<Guess> {
     // Such a line feed is the tag of a message's first field, whose length may be a printable character.
     if as_text(bytes).is_some_and(|text| !text.starts_with('\n') || text.trim_end().ends_with(['}', ']'])) {
         return None;
     }
     let guess = |format, json: Option<Value>| Some(Guess { format, json: json? });
-    let as_integer = || guess("Integer", integer(bytes).filter(|_| as_text(bytes).is_none()).map(Value::from));
     // A message can't begin with 0 or 255, as small numbers do.
     guess("UUID", uuid(bytes).map(Value::from))
         .or_else(|| guess("Protobuf", protobuf::message(bytes)))
-        .or_else(as_integer)
+        .or_else(|| as_integer(bytes))
         .or_else(|| guess("Protobuf", protobuf::behind_schema_id(bytes)))
 }
 
-/// Returns `bytes` as text, unless they have other control characters than those of the layout.
-fn as_text(bytes: &[u8]) -> Option<&str> {
-    let is_binary = |byte: &u8| *byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r');
-    str::from_utf8(bytes).ok().filter(|_| !bytes.iter().any(is_binary))
-}
-
 /// Reads the output of Kafka's `IntegerSerializer` or `LongSerializer`.
-fn integer(bytes: &[u8]) -> Option<i64> {
-    bytes
+fn as_integer(bytes: &[u8]) -> Option<Guess> {
+    let number = bytes
         .try_into()
         .map(i64::from_be_bytes)
-        .or_else(|_| bytes.try_into().map(|four| i32::from_be_bytes(four).into()))
-        .ok()
+        .or_else(|_| bytes.try_into().map(|four| i32::from_be_bytes(four).into()));
+    number.ok().filter(|_| as_text(bytes).is_none()).map(|number| Guess { format: "Integer", json: number.into() })
 }
 
 /// Reads 16 bytes with a version and the variant of RFC 9562.
@@ -64,24 +60,6 @@ fn uuid(bytes: &[u8]) -> Option<String> {
     let hex = format!("{:032x}", u128::from_be_bytes(bytes.try_into().ok()?));
     let is_valid = matches!(bytes[6] >> 4, 1..=8) && bytes[8] >> 6 == 0b10;
     is_valid.then(|| [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-"))
-}
-
-/// The bytes that are left to read.
-struct Input<'b>(&'b [u8]);
-
-impl<'b> Input<'b> {
-    fn take(&mut self, len: impl TryInto<usize>) -> Option<&'b [u8]> {
-        self.0.split_off(..len.try_into().ok()?)
-    }
-
-    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
-        self.take(N)?.try_into().ok()
-    }
-
-    fn varint(&mut self) -> Option<u64> {
-        let bytes = self.take(self.0.iter().take(10).position(|byte| *byte < 0x80)? + 1)?;
-        bytes.iter().rev().try_fold(0, |sum: u64, byte| Some(sum.checked_mul(0x80)? | u64::from(byte & 0x7f)))
-    }
 }
 
 #[cfg(test)]
@@ -109,5 +87,6 @@ mod tests {
             let shown = of_bytes(bytes).map(|guess| format!("{} {}", guess.format, guess.json));
             assert_eq!(shown.unwrap_or_default(), expected, "{bytes:?}");
         }
+        assert_eq!(of_record("t", Side::Key, Some(&[8, 1, 8, 1]), None).unwrap().json, 0x0801_0801);
     }
 }

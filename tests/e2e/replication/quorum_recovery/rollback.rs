@@ -378,6 +378,25 @@ fn a_commit_in_a_lost_topic_does_not_reach_the_older_topic_of_its_name() {
     assert!(said(&node, "cluster --check").contains("txn abort --topic t"));
 }
 
+#[test]
+fn a_commit_reaches_the_topic_that_was_created_anew_during_its_transaction() {
+    let mut node = Broker::own(&["--set", "transaction.state.log.num.partitions=1"]);
+    Connection::open(&node).create_topic("t", 1);
+    let mut writer = Writer::start(&node, "writer", 600_000);
+    writer.write("t", 0, &[Record::of("deleted")]);
+    succeed(&node, "topic delete t --now");
+    Connection::open(&node).create_topic("t", 1);
+    writer.write("t", 0, &[Record::of("committed")]);
+    back_up(&node);
+    succeed(&node, "config alter --topic t --set retention.ms=-1");
+    assert!(node.stop().success());
+    restore(&node);
+    node.start_again();
+    writer.reconnect(Connection::open(&node), Connection::open(&node));
+    writer.commit();
+    assert_eq!(Connection::open(&node).last_stable_offset("t", 0), 2);
+}
+
 /// Asks for a second partition of the topic `t` on node 2, and returns the name of the error.
 fn grow_on_second_node(nodes: &Nodes) -> String {
     let on_second = CreatePartitionsAssignment::default().with_broker_ids(vec![2.into()]);

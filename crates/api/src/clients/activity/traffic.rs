@@ -32,6 +32,7 @@ mod tests {
 
     use access::Principal;
     use host::{Clock, SimClock};
+    use metrics::history::Traffic;
 
     use super::super::tracker::{ConnectionTracker, WrittenBatches};
     use super::*;
@@ -40,7 +41,7 @@ mod tests {
     fn each_batch_counts_once_however_short_its_connection_lives() {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let registry = Arc::new(ConnectionRegistry::new(Clock::sim(SimClock::at(0))));
-        let taken = || runtime.block_on(take(&registry));
+        let taken = || runtime.block_on(take(&registry)).total();
         let open =
             || ConnectionTracker::open(&registry, SocketAddr::from(([10, 0, 0, 7], 1)), 0, Principal::anonymous());
         let write = |tracker: &ConnectionTracker| tracker.wrote("t", WrittenBatches { records: 1, bytes: 70 });

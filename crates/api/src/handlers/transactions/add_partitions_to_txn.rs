@@ -9,7 +9,7 @@ use coordinator::transactions::{ProducerIdentity, TransactionPartitions, Transac
 use net::Outbox;
 use partitions::internal_topics::is_internal;
 use partitions::view::View;
-use record::PartitionIndex;
+use record::{PartitionIndex, Uuid};
 use security::authorization::ClientAuthorization;
 use wire::messages::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnResult,
@@ -164,14 +164,17 @@ impl PartitionsToAddToTxn {
 
     async fn verify(&self, node: &Node) -> Result<PartitionErrorCodes, ErrorCode> {
         let id = &self.transactional_id;
-        let read = node.coordinators.transactions.shard_of(id)?.read(|state| match state.verify(id, self.producer) {
-            Ok(transaction) => {
-                self.results(|topic, index| match transaction.may_write_to(node.view().image(), topic, index) {
-                    true => ErrorCode::NONE,
-                    false => ErrorCode::TRANSACTION_ABORTABLE,
-                })
+        let read = node.coordinators.transactions.shard_of(id)?.run(Uuid::ZERO, |state, step| {
+            state.follow_topics(step, id, self.partitions.keys());
+            match state.verify(id, self.producer) {
+                Ok(transaction) => {
+                    self.results(|topic, index| match transaction.may_write_to(step.image, topic, index) {
+                        true => ErrorCode::NONE,
+                        false => ErrorCode::TRANSACTION_ABORTABLE,
+                    })
+                }
+                Err(code) => self.results(|_, _| code),
             }
-            Err(code) => self.results(|_, _| code),
         });
         // The partition's leader appends on this result, so it must survive a change of coordinator.
         let results = read?.committed().await?;

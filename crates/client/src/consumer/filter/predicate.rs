@@ -6,8 +6,16 @@ use std::sync::Arc;
 
 use ::record::{Header, Offset, Record, Timestamp};
 
-use super::DecodedParts;
 use crate::ConsumerRecord;
+
+/// The key and the value of a record as JSON, for a record that was written with a schema.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DecodedParts<'a> {
+    /// The JSON of the key; `None` if the key wasn't decoded.
+    pub key: Option<&'a str>,
+    /// The JSON of the value; `None` if the value wasn't decoded.
+    pub value: Option<&'a str>,
+}
 
 /// A record as [`RecordFilter::predicate`](super::RecordFilter::predicate) shows it.
 #[derive(Clone, Debug, Default)]

@@ -44,46 +44,55 @@ pub const KEYS: &[ConfigKey<Config>] = &[
              defaults for new topics. Empty: there is none.",
         ),
     // `effective_settings::flag` reads the value.
-    flag(AlterConfigs::AUTO_MIN_IN_SYNC).default("true").scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
-        "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody has set \
-         that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
-    ),
+    flag(AlterConfigs::AUTO_MIN_IN_SYNC)
+        .default("true")
+        .scope(ConfigUpdateMode::ClusterWide)
+        .internal()
+        .obeyed(|_, _| Ok(()))
+        .doc(
+            "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody \
+             has set that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run \
+             time turns this off.",
+        ),
     balancer(text(balance::MODE)).one_of(&["off", "join", "continuous"]).doc(
         "When the controller moves replicas and leaders to balance the cluster: never, after a node has joined or \
-         was drained, or whenever the cluster is uneven. Without a value: join in a cluster that Ottla 0.11 or \
-         later has founded, otherwise off.",
+             was drained, or whenever the cluster is uneven. Without a value: join in a cluster that Ottla 0.11 or \
+             later has founded, otherwise off.",
     ),
     balancer(int(balance::DISK_PERCENT)).default("75").between(1, 100).doc(
         "The share of a node's disks, in percent, up to which the balancer fills them. Replicas leave disks that \
-         are 10 points fuller.",
+             are 10 points fuller.",
     ),
-    balancer(list(balance::EXCLUDED_TOPICS)).default("").doc(
-        "The topics whose replicas the balancer moves only to drain a node. A name that ends with * is a prefix.",
-    ),
-    balancer(int(balance::INTERVAL)).default("60000").at_least(100).doc(
-        "The time between two plans of the balancer while nothing moves.",
-    ),
+    balancer(list(balance::EXCLUDED_TOPICS))
+        .default("")
+        .doc("The topics whose replicas the balancer moves only to drain a node. A name that ends with * is a prefix."),
+    balancer(int(balance::INTERVAL))
+        .default("60000")
+        .at_least(100)
+        .doc("The time between two plans of the balancer while nothing moves."),
     balancer(int(balance::JOIN_DELAY)).default("10000").at_least(0).doc(
         "The time for which all nodes must have been in service before a new node gets its share of the replicas.",
     ),
     balancer(int(balance::MOVES_PER_NODE)).default("2").between(1, 100).doc(
         "The number of the balancer's moves in which a node takes part at a time. Eight replicas below 1 MiB count \
-         as one.",
+             as one.",
     ),
     balancer(int(balance::REPLACE_AFTER)).default("0").at_least(0).doc(
         "The time after which the balancer moves the replicas of a node that is down to others, if no second node \
-         is down and ottla.balance is not off. 0 turns this off.",
+             is down and ottla.balance is not off. 0 turns this off.",
     ),
-    balancer(int(balance::REST)).default("3600000").at_least(0).doc(
-        "The time in which the balancer moves a partition again only for a node that joins or leaves.",
-    ),
+    balancer(int(balance::REST))
+        .default("3600000")
+        .at_least(0)
+        .doc("The time in which the balancer moves a partition again only for a node that joins or leaves."),
     balancer(int(balance::RESTART_DELAY)).default("300000").at_least(0).doc(
         "The time for which ottla.balance=continuous begins no moves after a node has returned or the active \
-         controller has changed.",
+             controller has changed.",
     ),
-    balancer(int(balance::STALL_TIMEOUT)).default("600000").at_least(100).doc(
-        "The time after which the balancer cancels a move of its own whose lag has not shrunk.",
-    ),
+    balancer(int(balance::STALL_TIMEOUT))
+        .default("600000")
+        .at_least(100)
+        .doc("The time after which the balancer cancels a move of its own whose lag has not shrunk."),
     text(ConsoleConfig::ADDRESS)
         .default("")
         .internal()
@@ -98,11 +107,15 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .obeyed(|c: &mut Config, v| put(&mut c.console.allows_insecure, boolean(v)))
         .doc("Lets the console serve a network address although its listener lacks TLS or a login."),
     text("ottla.console.cluster.color")
-.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.label.color, ClusterLabel::parse_color(v)))
-.doc("The color that marks all pages of the console: red, orange, green, blue, purple or gray."),
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.label.color, ClusterLabel::parse_color(v)))
+        .doc("The color that marks all pages of the console: red, orange, green, blue, purple or gray."),
     text("ottla.console.cluster.name")
-.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.label.name, Ok(v.trim().to_owned())))
-.doc("The name of the cluster on all pages of the console, such as Production."),
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.label.name, Ok(v.trim().to_owned())))
+        .doc("The name of the cluster on all pages of the console, such as Production."),
     list(ConsoleConfig::HOST_NAMES)
         .default("")
         .internal()
@@ -122,54 +135,82 @@ pub const KEYS: &[ConfigKey<Config>] = &[
              the node chooses one that fits the console's address.",
         ),
     text("ottla.console.oidc.ca.file")
-.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.ca_file, Ok(v.trim().to_owned())))
-.doc("A PEM file with the authorities of the identity provider's certificate, in place of those of the \
-             system."),
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.oidc.ca_file, Ok(v.trim().to_owned())))
+        .doc(
+            "A PEM file with the authorities of the identity provider's certificate, in place of those of the system.",
+        ),
     text("ottla.console.oidc.client.id")
-.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.client_id, Ok(v.trim().to_owned())))
-.doc("The id under which the identity provider knows the console."),
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.oidc.client_id, Ok(v.trim().to_owned())))
+        .doc("The id under which the identity provider knows the console."),
     password("ottla.console.oidc.client.secret")
-.internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.client_secret, Ok(v.trim().to_owned())))
-.doc("The secret of the console at the identity provider. A public client has none."),
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.oidc.client_secret, Ok(v.trim().to_owned())))
+        .doc("The secret of the console at the identity provider. A public client has none."),
     text("ottla.console.oidc.issuer")
-.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.issuer, Ok(v.trim().to_owned())))
-.doc("The URL of an OpenID Connect provider, with which users log in to the console. The console's listener \
-             checks the tokens, so it needs OAUTHBEARER."),
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.oidc.issuer, Ok(v.trim().to_owned())))
+        .doc(
+            "The URL of an OpenID Connect provider, with which users log in to the console. The console's listener \
+             checks the tokens, so it needs OAUTHBEARER.",
+        ),
     text("ottla.console.oidc.parameters")
-.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.parameters, Ok(v.trim().to_owned())))
-.doc("Further parameters of the request to the identity provider, as in a URL, such as audience=kafka."),
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.oidc.parameters, Ok(v.trim().to_owned())))
+        .doc("Further parameters of the request to the identity provider, as in a URL, such as audience=kafka."),
     text("ottla.console.oidc.scopes")
-.default("openid").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.scopes, Ok(v.trim().replace(',', " "))))
-.doc("The scopes that the console requests, separated by spaces. Some providers renew tokens only with \
-             offline_access."),
+        .default("openid")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.oidc.scopes, Ok(v.trim().replace(',', " "))))
+        .doc(
+            "The scopes that the console requests, separated by spaces. Some providers renew tokens only with \
+             offline_access.",
+        ),
     flag("ottla.console.oidc.use.id.token")
-.default("false").internal().obeyed(|c: &mut Config, v| put(&mut c.console.oidc.uses_id_token, boolean(v)))
-.doc("Has the ID token checked in place of the access token, for a provider whose access tokens are no JWTs."),
+        .default("false")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.oidc.uses_id_token, boolean(v)))
+        .doc("Has the ID token checked in place of the access token, for a provider whose access tokens are no JWTs."),
     text("ottla.console.path.prefix")
-.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.ingress.path_prefix, ConsoleIngress::parse_prefix(v)))
-.doc("The path under which a proxy serves the console, such as /kafka. The proxy may remove it or pass it on."),
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.ingress.path_prefix, ConsoleIngress::parse_prefix(v)))
+        .doc("The path under which a proxy serves the console, such as /kafka. The proxy may remove it or pass it on."),
     flag(ConsoleConfig::READ_ONLY)
         .default("false")
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.console.is_read_only, boolean(v)))
         .doc("Makes the console refuse all actions, and all records that are produced over HTTP."),
     list("ottla.console.trusted.proxies")
-.default("").internal().obeyed(|c: &mut Config, v| put(&mut c.console.ingress.trusted_proxies, ConsoleIngress::parse_proxies(v)))
-.doc("The IP addresses or networks of the proxies whose X-Forwarded-For, X-Forwarded-Host and \
-             X-Forwarded-Proto the console believes."),
-    long(rollback::NOTICED_MS).scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|c: &mut Config, v| put(&mut c.reports_rollback, Ok(!v.trim().is_empty()))).doc(
-        "The time at which the controller noticed that the cluster's metadata has lost changes. Retention, compaction \
-         and the automatic creation of topics wait until an operator removes it from the defaults of all brokers. \
-         A broker that starts with any value for this key makes the controller set it.",
-    ),
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.ingress.trusted_proxies, ConsoleIngress::parse_proxies(v)))
+        .doc(
+            "The IP addresses or networks of the proxies whose X-Forwarded-For, X-Forwarded-Host and X-Forwarded-Proto \
+             the console believes.",
+        ),
+    long(rollback::NOTICED_MS)
+        .scope(ConfigUpdateMode::ClusterWide)
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.reports_rollback, Ok(!v.trim().is_empty())))
+        .doc(
+            "The time at which the controller noticed that the cluster's metadata has lost changes. Retention, \
+             compaction and the automatic creation of topics wait until an operator removes it from the defaults of \
+             all brokers. A broker that starts with any value for this key makes the controller set it.",
+        ),
     long("ottla.metrics.lag.max.series")
         .default("2000")
         .between(0, 1_000_000)
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.lag_series_max, number(v)))
         .doc(
-            "The largest number of pairs of a group and a topic whose lag the metrics of this node show. Those with the \
-             worst lag are kept. 0 turns the metrics of lag off.",
+            "The largest number of pairs of a group and a topic whose lag the metrics of this node show. Those with \
+             the worst lag are kept. 0 turns the metrics of lag off.",
         ),
     long("ottla.fetch.postpone.ms")
         .default("20")
@@ -184,7 +225,8 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .obeyed(|c: &mut Config, v| put(&mut c.gathering_time, millis(v)))
         .doc(
             "The time for which small Produce requests gather, so that one round of replication or one sync covers \
-             many. It applies only to a producer that sends ahead and lingers at least twice as long. 0 turns this off.",
+             many. It applies only to a producer that sends ahead and lingers at least twice as long. 0 turns this \
+             off.",
         ),
     long(REASSIGNMENT_RATE)
         .default("33554432")
@@ -193,8 +235,9 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.replication.rates.reassignment, number(v)))
         .doc(
-            "The number of bytes per second that a broker copies for all replicas that are being added to it, on top of \
-             what producers write to them meanwhile. Replicas with a throttle of Kafka obey only that. 0 turns this off.",
+            "The number of bytes per second that a broker copies for all replicas that are being added to it, on top \
+             of what producers write to them meanwhile. Replicas with a throttle of Kafka obey only that. 0 turns this \
+             off.",
         ),
     flag(RegistryConfig::ENABLE)
         .default("true")
@@ -208,8 +251,8 @@ pub const KEYS: &[ConfigKey<Config>] = &[
             put(&mut c.registry.other_group, Ok(Some(v.trim().to_owned()).filter(|name| !name.is_empty())))
         })
         .doc(
-            "The group of another schema registry that may write to the topic of this one. While the group has members, \
-             this registry is read-only. Empty: the node doesn't look for another registry.",
+            "The group of another schema registry that may write to the topic of this one. While the group has \
+             members, this registry is read-only. Empty: the node doesn't look for another registry.",
         ),
     text(RegistryConfig::TOPIC)
         .default(RegistryConfig::DEFAULT_TOPIC)

@@ -149,16 +149,26 @@ fn stuck(facts: &GroupFacts<'_>) -> Option<GroupFinding> {
     // Without a known record, a small lag may consist of transaction markers, which many consumers don't commit.
     let has_record =
         |one: &&GroupPartitionLag| !one.is_held_by_transaction && (one.lag_ms > Some(0) || one.lag_records > Some(10));
-    let stands = |one: &&GroupPartitionLag| one.standstill >= STUCK_AFTER && !one.readers.is_empty();
+    // Without a committed offset, the member has had the record at least since the group's latest event.
+    let settled_ms =
+        facts.events.first().filter(|_| !facts.summary.is_queue()).map(|event| facts.now_ms - event.time_ms);
+    let stood = |one: &GroupPartitionLag| match one.committed_offset {
+        Some(_) => one.standstill,
+        None => Duration::from_millis(settled_ms.min(one.lag_ms).unwrap_or(0).max(0).unsigned_abs()),
+    };
+    let stands = |one: &&GroupPartitionLag| stood(one) >= STUCK_AFTER && !one.readers.is_empty();
     let all = Vec::from_iter(facts.partitions.iter().filter(has_record).filter(stands));
-    let worst = all.iter().max_by_key(|one| (one.standstill, one.lag_records))?;
+    let worst = all.iter().max_by_key(|one| (one.committed_offset.is_some(), stood(one), one.lag_records))?;
     let (topic, partition, offset) = (&worst.topic, worst.partition, worst.first_unread_offset?);
     let member = facts.members.iter().find(|member| member.reads(topic, partition));
     let (member, time) =
-        (member.map_or_else(|| worst.readers[0].clone(), GroupMemberView::in_words), duration(worst.standstill));
+        (member.map_or_else(|| worst.readers[0].clone(), GroupMemberView::in_words), duration(stood(worst)));
     let mut message =
         format!("Partition {partition} of topic {topic} has stood at offset {offset} for at least {time}.");
     message += &format!(" Its reader is {member}.");
+    if worst.committed_offset.is_none() {
+        message += " The group has never committed there, so it may also have begun at the end by auto.offset.reset.";
+    }
     if all.len() > 1 {
         message += &format!(" The group stands still in {} too.", plural(all.len() as u64 - 1, "other partition"));
     }

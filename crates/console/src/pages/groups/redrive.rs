@@ -57,7 +57,10 @@ impl Action for SendBack {
             let redrive = Redrive::plan(call.client(), call.required(&GROUP), call.text(&FROM_TOPIC)).await?;
             plan.run(redrive, letter, COUNT_TIME).await
         };
-        within(PLAN_DEADLINE, count).await?;
+        within(PLAN_DEADLINE, count).await.map_err(|problem| match problem.status {
+            504 => problem.advice("Nothing was sent. Try again."),
+            _ => problem,
+        })?;
         let topics = Vec::from_iter(plan.jobs.keys().map(String::as_str));
         match call.admin().unauthorized_topics(&topics, Operation::Write).await?.first() {
             Some(topic) => Err(Problem::new(403, format!("You may not write to topic `{topic}`."))),

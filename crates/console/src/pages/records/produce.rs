@@ -18,7 +18,7 @@ use super::schema_form::{self, OF_KEY, OF_VALUE, SchemaChoice};
 use crate::links;
 use crate::records::{Decoding, FoundRecord, content_len, read_one};
 use crate::route::{Action, Done};
-use crate::ui::{self, Section};
+use crate::ui::{self, Section, Tone};
 use crate::web::{Call, Command, Param, ParamKind, Problem};
 
 const TOPIC: Param =
@@ -65,6 +65,9 @@ pub struct ProduceRecord {
     /// The input from which the command encodes the record; `None` without a schema.
     #[serde(skip)]
     unencoded: Option<String>,
+    /// `true` if the record is an edited one of another topic, such as a dead letter.
+    #[serde(skip)]
+    is_of_other_topic: bool,
 }
 
 /// A copy of a stored record that is to be produced.
@@ -124,7 +127,8 @@ impl Action for ProduceRecord {
             (chosen, _) => chosen,
         };
         let plan = ProduceRecord::new(topic.to_owned(), partition, content)?;
-        ProduceRecord { choices, unencoded, ..plan }.checked(call, &TOPIC, &PARTITION).await
+        let is_of_other_topic = call.text(&ORIGINAL).is_some_and(|original| original.split('/').next() != Some(topic));
+        ProduceRecord { choices, unencoded, is_of_other_topic, ..plan }.checked(call, &TOPIC, &PARTITION).await
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -147,6 +151,10 @@ impl Action for ProduceRecord {
                 " in " (ui::link(&self.topic, links::records(&self.topic))) "."
             }
             (rows::content(&self.content))
+            @if self.is_of_other_topic {
+                @let message = "The edited record stays. If it is a dead letter, “Send all back” still sends it.";
+                (ui::callout(Tone::Warning, message, Some(ui::prose("`ottla group redrive --skip` leaves it out."))))
+            }
         }
     }
 
@@ -207,6 +215,7 @@ impl ProduceRecord {
             content,
             choices: Vec::new(),
             unencoded: None,
+            is_of_other_topic: false,
         })
     }
 

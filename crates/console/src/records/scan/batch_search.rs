@@ -69,7 +69,9 @@ impl BatchSearch<'_> {
         let len = record::HEADER_LEN + records.rest().len();
         let mut found = BatchMatches { records: VecDeque::new(), len, time, stopped_at: None };
         let reads_json = self.filter.reads_decoded_key() || self.filter.reads_decoded_value();
-        if reads_json && may_name_schemas(&records) {
+        // Only that search can stop within a batch.
+        let may_be_slow = self.filter.has_predicate() && self.filter.may_match_within(records.rest());
+        if may_be_slow || (reads_json && may_name_schemas(&records)) {
             return self.search_decoded(records, wanted, found).await;
         }
         host::yield_if_due();

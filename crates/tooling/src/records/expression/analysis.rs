@@ -14,8 +14,9 @@ const DEPTH_MAX: usize = 24;
 /// The largest number of `+`, each of which may copy a whole value.
 const ADDITIONS_MAX: u32 = 8;
 /// The size of the largest compiled pattern, in bytes. The time of a search grows with it.
-const PATTERN_BYTES_MAX: usize = 1 << 20;
-const PATTERNS_MAX: usize = 8;
+const PATTERN_BYTES_MAX: usize = 64 << 10;
+/// The largest number of calls of `matches`.
+const MATCHES_MAX: u32 = 4;
 
 /// The facts about an expression that its evaluation needs.
 #[derive(Default)]
@@ -25,6 +26,7 @@ pub(super) struct Analysis {
     /// The patterns of `matches`.
     pub patterns: HashMap<String, Regex>,
     additions: u32,
+    matches: u32,
 }
 
 /// The place of a node in its tree.
@@ -120,19 +122,33 @@ impl Analysis {
         let Expr::Literal(LiteralValue::String(pattern)) = &pattern.expr else {
             return demand(false, "matches takes a pattern in quotes");
         };
-        if !self.patterns.contains_key(pattern.inner()) {
-            demand(self.patterns.len() < PATTERNS_MAX, &format!("an expression has at most {PATTERNS_MAX} patterns"))?;
-            let compiled =
-                RegexBuilder::new(pattern.inner()).size_limit(PATTERN_BYTES_MAX).build().map_err(|error| {
-                    InvalidInput::new(format!(
-                        "the pattern: {}",
-                        error.to_string().rsplit("error: ").next().unwrap_or_default()
-                    ))
-                })?;
-            self.patterns.insert(pattern.inner().to_owned(), compiled);
-        }
+        self.matches += 1;
+        demand(self.matches <= MATCHES_MAX, &format!("an expression has at most {MATCHES_MAX} patterns"))?;
+        let compiled = RegexBuilder::new(&with_ascii_classes(pattern.inner())).size_limit(PATTERN_BYTES_MAX).build();
+        let compiled = compiled.map_err(|error| match error {
+            regex::Error::Syntax(text) => format!("the pattern: {}", text.rsplit("error: ").next().unwrap_or_default()),
+            _ => "the pattern is too large; use + or * in place of a long repetition".to_owned(),
+        });
+        self.patterns.insert(pattern.inner().to_owned(), compiled.map_err(InvalidInput::new)?);
         Ok(())
     }
+}
+
+/// Limits the classes of Perl in `pattern` to ASCII, as RE2 does, whose syntax CEL has.
+fn with_ascii_classes(pattern: &str) -> String {
+    let (mut limited, mut chars) = (String::new(), pattern.chars());
+    while let Some(one) = chars.next() {
+        let escaped = if one == '\\' { chars.next() } else { None };
+        let not = if escaped.is_some_and(|letter| letter.is_ascii_uppercase()) { "^" } else { "" };
+        match escaped {
+            Some('d' | 'D') => limited += &format!("[[:{not}digit:]]"),
+            Some('s' | 'S') => limited += &format!("[[:{not}space:]]"),
+            Some('w' | 'W') => limited += &format!("[[:{not}word:]]"),
+            Some(letter @ ('b' | 'B')) => limited += &format!(r"(?-u:\{letter})"),
+            _ => limited.extend([one].into_iter().chain(escaped)),
+        }
+    }
+    limited
 }
 
 /// Returns `false` if the value of `node` is never a Boolean.
@@ -140,7 +156,10 @@ pub(super) fn may_be_true(node: &IdedExpr) -> bool {
     match &node.expr {
         Expr::Literal(literal) => matches!(literal, LiteralValue::Boolean(_)),
         Expr::Ident(_) | Expr::List(_) => false,
-        Expr::Call(call) => !matches!(&*call.func_name, "size" | "int" | "uint" | "double" | "string" | "bytes"),
+        Expr::Call(call) => {
+            !call.func_name.contains(['+', '-', '*', '/', '%'])
+                && !matches!(&*call.func_name, "size" | "int" | "uint" | "double" | "string" | "bytes")
+        }
         _ => true,
     }
 }

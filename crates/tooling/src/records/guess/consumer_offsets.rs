@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::Input;
+use super::input::Input;
 
 /// The topic in which coordinators store groups and their offsets.
 pub const TOPIC: &str = "__consumer_offsets";

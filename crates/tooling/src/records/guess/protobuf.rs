@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{Input, as_text};
+use super::input::{Input, as_text};
 
 /// The size of the largest message that is read, in bytes. Its JSON takes up to some hundred times the memory.
 const BYTES_MAX: usize = 64 << 10;

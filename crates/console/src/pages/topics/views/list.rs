@@ -157,6 +157,7 @@ impl TopicList {
         let message =
             format!("Partitions of {topics} have no leader that responds, a replica out of sync, or an unknown state.");
         let advice = html! {
+            "Internal topics count too. "
             @if !call.flag(&PROBLEMS) {
                 a href=(links::topics().with(PROBLEMS.name, true)) { "Show only these topics" } ". "
             }

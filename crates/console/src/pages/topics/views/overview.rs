@@ -2,7 +2,7 @@
 
 use std::slice;
 
-use client::NodeDescription;
+use client::{NodeDescription, Operation, ResourceType};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -130,7 +130,9 @@ impl View for TopicOverview {
     }
 
     fn page(&self, call: &Call) -> Page {
-        let settings = ui::button("Change retention", links::topic_settings(&self.name));
+        let may_change = call.rights().allow(Operation::AlterConfigs, ResourceType::Topic, Some(&self.name));
+        let settings =
+            ui::button(if may_change { "Change retention" } else { "All settings" }, links::topic_settings(&self.name));
         let retention = ui::part(&self.retention, |retention| ui::text(&retention.text));
         let storage = ui::facts(vec![
             ("Retention", retention),

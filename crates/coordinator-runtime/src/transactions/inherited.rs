@@ -1,0 +1,72 @@
+//! [`InheritedTransactions`]: the transactions that were open in a partition when its leader was asked.
+//!
+//! A log returns only with a new leader epoch. So the leader is asked once in each epoch, and after that only for the
+//! producers that had a transaction open then.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use metadata::Image;
+use metadata::decide::has_outlived_a_quorum;
+use record::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, TopicId};
+
+/// A partition in one leader epoch.
+type Tenure = (TopicId, PartitionIndex, LeaderEpoch);
+/// Producers, each with `true` once a warning has named it.
+type Producers = BTreeMap<ProducerId, bool>;
+
+/// The producers that had a transaction open in a partition whenever its present leader was asked.
+#[derive(Default)]
+pub(super) struct InheritedTransactions(Mutex<HashMap<Tenure, Producers>>);
+
+/// A partition in which an earlier transaction of a producer may hang.
+pub(super) struct Doubt {
+    pub topic: Arc<str>,
+    pub tenure: Tenure,
+    pub leader: Option<BrokerId>,
+}
+
+impl InheritedTransactions {
+    /// Forgets the partitions that are gone or have another leader epoch in `image`.
+    pub(super) fn forget_outdated(&self, image: &Image) {
+        self.lock().retain(|&(id, index, epoch), _| {
+            image.topic_by_id(id).and_then(|topic| topic.partition(index)).is_some_and(|now| now.leader_epoch == epoch)
+        });
+    }
+
+    pub(super) fn doubt(
+        &self,
+        image: &Image,
+        producer: ProducerId,
+        topic: &str,
+        index: PartitionIndex,
+    ) -> Option<Doubt> {
+        let topic = image.topic(topic)?;
+        let partition = topic.partition(index).filter(|partition| has_outlived_a_quorum(partition))?;
+        let tenure = (topic.id, index, partition.leader_epoch);
+        let may_hang = self.lock().get(&tenure).is_none_or(|open| open.contains_key(&producer));
+        may_hang.then(|| Doubt { topic: Arc::clone(&topic.name), tenure, leader: partition.leader })
+    }
+
+    /// Takes the producers whose transactions are `open` now. Returns whether that of `producer` hangs.
+    pub(super) fn resolve(&self, doubt: &Doubt, producer: ProducerId, open: &HashSet<ProducerId>) -> bool {
+        let mut all = self.lock();
+        let inherited = all.entry(doubt.tenure).or_insert_with(|| open.iter().map(|id| (*id, false)).collect());
+        inherited.retain(|id, _| open.contains(id));
+        let was_named = inherited.get_mut(&producer).map(|is_named| std::mem::replace(is_named, true));
+        drop(all);
+        if was_named == Some(false) {
+            tracing::warn!(
+                topic = &*doubt.topic,
+                partition = doubt.tenure.1.0,
+                producer = producer.0,
+                "a producer waits because its earlier transaction is still open in the partition; see `ottla cluster`"
+            );
+        }
+        was_named.is_some()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<Tenure, Producers>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
