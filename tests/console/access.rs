@@ -2,12 +2,12 @@
 
 use std::process::Command;
 
-use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::batch::{self, Identity, Record};
 use crate::browser::Browser;
-use crate::harness::{Broker, ottla_binary, unique};
+use crate::harness::{Broker, ottla_binary, signal, unique};
 use crate::raw::Connection;
 use crate::site::{Http, Site, password_of};
 
@@ -281,9 +281,8 @@ fn refused_logins_of_all_nodes_are_listed_while_one_node_hangs() {
     site.add_user("admin");
     assert_eventually!(warnings("admin").contains("The nodes log in as `admin`"), "{}", warnings("admin"));
 
-    let hanging = Pid::from_raw(site.nodes[2].pid().cast_signed()).unwrap();
-    kill_process(hanging, Signal::STOP).unwrap();
-    waitid(WaitId::Pid(hanging), WaitIdOptions::STOPPED | WaitIdOptions::NOWAIT).unwrap();
+    let hanging = &site.nodes[2];
+    signal(hanging, Signal::STOP);
     // On a busy machine, a second node may be late too.
     let without_one_node = |path: &str| {
         testkit::wait_for_ok(|| match http.json(path) {
@@ -292,7 +291,7 @@ fn refused_logins_of_all_nodes_are_listed_while_one_node_hangs() {
         })
     };
     let (refusals, clients) = (without_one_node("/refusals?kind=login"), without_one_node("/clients?show=internal"));
-    kill_process(hanging, Signal::CONT).unwrap();
+    signal(hanging, Signal::CONT);
     assert!(clients["connections"].as_array().unwrap().iter().any(|one| one["is_node"] == true), "{clients}");
     assert!(refusals["refusals"].as_array().unwrap().iter().any(|one| one["user"] == HOSTILE_USER), "{refusals}");
     assert!(!page(&http, "/ui/refusals").contains(PASSWORD));

@@ -1,12 +1,12 @@
 //! Tests of the overview, of the history that nodes keep, and of the pages and actions for nodes and moves.
 
 use client::{BrokerId, Client, ClientConfig, ErrorCode, Mechanism, Password, Sasl, ScramHash, TopicPartition};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use testkit::{wait_for, wait_until};
 
 use crate::browser::Browser;
-use crate::harness::unique;
+use crate::harness::{signal, unique};
 use crate::site::{Http, Site, password_of};
 
 /// Drives the overview, the pages of the cluster and of a node, and the switches of the balancer.
@@ -133,8 +133,8 @@ fn users_see_what_they_may_and_failed_nodes_are_unknown() {
     wait_until("the sum has the lag", || points(&http.json("/")).last().is_some_and(|point| point["lag"] == 9));
     check_rights(&site);
 
-    let frozen = Pid::from_raw(site.nodes[2].pid().try_into().unwrap()).unwrap();
-    kill_process(frozen, Signal::STOP).unwrap();
+    let frozen = &site.nodes[2];
+    signal(frozen, Signal::STOP);
     let overview = wait_for("the frozen node is named", || {
         Some(http.json("/")).filter(|overview| overview["health"]["problems"][0]["node"] == 3)
     });

@@ -1,13 +1,13 @@
 //! The pages and actions about topics.
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use testkit::wait_until;
 
 use crate::batch::{self, Identity, Record};
 use crate::browser::Browser;
 use crate::calls::commit_request;
-use crate::harness::unique;
+use crate::harness::{signal, unique};
 use crate::raw::Connection;
 use crate::site::{Http, Site};
 
@@ -290,7 +290,7 @@ fn a_missing_right_or_a_frozen_node_hides_only_its_part() {
 
     assert!(!is_refreshing(&nobody, "/ui/topics/single"), "a missing right doesn't pass");
 
-    signal(&site, 2, Signal::STOP);
+    signal(&site.nodes[2], Signal::STOP);
     let seen = http.json("/topics/single/partitions");
     let rows = seen["partitions"].as_array().unwrap();
     let (known, unknown): (Vec<&Value>, Vec<&Value>) = rows.iter().partition(|row| row["latest"] == 0);
@@ -309,7 +309,7 @@ fn without_a_quorum_no_topic_with_replicas_is_healthy_and_silent_leaders_are_pro
         http.act("create-topic", json!({"topic": topic, "partitions": 3, "replication_factor": replicas})).ok();
     }
     // Both stop before either is killed, so that the other one can't help to fence it.
-    [1, 2].into_iter().for_each(|index| signal(&site, index, Signal::STOP));
+    [1, 2].into_iter().for_each(|index| signal(&site.nodes[index], Signal::STOP));
     site.nodes[1..].iter_mut().for_each(|node| node.kill());
     let healths = |path: &str| -> Vec<Value> {
         http.json(path)["partitions"].as_array().unwrap().iter().map(|row| row["health"].clone()).collect()
@@ -350,7 +350,7 @@ fn the_page_after_an_action_has_the_figures_of_new_partitions_whose_leader_was_l
         ("add-partitions", json!({"topic": "t", "partitions": 6}), 6),
     ];
     for (action, values, partitions) in cases {
-        signal(&site, 2, Signal::STOP);
+        signal(&site.nodes[2], Signal::STOP);
         let seen = std::thread::scope(|scope| {
             let page = scope.spawn(|| {
                 http.act(action, values).ok();
@@ -358,15 +358,11 @@ fn the_page_after_an_action_has_the_figures_of_new_partitions_whose_leader_was_l
             });
             let has_them = |topic: &Value| topic["name"] == "t" && topic["partitions"] == partitions;
             wait_until("the first node has the change", || site.json(&["topic", "list"]).iter().any(has_them));
-            signal(&site, 2, Signal::CONT);
+            signal(&site.nodes[2], Signal::CONT);
             page.join().unwrap()
         });
         assert_eq!(json!([seen["records"], seen["size_bytes"], seen["unknown_reasons"]]), json!([0, 0, []]), "{seen}");
     }
-}
-
-fn signal(site: &Site, index: usize, signal: Signal) {
-    kill_process(Pid::from_raw(site.nodes[index].pid() as i32).unwrap(), signal).unwrap();
 }
 
 fn is_refreshing(http: &Http, path: &str) -> bool {

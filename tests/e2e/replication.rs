@@ -32,11 +32,11 @@ use std::time::Duration;
 
 use kafka_protocol::messages::MetadataRequest;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 
 use crate::calls::topic_name;
 use crate::cli::ottla;
 use crate::cluster::until;
+pub use crate::harness::signal;
 use crate::harness::{Broker, BrokerPlacement, unique};
 use crate::raw::Connection;
 use crate::tools::output_of;
@@ -297,15 +297,6 @@ impl Nodes {
             }
         }
         assert!(!is_empty, "{topic}: all logs are empty");
-    }
-}
-
-/// Sends a signal to the process of a node. After `STOP`, returns when all threads of the process have stopped.
-pub fn signal(node: &Broker, signal: Signal) {
-    let pid = Pid::from_raw(i32::try_from(node.pid()).unwrap()).expect("no process has the id 0");
-    kill_process(pid, signal).unwrap();
-    if signal == Signal::STOP {
-        waitid(WaitId::Pid(pid), WaitIdOptions::STOPPED | WaitIdOptions::NOWAIT).unwrap();
     }
 }
 

@@ -3,7 +3,7 @@
 use kafka_protocol::messages::JoinGroupRequest;
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::protocol::StrBytes;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::json;
 use wire::Array;
 use wire::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, Subtopology, Topology};
@@ -12,6 +12,7 @@ use super::fixtures::{
     column, commit, fill_queue, leave_static_member, open_transaction, page_of, path_of, topic_with,
 };
 use crate::batch::{self, Identity, Record};
+use crate::harness::signal;
 use crate::raw::Connection;
 use crate::site::Site;
 
@@ -166,7 +167,7 @@ fn missing_rights_and_a_hanging_node_never_look_like_health() {
     let before = http.json("/groups?search=spread")["groups"].take();
     assert_eq!(column(&before, "lag_records"), json!(vec![0; 12]));
     let last = before.as_array().unwrap().iter().map(|group| group["coordinator"].as_u64().unwrap()).max().unwrap();
-    kill_process(Pid::from_raw(site.nodes[last as usize - 1].pid() as i32).unwrap(), Signal::STOP).unwrap();
+    signal(&site.nodes[last as usize - 1], Signal::STOP);
     let list = http.json("/groups?search=spread");
     let groups = list["groups"].as_array().unwrap();
     // On a slow machine the node may be fenced already, and its groups have moved.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use testkit::{wait_for, wait_until};
 use wire::ApiKey;
@@ -13,6 +13,7 @@ use wire::messages::schema_registry::{SchemaRegistryRequest, SchemaRegistryRespo
 
 use super::takeover::coordinator_of_other_registry;
 use super::{MEDIA_TYPE, register};
+use crate::harness::signal;
 use crate::random::Random;
 use crate::raw::Connection;
 use crate::site::{Http, Site};
@@ -72,15 +73,15 @@ fn name_in(found: &Value) -> String {
 /// Freezes the leader until another one has registered a schema, and asks it for that schema as it wakes up.
 fn ask_deposed_leader(site: &Site, nodes: &[Http]) {
     let leader = settled_leader(site);
-    let (other, pid) = (&nodes[(leader + 1) % 3], Pid::from_raw(site.nodes[leader].pid() as i32).unwrap());
+    let (other, frozen) = (&nodes[(leader + 1) % 3], &site.nodes[leader]);
     // The other node's client now knows the leader, and must find its successor without an error of the connection.
     other.get("/schemas/ids/1").ok();
     let mut connection = Connection::open(&site.nodes[leader]);
     connection.api_versions();
-    kill_process(pid, Signal::STOP).unwrap();
+    signal(frozen, Signal::STOP);
     let target = format!("/schemas/ids/{}", register(other, "late", "AVRO", &schema("late")));
     send(&mut connection, &target);
-    kill_process(pid, Signal::CONT).unwrap();
+    signal(frozen, Signal::CONT);
     assert!(matches!(status_in(&mut connection), None | Some(200)), "the deposed leader denies {target}");
 }
 

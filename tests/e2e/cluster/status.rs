@@ -1,13 +1,13 @@
 //! Tests of what `ottla cluster`, the metrics and `/ready` say about a cluster that is not well.
 
 use client::{BalanceGoal, BrokerId};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::{cluster_of, ended, shown, until};
 use crate::cli::{json_lines, ottla};
 use crate::client_library::{block_on, connect, finish_balance};
-use crate::harness::{Broker, ottla_binary, serve};
+use crate::harness::{Broker, ottla_binary, serve, signal};
 use crate::operations::http::{address_in, get, scrape};
 use crate::replication::Nodes;
 use crate::tools::{output_of, run};
@@ -51,8 +51,8 @@ fn a_lost_quorum_is_reported_with_the_silent_nodes_and_the_age_of_the_metadata()
     until_check_passes(nodes.node(1));
     until_metric(nodes.node(4), "ottla_quorum_has_leader", |value| value == 1.0);
     nodes.node_mut(1).kill();
-    let frozen = Pid::from_raw(nodes.node(2).pid() as i32).unwrap();
-    kill_process(frozen, Signal::STOP).unwrap();
+    let frozen = nodes.node(2);
+    signal(frozen, Signal::STOP);
     let (cluster, said) = until_failure(nodes.node(3));
     let silent =
         format!("No answer from node 1 at {}, node 2 at {}.", nodes.node(1).bootstrap(), nodes.node(2).bootstrap());
@@ -68,7 +68,7 @@ fn a_lost_quorum_is_reported_with_the_silent_nodes_and_the_age_of_the_metadata()
     }
 
     // With a quorum, only `--check` fails.
-    kill_process(frozen, Signal::CONT).unwrap();
+    signal(frozen, Signal::CONT);
     until(nodes.node(3), &["cluster"], |cluster| cluster["down"][0]["id"] == 1);
     let (code, said) = ended(nodes.node(3), &["cluster", "--check"]);
     assert!(code == Some(1) && said.contains("node 1 is down") && said.contains("out of sync in"), "{said}");

@@ -17,7 +17,7 @@ use std::thread;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::net::sockopt::set_socket_reuseaddr;
 use rustix::net::{AddressFamily, SocketFlags, SocketType, bind, socket_with};
-use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open};
+use rustix::process::{Pid, PidfdFlags, Signal, WaitId, WaitIdOptions, kill_process, pidfd_open, waitid};
 use tempfile::TempDir;
 pub use testkit::PATIENCE;
 
@@ -480,6 +480,15 @@ impl BrokerThread {
     fn of(stat: &str) -> Option<BrokerThread> {
         let (name, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
         Some(BrokerThread { name: name.to_owned(), nice: fields.split(' ').nth(16)?.parse().ok()? })
+    }
+}
+
+/// Sends a signal to the process of a node. After `STOP`, returns when all threads of the process have stopped.
+pub fn signal(node: &Broker, signal: Signal) {
+    let pid = Pid::from_raw(i32::try_from(node.pid()).unwrap()).expect("no process has the id 0");
+    kill_process(pid, signal).unwrap();
+    if signal == Signal::STOP {
+        waitid(WaitId::Pid(pid), WaitIdOptions::STOPPED | WaitIdOptions::NOWAIT).unwrap();
     }
 }
 

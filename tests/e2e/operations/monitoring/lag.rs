@@ -3,13 +3,13 @@
 use std::time::Instant;
 
 use ottla_client::{ProducerRecord, TransactionConfig};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 
 use super::{HOUR_MS, METRICS, commit, create_on, metrics_address, produce_aged};
 use crate::cli::ottla;
 use crate::client_library::{block_on, connect};
 use crate::cluster::shown;
-use crate::harness::Broker;
+use crate::harness::{Broker, signal};
 use crate::mixed_cluster::kafka_node::KafkaNode;
 use crate::operations::http::scrape;
 use crate::operations::prometheus_format::Exposition;
@@ -110,7 +110,7 @@ fn only_the_coordinator_reports_lag_and_a_frozen_leader_makes_it_unknown() {
     assert_eq!(lag(&of_other, "behind", "there"), [None; 3]);
     assert!(of_other.value("ottla_requests_total", &[("api", "FindFirstRecords")]) > Some(0.0));
 
-    kill_process(Pid::from_raw(other.pid() as i32).unwrap(), Signal::STOP).unwrap();
+    signal(&other, Signal::STOP);
     until_lag(&coordinator, "at-the-end", "there", [None, None, Some(1.0)]);
     until_lag(&coordinator, "behind", "here", [Some(6.0), Some(5.0), None]);
 }
