@@ -3,8 +3,8 @@
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
-    AddPartitionsToTxnRequest, FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse, ProduceRequest,
-    ProducerId, RequestKind, ResponseKind, TopicName, TransactionalId,
+    AddPartitionsToTxnRequest, FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse,
+    ListTransactionsRequest, ProduceRequest, ProducerId, RequestKind, ResponseKind, TopicName, TransactionalId,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -25,6 +25,7 @@ pub fn begin(address: &str, id: &str, topic: &str) {
         ResponseKind::FindCoordinator(found) => found.coordinators[0].error_code,
         other => panic!("{other:?}"),
     });
+    await_completions(address);
     let id = TransactionalId(id);
     let init = InitProducerIdRequest::default()
         .with_transactional_id(Some(id.clone()))
@@ -65,6 +66,17 @@ pub fn begin(address: &str, id: &str, topic: &str) {
 pub fn skip_producer_ids(address: &str, next: i64) {
     let init = InitProducerIdRequest::default().with_transactional_id(None);
     while *init_producer(address, init.clone()).producer_id + 1 < next {}
+}
+
+/// Waits for the last record of each ended transaction, which a coordinator writes after its response. Only then do
+/// the logs of both coordinators have one order.
+fn await_completions(address: &str) {
+    let ending = ["PrepareCommit", "PrepareAbort"].map(StrBytes::from_static_str).to_vec();
+    let list = RequestKind::ListTransactions(ListTransactionsRequest::default().with_state_filters(ending));
+    testkit::wait_until("the ended transactions are complete", || match call(address, 0, &list) {
+        ResponseKind::ListTransactions(listed) => listed.error_code == 0 && listed.transaction_states.is_empty(),
+        other => panic!("{other:?}"),
+    });
 }
 
 fn init_producer(address: &str, request: InitProducerIdRequest) -> InitProducerIdResponse {

@@ -196,8 +196,8 @@ fn every_client_reads_the_last_record_of_each_key_of_a_compacted_topic() {
     write_transactions(&broker, &transactional);
     let (all, committed) = client_library::block_on(async {
         let client = client_library::connect(broker.bootstrap()).await;
-        // A segment has at most eleven rounds.
-        let all = await_compaction(&client, &transactional, 12 * KEYS).await;
+        // The last segment has ten rounds. A read that overlaps a compaction gets more than one round before them.
+        let all = await_compaction(&client, &transactional, 11 * KEYS).await;
         let committed = client_library::try_read(&client, &transactional, Isolation::ReadCommitted).await.unwrap();
         (all, committed)
     });
