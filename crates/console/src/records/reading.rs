@@ -338,7 +338,8 @@ impl Reading {
     /// Leaves out the records after `until`, and ends each partition where they begin.
     ///
     /// The lookup by time may find a transaction marker, which has the time of its commit, while older records follow.
-    /// So only a visible batch counts, and a partition without one nearby is read to its end.
+    /// A small fetch at the found offset therefore looks for a batch with a record after `until`. If it finds none, the
+    /// partition keeps its end, and the filter drops the later records.
     async fn end_after(&mut self, until: Timestamp) -> Result<(), Problem> {
         self.query.filter = std::mem::take(&mut self.query.filter).until(until);
         let found = self.offsets(OffsetSpec::At(Timestamp(until.0.saturating_add(1))), |_| true).await?;

@@ -16,7 +16,7 @@ use input::as_text;
 pub struct Guess {
     /// The name of the format, such as `UUID`.
     pub format: &'static str,
-    /// The content.
+    /// The key or the value, decoded in that format.
     pub json: Value,
 }
 
