@@ -40,7 +40,8 @@ jobs:
         with:
           name: ${{ runner.arch }}
           path: |
-            target/packages/*gz
+            target/packages/*.tar.gz
+            target/packages/*.image.tar
             target/packages/*.deb
             target/packages/THIRD-PARTY-LICENSES
             target/packages/SHA256SUMS
