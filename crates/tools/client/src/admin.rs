@@ -71,7 +71,7 @@ pub use scram_users::{ScramCredentialInfo, ScramUser};
 pub use topic_configs::{ConfigSource, TopicConfig};
 pub use transactions::{OpenTransaction, TransactionDescription, TransactionListing};
 
-use crate::{Client, Cluster, Outcomes, Refusal, RequestError, Topic};
+use crate::{Broker, Client, Cluster, Outcomes, Refusal, RequestError, Topic};
 
 /// A client for administration requests: about topics, groups, configs, ACLs, records and the cluster. Clones are
 /// cheap.
@@ -133,6 +133,12 @@ impl Client {
 impl Admin {
     pub(crate) fn new(client: Client) -> Admin {
         Admin { client }
+    }
+
+    /// Returns a client that sends to `broker` all requests that any broker could take. It shows whether that broker
+    /// has learned of a change.
+    pub fn through_broker(&self, broker: &Broker) -> Admin {
+        Admin::new(self.client.pinned(&broker.address))
     }
 
     /// Creates topics. Each has a result of its own.

@@ -11,12 +11,16 @@ use wire::messages::describe_configs::{
 use wire::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
+use wire::messages::list_config_resources::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 
 use super::Admin;
-use crate::{ConnectError, Refusal, RequestError};
+use crate::{CallError, ConnectError, Outcomes, Refusal, RequestError};
 
 const SET: i8 = 0;
 const DELETE: i8 = 1;
+
+/// Config keys, each with its new value, or with `None` for its default.
+type ConfigChanges = [(String, Option<String>)];
 
 /// A broker, topic, group or other resource that has configs.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -191,20 +195,84 @@ impl Admin {
         self.send_changes(resource, changes, true).await
     }
 
+    /// Returns the configs of several resources with one request. `kind` is [`ConfigResource::Topic`] or
+    /// [`ConfigResource::Group`].
+    ///
+    /// # Errors
+    /// The broker did not respond.
+    pub async fn describe_configs_in_batch(
+        &self,
+        kind: fn(String) -> ConfigResource,
+        names: &[&str],
+    ) -> Result<Outcomes<String, Vec<Config>>, RequestError> {
+        let resource_type = kind(String::new()).code();
+        let asked = |&resource_name| DescribeConfigsResource { resource_type, resource_name, configuration_keys: None };
+        let request = DescribeConfigsRequest { resources: names.iter().map(asked).collect(), ..Default::default() };
+        let frame = self.client.call_any(&request).await?;
+        let response = frame.read::<DescribeConfigsResponse<'_>>()?;
+        let outcomes = response.results.iter().map(|result| {
+            let name = result.resource_name.to_owned();
+            let subject = || kind(name.clone()).to_string();
+            let checked = Refusal::check_with(result.error_code, words(result.error_message), subject);
+            (name, checked.map(|()| result.configs.iter().map(|config| Config::from_wire(&config)).collect()))
+        });
+        Ok(outcomes.collect())
+    }
+
+    /// Changes the configs of several resources like [`Admin::alter_configs`] with one request, or with `validate_only`
+    /// checks the changes. `kind` is [`ConfigResource::Topic`] or [`ConfigResource::Group`].
+    ///
+    /// # Errors
+    /// The broker did not respond. Some of the configs may have been changed.
+    pub async fn alter_configs_in_batch(
+        &self,
+        kind: fn(String) -> ConfigResource,
+        changes: &[(&str, &ConfigChanges)],
+        validate_only: bool,
+    ) -> Result<Outcomes<String, ()>, RequestError> {
+        let resources = changes.iter().map(|(name, changes)| altered(&kind(String::new()), name, changes)).collect();
+        let request = IncrementalAlterConfigsRequest { resources, validate_only };
+        let frame = self.client.any_connection().await?.call(&request).await?;
+        let response = frame.read::<IncrementalAlterConfigsResponse<'_>>()?;
+        let outcomes = response.responses.iter().map(|result| {
+            let subject = || kind(result.resource_name.to_owned()).to_string();
+            let checked = Refusal::check_with(result.error_code, words(result.error_message), subject);
+            (result.resource_name.to_owned(), checked)
+        });
+        Ok(outcomes.collect())
+    }
+
+    /// Returns the names of all topics, or of all groups that have configs, also of those that this client may not
+    /// describe (KIP-1142). `kind` is [`ConfigResource::Topic`] or [`ConfigResource::Group`]. Returns `None` for Apache
+    /// Kafka before 4.1.
+    ///
+    /// # Errors
+    /// The client may not describe the configs of the cluster, or the broker did not respond.
+    pub async fn list_config_resources(
+        &self,
+        kind: fn(String) -> ConfigResource,
+    ) -> Result<Option<Vec<String>>, RequestError> {
+        let (wanted, broker) = (kind(String::new()).code(), ConfigResource::AllBrokers.code());
+        let request = ListConfigResourcesRequest { resource_types: vec![wanted, broker].into() };
+        let frame = match self.client.call_any(&request).await {
+            Err(CallError::Unsupported { .. }) => return Ok(None),
+            frame => frame?,
+        };
+        let response = frame.read::<ListConfigResourcesResponse<'_>>()?;
+        Refusal::check(response.error_code, || "the list of resources with configs".to_owned())?;
+        let of_type = |code| response.config_resources.iter().filter(move |one| one.resource_type == code);
+        // Version 0 ignores the types, so its response lacks the brokers too.
+        Ok(of_type(broker).next().map(|_| of_type(wanted).map(|one| one.resource_name.to_owned()).collect()))
+    }
+
     async fn send_changes(
         &self,
         resource: &ConfigResource,
         changes: &[(String, Option<String>)],
         validate_only: bool,
     ) -> Result<(), RequestError> {
-        let configs = changes.iter().map(|(name, value)| AlterableConfig {
-            name,
-            config_operation: if value.is_some() { SET } else { DELETE },
-            value: value.as_deref(),
-        });
         let name = resource.name();
-        let altered =
-            AlterConfigsResource { resource_type: resource.code(), resource_name: &name, configs: configs.collect() };
+        let altered = altered(resource, &name, changes);
         let request = IncrementalAlterConfigsRequest { resources: vec![altered].into(), validate_only };
         let frame = self.connection_for(resource).await?.call(&request).await?;
         let response = frame.read::<IncrementalAlterConfigsResponse<'_>>()?;
@@ -234,6 +302,15 @@ impl Config {
             is_sensitive: config.is_sensitive,
         }
     }
+}
+
+fn altered<'a>(resource: &ConfigResource, name: &'a str, changes: &'a ConfigChanges) -> AlterConfigsResource<'a> {
+    let configs = changes.iter().map(|(name, value)| AlterableConfig {
+        name,
+        config_operation: if value.is_some() { SET } else { DELETE },
+        value: value.as_deref(),
+    });
+    AlterConfigsResource { resource_type: resource.code(), resource_name: name, configs: configs.collect() }
 }
 
 /// Returns the broker's error message, or `None` if it is empty, as when the error code says everything.
