@@ -2,6 +2,7 @@
 //! codes are 0 for success, 1 if the broker refused or data is damaged, 2 for wrong usage, 3 if no broker responds, and
 //! 4 if something is not found or exists already.
 
+pub mod apply;
 mod describe;
 mod groups;
 mod help_examples;

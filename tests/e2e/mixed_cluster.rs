@@ -1,5 +1,6 @@
 //! Tests of clusters that have nodes of Ottla and of Apache Kafka.
 
+mod apply;
 mod controller_migration;
 mod kafka_broker;
 mod kafka_controllers;

@@ -44,6 +44,7 @@ Exit codes:
   2  wrong usage
   3  no broker or registry can be reached, or it does not respond
   4  the topic, partition, group or subject does not exist, or already exists
+  5  `ottla apply --check` has found differences
   78 the broker must not run as it is; the last line on stderr has the reason and the fix
   130, 143  Ctrl-C or SIGTERM ended the command before it was finished";
 

@@ -78,6 +78,8 @@ start_two_more_nodes() {
 prepare() {
   case $1 in
     *'ottla acl'*) start_other_with_acls ;;
+    *'ottla apply'*'--check'*) ottla export > cluster.yaml ;;
+    *'ottla apply'*) echo 'topics: [{name: invoices, partitions: 6}]' > cluster.yaml ;;
     *'--unset log.retention.ms'*) ottla config alter --broker-defaults --set log.retention.ms=86400000 ;;
     *'--type consumer'*) start ottla consume jobs --group new --follow --protocol consumer ;;
     *'cluster recover'*)

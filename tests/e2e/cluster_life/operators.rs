@@ -46,7 +46,7 @@ pub fn set_up(life: &Life) {
 
 /// Starts three operators, who work until the life is quiet.
 pub fn start<'s>(scope: &'s Scope<'s, '_>, life: &'s Life, random: &mut Random) {
-    start_one(scope, life, random, 4, async move |client, random, round| match random.below(8) {
+    start_one(scope, life, random, 4, async move |client, random, round| match random.below(9) {
         0 => begin_queue(life, client, round).await,
         1 => reset_group(life, client, round).await,
         2 => fork(life, client, round).await,
@@ -54,6 +54,7 @@ pub fn start<'s>(scope: &'s Scope<'s, '_>, life: &'s Life, random: &mut Random) 
         4 => purge_queue(life, client, round).await,
         5 => endanger_schemas(life),
         6 => send_letter_back(life, client, round).await,
+        7 => apply_queue(life, client, round).await,
         _ => grow(life, client, ["orders", "jobs"][random.below(2) as usize]).await,
     });
     start_one(scope, life, random, 20, async move |_, random, _| delete_and_undelete(life, random));
@@ -124,6 +125,23 @@ async fn begin_queue(life: &Life, client: &Client, round: u64) {
     let Some(topic) = filled_topic(life, client, round).await else { return };
     if life.ottla(&format!("config alter --group {topic} --set share.auto.offset.reset=earliest")).is_ok() {
         life.expect(format!("the queue {topic} obeys a confirmed setting"), work_off(client, &topic, RECORDS).await);
+    }
+    remove(life, &topic);
+}
+
+/// Creates a queue from a file. Further runs finish what a failed one has left, and none shortens a retention unasked.
+async fn apply_queue(life: &Life, client: &Client, round: u64) {
+    let (topic, file) = (format!("applied-{round}"), tempfile::NamedTempFile::new().unwrap());
+    let apply = |text: &str| {
+        std::fs::write(file.path(), text).unwrap();
+        life.ottla(&format!("apply {} --yes", file.path().display()))
+    };
+    let shortened = apply("topics: [{name: orders, configs: {retention.ms: 1}}]");
+    life.expect("no file loses records without an explicit word", shortened.map_or(Ok(()), Err));
+    let group = format!("groups: [{{name: {topic}, configs: {{share.auto.offset.reset: earliest}}}}]");
+    life.insist("a file is applied", || apply(&format!("topics: [{{name: {topic}}}]\n{group}")).map(drop));
+    if write(life, client, (&topic, 0), 0..RECORDS).await {
+        life.expect(format!("the queue {topic} obeys its file"), work_off(client, &topic, RECORDS).await);
     }
     remove(life, &topic);
 }

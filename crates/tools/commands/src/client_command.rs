@@ -3,7 +3,9 @@
 use std::pin::Pin;
 
 use crate::administration::cluster::recover_quorum::RecoverQuorum;
-use crate::administration::{acl, clients, cluster, config, events, group, quota, schema, top, topic, txn, user};
+use crate::administration::{
+    acl, apply, clients, cluster, config, events, export, group, quota, schema, top, topic, txn, user,
+};
 use crate::backup_and_restore::{backup_command, restore_command};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -36,6 +38,8 @@ pub enum ClientCommand {
     Quota(quota::QuotaCommand),
     #[command(subcommand)]
     User(user::UserCommand),
+    Apply(apply::ApplyArgs),
+    Export(export::ExportArgs),
     #[command(subcommand)]
     Profile(profile::ProfileCommand),
     Backup(backup_command::BackupArgs),
@@ -67,6 +71,8 @@ impl ClientCommand {
                 ClientCommand::Acl(command) => acl::run(command, connect, output).await,
                 ClientCommand::Quota(command) => quota::run(command, connect, output).await,
                 ClientCommand::User(command) => user::run(command, connect, output).await,
+                ClientCommand::Apply(args) => apply::run(args, connect, output).await,
+                ClientCommand::Export(args) => export::run(args, connect, output).await,
                 ClientCommand::Profile(command) => profile::run(command, connect, output),
                 ClientCommand::Backup(args) => backup_command::run(args, connect, output).await,
                 ClientCommand::Restore(args) => restore_command::run(args, connect, output).await,

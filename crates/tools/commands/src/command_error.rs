@@ -25,6 +25,8 @@ pub enum CommandFailureKind {
     Unreachable = 3,
     /// The topic, partition, group or subject doesn't exist, or already exists.
     Existence = 4,
+    /// The cluster differs from the files of `ottla apply --check`.
+    Drift = 5,
     /// The broker must not be started again before the operator has changed the cluster. The code is EX_CONFIG of BSD's
     /// `sysexits.h`, and the systemd unit names it.
     Configuration = 78,

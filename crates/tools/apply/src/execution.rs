@@ -1,0 +1,168 @@
+//! Lets the brokers validate the changes of a plan, and makes them.
+//!
+//! Kafka has no transaction over several changes. The execution ends with the first request that has a failure, and
+//! undoes nothing: another run plans the rest.
+
+mod batch;
+
+use std::collections::{HashMap, HashSet};
+
+use admin::access::users;
+use client::{Admin, ErrorCode, Operation, Password, Refusal, RequestError, ScramUser};
+
+use crate::change::{Action, Change};
+use crate::plan::Phase;
+use crate::wanted::Location;
+
+/// The outcome of a change so far.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Status {
+    /// No request was sent.
+    Planned,
+    Done,
+    Refused,
+    /// The request was sent, and the change may have been made or may still be made.
+    Unknown,
+}
+
+impl Status {
+    pub fn name(self) -> &'static str {
+        match self {
+            Status::Planned => "planned",
+            Status::Done => "done",
+            Status::Refused => "refused",
+            Status::Unknown => "unknown",
+        }
+    }
+
+    fn after(error: &RequestError) -> Status {
+        match error.code() {
+            // A controller that times out or loses its leadership may have replicated the change.
+            None | Some(ErrorCode::REQUEST_TIMED_OUT | ErrorCode::NOT_CONTROLLER | ErrorCode::UNKNOWN_SERVER_ERROR) => {
+                Status::Unknown
+            }
+            Some(_) => Status::Refused,
+        }
+    }
+}
+
+/// The errors of changes, each with the entry that demands the change.
+pub type Failures = Vec<(Location, RequestError)>;
+
+/// The changes of a plan with all that their requests need.
+pub struct Execution<'p> {
+    admin: &'p Admin,
+    changes: &'p [Change],
+    /// The indexes of the changes in each request.
+    batches: Vec<Vec<usize>>,
+    passwords: HashMap<String, Password>,
+    /// The users with their credentials; empty unless one is to be deleted.
+    users: HashMap<String, ScramUser>,
+}
+
+impl<'p> Execution<'p> {
+    /// Prepares the requests. `passwords` must have each user who is created or gets a password.
+    ///
+    /// # Errors
+    /// The client may not change users and ACLs, or the broker did not respond.
+    pub async fn prepare(
+        admin: &'p Admin,
+        changes: &'p [Change],
+        passwords: HashMap<String, Password>,
+    ) -> Result<Execution<'p>, RequestError> {
+        let actions = || changes.iter().map(|change| &change.action);
+        let is_about_access = |action: &Action| {
+            matches!(action, Action::CreateAcl(_) | Action::DeleteAcl(_)) || Phase::of(action) == Phase::Users
+        };
+        if actions().any(is_about_access) && admin.is_unauthorized_on_cluster(Operation::Alter).await? {
+            let (subject, code) = ("users and ACLs".to_owned(), ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+            let message = Some("changing them needs the permission `alter` on the cluster".to_owned());
+            return Err(Refusal { subject, code, message }.into());
+        }
+        let mut users = HashMap::new();
+        if actions().any(|action| matches!(action, Action::DeleteUser(_))) {
+            users.extend(admin.list_scram_users().await?.into_iter().map(|user| (user.name.clone(), user)));
+        }
+        // Only the attempt shows whether an ACL for the whole cluster allows a deletion that those of the topic don't.
+        // Such topics go first, so that a denial costs no other topic.
+        let (deleted, mut doubtful) = (deleted_topics(changes), HashSet::new());
+        if !deleted.is_empty() {
+            doubtful.extend(admin.unauthorized_topics(&deleted, Operation::Delete).await?);
+        }
+        let (first, rest): (Vec<usize>, _) = (0..changes.len()).partition(
+            |index| matches!(&changes[*index].action, Action::DeleteTopic(name, _) if doubtful.contains(name)),
+        );
+        let batches = [batch::split(changes, first), batch::split(changes, rest)].concat();
+        Ok(Execution { admin, changes, batches, passwords, users })
+    }
+
+    /// Returns all changes that the brokers would refuse, as far as they can tell. Changes nothing.
+    ///
+    /// # Errors
+    /// The broker did not respond.
+    pub async fn validate(&self) -> Result<Failures, RequestError> {
+        let mut failures = Failures::new();
+        for batch in &self.batches {
+            for (index, outcome) in batch.iter().zip(self.send(batch, true).await?) {
+                failures.extend(outcome.err().map(|refusal| (self.changes[*index].location.clone(), refusal.into())));
+            }
+        }
+        Ok(failures)
+    }
+
+    /// Makes the changes. `statuses` has an entry for each, which is true at any time: the future may be dropped.
+    pub async fn run(&self, statuses: &mut [Status]) -> Failures {
+        let mut failures = Failures::new();
+        for batch in &self.batches {
+            batch.iter().for_each(|index| statuses[*index] = Status::Unknown);
+            let outcomes = match self.send(batch, false).await {
+                Ok(outcomes) => outcomes,
+                Err(error) => return vec![(self.changes[batch[0]].location.clone(), error)],
+            };
+            for (&index, outcome) in batch.iter().zip(outcomes) {
+                let error = outcome.err().map(RequestError::from);
+                statuses[index] = error.as_ref().map_or(Status::Done, Status::after);
+                failures.extend(error.map(|error| (self.changes[index].location.clone(), error)));
+            }
+            if !failures.is_empty() {
+                break;
+            }
+        }
+        failures
+    }
+
+    async fn send(&self, batch: &[usize], validate_only: bool) -> Result<Vec<Result<(), Refusal>>, RequestError> {
+        let actions: Vec<&Action> = batch.iter().map(|index| &self.changes[*index].action).collect();
+        let sent = match actions[0] {
+            Action::AlterQuota(owner, limits) => {
+                let limits: Vec<_> = limits.iter().map(|(key, limit)| (key.as_str(), *limit)).collect();
+                match validate_only {
+                    true => self.admin.validate_quotas(owner, &limits).await,
+                    false => self.admin.alter_quotas(owner, &limits).await,
+                }
+            }
+            action if validate_only && Phase::of(action) == Phase::Users => Ok(()),
+            Action::CreateUser(name, _) | Action::SetPassword(name, _) => {
+                users::set_password(self.admin, name, &self.passwords[name]).await
+            }
+            Action::DeleteUser(name) => match self.users.get(name) {
+                Some(user) => users::remove(self.admin, user).await,
+                None => Ok(()),
+            },
+            _ => return batch::send(self.admin, &actions, validate_only).await,
+        };
+        match sent {
+            Err(RequestError::Refused(refusal)) => Ok(vec![Err(refusal)]),
+            sent => sent.map(|()| vec![Ok(())]),
+        }
+    }
+}
+
+/// Returns the names of the topics that `changes` delete.
+pub fn deleted_topics(changes: &[Change]) -> Vec<&str> {
+    let names = changes.iter().filter_map(|change| match &change.action {
+        Action::DeleteTopic(name, _) => Some(name.as_str()),
+        _ => None,
+    });
+    names.collect()
+}

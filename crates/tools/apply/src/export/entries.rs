@@ -1,0 +1,77 @@
+//! Turns a cluster's state into the entries of a file, in an order that depends only on their names.
+
+use std::collections::BTreeMap;
+
+use admin::access::{acls, quotas};
+use client::{Acl, Operation, Pattern, Permission, ResourceType};
+use serde_json::{Map, Value, json};
+
+use crate::config_values::MARKS;
+use crate::file::{OWNER_KEYS, resource_key};
+use crate::state::{ClusterState, Configs};
+
+/// The fields of an entry, in the order in which they are written.
+pub type Entry = Vec<(&'static str, Value)>;
+
+/// The largest number that tools which read numbers as floats, such as Helm and jq, leave as it is.
+const EXACT_MAX: u64 = 1 << 53;
+
+pub fn topics(state: &ClusterState) -> Vec<Entry> {
+    let entries = state.topics.iter().map(|(name, topic)| {
+        let sizes = [("partitions", json!(topic.partitions)), ("replication_factor", json!(topic.replication_factor))];
+        [("name", json!(name))].into_iter().chain(sizes).chain(configs(&topic.configs)).collect()
+    });
+    entries.collect()
+}
+
+pub fn users(state: &ClusterState) -> Vec<Entry> {
+    state.users.iter().map(|name| vec![("name", json!(name))]).collect()
+}
+
+pub fn acls(state: &ClusterState) -> Vec<Entry> {
+    let mut operations: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for acl in state.acls.iter().flatten() {
+        let others = (&acl.principal, Acl { operation: Operation::All, ..acl.clone() });
+        operations.entry(others).or_default().push(acl.operation.name());
+    }
+    let entries = operations.into_iter().map(|((principal, acl), operations)| {
+        let who =
+            acls::short_principal(principal).map_or(("principal", json!(**principal)), |user| ("user", json!(user)));
+        let name = if acl.resource_type == ResourceType::Cluster { json!(true) } else { json!(*acl.resource_name) };
+        let mut entry = vec![who, (resource_key(acl.resource_type), name)];
+        entry.extend((acl.pattern == Pattern::Prefixed).then_some(("prefix", json!(true))));
+        entry.push(("operations", json!(operations)));
+        entry.extend((acl.permission == Permission::Deny).then_some(("deny", json!(true))));
+        entry.extend((&*acl.host != "*").then(|| ("host", json!(*acl.host))));
+        entry
+    });
+    entries.collect()
+}
+
+pub fn quotas(state: &ClusterState) -> Vec<Entry> {
+    let entries = state.quotas.iter().map(|(owner, limits)| {
+        let names =
+            OWNER_KEYS.iter().rev().filter_map(|(key, kind)| Some((*key, json!(quotas::property(owner, kind)?))));
+        let limits = limits.iter().map(|(key, limit)| (key, integer(&limit.to_string()).unwrap_or(json!(limit))));
+        names.chain([("limits", limits.collect())]).collect()
+    });
+    entries.collect()
+}
+
+pub fn groups(state: &ClusterState) -> Vec<Entry> {
+    state.groups.iter().filter_map(|(name, own)| Some(vec![("name", json!(name)), configs(own)?])).collect()
+}
+
+/// Returns the field `configs`; `None` if it would be empty.
+fn configs(own: &Configs) -> Option<(&'static str, Value)> {
+    // The throttles belong to a running reassignment, and name this cluster's brokers.
+    let lasting = own.iter().filter(|(key, _)| !MARKS.contains(&key.as_str()) && !key.ends_with(".throttled.replicas"));
+    let typed = |text: &str| integer(text).or_else(|| text.parse().ok().map(Value::Bool)).unwrap_or(json!(text));
+    let values: Map<_, _> = lasting.filter_map(|(key, one)| Some((key.clone(), typed(one.value.as_ref()?)))).collect();
+    (!values.is_empty()).then(|| ("configs", values.into()))
+}
+
+fn integer(text: &str) -> Option<Value> {
+    let number: i64 = text.parse().ok()?;
+    (number.to_string() == text && number.unsigned_abs() <= EXACT_MAX).then(|| number.into())
+}

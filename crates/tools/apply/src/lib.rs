@@ -1,0 +1,27 @@
+//! Topics, users, ACLs, quotas and the configs of groups as YAML files: the work of `ottla apply` and `ottla export`.
+//!
+//! What no file names is never changed. Only Kafka's requests are needed. Nothing here prints or opens a file.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `file` | the format: from bytes to a `Wanted` |
+//! | `wanted` | what the files demand |
+//! | `state` | what the cluster has |
+//! | `plan` | the changes that lead from the one to the other, as a pure function |
+//! | `change` | one change, and its descriptions |
+//! | `risk` | the changes that need an explicit consent |
+//! | `config_values` | the spellings of one value |
+//! | `execution` | the requests that validate and make changes |
+//! | `propagation` | the wait until all brokers show the changes |
+//! | `export` | from a cluster to a file |
+
+pub mod change;
+mod config_values;
+pub mod execution;
+pub mod export;
+pub mod file;
+pub mod plan;
+pub mod propagation;
+pub mod risk;
+pub mod state;
+pub mod wanted;

@@ -1,0 +1,270 @@
+//! Compares what files demand with what a cluster has. The result depends on nothing else.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::HashMap;
+
+use admin::access::{acls, users};
+use admin::topics::configs::{TopicConfigs, description};
+use client::{Acl, ConfigOrigin, NewTopic, Pattern, Permission, ResourceType};
+use record::topic_name::collision_form;
+
+use crate::change::{Action, Change, Difference};
+use crate::config_values::are_equal;
+use crate::risk::Risk;
+use crate::state::{ClusterState, Configs, TopicState};
+use crate::wanted::{FileError, Location, Settings, Wanted, WantedTopic};
+
+const QUOTAS: [&str; 5] = [
+    "connection_creation_rate",
+    "consumer_byte_rate",
+    "controller_mutation_rate",
+    "producer_byte_rate",
+    "request_percentage",
+];
+
+/// The way from a cluster's state to the state that files demand.
+#[derive(Debug, Default, PartialEq)]
+pub struct Plan {
+    /// The changes in the order in which they are to be made.
+    pub changes: Vec<Change>,
+    /// The demands that no change can meet. A plan with a conflict must not be carried out.
+    pub conflicts: Vec<FileError>,
+}
+
+/// The treatment of the passwords of users who exist. Brokers don't reveal whether a password differs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExistingPasswords {
+    Keep,
+    Set,
+}
+
+impl Plan {
+    pub fn new(wanted: &Wanted, state: &ClusterState, passwords: ExistingPasswords) -> Plan {
+        let mut plan = Plan::default();
+        plan.compare_topics(wanted, state);
+        for (name, (at, settings)) in &wanted.groups {
+            let differences = plan.compare_configs(at, settings, state.groups.get(name).unwrap_or(&Configs::new()));
+            if !differences.is_empty() {
+                plan.add(at, Action::AlterGroup(name.clone(), requested(&differences)), differences);
+            }
+        }
+        plan.compare_users(wanted, state, passwords);
+        plan.compare_acls(wanted, state);
+        plan.compare_quotas(wanted, state);
+        plan.changes.sort_by_key(|change| Phase::of(&change.action));
+        plan
+    }
+
+    /// Returns whether the cluster matches the files.
+    pub fn is_empty(&self) -> bool {
+        self.changes.is_empty() && self.conflicts.is_empty()
+    }
+
+    fn compare_topics(&mut self, wanted: &Wanted, state: &ClusterState) {
+        let mut created = HashMap::new();
+        for (name, (at, topic)) in &wanted.topics {
+            match (topic, state.topics.get(name)) {
+                (None, None) => {}
+                (None, Some(present)) => self.add(at, Action::DeleteTopic(name.clone(), present.id), Vec::new()),
+                (Some(topic), Some(present)) => {
+                    self.compare_sizes(at, name, topic, present);
+                    let mut differences = self.compare_configs(at, &topic.configs, &present.configs);
+                    differences.iter_mut().for_each(|difference| assess(difference, present, state));
+                    if !differences.is_empty() {
+                        self.add(at, Action::AlterTopic(name.clone(), requested(&differences)), differences);
+                    }
+                }
+                // The brokers validate each request alone, so they would notice this only after the first creation.
+                (Some(topic), None) => match created.insert(collision_form(name), name) {
+                    Some(other) => {
+                        self.refuse(at, format!("`{name}` collides with `{other}`: `.` and `_` count as equal"))
+                    }
+                    None => self.create_topic(at, name, topic),
+                },
+            }
+        }
+    }
+
+    fn create_topic(&mut self, at: &Location, name: &str, topic: &WantedTopic) {
+        let WantedTopic { partitions, replication_factor, ref configs } = *topic;
+        for (key, _) in configs.iter().filter(|(key, value)| value.is_none() && description(key).is_none()) {
+            self.refuse(at, format!("there is no config `{key}` to unset"));
+        }
+        let configs: Vec<_> = configs.iter().filter_map(|(key, value)| Some((key.clone(), value.clone()?))).collect();
+        let mut differences = vec![
+            Difference::new("partitions", None, partitions),
+            Difference::new("replication_factor", None, replication_factor),
+        ];
+        differences.retain(|difference| !difference.is_unset);
+        differences.extend(configs.iter().map(|(key, value)| Difference::new(key, None, Some(value))));
+        let topic = NewTopic { name: name.to_owned(), partitions, replication_factor, configs };
+        self.add(at, Action::CreateTopic(topic), differences);
+    }
+
+    fn compare_sizes(&mut self, at: &Location, name: &str, topic: &WantedTopic, present: &TopicState) {
+        let (has, wants) = (present.partitions, topic.partitions.unwrap_or(present.partitions));
+        if wants < has {
+            self.refuse(at, format!("topic `{name}` has {has} partitions, not {wants}; partitions can't be removed"));
+        } else if wants > has {
+            let difference = Difference::new("partitions", Some(has), Some(wants));
+            let difference = Difference { risk: Some(Risk::MorePartitions), ..difference };
+            self.add(at, Action::AddPartitions(name.to_owned(), wants), vec![difference]);
+        }
+        let has = present.replication_factor;
+        // Copying replicas can take hours and needs a throttle, which is no job for a deployment's hook.
+        if let Some(wants) = topic.replication_factor.filter(|wants| *wants != has) {
+            let advice = format!("run `ottla topic replicas {wants} {name}` first, or change the file");
+            self.refuse(at, format!("topic `{name}` has the replication factor {has}, not {wants}; {advice}"));
+        }
+    }
+
+    fn compare_configs(&mut self, at: &Location, settings: &Settings<String>, configs: &Configs) -> Vec<Difference> {
+        let mut differences = Vec::new();
+        for (key, value) in settings {
+            let config = configs.get(key);
+            let before = config.and_then(|config| config.value.as_ref());
+            let is_own = config.is_some_and(|config| config.is_own());
+            match value {
+                // Brokers accept the removal of any key, so a typing error would look like a success.
+                None if config.is_none() => self.refuse(at, format!("there is no config `{key}` to unset")),
+                None if !is_own => {}
+                Some(value) if is_own && before.is_some_and(|before| are_equal(key, before, value)) => {}
+                // A value that equals the default is set too, so that it outlasts a change of the default.
+                _ => differences
+                    .push(Difference { was_default: !is_own, ..Difference::new(key, before, value.as_ref()) }),
+            }
+        }
+        differences
+    }
+
+    fn compare_users(&mut self, wanted: &Wanted, state: &ClusterState, passwords: ExistingPasswords) {
+        for (name, (at, user)) in &wanted.users {
+            let action = match (user.as_ref().map(|user| user.password.clone()), state.users.contains(name)) {
+                (None, true) => Action::DeleteUser(name.clone()),
+                (Some(Some(source)), false) => Action::CreateUser(name.clone(), source),
+                (Some(Some(source)), true) if passwords == ExistingPasswords::Set => {
+                    Action::SetPassword(name.clone(), source)
+                }
+                (Some(None), false) => {
+                    self.refuse(at, format!("the new user `{}` needs a `password`", name.escape_debug()));
+                    continue;
+                }
+                _ => continue,
+            };
+            match users::check_text("name", name) {
+                Err(error) if user.is_some() => self.refuse(at, error),
+                _ => self.add(at, action, Vec::new()),
+            }
+        }
+    }
+
+    fn compare_acls(&mut self, wanted: &Wanted, state: &ClusterState) {
+        let Some(present) = &state.acls else {
+            if let Some((at, _)) = wanted.acls.values().find(|(_, exists)| *exists) {
+                self.refuse(at, format!("the cluster has no authorizer for ACLs; {}", acls::HOW_TO_SWITCH_ON));
+            }
+            return;
+        };
+        for (acl, (at, exists)) in wanted.acls.iter().filter(|(acl, (_, exists))| *exists != present.contains(acl)) {
+            // Other tools create ACLs that never apply. A file may keep or delete those, but adds none.
+            let resource = [(acl.resource_type, &*acl.resource_name)];
+            match acls::combine(&resource, &[acl.operation]).and_then(|_| acls::hosts(&acl.host)) {
+                _ if !exists => self.add(at, Action::DeleteAcl(acl.clone()), Vec::new()),
+                Ok(_) if acl.pattern == Pattern::Prefixed && acl.resource_name.ends_with('*') => {
+                    self.refuse(at, "`*` is no wildcard in a prefix; remove it, or remove `prefix` for all names");
+                }
+                Ok(_) => self.add(at, Action::CreateAcl(acl.clone()), Vec::new()),
+                Err(error) => self.refuse(at, error),
+            }
+        }
+    }
+
+    fn compare_quotas(&mut self, wanted: &Wanted, state: &ClusterState) {
+        for (owner, (at, limits)) in &wanted.quotas {
+            let (mut changed, mut differences) = (Vec::new(), Vec::new());
+            for (key, limit) in limits {
+                let before = state.quotas.get(owner).and_then(|limits| limits.get(key)).copied();
+                if before != *limit {
+                    changed.push((key.clone(), *limit));
+                    differences.push(Difference::new(key, before, *limit));
+                } else if limit.is_none() && !QUOTAS.contains(&key.as_str()) {
+                    self.refuse(at, format!("there is no quota `{key}` to unset"));
+                }
+            }
+            if !changed.is_empty() {
+                self.add(at, Action::AlterQuota(owner.clone(), changed), differences);
+            }
+        }
+    }
+
+    fn add(&mut self, at: &Location, action: Action, differences: Vec<Difference>) {
+        self.changes.push(Change { location: at.clone(), action, differences });
+    }
+
+    fn refuse(&mut self, at: &Location, reason: impl ToString) {
+        self.conflicts.push(at.error(reason));
+    }
+}
+
+/// Adds the effective values and the risk to the change of a config of `topic`.
+fn assess(difference: &mut Difference, topic: &TopicState, state: &ClusterState) {
+    let key = &difference.key;
+    if difference.is_unset {
+        difference.after = state.topic_defaults.get(key).cloned();
+    }
+    let mut before = difference.before.clone();
+    // Ottla reports Kafka's default of a minute, but keeps a deleted topic longer while nobody has set the delay.
+    if key == "file.delete.delay.ms" && topic.configs.get(key).is_some_and(|one| one.origin == ConfigOrigin::Default) {
+        before = Some(TopicConfigs::default().kept_for().as_millis().to_string());
+    }
+    difference.risk = Risk::of_config(key, before.as_deref(), difference.after.as_deref());
+}
+
+fn requested(differences: &[Difference]) -> Vec<(String, Option<String>)> {
+    differences.iter().map(|one| (one.key.clone(), one.after.clone().filter(|_| !one.is_unset))).collect()
+}
+
+/// The kinds of changes in their order. Changes of one phase can share a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Phase {
+    /// First, because brokers can't validate a deletion: after a refusal, nothing else has changed.
+    DeleteTopics,
+    CreateTopics,
+    AlterTopics,
+    AddPartitions,
+    AlterGroups,
+    /// After the topics and groups, which a new ACL may hide from its author. Denials are added first and removed last,
+    /// so that a permission is never without its exceptions.
+    CreateDenials,
+    CreateAllowances,
+    DeleteAllowances,
+    DeleteDenials,
+    Users,
+    /// Late, because a quota may throttle its author.
+    Quotas,
+    /// Last and in one request: the first ACL on the cluster can take away the permission to add a second one.
+    CreateClusterAcls,
+    DeleteClusterAcls,
+}
+
+impl Phase {
+    pub fn of(action: &Action) -> Phase {
+        match action {
+            Action::DeleteTopic(..) => Phase::DeleteTopics,
+            Action::CreateTopic(_) => Phase::CreateTopics,
+            Action::AlterTopic(..) => Phase::AlterTopics,
+            Action::AddPartitions(..) => Phase::AddPartitions,
+            Action::AlterGroup(..) => Phase::AlterGroups,
+            Action::CreateAcl(Acl { resource_type: ResourceType::Cluster, .. }) => Phase::CreateClusterAcls,
+            Action::DeleteAcl(Acl { resource_type: ResourceType::Cluster, .. }) => Phase::DeleteClusterAcls,
+            Action::CreateAcl(Acl { permission: Permission::Deny, .. }) => Phase::CreateDenials,
+            Action::DeleteAcl(Acl { permission: Permission::Deny, .. }) => Phase::DeleteDenials,
+            Action::CreateAcl(_) => Phase::CreateAllowances,
+            Action::DeleteAcl(_) => Phase::DeleteAllowances,
+            Action::CreateUser(..) | Action::SetPassword(..) | Action::DeleteUser(_) => Phase::Users,
+            Action::AlterQuota(..) => Phase::Quotas,
+        }
+    }
+}

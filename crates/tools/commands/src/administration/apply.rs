@@ -1,0 +1,131 @@
+//! `ottla apply`: changes a cluster to match YAML files. Crate `apply` has the format, the plan and its execution.
+
+mod guards;
+mod inputs;
+mod report;
+
+use std::io::{self, IsTerminal};
+use std::path::PathBuf;
+
+use admin::formatting::plural;
+use apply::execution::{Execution, Failures, Status};
+use apply::plan::{ExistingPasswords, Plan};
+use apply::propagation;
+use apply::risk::Risk;
+use apply::state::ClusterState;
+use apply::wanted::Wanted;
+use client::{Admin, Client};
+
+use crate::command_error::{CommandError, CommandFailureKind};
+use crate::connection::options::ConnectionArgs;
+use crate::input::confirmation::confirm;
+use crate::input::named_value::one_of;
+use crate::input::schema_loss::SchemaLossArgs;
+use crate::input::signals::{SignalListener, StopSignal};
+use crate::output::OutputFormat;
+
+/// Change topics, users, ACLs, quotas and group configs to match YAML files; what they don't name stays
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla apply cluster.yaml --dry-run
+  ottla apply cluster.yaml --yes --allow shorter-retention,more-partitions
+  echo 'topics: [{name: invoices, partitions: 6, configs: {retention.ms: 604800000}}]' | ottla apply -
+  # in CI: has somebody changed the cluster by hand?
+  ottla apply cluster.yaml --check
+
+`ottla export` shows the format. In an entry, `delete: true` deletes a topic, user or ACL, and `unset: [KEY]` removes \
+a config or quota. A user has `password: {file: PATH}` or `password: {env: NAME}`.")]
+pub struct ApplyArgs {
+    /// YAML or JSON files; `-` stands for stdin
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
+    /// Allow changes that can lose or reorder records, or lock you out
+    #[arg(long, value_name = "RISK", value_delimiter = ',', value_parser = one_of(&Risk::ALL, Risk::name))]
+    allow: Vec<Risk>,
+    /// Also set the passwords of users who exist
+    #[arg(long)]
+    set_passwords: bool,
+    /// Show and validate the plan, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Only compare, and exit with 5 if the cluster differs; needs no passwords and no permission to change anything
+    #[arg(long, conflicts_with_all = ["dry_run", "set_passwords"])]
+    check: bool,
+    /// Apply without confirmation; implied if stdin is not a terminal
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    schemas: SchemaLossArgs,
+}
+
+/// Prints the plan, carries it out, and prints what has become of it.
+pub async fn run(args: ApplyArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
+    let wanted = inputs::read_files(&args.files)?;
+    let client = connect.client().await?;
+    let plan = args.plan(&wanted, &client.admin()).await?;
+    // A closed pipe is a failure here: the exit code 0 would claim that the cluster matches.
+    report::plan(&plan, output).map_err(|error| CommandError::failed(format!("cannot print the plan: {error}")))?;
+    if plan.is_empty() {
+        return Ok(());
+    }
+    let mut statuses = vec![Status::Planned; plan.changes.len()];
+    let result = if args.check { drift(&plan) } else { args.carry_out(&wanted, &plan, &client, &mut statuses).await };
+    let reported = report::result(&plan.changes, &statuses, output);
+    result.and(reported.map_err(CommandError::from))
+}
+
+impl ApplyArgs {
+    async fn plan(&self, wanted: &Wanted, admin: &Admin) -> Result<Plan, CommandError> {
+        let passwords = if self.set_passwords { ExistingPasswords::Set } else { ExistingPasswords::Keep };
+        Ok(Plan::new(wanted, &ClusterState::read(admin, wanted).await?, passwords))
+    }
+
+    async fn carry_out(
+        &self,
+        wanted: &Wanted,
+        plan: &Plan,
+        client: &Client,
+        statuses: &mut [Status],
+    ) -> Result<(), CommandError> {
+        let (admin, changes) = (&client.admin(), &plan.changes);
+        CommandError::of_all(plan.conflicts.iter().map(CommandError::failed))?;
+        let execution = Execution::prepare(admin, changes, inputs::read_passwords(changes)?).await?;
+        fail_with(execution.validate().await?)?;
+        guards::check_topics(changes, &self.schemas, client).await?;
+        guards::check_risks(changes, &self.allow, client).await?;
+        if self.dry_run {
+            return Ok(());
+        }
+        confirm(self.yes, &format!("make {}?", plural(changes.len() as u64, "change")), "the plan was not confirmed")?;
+        // The question may have been open for hours.
+        if !self.yes && io::stdin().is_terminal() && self.plan(wanted, admin).await? != *plan {
+            return Err(CommandError::failed("the cluster has changed since the plan was made; run the command again"));
+        }
+        let mut signals = SignalListener::listen()?;
+        let work = async {
+            let hint = Some("after a fix of the cause, the same command makes the remaining changes");
+            fail_with(execution.run(statuses).await).map_err(|error| error.with_hint(hint))?;
+            report::warn(&propagation::wait(admin, wanted).await);
+            Ok(())
+        };
+        let kind = tokio::select! {
+            result = work => return result,
+            signal = signals.caught() => match signal {
+                StopSignal::Interrupt => CommandFailureKind::Interrupted,
+                StopSignal::Terminate => CommandFailureKind::Terminated,
+            },
+        };
+        Err(CommandError::of(kind, "the same command makes the remaining changes"))
+    }
+}
+
+fn drift(plan: &Plan) -> Result<(), CommandError> {
+    let differs = CommandError::of(CommandFailureKind::Drift, "the cluster differs from the files");
+    CommandError::of_all([differs].into_iter().chain(plan.conflicts.iter().map(CommandError::failed)))
+}
+
+fn fail_with(failures: Failures) -> Result<(), CommandError> {
+    let located = |(at, error): &(_, _)| CommandError::of(CommandError::from(error).kind(), format!("{at}: {error}"));
+    CommandError::of_all(failures.iter().map(located))
+}

@@ -1,0 +1,185 @@
+//! Tests of `ottla apply` and `ottla export`.
+
+use std::fs;
+use std::process::Output;
+
+use harness::tools::{output_of, run};
+use harness::{Broker, unused_address};
+
+use super::{json_lines, ottla};
+use crate::replication::Nodes;
+
+const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+const SUPER_USER: [&str; 4] = ["--set", AUTHORIZER, "--set", "super.users=User:ANONYMOUS"];
+const OPEN_WITHOUT_ACLS: [&str; 4] = ["--set", AUTHORIZER, "--set", "allow.everyone.if.no.acl.found=true"];
+const PASSWORD: &str = "s3cret-of-alice";
+
+const FIRST: &str = r#"
+topics:
+  - {name: orders, partitions: 2, configs: {retention.ms: 1.2096e+09}}
+  - {name: no, configs: {cleanup.policy: "delete, compact", min.cleanable.dirty.ratio: 0.00010, preallocate: False}}
+  - {name: 007, configs: {retention.ms: 604800000, max.compaction.lag.ms: 9.223372036854776e+18}}
+users:
+  - {name: alice, password: {env: OF_ALICE}}
+acls:
+  - {user: alice, topic: [orders, 1e3], operations: [read, write]}
+  - {principal: "Group:a b", group: "x: #\e\u2028", prefix: true, operations: all, deny: true, host: 10.0.0.7}
+  - {user: "*", cluster: true, operations: describe}
+quotas:
+  - {user: alice, client_id: "*", limits: {producer_byte_rate: 1e+07, request_percentage: 12.5}}
+  - {ip: "fd00::7", limits: {connection_creation_rate: 5}}
+groups:
+  - {name: "null", configs: {share.auto.offset.reset: earliest, consumer.session.timeout.ms: 50000}}
+"#;
+
+/// Files that change [`FIRST`], each with the word that it needs.
+const RISKY: [(&str, &str); 7] = [
+    ("topics: [{name: orders, unset: [retention.ms]}]", "shorter-retention"),
+    ("topics: [{name: orders, configs: {retention.bytes: 1000000}}]", "shorter-retention"),
+    ("topics: [{name: orders, partitions: 3}]", "more-partitions"),
+    ("topics: [{name: no, unset: [cleanup.policy]}]", "cleanup-policy"),
+    ("topics: [{name: 007, delete: true}]", "deletion"),
+    ("users: [{name: alice, delete: true}]", "deletion"),
+    ("acls: [{user: alice, topic: orders, operations: write, delete: true}]", "deletion"),
+];
+
+/// Applies `file`, and checks the exit code. Returns stdout and stderr.
+#[track_caller]
+fn apply(broker: &Broker, file: &str, options: &[&str], code: i32) -> [String; 2] {
+    let mut command = ottla(broker, &[&["apply", "-"], options].concat());
+    let Output { status, stdout, stderr } = run(command.env("OF_ALICE", PASSWORD), file.as_bytes());
+    let printed = [stdout, stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    assert_eq!(status.code(), Some(code), "{file} {printed:?}");
+    assert!(!printed.concat().contains(PASSWORD) && !printed.concat().contains('\x1b'), "{printed:?}");
+    printed
+}
+
+fn printed(broker: &Broker, args: &[&str]) -> String {
+    String::from_utf8(output_of(&mut ottla(broker, args), b"")).unwrap()
+}
+
+/// Creates, changes and deletes things of each kind in a cluster with an authorizer, and copies them to a new one.
+pub fn assert_follows_files(broker: &Broker) {
+    let export = || printed(broker, &["export"]);
+    let converge = |file, options: &[&str]| {
+        assert_eq!(apply(broker, file, options, 0)[1], "");
+        assert_eq!(apply(broker, file, &[], 0)[0], "nothing to change\n");
+    };
+    let empty = export();
+    apply(broker, FIRST, &["--check"], 5);
+    assert!(apply(broker, FIRST, &["--dry-run"], 0)[0].ends_with("13 changes planned; nothing was changed\n"));
+    assert_eq!(export(), empty);
+    converge(FIRST, &["--yes"]);
+    assert!(printed(broker, &["config", "describe", "--topic", "orders"]).contains("1209600000"));
+    apply(broker, &printed(broker, &["export", "--json"]), &["--check"], 0);
+
+    let copy = Broker::own(&SUPER_USER);
+    let file = export().replace("name: alice", "{name: alice, password: {env: OF_ALICE}}");
+    apply(&copy, &file.replace("replication_factor: 3", "replication_factor: 1"), &[], 0);
+    apply(&copy, FIRST, &["--check"], 0);
+
+    // The default is as long, so this needs no word.
+    converge("topics: [{name: 007, unset: [retention.ms]}]", &[]);
+    converge("quotas: [{ip: 'fd00::7', unset: [connection_creation_rate]}]", &[]);
+    converge("groups: [{name: 'null', unset: [share.auto.offset.reset]}]", &[]);
+    for (file, word) in RISKY {
+        assert!(apply(broker, file, &["--yes"], 1)[1].contains(&format!("needs --allow {word}\n")));
+        apply(broker, file, &["--check"], 5);
+        converge(file, &["--allow", word]);
+    }
+    let last = export();
+    assert!(["007", "earliest", "fd00", "name: alice"].iter().all(|gone| !last.contains(gone)), "{last}");
+    assert!(
+        ["preallocate", "50000", "12.5", "[read]", "[read, write]"].iter().all(|kept| last.contains(kept)),
+        "{last}"
+    );
+}
+
+#[test]
+fn three_nodes_follow_files_and_a_second_run_changes_nothing() {
+    assert_follows_files(Nodes::start_with(3, &SUPER_USER).node(2));
+}
+
+#[test]
+fn one_invalid_entry_prevents_all_changes() {
+    let broker = Broker::own(&[]);
+    apply(&broker, "topics: [{name: old}, {name: kept}, {name: _schemas, configs: {cleanup.policy: compact}}]", &[], 0);
+    let before = printed(&broker, &["export"]);
+    for (last_line, reason) in [
+        ("- {name: z, replication_factor: 2}", "stdin:4: topic `z`"),
+        ("- {name: kept, configs: {segment.ms: never}}", "stdin:4: topic `kept`"),
+        ("- {name: _schemas, delete: true}", "--lose-schemas"),
+        ("- {name: _schemas, unset: [cleanup.policy]}", "--lose-schemas"),
+        ("groups: [{name: g, configs: {no.such.key: 1}}]", "stdin:4: group `g`"),
+        ("quotas: [{user: a, limits: {rate: 1}}]", "stdin:4: the quotas"),
+        ("users: [{name: a, password: {env: OF_NOBODY}}]", "stdin:4: user `a`"),
+        ("acls: [{user: a, topic: t, operations: read}]", "stdin:4: the cluster has no authorizer"),
+    ] {
+        let file = format!("topics:\n- {{name: new}}\n- {{name: old, delete: true}}\n{last_line}");
+        let [_, error] = apply(&broker, &file, &["--allow", "deletion,cleanup-policy"], 1);
+        assert!(error.contains(reason), "{error}");
+        assert_eq!(printed(&broker, &["export"]), before);
+    }
+}
+
+#[test]
+fn an_existing_password_is_set_only_on_request() {
+    let logins = Broker::at(unused_address());
+    let listeners = format!("listeners=PLAINTEXT://{},SASL_PLAINTEXT://{}", unused_address(), logins.bootstrap());
+    let broker = Broker::own(&["--set", &listeners, "--set", "sasl.enabled.mechanisms=SCRAM-SHA-512"]);
+    let logs_in = |password| {
+        run(ottla(&logins, &["topic", "list", "--as", "alice"]).env("OTTLA_PASSWORD", password), b"").status.success()
+    };
+    apply(&broker, "users: [{name: alice, password: {env: OF_ALICE}}]", &[], 0);
+    let file = broker.home().join("users.yaml");
+    fs::write(&file, "users: [{name: alice, password: {file: alice.txt}}]").unwrap();
+    fs::write(broker.home().join("alice.txt"), "second\n").unwrap();
+    apply(&broker, "{}", &[file.to_str().unwrap()], 0);
+    assert_eq!([PASSWORD, "second"].map(logs_in), [true, false]);
+    apply(&broker, "{}", &[file.to_str().unwrap(), "--set-passwords"], 0);
+    assert_eq!([PASSWORD, "second"].map(logs_in), [false, true]);
+}
+
+#[test]
+fn a_lockout_needs_its_word_and_a_partial_failure_is_reported() {
+    let broker = Broker::own(&OPEN_WITHOUT_ACLS);
+    let of_other = "acls:\n- {user: ADMIN, cluster: true, operations: all}\n";
+    assert!(apply(&broker, of_other, &[], 1)[1].contains("needs --allow lockout"));
+    apply(&broker, &format!("{of_other}- {{user: ANONYMOUS, cluster: true, operations: all}}"), &[], 0);
+    let file = "acls:
+- {user: ADMIN, cluster: true, operations: all, delete: true}
+- {user: ANONYMOUS, cluster: true, operations: alter, deny: true}";
+    let [report, _] = apply(&broker, file, &["--allow", "deletion,lockout", "--json"], 1);
+    let results = json_lines(report.as_bytes());
+    let results = results.iter().map(|one| ["action", "status"].map(|key| one[key].as_str().unwrap()));
+    assert_eq!(Vec::from_iter(results), [["create", "done"], ["delete", "refused"]]);
+
+    let denied = "topics: [{name: new}]\nusers: [{name: alice, password: {env: OF_ALICE}}]";
+    assert!(apply(&broker, denied, &[], 1)[1].contains("needs the permission `alter`"));
+    assert_eq!(printed(&broker, &["export", "--only", "topics"]), "topics: []\n");
+}
+
+#[test]
+fn an_export_is_never_incomplete_in_silence() {
+    let broker = Broker::own(&OPEN_WITHOUT_ACLS);
+    apply(
+        &broker,
+        "topics: [{name: hidden}, {name: open}]\nacls: [{user: bob, topic: hidden, operations: all}]",
+        &[],
+        0,
+    );
+    let failed = run(&mut ottla(&broker, &["export"]), b"");
+    assert_eq!((failed.status.code(), failed.stdout.len()), (Some(1), 0));
+    apply(&broker, "acls: [{user: ANONYMOUS, cluster: true, operations: [alter, cluster-action]}]", &[], 0);
+    let Output { stdout, stderr, .. } = run(&mut ottla(&broker, &["export", "--only", "topics"]), b"");
+    assert!(stdout.starts_with(b"# warning: topics that") && stderr.starts_with(b"warning: topics that"));
+}
+
+#[test]
+fn more_entries_than_one_request_takes_are_applied_and_exported() {
+    let broker = Broker::own(&[]);
+    let entry = |file, n| format!("{file}  - name: g{n}\n    configs:\n      share.auto.offset.reset: earliest\n");
+    let file = (100..700).fold("groups:\n".to_owned(), entry);
+    assert!(apply(&broker, &file, &[], 0)[0].ends_with("made 600 changes\n"));
+    assert_eq!(printed(&broker, &["export", "--only", "groups"]), file);
+}
