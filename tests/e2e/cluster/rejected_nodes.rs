@@ -97,6 +97,28 @@ fn a_removed_node_joins_again_only_with_an_empty_directory() {
 }
 
 #[test]
+fn rejoin_sets_the_directory_aside_only_after_a_removal() {
+    let mut nodes = cluster_of(2);
+    let options = ["--rejoin", "--join", nodes[0].bootstrap(), "--set", "node.id=2"].map(str::to_owned);
+    let aside = nodes[1].data_dir().with_added_extension("removed-1");
+    assert!(nodes[1].stop().success());
+    nodes[1].set_options(options.to_vec());
+    nodes[1].start_again_there();
+    assert!(nodes[1].stop().success() && !aside.exists());
+    assert_eventually!(ended(&nodes[0], &["cluster", "remove", "2"]).0 == Some(0), "the node is not removed");
+
+    let alone = run(&mut serve(&nodes[1].data_dir(), &["--listen", nodes[1].bootstrap(), "--rejoin"]), b"");
+    let said = String::from_utf8_lossy(&alone.stderr);
+    assert!(said.contains("--rejoin needs --join") && !aside.exists(), "{said}");
+    nodes[1].start_again_there();
+    assert!(aside.join("meta.properties").exists());
+    assert_eventually!(
+        ended(&nodes[0], &["topic", "create", "both", "--replication-factor", "2"]).0 == Some(0),
+        "node 2 is missing"
+    );
+}
+
+#[test]
 fn unusable_listeners_stop_a_new_node_and_are_a_finding_of_one_that_has_run() {
     let mut old = Broker::own(&[]);
     for (setting, cause) in [

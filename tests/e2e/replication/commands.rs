@@ -55,6 +55,39 @@ fn topics_get_more_replicas_and_a_node_is_emptied_and_removed() {
 }
 
 #[test]
+fn the_highest_nodes_are_drained_and_removed_all_or_none() {
+    let mut nodes = Nodes::start(3);
+    nodes.ottla(&["cluster", "wait"], "");
+    nodes.join();
+    nodes.join();
+    let topic = nodes.create("wide", &["--partitions", "5", "--replication-factor", "4"]);
+    nodes.ottla(&["produce", &topic], "a\nb\nc\n");
+    let assert_refused = |nodes: &Nodes, command: &str, first: &str, reason: &str| {
+        let refused = run(&mut ottla(nodes.node(1), &["cluster", command, first, "--and-higher"]), b"");
+        let said = String::from_utf8(refused.stderr).unwrap();
+        assert!(refused.status.code() == Some(1) && said.contains(reason), "{said}");
+    };
+    // The cluster could spare either node alone.
+    assert_refused(&nodes, "drain", "4", "more replicas than nodes would remain");
+    assert_refused(&nodes, "drain", "2", "the quorum would end");
+    assert_refused(&nodes, "remove", "4", "whose records would be lost");
+    let cluster = shown(nodes.node(1), &["cluster"]);
+    assert!((1..=5).all(|id| row(&cluster, id)["cordoned"] == false), "{cluster}");
+
+    nodes.ottla(&["topic", "replicas", "3", "--all"], "");
+    nodes.ottla(&["cluster", "drain", "4", "--and-higher"], "");
+    assert!(nodes.node_mut(4).stop().success());
+    assert_refused(&nodes, "remove", "4", "is not down");
+    nodes.node_mut(5).kill();
+    let removed = nodes.ottla(&["cluster", "remove", "4", "--and-higher", "--wait", "1m"], "");
+    assert_eq!(removed, "removed node 4 from the cluster\nremoved node 5 from the cluster\n");
+    for command in ["drain", "remove"] {
+        assert!(nodes.ottla(&["cluster", command, "6", "--and-higher"], "").contains("has no broker"));
+    }
+    assert_eq!(nodes.ottla(&["consume", &topic], "").lines().count(), 3);
+}
+
+#[test]
 fn a_user_who_may_not_describe_a_topic_hears_neither_balanced_nor_drained() {
     let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let broker = Broker::own(&["--set", authorizer, "--set", "allow.everyone.if.no.acl.found=true"]);

@@ -51,11 +51,12 @@ Ctrl-C or SIGTERM shuts the broker down gracefully, a second one stops it at onc
 const CONTAINER_METRICS: &str = "0.0.0.0:9404";
 
 /// The options that `--temporary` excludes: they name data that must stay, another cluster, or protection.
-const NOT_TEMPORARY: [&str; 11] = [
+const NOT_TEMPORARY: [&str; 12] = [
     "data",
     "config",
     "container",
     "join",
+    "rejoin",
     "cluster",
     "replace_kafka",
     "tls",
@@ -102,6 +103,9 @@ pub struct BrokerArgs {
     /// Join the cluster of this node; with several addresses, one that answers is enough
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = address)]
     join: Vec<String>,
+    /// If the cluster has removed this node, rename each data directory to DIR.removed-N and join as a new node
+    #[arg(long)]
+    rejoin: bool,
     /// Continue as the stopped node of Apache Kafka whose data directories these are
     #[arg(long)]
     replace_kafka: bool,
@@ -179,6 +183,7 @@ impl BrokerArgs {
             join_authority: connect.authority().map(Path::to_path_buf),
             invitation: connect.certificate().map(Path::to_path_buf),
             replaces_kafka: self.replace_kafka,
+            rejoins: self.rejoin,
             takes_nodes: self.cluster,
             durable: self.durable,
             tls,

@@ -11,6 +11,7 @@ pub mod error;
 pub mod kafka_data_dir_takeover;
 pub mod meta_properties;
 pub mod metadata_source;
+mod removed_node;
 pub mod replication;
 mod sockets;
 pub mod threads;
@@ -116,6 +117,9 @@ pub struct ServeOptions {
     /// `true` to continue as the stopped node of Apache Kafka that has used the data directories last
     /// (`--replace-kafka`).
     pub replaces_kafka: bool,
+    /// `true` to set the data directories aside and join as a new node if the cluster has removed this one
+    /// (`--rejoin`).
+    pub rejoins: bool,
     /// `true` to take other nodes on a network address (`--cluster`).
     pub takes_nodes: bool,
     /// `true` to acknowledge records only when they are on disk (`--durable`).
@@ -146,6 +150,17 @@ pub const PARTITION_SERIES_MAX: usize = 4000;
 
 /// Starts a node with these options. It serves clients when this function returns.
 pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
+    match start_once(options) {
+        Err(error) if options.rejoins && removed_node::is_removal(&error) => {
+            let disk = Disk::real();
+            removed_node::set_aside(&disk, &Config::load(&sources(&disk, options)?)?.config)?;
+            start_once(options)
+        }
+        started => started,
+    }
+}
+
+fn start_once(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let disk = Disk::real();
     let mut config = load_config(&disk, options)?;
     ConsolePlan::before_start(&config, options.tls.as_ref())?;

@@ -58,6 +58,37 @@ pub async fn plan(id: BrokerId, admin: &Admin) -> Result<BalancePlan, DrainError
     Ok(plan)
 }
 
+/// Returns the ids of the registered brokers from `first` on, sorted.
+pub async fn brokers_from(first: BrokerId, admin: &Admin) -> Result<Vec<BrokerId>, RequestError> {
+    let ids = admin.list_registered_brokers().await?.into_iter().map(|registered| registered.broker.id);
+    Ok(ids.filter(|id| *id >= first).collect())
+}
+
+/// Returns the moves that empty each of the nodes `ids`, and changes nothing. Fails unless the cluster can spare all
+/// these nodes at once.
+pub async fn plan_together(ids: &[BrokerId], admin: &Admin) -> Result<Vec<BalancePlan>, DrainError> {
+    let voters = admin.describe_quorum().await?.voters;
+    let leaving = voters.iter().filter(|voter| ids.contains(&voter.id)).count();
+    if 2 * leaving >= voters.len() {
+        let reason =
+            format!("the quorum would end: these nodes have {leaving} of {}", plural(voters.len() as u64, "vote"));
+        return Err(DrainError::Impossible { reason, hint: Some("drain and remove one node at a time") });
+    }
+    let plans = admin.plan_drains(ids).await?;
+    for (id, plan) in ids.iter().zip(&plans) {
+        for obstacle in &plan.obstacles {
+            if let BalanceObstacle::TooFewNodes { topic, index, .. } = obstacle {
+                let reason = format!("{topic}-{index} has more replicas than nodes would remain in service");
+                let hint = Some("keep more nodes, or lower the number with `ottla topic replicas`");
+                return Err(DrainError::Impossible { reason, hint });
+            }
+        }
+        refuse_any(*id, &plan.obstacles.iter().collect::<Vec<_>>(), admin).await?;
+        check(*id, plan, admin).await?;
+    }
+    Ok(plans)
+}
+
 /// Fails if the drain of node `id` can't end as planned. Partitions without a leader count only if nothing else is
 /// left, so that they don't keep the others from getting their replicas back.
 async fn check(id: BrokerId, plan: &BalancePlan, admin: &Admin) -> Result<(), DrainError> {

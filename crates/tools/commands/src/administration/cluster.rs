@@ -117,7 +117,9 @@ pub async fn run(
         (ClusterCommand::Drain(args), _) => drain::run(&args, &client.admin(), &survey.answers, output).await,
         (ClusterCommand::Features(args), _) => features::run(&args, &survey.admin, output).await,
         (ClusterCommand::Elect(args), _) => elect::run(&args, &survey.admin, &survey.answers, output).await,
-        (ClusterCommand::Remove(args), _) => remove_node::run(&args, &survey.admin, &survey.answers, output).await,
+        (ClusterCommand::Remove(args), _) => {
+            remove_node::run(&args, &client, &survey.admin, &survey.answers, output).await
+        }
         (_, QuorumState::Working(described)) => quorum(&described, output),
         (_, QuorumState::Unreported(error)) => Err(error.into()),
         (_, QuorumState::Lost) => unreachable!("a lost quorum is an outage"),

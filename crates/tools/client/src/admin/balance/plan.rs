@@ -85,12 +85,31 @@ impl Admin {
     pub async fn plan_balance(&self, goal: &BalanceGoal) -> Result<BalancePlan, RequestError> {
         Ok(BalancePlan::new(&ClusterSurvey::take(self).await?, goal))
     }
+
+    /// Returns the plan of a drain for each of `nodes`, in which none of the others takes a replica. Changes nothing.
+    ///
+    /// # Errors
+    /// The cluster refused, or nobody responded.
+    pub async fn plan_drains(&self, nodes: &[BrokerId]) -> Result<Vec<BalancePlan>, RequestError> {
+        let survey = ClusterSurvey::take(self).await?;
+        let plan = |id: &BrokerId| {
+            let goal = BalanceGoal::Drain(*id);
+            let mut layout = layout(&survey, &goal);
+            let leaving = layout.nodes.iter_mut().filter(|node| nodes.contains(&node.id));
+            leaving.for_each(|node| node.state = NodeState::Draining);
+            BalancePlan::of_layout(&survey, &goal, &layout)
+        };
+        Ok(nodes.iter().map(plan).collect())
+    }
 }
 
 impl BalancePlan {
     pub(super) fn new(survey: &ClusterSurvey, goal: &BalanceGoal) -> BalancePlan {
-        let layout = layout(survey, goal);
-        let mut plan = balance::plan(&layout, &options(survey, goal));
+        BalancePlan::of_layout(survey, goal, &layout(survey, goal))
+    }
+
+    fn of_layout(survey: &ClusterSurvey, goal: &BalanceGoal, layout: &ClusterLayout) -> BalancePlan {
+        let mut plan = balance::plan(layout, &options(survey, goal));
         let mut running = survey.running.len();
         if let BalanceGoal::Drain(node) = goal {
             // The planner also empties the nodes of earlier drains.
@@ -99,13 +118,13 @@ impl BalancePlan {
             plan.obstacles.retain(|obstacle| node_of(obstacle) == *node);
             running = survey.running.values().filter(|one| one.replicas.contains(node)).count();
         }
-        let nodes = shares(&layout, &plan.moves);
+        let nodes = shares(layout, &plan.moves);
         let is_draining = |id| layout.nodes.iter().any(|node| node.id == id && node.state == NodeState::Draining);
         let holders = nodes.iter().filter(|node| node.replicas > 0).map(|node| node.id);
         BalancePlan {
-            elections: if matches!(goal, BalanceGoal::Drain(_)) { Vec::new() } else { elections(survey, &layout) },
+            elections: if matches!(goal, BalanceGoal::Drain(_)) { Vec::new() } else { elections(survey, layout) },
             down: holders.filter(|id| survey.report(*id).is_none() && !is_draining(*id)).collect(),
-            out_of_sync: out_of_sync(&layout, is_draining),
+            out_of_sync: out_of_sync(layout, is_draining),
             hidden_topics: survey.hidden_topics.clone(),
             unnamed_topics: survey.unnamed_topics,
             bytes: plan.moves.iter().map(|one| one.bytes).sum(),
