@@ -1,0 +1,26 @@
+{{- if or .Values.apply.content .Values.apply.file -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "ottla.metadata" (list . "-apply") | nindent 2 }}
+# Binary, so that a file keeps its encoding.
+binaryData:
+  cluster.yaml: {{ .Values.apply.file | default (toYaml .Values.apply.content) | b64enc | quote }}
+
+{{- $args := list "apply" "/etc/ottla/apply/cluster.yaml" "--yes" }}
+{{- with .Values.apply.allow }}{{ $args = append $args (print "--allow=" (join "," .)) }}{{ end }}
+{{- if .Values.apply.setPasswords }}{{ $args = append $args "--set-passwords" }}{{ end }}
+
+{{- $volumes := list (dict "name" "apply" "configMap" (dict "name" (print (include "ottla.name" .) "-apply"))) }}
+{{- $mounts := list (dict "name" "apply" "mountPath" "/etc/ottla/apply") }}
+{{- range $index, $secret := .Values.apply.secrets }}
+  {{- $name := print "secret-" $index }}
+  {{- $volumes = append $volumes (dict "name" $name "secret" (dict "secretName" $secret "defaultMode" 0440)) }}
+  {{- $mounts = append $mounts (dict "name" $name "mountPath" (print "/etc/ottla/secrets/" $secret)) }}
+{{- end }}
+
+{{- $job := dict "root" . "name" "apply" "args" $args "volumes" $volumes "mounts" $mounts }}
+{{- /* Without --wait, Helm runs the hook while the pods start. The weight puts it after the removal of nodes. */}}
+{{- $_ := set $job "before" (list "cluster" "wait" "--allow-outage") }}
+{{- include "ottla.hook" (merge $job (dict "events" "post-install,post-upgrade" "weight" 1 "retries" 2)) }}
+{{- end }}

@@ -1,0 +1,1 @@
+"""What an operator does with the chart. Each scenario has a namespace of its own."""

@@ -1,0 +1,37 @@
+"""A trial with one node behind a NodePort: a failed installation is repaired, and the cluster grows to three."""
+
+from cluster.machine import wait_until
+
+from .release import Release, assert_refused, step
+
+
+def run() -> None:
+    release = Release("single")
+    step("repair an installation with a wrong config")
+    external = {"enabled": True, "type": "NodePort", "allowInsecure": True}
+    release.deploy(replicas=1, external=external, config={"num.partitions": "$(POD_NAME)$$"})
+    wait_until("the pod runs", release.addresses)
+    wait_until("the node reports the value as it is", lambda: "$(POD_NAME)$$" in release.kubectl("logs", "ottla-0"))
+    release.deploy("--wait", config={})
+    release.connection = ["--bootstrap=10.0.0.11:30090"]
+    cluster_id = release.wait_until_healthy(1)["cluster"]
+    release.ottla("topic", "create", "trial")
+    release.ottla("produce", "trial", stdin="kept\n")
+
+    step("grow to three")
+    release.deploy("--wait", replicas=3)
+    release.ottla("cluster", "wait", "--allow-outage")
+    release.ottla("topic", "replicas", "3", "--all")
+    cluster = release.wait_until_healthy(3)
+    expected = [f"{pod['status']['hostIP']}:{port}" for port, pod in enumerate(release.pods(), 30090)]
+    assert cluster["cluster"] == cluster_id and [broker["address"] for broker in cluster["brokers"]] == expected
+    release.ottla("cluster", "wait")
+
+    step("refuse a rollback to one node, and another size of volumes")
+    assert_refused("the quorum would end", "helm", "--namespace=single", "rollback", "ottla")
+    # Helm leaves a refused rollback pending, and takes no upgrade until another rollback has ended.
+    release.helm("rollback", "ottla", "3")
+    release.assert_upgrade_refused("storage must stay", storage={"size": "30Gi"})
+    release.wait_until_healthy(3)
+    assert release.ottla("consume", "trial") == "kept\n"
+    release.uninstall()
