@@ -37,6 +37,7 @@ const HARMLESS: &[(&str, &str, usize)] = &[
     ("core/quorum/src/storage/legacy_format_v1.rs", "set_len", 1),
     ("core/storage/src/segment/active.rs", "set_len", 1),
     // These rename to a free name, or give a finished file its name.
+    ("node/broker/src/start/removed_node.rs", "rename", 1),
     ("node/controller-runtime/src/events/files.rs", "rename", 1),
     ("core/controller/src/metadata_log/load.rs", "rename", 1),
     ("core/quorum/src/startup/open.rs", "rename", 1),

@@ -13,11 +13,11 @@ PARTITIONS = 10
 
 
 class Load:
-    """Produces to all partitions of a new topic. Without `retries`, the client hides no refusal of a broker."""
+    """Produces to all partitions of a new topic. Without `retries`, the client reports each lack of replicas."""
 
     def __init__(self, release: Release, topic: str, *options: str, retries: bool) -> None:
         release.ottla("topic", "create", topic, f"--partitions={PARTITIONS}", *options)
-        self.release, self.topic = release, topic
+        self.release, self.topic, self.is_idempotent = release, topic, retries
         self.acknowledged: list[set[str]] = [set() for _ in range(PARTITIONS)]
         self.errors: Counter[str] = Counter()
         config = {"bootstrap.servers": f"{release.host}:9092", "acks": "all", "log_level": 0}
@@ -55,9 +55,11 @@ class Load:
         assert self.producer.flush(120) == 0, "records are still on their way"
 
     def verify(self) -> int:
-        """Checks that the topic has each acknowledged record exactly once, and returns their number."""
+        """Checks that the topic has each acknowledged record, and returns their number."""
         stored = Counter(self.release.ottla("consume", self.topic).split())
         acknowledged = [value for values in self.acknowledged for value in values]
-        wrong = {value: stored[value] for value in acknowledged if stored[value] != 1}
-        assert acknowledged and not wrong, f"lost or repeated in {self.topic}: {wrong}"
+        lost = [value for value in acknowledged if value not in stored]
+        assert acknowledged and not lost, f"lost in {self.topic}: {lost}"
+        # After a change of the leader, librdkafka sends a batch again even without retries.
+        assert not self.is_idempotent or max(stored.values()) == 1, f"repeated: {stored.most_common(5)}"
         return len(acknowledged)
