@@ -43,6 +43,7 @@ def main() -> int:
 
 def start_kubernetes() -> None:
     machine.prepare()
+    provider.connect_machines()
     control_plane.start()
     provider.start()
     dns.start()

@@ -58,6 +58,7 @@ fn topics_get_more_replicas_and_a_node_is_emptied_and_removed() {
 fn the_highest_nodes_are_drained_and_removed_all_or_none() {
     let mut nodes = Nodes::start(3);
     nodes.ottla(&["cluster", "wait"], "");
+    nodes.ottla(&["cluster", "balance", "--mode", "off"], "");
     nodes.join();
     nodes.join();
     let topic = nodes.create("wide", &["--partitions", "5", "--replication-factor", "4"]);
@@ -74,7 +75,13 @@ fn the_highest_nodes_are_drained_and_removed_all_or_none() {
     let cluster = shown(nodes.node(1), &["cluster"]);
     assert!((1..=5).all(|id| row(&cluster, id)["cordoned"] == false), "{cluster}");
 
-    nodes.ottla(&["topic", "replicas", "3", "--all"], "");
+    nodes.ottla(&["topic", "replicas", "3", &topic], "");
+    // The drain may ask any node, and each learns of the change a moment later.
+    for id in 1..=5 {
+        until(nodes.node(id), &["topic", "describe", &topic], |described| {
+            described["partitions"].as_array().unwrap().iter().all(|one| one["replicas"].as_array().unwrap().len() == 3)
+        });
+    }
     nodes.ottla(&["cluster", "drain", "4", "--and-higher"], "");
     assert!(nodes.node_mut(4).stop().success());
     assert_refused(&nodes, "remove", "4", "is not down");

@@ -13,6 +13,11 @@ KUBELET_PORT = 10250
 PROVISIONER = "ottla.test/directory"
 
 
+def connect_machines() -> None:
+    """Adds the addresses of the machines. kube-proxy serves NodePorts only on those that it finds at its start."""
+    ip(*(f"address add {address}/24 dev outside" for address in ADDRESSES.values()))
+
+
 def start() -> None:
     for name in ZONES:
         add_machine(name)
@@ -24,7 +29,6 @@ def start() -> None:
 
 
 def add_machine(name: str) -> None:
-    ip(f"address add {ADDRESSES[name]}/24 dev outside")
     status = {
         "capacity": {"cpu": "16", "memory": "64Gi", "pods": "110"},
         "conditions": [{"type": "Ready", "status": "True"}],

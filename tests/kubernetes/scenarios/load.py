@@ -23,7 +23,7 @@ class Load:
         config = {"bootstrap.servers": f"{release.host}:9092", "acks": "all", "log_level": 0}
         # The old address of a pod answers nothing.
         config |= {"socket.connection.setup.timeout.ms": 3000, "reconnect.backoff.max.ms": 1000}
-        config |= {"enable.idempotence": True} if retries else {"retries": 0}
+        config |= {"enable.idempotence": retries, "retries": 2**31 - 1 if retries else 0}
         self.producer = Producer(config)
         self.stopped = threading.Event()
         self.thread = threading.Thread(target=self.produce, daemon=True)

@@ -48,7 +48,7 @@ labels:
   app.kubernetes.io/version: {{ quote $root.Chart.AppVersion }}
 {{- end }}
 
-{{/* The host of a pod for outside clients; empty for that of its machine. Takes a list: the root context, an index. */}}
+{{/* The host of a pod for outside clients; empty for its machine's. Takes a list: the root context, an index. */}}
 {{- define "ottla.externalHost" -}}
 {{- $external := (first .).Values.external }}
 {{- if $external.hosts }}
