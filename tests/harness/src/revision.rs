@@ -20,6 +20,11 @@ pub fn program() -> PathBuf {
     }
 }
 
+/// Returns the path of the `ottla` binary of an earlier release, and builds it like [`program`].
+pub fn release(version: &str) -> PathBuf {
+    built(commit_of_release(version).expect("releases.txt has the version"))
+}
+
 fn commit_of_release(version: &str) -> Option<&'static str> {
     RELEASES.lines().find_map(|line| line.strip_prefix(version)?.strip_prefix(' '))
 }

@@ -28,7 +28,7 @@ pub use leadership::elections::{
     BalanceLeaders, ElectLeaders, ElectionOutcome, ElectionReason, ElectionType, PartitionToElect, unclean_elections,
 };
 pub use leadership::partition_change::TopicReplicationDefaults;
-pub use leadership::quorum_loss_recovery::{after_lost_quorum, has_outlived_a_quorum, may_have_moved};
+pub use leadership::quorum_loss_recovery::{after_lost_quorum, has_outlived_a_quorum, may_have_moved, skipped_epoch};
 pub use leadership::replica_log_comparison::{LeaderEpochOffsetRange, ReplicaLog};
 pub use leadership::suspected_brokers::ReplaceSuspectedBrokers;
 pub use leadership::unclean_recovery::{

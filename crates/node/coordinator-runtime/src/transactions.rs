@@ -16,6 +16,7 @@ mod completion_queue;
 mod inherited;
 mod lost_results;
 mod markers;
+mod remote_leader;
 mod state_changes;
 mod thread;
 mod verification;

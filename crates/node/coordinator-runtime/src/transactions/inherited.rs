@@ -5,10 +5,15 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use metadata::Image;
 use metadata::decide::has_outlived_a_quorum;
 use record::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, TopicId};
+use tokio::time::Instant;
+
+/// The time after a denial for which a producer counts as waiting. One that still waits has asked again by then.
+const WAITING_TIME: Duration = Duration::from_secs(60);
 
 /// A partition in one leader epoch.
 type Tenure = (TopicId, PartitionIndex, LeaderEpoch);
@@ -19,8 +24,8 @@ type Producers = BTreeMap<ProducerId, bool>;
 #[derive(Default)]
 pub(super) struct InheritedTransactions {
     open: Mutex<HashMap<Tenure, Producers>>,
-    /// The topics that a warning has named, because their leaders deny the request.
-    denied: Mutex<HashSet<TopicId>>,
+    /// The partitions whose leaders deny the check, each with the time of the last denial.
+    denied: Mutex<HashMap<Tenure, Instant>>,
 }
 
 /// A partition in which an earlier transaction of a producer may hang.
@@ -33,9 +38,11 @@ pub(super) struct Doubt {
 impl InheritedTransactions {
     /// Forgets the partitions that are gone or have another leader epoch in `image`.
     pub(super) fn forget_outdated(&self, image: &Image) {
-        self.lock().retain(|&(id, index, epoch), _| {
+        let is_present = |&(id, index, epoch): &Tenure| {
             image.topic_by_id(id).and_then(|topic| topic.partition(index)).is_some_and(|now| now.leader_epoch == epoch)
-        });
+        };
+        self.lock().retain(|tenure, _| is_present(tenure));
+        self.denied().retain(|tenure, _| is_present(tenure));
     }
 
     pub(super) fn doubt(
@@ -54,6 +61,7 @@ impl InheritedTransactions {
 
     /// Takes the producers whose transactions are `open` now. Returns whether that of `producer` hangs.
     pub(super) fn resolve(&self, doubt: &Doubt, producer: ProducerId, open: &HashSet<ProducerId>) -> bool {
+        self.denied().remove(&doubt.tenure);
         let mut all = self.lock();
         let inherited = all.entry(doubt.tenure).or_insert_with(|| open.iter().map(|id| (*id, false)).collect());
         inherited.retain(|id, _| open.contains(id));
@@ -70,17 +78,25 @@ impl InheritedTransactions {
         was_named.is_some()
     }
 
-    /// Warns once for each topic that its leader denies DescribeProducers to this node. Apache Kafka and Ottla before
-    /// 0.22 demand Read on the topic even of nodes.
-    pub(super) fn warn_of_denial(&self, doubt: &Doubt) {
-        if self.denied.lock().unwrap_or_else(PoisonError::into_inner).insert(doubt.tenure.0) {
+    /// Notes that a producer waits because the leader denies the check. Warns once in each leader epoch.
+    pub(super) fn note_denial(&self, doubt: &Doubt, now: Instant) {
+        if self.denied().insert(doubt.tenure, now).is_none() {
             tracing::warn!(
                 topic = &*doubt.topic,
+                partition = doubt.tenure.1.0,
                 leader = doubt.leader.map(|leader| leader.0),
                 "transactions wait because the leader denies the check for hanging transactions; upgrade the leader, \
                  or give the nodes' user Read on the topic"
             );
         }
+    }
+
+    pub(super) fn recent_denials(&self, now: Instant) -> usize {
+        self.denied().values().filter(|&&last| now - last < WAITING_TIME).count()
+    }
+
+    fn denied(&self) -> MutexGuard<'_, HashMap<Tenure, Instant>> {
+        self.denied.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<Tenure, Producers>> {

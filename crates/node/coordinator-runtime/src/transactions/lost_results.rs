@@ -9,14 +9,12 @@ use std::time::Duration;
 
 use coordinator::transactions::{ProducerIdentity, TransactionPartitions};
 use record::{PartitionIndex, ProducerId};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use wire::ErrorCode;
-use wire::messages::describe_producers::{
-    DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, TopicRequest,
-};
 
 use super::TransactionCoordinators;
 use super::inherited::Doubt;
+use super::remote_leader::{OpenTransactions, RemoteLeader};
 
 /// The longest wait for a leader. The producer then asks again, and another broker may lead by then.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -62,39 +60,25 @@ impl TransactionCoordinators {
         partitions.iter().flat_map(|(topic, of)| of.iter().filter_map(move |index| doubt(topic, index))).collect()
     }
 
-    /// Returns the producers with an open transaction in a partition; `None` if its leader doesn't tell them.
+    /// Returns the producers whose open transactions may hang in a partition; `None` if that is unknown.
     async fn open_transactions(&self, doubt: &Doubt, asker: ProducerId) -> Option<HashSet<ProducerId>> {
         let (leader, (id, index, _)) = (doubt.leader?, doubt.tenure);
         if leader == self.broker {
             let producers = self.published.load().topic_by_id(id)?.partition(index).ok()?.active_producers().ok()?;
             return Some(producers.iter().filter(|one| one.transaction_start.is_some()).map(|one| one.id).collect());
         }
-        let topic = TopicRequest { name: &doubt.topic, partition_indexes: vec![index.0].into() };
-        let request = DescribeProducersRequest { topics: vec![topic].into() };
-        let frame = timeout(TIMEOUT, self.marker_connections.of(asker).call(leader, &request)).await.ok()??;
-        let response: DescribeProducersResponse<'_> = frame.read().ok()?;
-        let partition = response.topics.iter().next()?.partitions.iter().next()?;
-        if partition.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
-            self.inherited.warn_of_denial(doubt);
+        let leader = RemoteLeader { connections: self.marker_connections.of(asker), id: leader, doubt };
+        match timeout(TIMEOUT, leader.open_transactions()).await.ok()?? {
+            OpenTransactions::Of(producers) => Some(producers),
+            OpenTransactions::Hidden => {
+                self.inherited.note_denial(doubt, Instant::now());
+                None
+            }
         }
-        reported_as_open(&partition)
     }
-}
 
-/// Returns the producers with an open transaction; `None` after any error, whose empty list proves nothing.
-fn reported_as_open(partition: &PartitionResponse<'_>) -> Option<HashSet<ProducerId>> {
-    let open = partition.active_producers.iter().filter(|one| one.current_txn_start_offset >= 0);
-    (partition.error_code == ErrorCode::NONE).then(|| open.map(|one| ProducerId(one.producer_id)).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_denied_request_does_not_prove_that_no_transaction_is_open() {
-        let after = |error_code| reported_as_open(&PartitionResponse { error_code, ..Default::default() });
-        assert_eq!(after(ErrorCode::NONE), Some(HashSet::new()));
-        assert_eq!(after(ErrorCode::TOPIC_AUTHORIZATION_FAILED), None);
+    /// Returns the number of partitions in which producers wait because the leader denies the check.
+    pub fn denied_checks(&self) -> usize {
+        self.inherited.recent_denials(Instant::now())
     }
 }

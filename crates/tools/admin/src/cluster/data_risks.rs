@@ -25,7 +25,8 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
         }
         found
     };
-    of_clock(status).into_iter().chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
+    let of_node = of_clock(status).into_iter().chain(of_denied_checks(status));
+    of_node.chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
 }
 
 /// Removes the leader of each partition that waits for its log on the node of `status`. Other nodes still name it.
@@ -62,6 +63,17 @@ pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
             status.node
         )
     })
+}
+
+fn of_denied_checks(status: &NodeStatus) -> Option<Finding> {
+    let (id, count) = (status.node, status.denied_transaction_checks);
+    let text = format!(
+        "transactions wait in {}, because the leader denies node {id} the check for hanging transactions",
+        plural(count as u64, "partition")
+    );
+    let remedy =
+        format!("give the nodes' user Read on the topics, or upgrade the leader; the log of node {id} names both");
+    (count > 0).then(|| Finding::outage(Node(id), text, remedy))
 }
 
 fn of_clock(status: &NodeStatus) -> Option<Finding> {

@@ -97,6 +97,12 @@ pub fn has_outlived_a_quorum(partition: &Partition) -> bool {
     partition.leader_epoch.0 >= EPOCH_STEP
 }
 
+/// Returns an epoch in the gap that the latest loss of decisions has left below `present`. All records from before that
+/// loss have lower epochs, and all later ones have higher epochs.
+pub fn skipped_epoch(present: LeaderEpoch) -> LeaderEpoch {
+    LeaderEpoch(present.0 / EPOCH_STEP * EPOCH_STEP - 1)
+}
+
 /// Returns whether a pending rollback of `image` may have lost a move of `partition` to other brokers.
 pub fn may_have_moved(image: &Image, partition: &Partition) -> bool {
     has_outlived_a_quorum(partition) && rollback::is_pending(image)

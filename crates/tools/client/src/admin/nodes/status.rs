@@ -85,6 +85,9 @@ pub struct NodeStatus {
     pub topics_in_transactions: Vec<String>,
     /// `true` if transactions are also open in topics that the client may not read.
     pub has_hidden_transactions: bool,
+    /// The number of partitions in which producers wait, because the leader denies the node's check for hanging
+    /// transactions.
+    pub denied_transaction_checks: usize,
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -209,6 +212,7 @@ impl NodeStatus {
             failed_log_dirs: status.failed_log_dirs.iter().map(str::to_owned).collect(),
             topics_in_transactions: status.topics_in_transactions.iter().map(str::to_owned).collect(),
             has_hidden_transactions: status.has_hidden_transactions,
+            denied_transaction_checks: usize::try_from(status.denied_transaction_checks).unwrap_or(0),
         }
     }
 }
