@@ -2,7 +2,7 @@
 
 use admin::topics::deletion::parse_before;
 use admin::topics::registry_topic::SchemaLoss;
-use client::{Admin, DeleteBefore, PartitionIndex, TopicPartition};
+use client::{Admin, DeleteBefore, ErrorCode, PartitionIndex, TopicPartition};
 use serde_json::json;
 
 use crate::command_error::CommandError;
@@ -41,7 +41,13 @@ pub async fn run(args: &DeleteRecordsArgs, admin: &Admin, output: OutputFormat) 
     };
     args.schemas.check(Some(SchemaLoss::DeletedRecords), &[&args.name], admin).await?;
     confirm(args.yes, &format!("delete {which} of {partition}?"), "nothing was deleted")?;
-    let start = admin.delete_records(&partition, args.before).await?;
+    let start = admin.delete_records(&partition, args.before).await.map_err(|error| match error.code() {
+        Some(ErrorCode::POLICY_VIOLATION) => CommandError::failed(format!(
+            "`{}` is only compacted (POLICY_VIOLATION): write tombstones, or set cleanup.policy=compact,delete first",
+            args.name
+        )),
+        _ => error.into(),
+    })?;
     let result = json!({"name": args.name, "partition": args.partition, "earliest": start.0});
     Ok(output.line(&format!("the first offset of {partition} is now {start}"), &result)?)
 }
