@@ -17,8 +17,7 @@ pub struct Request {
     /// The subject in the path, with its context; empty if the path has none.
     pub(crate) subject: String,
     pub(crate) query: Query,
-    /// The body, which only the decision parses: the work is for users with permissions, and for a thread that may be
-    /// slow.
+    /// The unparsed body. Parsing is slow, so it follows the permission check, and runs outside the event loops.
     pub(crate) body: Vec<u8>,
 }
 

@@ -105,8 +105,8 @@ fn version_with<'a>(call: &Call<'a>, proposal: &Proposal) -> Result<Option<Entry
 /// Returns a version with `id` by which the user may see the schema.
 ///
 /// The parameter `subject` selects the context. A subject that names none is also looked for in the other contexts,
-/// because a deserializer knows only the topic. Otherwise the subject is a preference, which saves a search for
-/// permissions.
+/// because a deserializer knows only the topic. A use in that subject is tried first, since the client is likely to
+/// have a permission for it.
 pub(super) fn visible_with_id<'a>(call: &Call<'a>, id: i32) -> Result<Entry<'a>, Response> {
     let subject = &call.query.subject;
     let in_subject = call.subjects.contexts().filter(|_| !subject.is_empty());
