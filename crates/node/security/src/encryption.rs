@@ -26,7 +26,9 @@ pub use error::EncryptionError;
 pub use listener::{EncryptedListener, Encryption, ListenerTlsSources};
 pub use node_certificate::{DIR, certificate_names};
 pub use settings::{CertificateFiles, ServeCertificateOptions, configured, has_keystore};
-pub use signing_requests::{CertificateSigningError, SignedCertificate, ask_for_certificate, connect_options};
+pub use signing_requests::{
+    CertificateSigningError, PendingCertificateRequest, SignedCertificate, ask_for_certificate, connect_options,
+};
 
 #[cfg(test)]
 mod tests;

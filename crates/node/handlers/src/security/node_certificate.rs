@@ -9,44 +9,53 @@ use std::sync::Arc;
 use api::call::{Call, HandlerResult};
 use api::node::Node;
 use net::Outbox;
-use security::encryption::{CertificateSigningError, SignedCertificate, candidates, is_presented};
+use security::encryption::{
+    CertificateSigningError, PendingCertificateRequest, SignedCertificate, candidates, is_presented,
+};
 use wire::ErrorCode;
 use wire::messages::node_certificate::{NodeCertificateRequest, NodeCertificateResponse};
 
 /// The size of the largest request for a certificate, in bytes. One with a hundred long names is smaller.
-pub const REQUEST_BYTES_MAX: usize = 100_000;
+const REQUEST_BYTES_MAX: usize = 100_000;
 
 /// Responds with the certificate, once this node or another one that has the key of the CA has signed it.
 pub fn handle(call: &Call<'_>, request: NodeCertificateRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
-    if request.request.len() > REQUEST_BYTES_MAX {
-        let error_message = Some("the request for a certificate is too large");
-        let error_code = ErrorCode::INVALID_REQUEST;
-        let refusal = NodeCertificateResponse { error_code, error_message, ..Default::default() };
-        responder.respond(outbox, &refusal);
+    if let Err(error) = check_size(request.request) {
+        responder.respond(outbox, &response(&Err(error)));
         return HandlerResult::Done;
     }
     let (text, is_passed_on) = (request.request.to_owned(), request.is_passed_on);
     HandlerResult::later(async move {
         let signed = sign(&node, text, is_passed_on).await;
-        move |outbox: &mut Outbox| {
-            let refusal = signed.as_ref().err().map(|error| (code(error), error.to_string()));
-            let response = match &signed {
-                Ok(SignedCertificate { certificate, authority }) => {
-                    NodeCertificateResponse { certificate, authority, ..Default::default() }
-                }
-                Err(_) => NodeCertificateResponse::default(),
-            };
-            let error_code = refusal.as_ref().map_or(ErrorCode::NONE, |(code, _)| *code);
-            let error_message = refusal.as_ref().map(|(_, text)| &**text);
-            responder.respond(outbox, &NodeCertificateResponse { error_code, error_message, ..response });
-        }
+        move |outbox: &mut Outbox| responder.respond(outbox, &response(&signed))
     })
+}
+
+/// Refuses the text of a request if it is too large to be copied and parsed.
+pub fn check_size(request: &str) -> Result<(), CertificateSigningError> {
+    let too_large = || CertificateSigningError::Refused("the request for a certificate is too large".to_owned());
+    (request.len() <= REQUEST_BYTES_MAX).then_some(()).ok_or_else(too_large)
+}
+
+/// Returns the response with a certificate, or with the reason why there is none.
+pub fn response(signed: &Result<SignedCertificate, CertificateSigningError>) -> NodeCertificateResponse<'_> {
+    let failed =
+        |error_code, text| NodeCertificateResponse { error_code, error_message: Some(text), ..Default::default() };
+    match signed {
+        Ok(SignedCertificate { certificate, authority }) => {
+            NodeCertificateResponse { certificate, authority, ..Default::default() }
+        }
+        Err(CertificateSigningError::Refused(text)) => failed(ErrorCode::INVALID_REQUEST, text.as_str()),
+        Err(CertificateSigningError::Unavailable(text)) => failed(ErrorCode::BROKER_NOT_AVAILABLE, text.as_str()),
+    }
 }
 
 async fn sign(node: &Node, request: String, is_passed_on: bool) -> Result<SignedCertificate, CertificateSigningError> {
     let (certificates, now_ms, text) = (Arc::clone(&node.security.certificates), node.clock.now_ms(), request.clone());
-    let checked = node.pools.blocking_work.run(move || certificates.signing.check(&text, now_ms)).await;
+    let check =
+        move || PendingCertificateRequest::check(&certificates.signing.disk, &certificates.signing.dir, &text, now_ms);
+    let checked = node.pools.blocking_work.run(check).await;
     match checked.map_err(|error| CertificateSigningError::Unavailable(error.to_string()))?? {
         Some(pending) => {
             let Some((old, to_holder)) = pending.renewed() else { return pending.sign(false, now_ms) };
@@ -60,12 +69,5 @@ async fn sign(node: &Node, request: String, is_passed_on: bool) -> Result<Signed
             let image = Arc::clone(node.view().image());
             node.security.certificates.signing.ask_others(&request, &image).await
         }
-    }
-}
-
-fn code(error: &CertificateSigningError) -> ErrorCode {
-    match error {
-        CertificateSigningError::Refused(_) => ErrorCode::INVALID_REQUEST,
-        CertificateSigningError::Unavailable(_) => ErrorCode::BROKER_NOT_AVAILABLE,
     }
 }

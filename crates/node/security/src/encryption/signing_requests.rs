@@ -1,7 +1,7 @@
 //! [`CertificateSigner`]: has the private CA of the cluster sign the certificates of nodes. One node has its key, or
 //! several do.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use host::Disk;
@@ -60,6 +60,20 @@ pub struct PendingCertificateRequest {
 }
 
 impl PendingCertificateRequest {
+    /// Reads the CA's files in `dir`, and checks a node's request for a certificate.
+    /// Returns `None` if this node lacks the CA's key.
+    pub fn check(
+        disk: &Disk,
+        dir: &Path,
+        request: &str,
+        now_ms: i64,
+    ) -> Result<Option<PendingCertificateRequest>, CertificateSigningError> {
+        let Some(authority) = Authority::find(disk, dir, now_ms)? else { return Ok(None) };
+        let request = authority.check_request(request.as_bytes(), now_ms)?;
+        let to_holder = request.renewed().map(|old| to_holder(&authority, old)).transpose()?;
+        Ok(Some(PendingCertificateRequest { authority, request, to_holder }))
+    }
+
     /// Returns the certificate that the request renews, and connection options that trust only that certificate.
     /// Returns `None` for a request with an invitation.
     pub fn renewed(&self) -> Option<(&Certificate, &ConnectOptions)> {
@@ -75,19 +89,6 @@ impl PendingCertificateRequest {
 }
 
 impl CertificateSigner {
-    /// Reads the CA's files and checks a node's request for a certificate.
-    /// Returns `None` if this node lacks the CA's key.
-    pub fn check(
-        &self,
-        request: &str,
-        now_ms: i64,
-    ) -> Result<Option<PendingCertificateRequest>, CertificateSigningError> {
-        let Some(authority) = Authority::find(&self.disk, &self.dir, now_ms)? else { return Ok(None) };
-        let request = authority.check_request(request.as_bytes(), now_ms)?;
-        let to_holder = request.renewed().map(|old| to_holder(&authority, old)).transpose()?;
-        Ok(Some(PendingCertificateRequest { authority, request, to_holder }))
-    }
-
     /// Asks the other brokers in `image`, one after the other, until one of them signs the certificate.
     pub async fn ask_others(&self, request: &str, image: &Image) -> Result<SignedCertificate, CertificateSigningError> {
         // Marked, so that nodes without the key don't pass the request around in a circle.
