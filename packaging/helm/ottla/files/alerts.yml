@@ -141,6 +141,38 @@ groups:
             The records may have been committed. The log of the node names the partitions, and the folder quarantine/ of
             the log directory has the records. Produce them again if they are needed.
 
+      - alert: OttlaRecordsLost
+        expr: ottla_record_losses > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Partitions on {{ $labels.instance }} have lost records, or may have.
+          description: >-
+            `ottla cluster` names the partitions, the way to get the records back, and the file whose removal ends this
+            alert.
+
+      - alert: OttlaMetadataRolledBack
+        expr: max by (job) (ottla_metadata_rolled_back) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The metadata of {{ $labels.job }} has lost changes, so retention and compaction wait.
+          description: >-
+            Disks fill until you accept the metadata. `ottla cluster` lists the steps.
+
+      - alert: OttlaClockInDoubt
+        expr: ottla_clock_in_doubt == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The clock of {{ $labels.instance }} has jumped, or differs from those of the other nodes.
+          description: >-
+            Nothing expires on that node by its age. Correct the clock; `ottla cluster` shows the difference.
+
   - name: ottla-disks
     rules:
       - alert: OttlaDiskAlmostFull

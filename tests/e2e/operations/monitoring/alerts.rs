@@ -5,6 +5,7 @@ use std::os::unix::fs::FileExt;
 use std::thread;
 
 use harness::batch::{self, Identity, Record};
+use harness::clocks::Clocks;
 use harness::connection::Connection;
 use harness::loop_filesystem::LoopFilesystem;
 use harness::tools::{output_of, run};
@@ -56,7 +57,10 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
             a_drain_cannot_end(&prometheus, &nodes);
         });
         scope.spawn(|| disks_fail(&prometheus, &mut with_disks, &disk));
-        scope.spawn(|| limits_are_reached(&prometheus, &mut single));
+        scope.spawn(|| {
+            data_is_at_risk(&prometheus, &mut single);
+            limits_are_reached(&prometheus, &mut single);
+        });
     });
     assert_eq!(prometheus.alerts_without_fault(), Vec::<String>::new(), "each alert needs a fault in this test");
 }
@@ -189,6 +193,29 @@ fn disks_fail(prometheus: &Prometheus, node: &mut Broker, disk: &LoopFilesystem)
         disk.cut_power(|| ());
         node.start_again();
     });
+}
+
+/// Leaves a new node with the same options.
+fn data_is_at_risk(prometheus: &Prometheus, node: &mut Broker) {
+    let clocks = Clocks::of(node);
+    prometheus.assert_fired_by(SINGLE, &["OttlaRecordsLost"], || {
+        create_on(node, "lost", &[1]);
+        produce_aged(node, "lost", 0);
+        node.stop();
+        fs::remove_dir_all(node.partition_dir("lost", 0)).unwrap();
+        node.start_again_there();
+    });
+    prometheus.assert_fired_by(SINGLE, &["OttlaClockInDoubt"], || clocks.set_ahead(86_400));
+    let options = node.set_options(Vec::new());
+    let options: Vec<&str> = options.iter().map(String::as_str).collect();
+    let mut replace = |more: &[&str]| {
+        node.kill();
+        *node = Broker::own(&[&options, more].concat());
+    };
+    prometheus.assert_fired_by(SINGLE, &["OttlaMetadataRolledBack"], || {
+        replace(&["--set", "ottla.metadata.rolled.back.ms=1"])
+    });
+    replace(&[]);
 }
 
 fn limits_are_reached(prometheus: &Prometheus, node: &mut Broker) {
