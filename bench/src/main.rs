@@ -20,7 +20,7 @@ use clap::{Parser, Subcommand};
 
 use programs::{
     backup, balance_plan, cluster, compaction, compare, connections, console, durable_writes, everyday, fork, headline,
-    idle, lag_scrape, queue, rebalances, recovery, registry, shortcuts, slow_disk, transactions,
+    idle, lag_scrape, memory_limit, queue, rebalances, recovery, registry, shortcuts, slow_disk, transactions,
 };
 use results::{Recorder, run_conditions, table};
 use servers::broker_process::Setup;
@@ -96,6 +96,8 @@ enum Program {
     Floor(floor::Options),
     /// Measures the memory of idle connections.
     Connections(connections::Options),
+    /// Measures the peak memory of nodes with a memory limit and many clients.
+    MemoryLimit(memory_limit::Options),
 }
 
 fn main() -> Result<()> {
@@ -150,6 +152,7 @@ fn run(program: &Program, setup: &Setup, recorder: &mut Recorder) -> Result<()> 
         Program::Cluster(options) => cluster::run(setup, options, recorder),
         Program::Floor(_) => unreachable!("the floor has no results"),
         Program::Connections(options) => connections::run(setup, options, recorder),
+        Program::MemoryLimit(options) => memory_limit::run(setup, options, recorder),
     }
 }
 

@@ -3,6 +3,7 @@
 
 pub mod apache_kafka;
 pub mod broker_process;
+pub mod control_groups;
 pub mod floor;
 pub mod measured_server;
 pub mod nodes;

@@ -4,6 +4,7 @@
 pub mod backup;
 mod clients;
 mod container;
+mod control_group;
 mod deployments;
 mod doctor;
 mod events;

@@ -69,10 +69,13 @@ fn line(info: &ConfigKeyInfo, support: &str, doc: &str) -> String {
         Some(default) => format!("`{default}`"),
         None => String::new(),
     };
-    // The page must not depend on the number of cores of the machine that writes it.
+    // The page must not depend on the cores and the memory of the machine that writes it.
     let default = match info.own_default {
         Some(_) if info.name.ends_with("threads") || info.name.contains(".threads.") => {
             format!("one per core ({kafkas})")
+        }
+        Some(_) if matches!(info.name, "queued.max.request.bytes" | "log.cleaner.dedupe.buffer.size") => {
+            format!("[by the memory limit](node.md#cpu-and-memory-limits) ({kafkas})")
         }
         Some(own_default) if kafkas.is_empty() => format!("`{}`", own_default()),
         Some(own_default) => format!("`{}` ({kafkas})", own_default()),

@@ -168,7 +168,7 @@ impl Default for Config {
             auto_create_topics: true,
             delete_topics: true,
             max_request_bytes: 100 * 1024 * 1024,
-            request_budget_bytes: 256 * 1024 * 1024,
+            request_budget_bytes: default_request_budget(),
             fetch_max_bytes: 55 * 1024 * 1024,
             fetch_sessions_max: 1000,
             connections: ConnectionLimits::default(),
@@ -272,4 +272,9 @@ impl Default for LogTaskIntervals {
 /// Returns the number of CPU cores that this process may use, at least 1.
 pub(crate) fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, |cores| cores.get())
+}
+
+/// Returns the default of [`Config::request_budget_bytes`].
+pub(crate) fn default_request_budget() -> u64 {
+    host::memory_budget(256 << 20) as u64
 }

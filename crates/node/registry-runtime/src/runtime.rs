@@ -35,7 +35,7 @@ impl Default for RegistryRuntime {
         RegistryRuntime {
             tenures: Arc::default(),
             backfill: IdBackfill::default(),
-            room: Arc::new(Semaphore::new(WAITING_BYTES_MAX)),
+            room: Arc::new(Semaphore::new(host::memory_budget(WAITING_BYTES_MAX).max(2 * registry::BODY_BYTES_MAX))),
         }
     }
 }
@@ -93,7 +93,7 @@ impl RegistryRuntime {
         })))
     }
 
-    /// Takes room for a valid request of this size, which is far below the budget.
+    /// Takes room for a valid request of this size, which is below the budget.
     fn reserve(&self, bytes: usize) -> Result<OwnedSemaphorePermit, KafkaError> {
         let room = Arc::clone(&self.room).try_acquire_many_owned(bytes.max(WAITING_BYTES_MIN) as u32);
         room.map_err(|_| KafkaError::new(ErrorCode::THROTTLING_QUOTA_EXCEEDED, "too many requests wait already"))

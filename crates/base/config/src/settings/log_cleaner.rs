@@ -27,7 +27,7 @@ impl Default for CleanerConfig {
         CleanerConfig {
             is_enabled: true,
             threads: 1,
-            dedupe_bytes: 128 << 20,
+            dedupe_bytes: host::memory_budget(128 << 20) as u64,
             load_factor: 0.9,
             buffer_bytes: 512 << 10,
             bytes_per_second: f64::MAX,

@@ -20,8 +20,8 @@ const EVICTION_MS: i64 = 120_000;
 /// The largest memory of all fetch sessions together, in bytes: enough for about 200,000 partitions. Apache Kafka has
 /// no such limit.
 const BYTES_MAX: usize = 64 << 20;
-/// The largest memory of one fetch session, in bytes, so that no client can evict all others.
-const SESSION_BYTES_MAX: usize = BYTES_MAX / 8;
+/// The number of sessions of the largest size that fit into that memory, so that no client can evict all others.
+const LARGEST_SESSIONS: usize = 8;
 /// The largest memory of all sessions of followers, and of each one, in bytes: enough for more than a million
 /// partitions. The partitions themselves take several times as much.
 const FOLLOWER_BYTES_MAX: usize = 512 << 20;
@@ -160,8 +160,9 @@ impl FetchSessions {
 
 impl<S> FetchSessionTables<S> {
     fn new(consumer_slots: usize) -> FetchSessionTables<S> {
+        let bytes = host::memory_budget(BYTES_MAX);
         FetchSessionTables {
-            consumers: FetchSessionTable::new(consumer_slots, BYTES_MAX, SESSION_BYTES_MAX),
+            consumers: FetchSessionTable::new(consumer_slots, bytes, bytes / LARGEST_SESSIONS),
             followers: FetchSessionTable::new(FOLLOWER_SLOTS, FOLLOWER_BYTES_MAX, FOLLOWER_BYTES_MAX),
         }
     }

@@ -106,7 +106,7 @@ impl Dispatcher {
             logins,
             routes: Routes::new(),
             places: Places::new(),
-            response_budget: Arc::new(Semaphore::new(LARGE_RESPONSES_BYTES_MAX)),
+            response_budget: Arc::new(Semaphore::new(host::memory_budget(LARGE_RESPONSES_BYTES_MAX))),
             frame: PageFrame::new(options.cluster, options.label),
             context: Rc::new(context.serving_applications(!matches!(options.admission, Admission::Token(_)))),
         })
@@ -276,7 +276,7 @@ impl Dispatcher {
 /// Returns `reply`, which takes its bytes from `budget` until it is sent if it is large.
 fn charged(reply: Reply, budget: &Arc<Semaphore>) -> Result<Reply, Problem> {
     let Some(len) = reply.whole_len().filter(|&len| len > LARGE_RESPONSE_BYTES) else { return Ok(reply) };
-    match Arc::clone(budget).try_acquire_many_owned(len.min(LARGE_RESPONSES_BYTES_MAX) as u32) {
+    match Arc::clone(budget).try_acquire_many_owned(len.min(host::memory_budget(LARGE_RESPONSES_BYTES_MAX)) as u32) {
         Ok(charge) => Ok(reply.holding(charge)),
         Err(_) => Err(Problem::new(503, "Too many large responses are being sent.").advice("Try again in a moment.")),
     }

@@ -6,8 +6,8 @@ use crate::definition::unsupported_reasons::{
     NO_PURGATORY, OWN_CONNECTIONS, PARTITION_LIMIT, SYSTEM_BACKLOG, SYSTEM_BUFFERS, TELEMETRY,
 };
 use crate::definition::value_parsers::{millis, number, put};
-use crate::settings::Config;
 use crate::settings::connection_limits;
+use crate::settings::{Config, default_request_budget};
 
 /// All configuration keys of listeners, connections and requests, with Kafka's defaults.
 pub const KEYS: &[ConfigKey<Config>] = &[
@@ -85,7 +85,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The largest number of new connections per second."),
     long("queued.max.request.bytes")
         .default("-1")
-        .own_default(|| "268435456".to_owned())
+        .own_default(|| default_request_budget().to_string())
         .obeyed(|c: &mut Config, v| put(&mut c.request_budget_bytes, request_budget(v)))
         .doc("The memory that all partly received requests share. Ottla always limits it."),
     int("socket.request.max.bytes")

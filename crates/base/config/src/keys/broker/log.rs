@@ -5,6 +5,7 @@ use super::value_parsers::{HOUR_MS, MINUTE_MS, hours, optional, retention};
 use crate::definition::key::{ConfigKey, ConfigUpdateMode, double, flag, int, long};
 use crate::definition::value_parsers::{boolean, decimal, millis, number, put};
 use crate::settings::Config;
+use crate::settings::log_cleaner::CleanerConfig;
 
 /// All configuration keys of logs, with Kafka's defaults, except those that `topic.rs` describes.
 pub const KEYS: &[ConfigKey<Config>] = &[
@@ -96,6 +97,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The time for which the log cleaner sleeps when no log needs it."),
     long("log.cleaner.dedupe.buffer.size")
         .default("134217728")
+        .own_default(|| CleanerConfig::default().dedupe_bytes.to_string())
         .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.cleaner.dedupe_bytes, number(v)))
         .doc("The memory of the log cleaner for keys. With more keys, a log takes several compactions."),

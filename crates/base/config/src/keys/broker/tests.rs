@@ -12,6 +12,7 @@ use crate::keys::{client_metrics, group};
 /// metadata, and has no Kerberos.
 const OWN_DEFAULTS: &[&str] = &[
     "listeners",
+    "log.cleaner.dedupe.buffer.size",
     "log.dir",
     "max.connections",
     "max.connections.per.ip",
