@@ -97,6 +97,8 @@ impl Admin {
             let mut layout = layout(&survey, &goal);
             let leaving = layout.nodes.iter_mut().filter(|node| nodes.contains(&node.id));
             leaving.for_each(|node| node.state = NodeState::Draining);
+            // The planner skips moving partitions, and would miss that they don't fit on the other nodes.
+            layout.topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(finish_move);
             BalancePlan::of_layout(&survey, &goal, &layout)
         };
         Ok(nodes.iter().map(plan).collect())
@@ -143,6 +145,17 @@ impl BalancePlan {
     pub fn is_complete(&self) -> bool {
         self.down.is_empty() && self.out_of_sync.is_empty()
     }
+}
+
+/// Gives `partition` the replicas that it has after its running move.
+fn finish_move(partition: &mut PartitionLayout) {
+    let removing = std::mem::take(&mut partition.removing);
+    let staying: Vec<BrokerId> = partition.replicas.iter().copied().filter(|id| !removing.contains(id)).collect();
+    let is_in_sync = |id: &BrokerId| partition.isr.contains(id) || partition.adding.contains(id);
+    let isr: Vec<BrokerId> = staying.iter().copied().filter(is_in_sync).collect();
+    partition.replicas = staying.as_slice().into();
+    partition.isr = isr.as_slice().into();
+    partition.adding.clear();
 }
 
 fn out_of_sync(layout: &ClusterLayout, is_draining: impl Fn(BrokerId) -> bool) -> Vec<TopicPartition> {
