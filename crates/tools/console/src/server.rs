@@ -73,8 +73,8 @@ fn limits() -> HttpLimits {
         head_deadline: Duration::from_secs(75),
         body_deadline: Duration::from_secs(30),
         write_deadline: Duration::from_secs(30),
-        // Nearly twice what the requests of one user can hold.
-        bodies_bytes_max: 128 << 20,
+        // Nearly twice what the requests of one user can hold, and more than that under any memory limit.
+        bodies_bytes_max: host::memory_budget(128 << 20).max(80 << 20),
     }
 }
 
