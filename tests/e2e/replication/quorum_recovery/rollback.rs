@@ -320,12 +320,13 @@ fn kept_logs_that_the_metadata_lacks_expire_only_after_the_acceptance() {
     assert_eventually!(!has_log(&node, "expired-0"), "the log stays");
 }
 
-/// Creates the topics `t` and `other` on node 2. Returns a producer whose aborted transaction hangs in `t`.
+/// Creates three topics that node 2 leads. Returns a producer whose aborted transaction hangs in `t`.
 fn lose_an_abort(nodes: &mut Nodes, coordinator: i32) -> Writer {
     let connect = |nodes: &Nodes| [coordinator, 2].map(|id| Connection::open(nodes.node(id)));
     let [mut to_coordinator, mut to_leader] = connect(nodes);
     to_coordinator.create_topic_on("__transaction_state", &[coordinator], &[]);
     ["t", "other"].into_iter().for_each(|topic| to_leader.create_topic_on(topic, &[2], &[]));
+    to_leader.create_topic_on("replicated", &[2, 1], &[]);
     let mut writer = Writer::with(to_coordinator, to_leader, "writer", 600_000);
     writer.write("t", 0, &[Record::of("aborted")]);
     nodes.0.iter().for_each(back_up);
@@ -376,12 +377,14 @@ fn a_leader_of_an_older_release_that_hides_its_producers_delays_only_a_partition
     older.start_again();
     nodes.add(older);
     let mut writer = lose_an_abort(&mut nodes, 1);
-    for topic in ["other", "t"] {
+    nodes.until("replicated", "node 2 leads", |partitions| partitions[0].leader == 2);
+    for topic in ["replicated", "other", "t"] {
         succeed(nodes.node(2), &format!("acl add --user ANONYMOUS --do write,describe-configs --topic {topic}"));
     }
     assert_eventually!(said(nodes.node(2), "txn list --topic t").contains("TOPIC_AUTHORIZATION_FAILED"), "Read stays");
 
     writer.write("other", 0, &[Record::of("goes on")]);
+    writer.write("replicated", 0, &[Record::of("goes on")]);
     let mut check_after_attempt = || {
         assert_eq!(error_name(writer.try_to_add(&[("t", &[0])])), "ConcurrentTransactions");
         said(nodes.node(1), "cluster --check")

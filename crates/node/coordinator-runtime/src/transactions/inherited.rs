@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metadata::Image;
-use metadata::decide::has_outlived_a_quorum;
-use record::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, TopicId};
+use metadata::decide::{has_outlived_a_quorum, skipped_epoch};
+use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId};
 use tokio::time::Instant;
 
 /// The time after a denial for which a producer counts as waiting. One that still waits has asked again by then.
@@ -24,8 +24,14 @@ type Producers = BTreeMap<ProducerId, bool>;
 #[derive(Default)]
 pub(super) struct InheritedTransactions {
     open: Mutex<HashMap<Tenure, Producers>>,
-    /// The partitions whose leaders deny the check, each with the time of the last denial.
-    denied: Mutex<HashMap<Tenure, Instant>>,
+    /// The partitions whose leaders deny the check.
+    denied: Mutex<HashMap<Tenure, Denial>>,
+}
+
+struct Denial {
+    last: Instant,
+    /// The offset below which the transactions that may hang have begun.
+    end: Option<Offset>,
 }
 
 /// A partition in which an earlier transaction of a producer may hang.
@@ -33,6 +39,10 @@ pub(super) struct Doubt {
     pub topic: Arc<str>,
     pub tenure: Tenure,
     pub leader: Option<BrokerId>,
+    /// An epoch above those of the transactions that may hang.
+    pub skipped_epoch: Option<LeaderEpoch>,
+    /// The offset below which those transactions have begun, if an earlier check has found it.
+    pub end: Option<Offset>,
 }
 
 impl InheritedTransactions {
@@ -56,7 +66,13 @@ impl InheritedTransactions {
         let partition = topic.partition(index).filter(|partition| has_outlived_a_quorum(partition))?;
         let tenure = (topic.id, index, partition.leader_epoch);
         let may_hang = self.lock().get(&tenure).is_none_or(|open| open.contains_key(&producer));
-        may_hang.then(|| Doubt { topic: Arc::clone(&topic.name), tenure, leader: partition.leader })
+        may_hang.then(|| Doubt {
+            topic: Arc::clone(&topic.name),
+            tenure,
+            leader: partition.leader,
+            skipped_epoch: skipped_epoch(image, partition),
+            end: self.denied().get(&tenure).and_then(|denial| denial.end),
+        })
     }
 
     /// Takes the producers whose transactions are `open` now. Returns whether that of `producer` hangs.
@@ -79,8 +95,8 @@ impl InheritedTransactions {
     }
 
     /// Notes that a producer waits because the leader denies the check. Warns once in each leader epoch.
-    pub(super) fn note_denial(&self, doubt: &Doubt, now: Instant) {
-        if self.denied().insert(doubt.tenure, now).is_none() {
+    pub(super) fn note_denial(&self, doubt: &Doubt, end: Option<Offset>, now: Instant) {
+        if self.denied().insert(doubt.tenure, Denial { last: now, end }).is_none() {
             tracing::warn!(
                 topic = &*doubt.topic,
                 partition = doubt.tenure.1.0,
@@ -92,10 +108,10 @@ impl InheritedTransactions {
     }
 
     pub(super) fn recent_denials(&self, now: Instant) -> usize {
-        self.denied().values().filter(|&&last| now - last < WAITING_TIME).count()
+        self.denied().values().filter(|denial| now - denial.last < WAITING_TIME).count()
     }
 
-    fn denied(&self) -> MutexGuard<'_, HashMap<Tenure, Instant>> {
+    fn denied(&self) -> MutexGuard<'_, HashMap<Tenure, Denial>> {
         self.denied.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

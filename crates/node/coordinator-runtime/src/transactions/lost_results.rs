@@ -70,8 +70,8 @@ impl TransactionCoordinators {
         let leader = RemoteLeader { connections: self.marker_connections.of(asker), id: leader, doubt };
         match timeout(TIMEOUT, leader.open_transactions()).await.ok()?? {
             OpenTransactions::Of(producers) => Some(producers),
-            OpenTransactions::Hidden => {
-                self.inherited.note_denial(doubt, Instant::now());
+            OpenTransactions::Hidden { end } => {
+                self.inherited.note_denial(doubt, end, Instant::now());
                 None
             }
         }

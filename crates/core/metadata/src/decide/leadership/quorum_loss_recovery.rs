@@ -97,10 +97,12 @@ pub fn has_outlived_a_quorum(partition: &Partition) -> bool {
     partition.leader_epoch.0 >= EPOCH_STEP
 }
 
-/// Returns an epoch in the gap that the latest loss of decisions has left below `present`. All records from before that
-/// loss have lower epochs, and all later ones have higher epochs.
-pub fn skipped_epoch(present: LeaderEpoch) -> LeaderEpoch {
-    LeaderEpoch(present.0 / EPOCH_STEP * EPOCH_STEP - 1)
+/// Returns an epoch between those of the records before and after the latest loss of decisions. Returns `None` unless
+/// the logs of `partition` are compared: a second restore of the same metadata then uses the same epochs again.
+pub fn skipped_epoch(image: &Image, partition: &Partition) -> Option<LeaderEpoch> {
+    let is_compared =
+        PartitionChangeRules::new(image, &TopicReplicationDefaults::default()).compares_logs(&partition.replicas);
+    is_compared.then_some(LeaderEpoch(partition.leader_epoch.0 / EPOCH_STEP * EPOCH_STEP - 1))
 }
 
 /// Returns whether a pending rollback of `image` may have lost a move of `partition` to other brokers.
