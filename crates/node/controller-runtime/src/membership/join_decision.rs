@@ -105,7 +105,8 @@ pub enum ClusterJoinError {
         /// The id of the member with this directory.
         id: BrokerId,
     },
-    /// The data directory has belonged to a node that was removed.
+    /// The data directory has belonged to a node that was removed. `--rejoin` recognizes this text in responses from
+    /// other releases too, so it must stay.
     #[error("this node was removed from the cluster: to join again, start it with an empty data directory")]
     Removed,
     /// Other machines cannot connect to the address that the node tells them.
