@@ -1,7 +1,7 @@
 //! Tests of `ottla apply` and `ottla export`.
 
 use std::fs;
-use std::process::Output;
+use std::process::{Command, Output, Stdio};
 
 use harness::tools::{output_of, run};
 use harness::{Broker, unused_address};
@@ -45,7 +45,7 @@ const RISKY: [(&str, &str); 7] = [
 
 /// Applies `file`, and checks the exit code. Returns stdout and stderr.
 #[track_caller]
-fn apply(broker: &Broker, file: &str, options: &[&str], code: i32) -> [String; 2] {
+pub fn apply(broker: &Broker, file: &str, options: &[&str], code: i32) -> [String; 2] {
     let mut command = ottla(broker, &[&["apply", "-"], options].concat());
     let Output { status, stdout, stderr } = run(command.env("OF_ALICE", PASSWORD), file.as_bytes());
     let printed = [stdout, stderr].map(|bytes| String::from_utf8(bytes).unwrap());
@@ -82,6 +82,7 @@ pub fn assert_follows_files(broker: &Broker) {
     converge("topics: [{name: 007, unset: [retention.ms]}]", &[]);
     converge("quotas: [{ip: 'fd00::7', unset: [connection_creation_rate]}]", &[]);
     converge("groups: [{name: 'null', unset: [share.auto.offset.reset]}]", &[]);
+    converge("topics: [{name: bare, unset: [min.insync.replicas, internal.segment.bytes]}]", &[]);
     for (file, word) in RISKY {
         assert!(apply(broker, file, &["--yes"], 1)[1].contains(&format!("needs --allow {word}\n")));
         apply(broker, file, &["--check"], 5);
@@ -93,6 +94,59 @@ pub fn assert_follows_files(broker: &Broker) {
         ["preallocate", "50000", "12.5", "[read]", "[read, write]"].iter().all(|kept| last.contains(kept)),
         "{last}"
     );
+}
+
+/// Creates more partitions than the quota allows at once.
+pub fn assert_waits_for_the_mutation_quota(broker: &Broker) {
+    apply(broker, "quotas: [{client_id: '*', limits: {controller_mutation_rate: 2}}]", &[], 0);
+    let file = "topics: [{name: q1, partitions: 24}, {name: q2, partitions: 1}]";
+    assert!(apply(broker, file, &[], 0)[0].ends_with("made 2 changes\n"));
+    apply(broker, file, &["--check"], 0);
+}
+
+/// Interrupts a run that creates many users.
+pub fn assert_an_interrupt_leaves_whole_users(broker: &Broker) {
+    let [file, report] = [(); 2].map(|()| tempfile::NamedTempFile::new().unwrap());
+    let entry = |text, n| format!("{text}- {{name: u{n}, password: {{env: OF_ALL}}}}\n");
+    fs::write(&file, (1000..4000).fold("users:\n".to_owned(), entry)).unwrap();
+    let mut command = ottla(broker, &["apply", file.path().to_str().unwrap(), "--yes", "--json"]);
+    command.env("OF_ALL", PASSWORD).stdout(report.reopen().unwrap()).stderr(Stdio::null());
+    let mut child = command.spawn().unwrap();
+    assert_eventually!(printed(broker, &["user", "list"]).contains("u1000"), "the run creates no user");
+    output_of(Command::new("sh").args(["-c", &format!("kill -INT {}", child.id())]), b"");
+    assert_eq!(child.wait().unwrap().code(), Some(130));
+    let results = json_lines(&fs::read(report).unwrap());
+    let count = |status: &str| results.iter().filter(|one| one["status"] == status).count();
+    assert!(count("planned") > 0 && count("unknown") == 0);
+    let whole_users = || {
+        printed(broker, &["user", "list"])
+            .lines()
+            .filter(|line| line.starts_with('u') && line.contains("SHA-512"))
+            .count()
+    };
+    assert_eventually!(whole_users() == count("done"), "the users differ from the report");
+}
+
+#[test]
+fn a_run_waits_for_the_mutation_quota() {
+    assert_waits_for_the_mutation_quota(&Broker::own(&[]));
+}
+
+#[test]
+fn an_interrupt_lets_the_begun_change_finish() {
+    assert_an_interrupt_leaves_whole_users(&Broker::own(&[]));
+}
+
+#[test]
+fn a_queue_loses_its_dead_letter_topic_only_with_a_word() {
+    let broker = Broker::own(&[]);
+    let file = |topic| format!("groups: [{{name: g, configs: {{errors.deadletterqueue.topic.name: '{topic}'}}}}]");
+    for topic in ["", "dlq.a", "dlq.b"] {
+        apply(&broker, &file(topic), &[], 0);
+    }
+    for file in [&file(""), "groups: [{name: g, unset: [errors.deadletterqueue.topic.name]}]"] {
+        assert!(apply(&broker, file, &[], 1)[1].contains("needs --allow weaker-durability"));
+    }
 }
 
 #[test]

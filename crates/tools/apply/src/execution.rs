@@ -5,19 +5,27 @@
 
 mod batch;
 
+use std::cell::Cell;
 use std::collections::{HashMap, HashSet};
+use std::time::Duration;
 
 use admin::access::users;
 use client::{Admin, ErrorCode, Operation, Password, Refusal, RequestError, ScramUser};
+use tokio::time::{Instant, sleep};
 
 use crate::change::{Action, Change};
 use crate::plan::Phase;
 use crate::wanted::Location;
 
+/// The longest time for which `controller_mutation_rate` may prevent any progress.
+const THROTTLED_MAX: Duration = Duration::from_secs(600);
+/// The pause before a throttled change is sent again.
+const THROTTLED_PAUSE: Duration = Duration::from_millis(250);
+
 /// The outcome of a change so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// No request was sent.
+    /// No request was sent, or the change waits for a quota.
     Planned,
     Done,
     Refused,
@@ -58,6 +66,7 @@ pub struct Execution<'p> {
     passwords: HashMap<String, Password>,
     /// The users with their credentials; empty unless one is to be deleted.
     users: HashMap<String, ScramUser>,
+    is_stopped: Cell<bool>,
 }
 
 impl<'p> Execution<'p> {
@@ -93,7 +102,7 @@ impl<'p> Execution<'p> {
             |index| matches!(&changes[*index].action, Action::DeleteTopic(name, _) if doubtful.contains(name)),
         );
         let batches = [batch::split(changes, first), batch::split(changes, rest)].concat();
-        Ok(Execution { admin, changes, batches, passwords, users })
+        Ok(Execution { admin, changes, batches, passwords, users, is_stopped: Cell::new(false) })
     }
 
     /// Returns all changes that the brokers would refuse, as far as they can tell. Changes nothing.
@@ -101,34 +110,88 @@ impl<'p> Execution<'p> {
     /// # Errors
     /// The broker did not respond.
     pub async fn validate(&self) -> Result<Failures, RequestError> {
+        let new_topics = self.changes.iter().filter(|change| matches!(change.action, Action::CreateTopic(_)));
+        let new_topics: HashSet<String> = new_topics.map(|change| change.action.name()).collect();
         let mut failures = Failures::new();
         for batch in &self.batches {
             for (index, outcome) in batch.iter().zip(self.send(batch, true).await?) {
-                failures.extend(outcome.err().map(|refusal| (self.changes[*index].location.clone(), refusal.into())));
+                let (change, Err(refusal)) = (&self.changes[*index], outcome) else { continue };
+                match refusal.code {
+                    // Apache Kafka counts even a validation for the quota, after it has checked the topic.
+                    ErrorCode::THROTTLING_QUOTA_EXCEEDED => {}
+                    ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if new_topics.contains(&change.action.name()) => {}
+                    _ => failures.push((change.location.clone(), refusal.into())),
+                }
             }
+            self.outwait_throttle(batch).await;
         }
         Ok(failures)
     }
 
     /// Makes the changes. `statuses` has an entry for each, which is true at any time: the future may be dropped.
-    pub async fn run(&self, statuses: &mut [Status]) -> Failures {
-        let mut failures = Failures::new();
+    /// Calls `on_throttle` whenever changes must wait for the quota `controller_mutation_rate` (KIP-599).
+    pub async fn run(&self, statuses: &mut [Status], on_throttle: impl Fn()) -> Failures {
         for batch in &self.batches {
-            batch.iter().for_each(|index| statuses[*index] = Status::Unknown);
-            let outcomes = match self.send(batch, false).await {
-                Ok(outcomes) => outcomes,
-                Err(error) => return vec![(self.changes[batch[0]].location.clone(), error)],
-            };
-            for (&index, outcome) in batch.iter().zip(outcomes) {
-                let error = outcome.err().map(RequestError::from);
-                statuses[index] = error.as_ref().map_or(Status::Done, Status::after);
-                failures.extend(error.map(|error| (self.changes[index].location.clone(), error)));
+            let (mut waiting, mut last_progress) = (batch.clone(), Instant::now());
+            while !waiting.is_empty() && !self.is_stopped() {
+                let failures = self.attempt(&waiting, statuses, last_progress.elapsed() < THROTTLED_MAX).await;
+                if !failures.is_empty() {
+                    return failures;
+                }
+                if waiting.iter().any(|index| statuses[*index] == Status::Done) {
+                    last_progress = Instant::now();
+                }
+                waiting.retain(|index| statuses[*index] == Status::Planned);
+                if !waiting.is_empty() {
+                    on_throttle();
+                    sleep(THROTTLED_PAUSE).await;
+                }
+                self.outwait_throttle(batch).await;
             }
-            if !failures.is_empty() {
-                break;
+        }
+        Failures::new()
+    }
+
+    /// Lets [`Execution::run`] finish the changes that it has begun, and begin no others.
+    pub fn stop(&self) {
+        self.is_stopped.set(true);
+    }
+
+    pub fn is_stopped(&self) -> bool {
+        self.is_stopped.get()
+    }
+
+    /// Sends `batch` once. With `may_wait`, a throttled change is no failure and stays planned.
+    async fn attempt(&self, batch: &[usize], statuses: &mut [Status], may_wait: bool) -> Failures {
+        batch.iter().for_each(|index| statuses[*index] = Status::Unknown);
+        let outcomes = match self.send(batch, false).await {
+            Ok(outcomes) => outcomes,
+            Err(error) => return vec![(self.changes[batch[0]].location.clone(), error)],
+        };
+        let mut failures = Failures::new();
+        for (&index, outcome) in batch.iter().zip(outcomes) {
+            match outcome.map_err(RequestError::from) {
+                Ok(()) => statuses[index] = Status::Done,
+                Err(error) if may_wait && error.code() == Some(ErrorCode::THROTTLING_QUOTA_EXCEEDED) => {
+                    statuses[index] = Status::Planned;
+                }
+                Err(error) => {
+                    statuses[index] = Status::after(&error);
+                    failures.push((self.changes[index].location.clone(), error));
+                }
             }
         }
         failures
+    }
+
+    /// Waits until the broker reads requests again after `batch` (KIP-219). That can take longer than the request
+    /// timeout, which would leave the next change without a result. So a harmless request goes first: its timeout only
+    /// replaces the connection.
+    async fn outwait_throttle(&self, batch: &[usize]) {
+        let phase = Phase::of(&self.changes[batch[0]].action);
+        if matches!(phase, Phase::DeleteTopics | Phase::CreateTopics | Phase::AddPartitions) {
+            let _ = self.admin.describe_cluster().await;
+        }
     }
 
     async fn send(&self, batch: &[usize], validate_only: bool) -> Result<Vec<Result<(), Refusal>>, RequestError> {

@@ -16,6 +16,7 @@ use crate::risk::Risk;
 use crate::state::{ClusterState, Configs, TopicState};
 use crate::wanted::{FileError, Location, Settings, Wanted, WantedTopic};
 
+const MIN_ISR: &str = "min.insync.replicas";
 const QUOTAS: [&str; 5] = [
     "connection_creation_rate",
     "consumer_byte_rate",
@@ -44,12 +45,7 @@ impl Plan {
     pub fn new(wanted: &Wanted, state: &ClusterState, passwords: ExistingPasswords) -> Plan {
         let mut plan = Plan::default();
         plan.compare_topics(wanted, state);
-        for (name, (at, settings)) in &wanted.groups {
-            let differences = plan.compare_configs(at, settings, state.groups.get(name).unwrap_or(&Configs::new()));
-            if !differences.is_empty() {
-                plan.add(at, Action::AlterGroup(name.clone(), requested(&differences)), differences);
-            }
-        }
+        plan.compare_groups(wanted, state);
         plan.compare_users(wanted, state, passwords);
         plan.compare_acls(wanted, state);
         plan.compare_quotas(wanted, state);
@@ -70,7 +66,10 @@ impl Plan {
                 (None, Some(present)) => self.add(at, Action::DeleteTopic(name.clone(), present.id), Vec::new()),
                 (Some(topic), Some(present)) => {
                     self.compare_sizes(at, name, topic, present);
-                    let mut differences = self.compare_configs(at, &topic.configs, &present.configs);
+                    // Brokers list an internal config only while it is set.
+                    let exists = |key: &str| present.configs.contains_key(key) || description(key).is_some();
+                    self.check_unset(at, &topic.configs, exists);
+                    let mut differences = compare_configs(&topic.configs, &present.configs);
                     differences.iter_mut().for_each(|difference| assess(difference, present, state));
                     if !differences.is_empty() {
                         self.add(at, Action::AlterTopic(name.clone(), requested(&differences)), differences);
@@ -89,8 +88,11 @@ impl Plan {
 
     fn create_topic(&mut self, at: &Location, name: &str, topic: &WantedTopic) {
         let WantedTopic { partitions, replication_factor, ref configs } = *topic;
-        for (key, _) in configs.iter().filter(|(key, value)| value.is_none() && description(key).is_none()) {
-            self.refuse(at, format!("there is no config `{key}` to unset"));
+        self.check_unset(at, configs, |key| description(key).is_some());
+        // Ottla gives a new topic with three or more replicas a value of its own.
+        if configs.get(MIN_ISR) == Some(&None) && replication_factor.is_none_or(|replicas| replicas >= 3) {
+            let differences = vec![Difference::new::<&str>(MIN_ISR, None, None)];
+            self.add(at, Action::AlterTopic(name.to_owned(), requested(&differences)), differences);
         }
         let configs: Vec<_> = configs.iter().filter_map(|(key, value)| Some((key.clone(), value.clone()?))).collect();
         let mut differences = vec![
@@ -120,23 +122,26 @@ impl Plan {
         }
     }
 
-    fn compare_configs(&mut self, at: &Location, settings: &Settings<String>, configs: &Configs) -> Vec<Difference> {
-        let mut differences = Vec::new();
-        for (key, value) in settings {
-            let config = configs.get(key);
-            let before = config.and_then(|config| config.value.as_ref());
-            let is_own = config.is_some_and(|config| config.is_own());
-            match value {
-                // Brokers accept the removal of any key, so a typing error would look like a success.
-                None if config.is_none() => self.refuse(at, format!("there is no config `{key}` to unset")),
-                None if !is_own => {}
-                Some(value) if is_own && before.is_some_and(|before| are_equal(key, before, value)) => {}
-                // A value that equals the default is set too, so that it outlasts a change of the default.
-                _ => differences
-                    .push(Difference { was_default: !is_own, ..Difference::new(key, before, value.as_ref()) }),
+    fn compare_groups(&mut self, wanted: &Wanted, state: &ClusterState) {
+        let none = Configs::new();
+        for (name, (at, settings)) in &wanted.groups {
+            let configs = state.groups.get(name).unwrap_or(&none);
+            self.check_unset(at, settings, |key| configs.contains_key(key));
+            let mut differences = compare_configs(settings, configs);
+            for one in &mut differences {
+                one.risk = Risk::of_group_config(&one.key, one.before.as_deref(), one.after.as_deref());
+            }
+            if !differences.is_empty() {
+                self.add(at, Action::AlterGroup(name.clone(), requested(&differences)), differences);
             }
         }
-        differences
+    }
+
+    /// Refuses to unset unknown keys. Brokers accept that, so a typing error would look like a success.
+    fn check_unset(&mut self, at: &Location, settings: &Settings<String>, exists: impl Fn(&str) -> bool) {
+        for (key, _) in settings.iter().filter(|(key, value)| value.is_none() && !exists(key)) {
+            self.refuse(at, format!("there is no config `{key}` to unset"));
+        }
     }
 
     fn compare_users(&mut self, wanted: &Wanted, state: &ClusterState, passwords: ExistingPasswords) {
@@ -206,6 +211,21 @@ impl Plan {
     fn refuse(&mut self, at: &Location, reason: impl ToString) {
         self.conflicts.push(at.error(reason));
     }
+}
+
+fn compare_configs(settings: &Settings<String>, configs: &Configs) -> Vec<Difference> {
+    let differences = settings.iter().filter_map(|(key, value)| {
+        let config = configs.get(key);
+        let before = config.and_then(|config| config.value.as_ref());
+        let is_own = config.is_some_and(|config| config.is_own());
+        match value {
+            None if !is_own => None,
+            Some(value) if is_own && before.is_some_and(|before| are_equal(key, before, value)) => None,
+            // A value that equals the default is set too, so that it outlasts a change of the default.
+            _ => Some(Difference { was_default: !is_own, ..Difference::new(key, before, value.as_ref()) }),
+        }
+    });
+    differences.collect()
 }
 
 /// Adds the effective values and the risk to the change of a config of `topic`.

@@ -4,40 +4,58 @@
 use std::time::Duration;
 
 use client::{Admin, RequestError};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::plan::{ExistingPasswords, Plan};
 use crate::state::ClusterState;
 use crate::wanted::Wanted;
 
-/// The longest wait for one broker.
-const TIMEOUT: Duration = Duration::from_secs(30);
+/// The time that the brokers have to learn of the changes.
+const LAG_MAX: Duration = Duration::from_secs(30);
+/// The longest wait for one broker, with the time for a last comparison.
+const TIMEOUT: Duration = Duration::from_secs(60);
 const PAUSE_FIRST: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
+/// All brokers that respond still differ from the files.
+#[derive(Debug, thiserror::Error)]
+#[error("the changes were accepted, but the cluster still differs from the files after {} s", LAG_MAX.as_secs())]
+pub struct StillDiffers;
+
 /// Waits until each broker matches `wanted`. Returns a warning for each one that doesn't in time, or can't be asked.
-pub async fn wait(admin: &Admin, wanted: &Wanted) -> Vec<String> {
+///
+/// # Errors
+/// A broker differs and none matches, for example because somebody has undone a change.
+pub async fn wait(admin: &Admin, wanted: &Wanted) -> Result<Vec<String>, StillDiffers> {
     let brokers = match admin.describe_cluster().await {
         Ok(cluster) => cluster.brokers,
-        Err(error) => return vec![format!("cannot check that the brokers show the changes: {error}")],
+        Err(error) => return Ok(vec![format!("cannot check that the brokers show the changes: {error}")]),
     };
-    let mut warnings = Vec::new();
-    for broker in brokers {
+    let (deadline, mut warnings, mut any_differs) = (Instant::now() + LAG_MAX, Vec::new(), false);
+    for broker in &brokers {
         let id = broker.id;
-        match timeout(TIMEOUT, until_matching(&admin.through_broker(&broker), wanted)).await {
-            Ok(Ok(())) => {}
+        match timeout(TIMEOUT, matches_by(deadline, &admin.through_broker(broker), wanted)).await {
+            Ok(Ok(true)) => {}
+            Ok(Ok(false)) => {
+                any_differs = true;
+                warnings.push(format!("broker {id} doesn't show all changes after {} s", LAG_MAX.as_secs()));
+            }
             Ok(Err(error)) => warnings.push(format!("cannot check that broker {id} shows the changes: {error}")),
-            Err(_) => warnings.push(format!("broker {id} doesn't show all changes after {} s", TIMEOUT.as_secs())),
+            Err(_) => warnings.push(format!("cannot check that broker {id} shows the changes: it responds too slowly")),
         }
     }
-    warnings
+    if any_differs && warnings.len() == brokers.len() { Err(StillDiffers) } else { Ok(warnings) }
 }
 
-async fn until_matching(broker: &Admin, wanted: &Wanted) -> Result<(), RequestError> {
+async fn matches_by(deadline: Instant, broker: &Admin, wanted: &Wanted) -> Result<bool, RequestError> {
     let mut pause = PAUSE_FIRST;
-    while !Plan::new(wanted, &ClusterState::read(broker, wanted).await?, ExistingPasswords::Keep).is_empty() {
+    loop {
+        let is_last = Instant::now() >= deadline;
+        let matches = Plan::new(wanted, &ClusterState::read(broker, wanted).await?, ExistingPasswords::Keep).is_empty();
+        if matches || is_last {
+            return Ok(matches);
+        }
         sleep(pause).await;
         pause = PAUSE_MAX.min(pause * 2);
     }
-    Ok(())
 }

@@ -46,6 +46,13 @@ impl Risk {
         }
     }
 
+    /// Returns the risk if the group config `key` changes. `None` is no value.
+    pub(crate) fn of_group_config(key: &str, before: Option<&str>, after: Option<&str>) -> Option<Risk> {
+        // Without a dead-letter topic, a queue drops the records at which its workers fail.
+        let is_removed = before.is_some_and(|name| !name.is_empty()) && after.is_none_or(str::is_empty);
+        (key == "errors.deadletterqueue.topic.name" && is_removed).then_some(Risk::WeakerDurability)
+    }
+
     /// Returns the risk if the effective value of the topic config `key` changes. `None` is an unknown value, which
     /// counts as the worst one.
     pub(crate) fn of_config(key: &str, before: Option<&str>, after: Option<&str>) -> Option<Risk> {

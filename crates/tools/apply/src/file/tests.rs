@@ -34,6 +34,7 @@ fn errors_name_the_line_and_the_cause() {
         ("topics: [{name: a, configs: {k: 1}, unset: [k]}]", "1: `k` is both set and unset"),
         ("topics: [{name: __consumer_offsets, delete: true}]", "1: `__consumer_offsets` is an internal topic"),
         ("topics: [{name: a, unset: [ottla.unfinished.restore]}]", "1: only backups and restores"),
+        ("topics: [{name: NULL}]", "1: the value is missing or null"),
         ("topics: !include more.yaml", "1: tags are not supported"),
         ("topics: &a [*a]", "1: an alias contains itself"),
         ("acls: [{user: a, cluster: false, operations: all}]", "1: an ACL needs exactly one of"),

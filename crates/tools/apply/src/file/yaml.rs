@@ -85,7 +85,9 @@ impl TreeBuilder<'_> {
         let bytes_before = self.expanded_bytes;
         let (content, bytes, anchor, tag) = match event {
             Event::Scalar(text, ..) if text.len() > TEXT_BYTES_MAX => return Err(too_long(at)),
-            Event::Scalar(text, ScalarStyle::Plain, anchor, None) if matches!(&*text, "" | "~" | "null") => {
+            Event::Scalar(text, ScalarStyle::Plain, anchor, None)
+                if matches!(&*text, "" | "~" | "null" | "Null" | "NULL") =>
+            {
                 (Content::Null, 0, anchor, None)
             }
             Event::Scalar(text, _, anchor, tag) => (Content::Text((*text).into()), text.len(), anchor, tag),

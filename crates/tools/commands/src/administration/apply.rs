@@ -6,6 +6,9 @@ mod report;
 
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
+use std::pin::pin;
+use std::sync::Once;
+use std::time::Duration;
 
 use admin::formatting::plural;
 use apply::execution::{Execution, Failures, Status};
@@ -23,6 +26,9 @@ use crate::input::named_value::one_of;
 use crate::input::schema_loss::SchemaLossArgs;
 use crate::input::signals::{SignalListener, StopSignal};
 use crate::output::OutputFormat;
+
+/// The time that a begun change gets after a signal. On Apache Kafka, one password takes several requests.
+const STOP_GRACE: Duration = Duration::from_secs(5);
 
 /// Change topics, users, ACLs, quotas and group configs to match YAML files; what they don't name stays
 #[derive(Debug, clap::Args)]
@@ -71,6 +77,7 @@ pub async fn run(args: ApplyArgs, connect: &ConnectionArgs, output: OutputFormat
     }
     let mut statuses = vec![Status::Planned; plan.changes.len()];
     let result = if args.check { drift(&plan) } else { args.carry_out(&wanted, &plan, &client, &mut statuses).await };
+    report::warn_of_unfinished_users(&plan.changes, &statuses);
     let reported = report::result(&plan.changes, &statuses, output);
     result.and(reported.map_err(CommandError::from))
 }
@@ -94,6 +101,7 @@ impl ApplyArgs {
         fail_with(execution.validate().await?)?;
         guards::check_topics(changes, &self.schemas, client).await?;
         guards::check_risks(changes, &self.allow, client).await?;
+        guards::warn_of_hosts(changes, admin).await?;
         if self.dry_run {
             return Ok(());
         }
@@ -102,22 +110,39 @@ impl ApplyArgs {
         if !self.yes && io::stdin().is_terminal() && self.plan(wanted, admin).await? != *plan {
             return Err(CommandError::failed("the cluster has changed since the plan was made; run the command again"));
         }
-        let mut signals = SignalListener::listen()?;
-        let work = async {
-            let hint = Some("after a fix of the cause, the same command makes the remaining changes");
-            fail_with(execution.run(statuses).await).map_err(|error| error.with_hint(hint))?;
-            report::warn(&propagation::wait(admin, wanted).await);
-            Ok(())
-        };
-        let kind = tokio::select! {
-            result = work => return result,
-            signal = signals.caught() => match signal {
-                StopSignal::Interrupt => CommandFailureKind::Interrupted,
-                StopSignal::Terminate => CommandFailureKind::Terminated,
-            },
-        };
-        Err(CommandError::of(kind, "the same command makes the remaining changes"))
+        execute(&execution, wanted, admin, statuses).await
     }
+}
+
+/// Makes the changes and waits until the brokers show them, or until a signal arrives.
+async fn execute(
+    execution: &Execution<'_>,
+    wanted: &Wanted,
+    admin: &Admin,
+    statuses: &mut [Status],
+) -> Result<(), CommandError> {
+    let (mut signals, notice) = (SignalListener::listen()?, Once::new());
+    let on_throttle = || notice.call_once(|| report::warn(&["waiting for the quota controller_mutation_rate".into()]));
+    let mut work = pin!(async {
+        let hint = Some("after a fix of the cause, the same command makes the remaining changes");
+        fail_with(execution.run(statuses, on_throttle).await).map_err(|error| error.with_hint(hint))?;
+        if !execution.is_stopped() {
+            let differs = |error| CommandError::failed(error).with_hint(Some("--check shows the differences"));
+            report::warn(&propagation::wait(admin, wanted).await.map_err(differs)?);
+        }
+        Ok(())
+    });
+    let kind = tokio::select! {
+        result = &mut work => return result,
+        signal = signals.caught() => match signal {
+            StopSignal::Interrupt => CommandFailureKind::Interrupted,
+            StopSignal::Terminate => CommandFailureKind::Terminated,
+        },
+    };
+    execution.stop();
+    // The statuses show the outcome.
+    let _ = tokio::time::timeout(STOP_GRACE, work).await;
+    Err(CommandError::of(kind, "the same command makes the remaining changes"))
 }
 
 fn drift(plan: &Plan) -> Result<(), CommandError> {

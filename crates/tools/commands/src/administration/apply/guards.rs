@@ -8,7 +8,7 @@ use admin::topics::registry_topic::SchemaLoss;
 use apply::change::{Action, Change};
 use apply::execution::deleted_topics;
 use apply::risk::Risk;
-use client::Client;
+use client::{Admin, Client};
 
 use super::report::warn;
 use crate::administration::rollback_guards::check_deletion;
@@ -46,6 +46,22 @@ pub async fn check_risks(changes: &[Change], allowed: &[Risk], client: &Client) 
     }
     let names: Vec<&str> = risks.into_iter().map(Risk::name).collect();
     Err(CommandError::failed(format!("the plan needs --allow {}\n{}", names.join(","), reasons.join("\n"))))
+}
+
+/// Warns of new ACLs that Apache Kafka stores but never applies, because it compares hosts as text.
+pub async fn warn_of_hosts(changes: &[Change], admin: &Admin) -> Result<(), CommandError> {
+    const IGNORED: &str = "Apache Kafka up to 4.3 never applies an ACL for a range or a short IPv6 address";
+    let warnings = changes.iter().filter_map(|change| match &change.action {
+        Action::CreateAcl(acl) if acl.host.contains('/') || acl.host.contains("::") => {
+            Some(format!("{}: {IGNORED}", change.location))
+        }
+        _ => None,
+    });
+    let warnings: BTreeSet<String> = warnings.collect();
+    if !warnings.is_empty() && admin.describe_node().await?.status.is_none() {
+        warn(&Vec::from_iter(warnings));
+    }
+    Ok(())
 }
 
 /// Prints the warnings of `ottla acl`, `user` and `quota`. Returns the risk if the author may be unable to undo a

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal, Write};
 
 use admin::escape::on_one_line;
 use admin::formatting::{count, plural};
-use apply::change::Change;
+use apply::change::{Action, Change};
 use apply::execution::Status;
 use apply::plan::Plan;
 use serde_json::Value;
@@ -45,6 +45,15 @@ pub fn result(changes: &[Change], statuses: &[Status], output: OutputFormat) -> 
         unknown => format!("made {} of {all}, and perhaps {} more", count(done), count(unknown)),
     };
     output.line(&summary, &Value::Null)
+}
+
+/// Warns of new users who may exist with only one of their credentials, which the next plan would take for complete.
+pub fn warn_of_unfinished_users(changes: &[Change], statuses: &[Status]) {
+    for (change, status) in changes.iter().zip(statuses) {
+        if let (Action::CreateUser(name, _), Status::Unknown) = (&change.action, status) {
+            warn(&[format!("user `{name}` may lack a SCRAM mechanism; a run with --set-passwords adds it")]);
+        }
+    }
 }
 
 pub fn warn(warnings: &[String]) {
