@@ -82,6 +82,19 @@ fn the_highest_nodes_are_drained_and_removed_all_or_none() {
             described["partitions"].as_array().unwrap().iter().all(|one| one["replicas"].as_array().unwrap().len() == 3)
         });
     }
+    for (name, replicas) in [("lost", [4, 5]), ("shared", [4, 1])] {
+        Connection::open(nodes.node(4)).create_topic_on(name, &replicas, &[]);
+        nodes.ottla(&["produce", name], "a\n");
+        nodes.ottla(&["topic", "delete", name], "");
+    }
+    let until_kept = |nodes: &Nodes, name: &str, is_kept: bool| {
+        let list = |id| String::from_utf8(output_of(&mut ottla(nodes.node(id), &["topic", "list", "--deleted"]), b""));
+        assert_eventually!((1..=5).all(|id| list(id).unwrap().contains(name) == is_kept), "a node lags behind");
+    };
+    until_kept(&nodes, "shared", true);
+    assert_refused(&nodes, "drain", "4", "without these nodes: `lost`");
+    nodes.ottla(&["topic", "discard", "lost"], "");
+    until_kept(&nodes, "lost", false);
     nodes.ottla(&["cluster", "drain", "4", "--and-higher"], "");
     assert!(nodes.node_mut(4).stop().success());
     assert_refused(&nodes, "remove", "4", "is not down");

@@ -79,12 +79,18 @@ pub async fn plan_together(ids: &[BrokerId], admin: &Admin) -> Result<Vec<Balanc
         for obstacle in &plan.obstacles {
             if let BalanceObstacle::TooFewNodes { topic, index, .. } = obstacle {
                 let reason = format!("{topic}-{index} has more replicas than nodes would remain in service");
-                let hint = Some("keep more nodes, or lower the number with `ottla topic replicas`");
+                let hint = Some("start any node that is down, keep more nodes, or run `ottla topic replicas`");
                 return Err(DrainError::Impossible { reason, hint });
             }
         }
         refuse_any(*id, &plan.obstacles.iter().collect::<Vec<_>>(), admin).await?;
         check(*id, plan, admin).await?;
+    }
+    // A warning is not enough, because nobody reads the output of a hook that succeeds.
+    if let Some(names) = kept_logs::lost_with(ids, admin).await? {
+        let reason = format!("deleted topics couldn't be undeleted without these nodes: {names}");
+        let hint = Some("run `ottla topic undelete NAME` or `ottla topic discard NAME` first");
+        return Err(DrainError::Impossible { reason, hint });
     }
     Ok(plans)
 }

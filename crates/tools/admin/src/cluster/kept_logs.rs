@@ -1,6 +1,8 @@
 //! Names the deleted topics whose kept logs a drain leaves on a node, or that take the room which a drain needs.
 
-use client::{Admin, BrokerId, DeletedTopic, ErrorCode, KeptReplicas};
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::{Admin, BrokerId, DeletedTopic, ErrorCode, KeptReplicas, RequestError};
 
 use crate::formatting::time;
 
@@ -31,6 +33,21 @@ pub async fn warnings(id: BrokerId, admin: &Admin) -> Vec<String> {
         format!("node {id} may keep the only logs of deleted topics, which an earlier release doesn't report: {names}")
     });
     [only, shared, unknown].into_iter().flatten().collect()
+}
+
+/// Lists the deleted topics whose undelete needs one of the nodes `leaving`; `None` if there are none.
+pub async fn lost_with(leaving: &[BrokerId], admin: &Admin) -> Result<Option<String>, RequestError> {
+    let mut topics = BTreeMap::new();
+    for id in leaving {
+        match admin.list_kept_replicas(*id).await {
+            Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => return Ok(None),
+            kept => topics.extend(kept?.into_iter().map(|one| (one.topic.id, one.topic))),
+        }
+    }
+    let ids: Vec<_> = topics.keys().copied().collect();
+    let partitions = admin.find_incomplete_partitions_without(&ids, leaving).await?;
+    let lost: BTreeSet<_> = partitions.into_iter().map(|(topic, _)| topic).collect();
+    Ok(names(topics.values().filter(|topic| lost.contains(&topic.id))))
 }
 
 /// Returns the advice to discard deleted topics, for a drain that finds no room; `None` if none is known to be kept.

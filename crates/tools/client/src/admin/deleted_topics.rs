@@ -162,11 +162,23 @@ impl Admin {
         &self,
         topics: &[TopicId],
     ) -> Result<BTreeSet<(TopicId, PartitionIndex)>, RequestError> {
+        self.find_incomplete_partitions_without(topics, &[]).await
+    }
+
+    /// Returns what [`Admin::find_incomplete_partitions`] would return once the brokers `leaving` are gone.
+    ///
+    /// # Errors
+    /// No broker told which brokers the cluster has.
+    pub async fn find_incomplete_partitions_without(
+        &self,
+        topics: &[TopicId],
+        leaving: &[BrokerId],
+    ) -> Result<BTreeSet<(TopicId, PartitionIndex)>, RequestError> {
         if topics.is_empty() {
             return Ok(BTreeSet::new());
         }
         let (ids, mut tasks) = (topics.iter().copied().collect::<BTreeSet<_>>(), JoinSet::new());
-        for broker in self.describe_cluster().await?.brokers {
+        for broker in self.describe_cluster().await?.brokers.into_iter().filter(|one| !leaving.contains(&one.id)) {
             let (admin, ids) = (self.clone(), ids.clone());
             tasks.spawn(async move { timeout(REPORT_WITHIN, admin.report_of_logs(&broker.address, &ids)).await.ok()? });
         }
