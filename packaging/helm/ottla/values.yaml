@@ -16,7 +16,7 @@ config: {}
 
 # A node sizes its threads and memory budgets from the limits. The page cache counts as its memory.
 resources:
-  requests: {cpu: 500m, memory: 2Gi}
+  requests: {cpu: 500m}   # Kubernetes requests as much memory as the limit says
   limits: {memory: 2Gi}
 
 storage:
@@ -64,6 +64,7 @@ metrics:
 
 backup:
   claim: ""               # an existing PersistentVolumeClaim; creates a CronJob
+  directory: ""           # on the claim; by default the name of the StatefulSet. A restored cluster needs a new one
   schedule: "0 * * * *"
   args: []                # further options of `ottla backup`
 
@@ -72,7 +73,7 @@ apply:
   content: {}             # topics, users, acls, quotas and groups
   file: ""                # or: the text of such a file, with --set-file apply.file=FILE
   secrets: []             # names of Secrets, each mounted at /etc/ottla/secrets/NAME
-  allow: []               # deletion, shorter-retention, cleanup-policy, more-partitions
+  allow: []               # deletion, shorter-retention, cleanup-policy, more-partitions, weaker-durability, lockout
   setPasswords: false
 
 # The hooks and the backup.
@@ -83,6 +84,7 @@ jobs:
     limits: {memory: 1Gi}
 
 clusterDomain: cluster.local
+dnsCacheSeconds: 30       # how long the cluster's DNS may give a pod's old address
 terminationGracePeriodSeconds: 120
 
 # For all pods.

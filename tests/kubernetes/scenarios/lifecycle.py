@@ -6,7 +6,10 @@ from cluster import api, provider
 from cluster.machine import wait_until
 
 from .load import Load
-from .release import Release, assert_refused, is_ready, step
+from .release import BASE_VALUES, Release, assert_refused, is_ready, step
+
+# Retries hide an outage. The bound leaves room for a busy machine.
+OUTAGE_SECONDS = 60
 
 
 def run() -> None:
@@ -24,6 +27,8 @@ def run() -> None:
         patient.wait_for_progress()
         strict.wait_for_progress()
         assert not patient.errors and not strict.refused_for_lack_of_replicas(), (patient.errors, strict.errors)
+        assert patient.longest_wait < OUTAGE_SECONDS, f"a record has waited for {patient.longest_wait} s"
+    step(f"the slowest record took {patient.longest_wait:.1f} s")
     patient.stop()
     strict.stop()
     assert not patient.errors and not strict.refused_for_lack_of_replicas(), (patient.errors, strict.errors)
@@ -42,7 +47,7 @@ def upgrade(release: Release) -> None:
 
 
 def evict(release: Release) -> None:
-    """While one pod is away, neither a second eviction nor an upgrade may stop another one."""
+    """While one pod is away, no eviction, upgrade or rollback may stop another one."""
 
     def eviction(pod: str) -> tuple[list[str], str]:
         command = ["create", f"--raw=/api/v1/namespaces/{release.namespace}/pods/{pod}/eviction", "--filename=-"]
@@ -59,8 +64,12 @@ def evict(release: Release) -> None:
     wait_until("the control topic refuses records", control.refused_for_lack_of_replicas)
     wait_until("the pod is gone", lambda: len(release.addresses()) == 2)
     before = release.addresses()
-    release.assert_upgrade_refused("pre-upgrade", "--timeout=5s", image={"tag": "too-early"})
+    release.assert_upgrade_refused("pre-upgrade", "--timeout=5s", image={"tag": "too-early"}, replicas=4)
+    release.assert_rollback_refused("ottla-wait", "1", "--timeout=5s")
     wait_until("the hook names the node", lambda: "node 0" in release.kubectl("logs", "job/ottla-wait"))
+    # This upgrade restarts no pod, so it needn't wait.
+    release.deploy(apply={"content": {"topics": [{"name": "control", "configs": {"max.message.bytes": 2000000}}]}})
+    del release.values["apply"]
     assert release.addresses() == before
     release.kubectl("uncordon", *provider.ZONES)
     control.stop()
@@ -97,7 +106,11 @@ def refuse_to_shrink(release: Release) -> None:
 
 
 def shrink_to_three(release: Release) -> None:
-    release.deploy(replicas=3)
+    """A wrong value stops the upgrade at pod 2. The repair doesn't wait for that pod."""
+    config = release.values["config"]
+    release.deploy(replicas=3, config={"num.partitions": "many"})
+    wait_until("node 2 is down", lambda: [node["id"] for node in release.cluster()["down"]] == [2])
+    release.deploy("--wait", config=config)
 
 
 def grow_over_old_claims(release: Release) -> None:
@@ -109,7 +122,7 @@ def grow_over_old_claims(release: Release) -> None:
 def roll_back_to_the_installation(release: Release) -> None:
     """The first revision knows nothing of five pods. It has another image too, so pods restart while others leave."""
     release.helm("rollback", "ottla", "1", "--wait")
-    release.values = {}
+    release.values = dict(BASE_VALUES)
 
 
 CHANGES = [

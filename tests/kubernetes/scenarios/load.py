@@ -20,6 +20,7 @@ class Load:
         self.release, self.topic, self.is_idempotent = release, topic, retries
         self.acknowledged: list[set[str]] = [set() for _ in range(PARTITIONS)]
         self.errors: Counter[str] = Counter()
+        self.longest_wait = 0.0
         config = {"bootstrap.servers": f"{release.host}:9092", "acks": "all", "log_level": 0}
         # The old address of a pod answers nothing.
         config |= {"socket.connection.setup.timeout.ms": 3000, "reconnect.backoff.max.ms": 1000}
@@ -41,6 +42,7 @@ class Load:
             self.errors[error.name()] += 1
         else:
             self.acknowledged[message.partition()].add(message.value().decode())
+            self.longest_wait = max(self.longest_wait, message.latency() or 0)
 
     def refused_for_lack_of_replicas(self) -> int:
         return self.errors["NOT_ENOUGH_REPLICAS"] + self.errors["NOT_ENOUGH_REPLICAS_AFTER_APPEND"]

@@ -12,6 +12,8 @@ from cluster.machine import VOLUMES, run, wait_until
 REPOSITORY = Path(__file__).resolve().parents[3]
 CHART = str(REPOSITORY / "packaging/helm/ottla")
 BEGUN = time.monotonic()
+# The DNS of the test has no cache.
+BASE_VALUES = {"dnsCacheSeconds": 0}
 
 
 def step(text: str) -> None:
@@ -35,7 +37,7 @@ class Release:
         self.host = f"ottla.{namespace}.svc.cluster.local"
         # The options of `ottla` for this cluster.
         self.connection = [f"--bootstrap={self.host}:9092"]
-        self.values: Object = {}
+        self.values: Object = dict(BASE_VALUES)
         labels = {"pod-security.kubernetes.io/enforce": "restricted"}
         api.call("POST", "/api/v1/namespaces", {"metadata": {"name": namespace, "labels": labels}})
         control_plane.wait_for_controllers(namespace)
@@ -57,6 +59,11 @@ class Release:
     def assert_upgrade_refused(self, reason: str, *options: str, **changes: object) -> None:
         command = ["helm", f"--namespace={self.namespace}", "upgrade", "ottla", CHART, "--values=-", *options]
         assert_refused(reason, *command, stdin=json.dumps(self.values | changes))
+
+    def assert_rollback_refused(self, reason: str, *options: str) -> None:
+        assert_refused(reason, "helm", f"--namespace={self.namespace}", "rollback", "ottla", *options)
+        # Helm leaves a refused rollback pending, and then takes no upgrade.
+        self.kubectl("delete", "secret", "--selector=owner=helm,name=ottla,status=pending-rollback")
 
     def uninstall(self) -> None:
         self.helm("uninstall", "ottla")

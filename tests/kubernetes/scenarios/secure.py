@@ -25,7 +25,7 @@ VALUES = {
     "racks": {"fromZones": True},
     "external": {"enabled": True, "domain": "kafka.test", "annotations": {dns.HOSTNAME_ANNOTATION: "{host}"}},
     "console": {"enabled": True, "ingress": {"host": "console.test", "tlsSecret": "tls"}},
-    "backup": {"claim": "backups", "schedule": "* * * * *"},
+    "backup": {"claim": "backups", "directory": "second", "schedule": "* * * * *"},
     "apply": {"content": CONTENT, "secrets": ["alice"]},
 }
 
@@ -53,7 +53,7 @@ def login(user: str) -> list[str]:
 def create_inputs(release: Release) -> None:
     store_new_certificate(release)
     for user, password in PASSWORDS.items():
-        (FILES / user).write_text(password)
+        (FILES / user).write_text(password + "\n")
         release.kubectl("create", "secret", "generic", user, f"--from-file=password={FILES}/{user}")
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups"}, "spec": spec}
@@ -121,6 +121,6 @@ def back_up(release: Release) -> None:
         return succeeds(*listing) and '"records":6' in machine.run(*listing)
 
     wait_until("the CronJob runs", lambda: "volumeName" in release.get("persistentvolumeclaims/backups")["spec"])
-    directory = release.volume("backups") / "ottla"
+    directory = release.volume("backups") / "second"
     wait_until("the backup has all records", has_all_records)
     wait_until("the backup is valid", lambda: succeeds("ottla", "backup", "verify", str(directory)))

@@ -2,7 +2,7 @@
 
 from cluster.machine import wait_until
 
-from .release import Release, assert_refused, step
+from .release import Release, step
 
 
 def run() -> None:
@@ -28,9 +28,7 @@ def run() -> None:
     release.ottla("cluster", "wait")
 
     step("refuse a rollback to one node, and another size of volumes")
-    assert_refused("the quorum would end", "helm", "--namespace=single", "rollback", "ottla")
-    # Helm leaves a refused rollback pending, and takes no upgrade until another rollback has ended.
-    release.helm("rollback", "ottla", "3")
+    release.assert_rollback_refused("the quorum would end")
     release.assert_upgrade_refused("storage must stay", storage={"size": "30Gi"})
     release.wait_until_healthy(3)
     assert release.ottla("consume", "trial") == "kept\n"

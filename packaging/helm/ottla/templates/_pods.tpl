@@ -69,14 +69,13 @@ securityContext:
 
 {{/*
 The pod template of a job that runs `ottla` against the cluster. Takes a dict with `root`, `name` and `args`, and
-optionally `volumes`, `mounts`, and `before`: the arguments of a command that must succeed first.
+optionally `volumes`, `mounts`, `script`: a shell script that gets the arguments instead, and `before`: the arguments
+of a command that must succeed first.
 */}}
 {{- define "ottla.jobPod" -}}
+{{- $labels := set (include "ottla.labels" .root | fromYaml) "app.kubernetes.io/component" .name -}}
 metadata:
-  labels:
-    {{- include "ottla.labels" .root | nindent 4 }}
-    app.kubernetes.io/component: {{ .name }}
-    {{- with .root.Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{ merge $labels .root.Values.podLabels | toJson }}
 spec:
   {{- include "ottla.pod" .root | nindent 2 }}
   restartPolicy: Never
@@ -94,6 +93,10 @@ spec:
 {{- define "ottla.jobContainer" -}}
 - name: {{ .name }}
   {{- include "ottla.container" .root | nindent 2 }}
+  {{- if .script }}
+  {{- /* Kubernetes would expand $(NAME), and a checkout on Windows may have CRLF. */}}
+  command: [sh, -c, {{ .script | replace "$" "$$" | replace "\r" "" | quote }}, {{ .name }}]
+  {{- end }}
   args:
     {{- toStrings .args | toYaml | nindent 4 }}
     - --bootstrap={{ include "ottla.bootstrap" .root }}
@@ -119,6 +122,9 @@ metadata:
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: {{ .retries | default 0 }}
+  # A drain can take hours, and all hooks can be repeated. So an eviction is no failure.
+  podFailurePolicy:
+    rules: [{action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}]
   ttlSecondsAfterFinished: 86400
   template:
     {{- include "ottla.jobPod" . | nindent 4 }}

@@ -20,7 +20,11 @@ binaryData:
 {{- end }}
 
 {{- $job := dict "root" . "name" "apply" "args" $args "volumes" $volumes "mounts" $mounts }}
-{{- /* Without --wait, Helm runs the hook while the pods start. The weight puts it after the removal of nodes. */}}
-{{- $_ := set $job "before" (list "cluster" "wait" "--allow-outage") }}
+{{- /* Without --wait, Helm runs the hook while pods start. If none does, a node that is down must not delay it. */}}
+{{- $live := include "ottla.live" . | fromYaml }}
+{{- if not (and $live.isServing $live.keepsPods (ge (int $live.pods) (int .Values.replicas))) }}
+  {{- $_ := set $job "before" (list "cluster" "wait" "--allow-outage") }}
+{{- end }}
+{{- /* The weight puts it after the removal of nodes. */}}
 {{- include "ottla.hook" (merge $job (dict "events" "post-install,post-upgrade" "weight" 1 "retries" 2)) }}
 {{- end }}

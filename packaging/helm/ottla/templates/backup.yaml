@@ -1,5 +1,6 @@
 {{- if .Values.backup.claim }}
-{{- $args := concat (list "backup" (print "/backup/" (include "ottla.name" .))) .Values.backup.args }}
+{{- $directory := .Values.backup.directory | default (include "ottla.name" .) }}
+{{- $args := concat (list "backup" (print "/backup/" $directory)) .Values.backup.args }}
 {{- $volumes := list (dict "name" "backup" "persistentVolumeClaim" (dict "claimName" .Values.backup.claim)) }}
 {{- $mounts := list (dict "name" "backup" "mountPath" "/backup") }}
 {{- $job := dict "root" . "name" "backup" "args" $args "volumes" $volumes "mounts" $mounts -}}

@@ -39,7 +39,7 @@
     {{- $remedy := "Pass the earlier tls and auth values; or uninstall and install again, which keeps the data" }}
     {{- fail (printf "the nodes use %s, and one with %s could not reach them. %s" $running $protocol $remedy) }}
   {{- end }}
-  {{- if and (gt (int .spec.replicas) 1) (eq (int $.Values.replicas) 1) }}
+  {{- if and (gt (int (include "ottla.live" $ | fromYaml).nodes) 1) (eq (int $.Values.replicas) 1) }}
     {{- fail "replicas: a cluster can't shrink below 3, because its first three pods are the controllers" }}
   {{- end }}
   {{- /* Kubernetes would refuse this too, but only after the hooks have run. */}}

@@ -4,25 +4,25 @@ the first id that must go, and each rollback runs them. An upgrade runs them onl
 able to repair a cluster that is down.
 */}}
 {{- $replicas := int .Values.replicas }}
-{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ottla.name" .) }}
-{{- $liveReplicas := dig "spec" "replicas" 0 $live | int }}
-{{- $mayShrink := or (gt $liveReplicas $replicas) (and .Release.IsUpgrade (not $live)) .Values.jobs.alwaysDrain }}
+{{- $live := include "ottla.live" . | fromYaml }}
+{{- $mayShrink := or (gt (int $live.nodes) $replicas) (and .Release.IsUpgrade (not $live)) .Values.jobs.alwaysDrain }}
 
 {{- $events := $mayShrink | ternary "pre-upgrade,pre-rollback" "pre-rollback" }}
 {{- $args := list "cluster" "drain" $replicas "--and-higher" }}
 {{- include "ottla.hook" (dict "root" . "name" "drain" "events" $events "args" $args) }}
 
-{{- $events = replace "pre-" "post-" $events }}
+{{- /* An upgrade that fails after its drain leaves the removal to the next one. */}}
+{{- $mayRemove := or $mayShrink (and $live.isServing (include "ottla.spareClaim" .)) }}
+{{- $events = empty $mayRemove | ternary "post-rollback" "post-upgrade,post-rollback" }}
 {{- $wait := printf "--wait=%ds" (add .Values.terminationGracePeriodSeconds 60) }}
 {{- $args = list "cluster" "remove" $replicas "--and-higher" $wait }}
 {{- include "ottla.hook" (dict "root" . "name" "remove" "events" $events "args" $args "retries" 2) }}
 
 {{- /*
-Kubernetes begins a rolling upgrade with the last pod, even while another one is down. The hook is left out where the
-upgrade may be the repair: no pod is ready, an earlier upgrade is stuck, or the size changes.
+Kubernetes begins a rolling upgrade with the last pod, even while another one is down. An upgrade needs no wait if it
+restarts no pod, or if none serves. The weight puts the wait before the drain, so that a refusal changes nothing.
 */}}
-{{- $status := $live.status | default dict }}
-{{- if and (eq $liveReplicas $replicas) $status.readyReplicas (eq $status.currentRevision $status.updateRevision) }}
-  {{- $args = list "cluster" "wait" "--allow-outage" "--timeout=4m" }}
-  {{- include "ottla.hook" (dict "root" . "name" "wait" "events" "pre-upgrade" "args" $args) }}
-{{- end }}
+{{- $mayDisturb := empty $live | ternary $mayShrink (and $live.isServing (not $live.keepsPods)) }}
+{{- $events = $mayDisturb | ternary "pre-upgrade,pre-rollback" "pre-rollback" }}
+{{- $job := dict "root" . "name" "wait" "script" (.Files.Get "files/wait.sh") "args" (list $replicas) }}
+{{- include "ottla.hook" (merge $job (dict "events" $events "weight" -1)) }}
