@@ -7,13 +7,14 @@ use std::time::Duration;
 use admin::datetime;
 use admin::invalid_input::InvalidInput;
 use backup::{BackupError, Part, Progress};
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::TypedValueParser;
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 use record::Timestamp;
 use serde_json::json;
 use tokio::time::{Instant, interval_at};
 
 use crate::command_error::{CommandError, CommandFailureKind};
+use crate::input::named_value::one_of;
 use crate::output::OutputFormat;
 
 /// The time before the progress bar appears. Small backups end earlier.
@@ -24,8 +25,7 @@ const STEPS: u64 = 1_000;
 
 /// Returns the parser of the option `--without`, whose help lists the parts.
 pub fn part_parser() -> impl TypedValueParser<Value = Part> {
-    let named = |name: String| Part::ALL.into_iter().find(|part| part.name() == name);
-    PossibleValuesParser::new(Part::ALL.map(Part::name)).map(move |name| named(name).expect("clap checked the name"))
+    one_of(&Part::ALL, Part::name)
 }
 
 /// Parses the value of an option that is a time.
