@@ -1,6 +1,7 @@
 //! Topics, users, ACLs, quotas and the configs of groups as YAML files: the work of `ottla apply` and `ottla export`.
 //!
-//! What no file names is never changed. Only Kafka's requests are needed. Nothing here prints or opens a file.
+//! This crate changes only the resources that the YAML files list. It sends standard Kafka requests, so it works on
+//! Apache Kafka too. The crate `commands` reads the files and prints the results.
 //!
 //! | module | holds |
 //! |---|---|

@@ -151,8 +151,7 @@ pub struct NodeStatus<'a> {
     /// `true` if transactions are also open in topics that the client may not read.
     #[kafka(tag = 16)]
     pub has_hidden_transactions: bool,
-    /// The number of partitions in which producers wait, because the leader denies the node's check for hanging
-    /// transactions.
+    /// The number of partitions where producers wait because the leader denies the check for hanging transactions.
     #[kafka(tag = 17)]
     pub denied_transaction_checks: i32,
 }

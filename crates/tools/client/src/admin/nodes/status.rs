@@ -85,8 +85,7 @@ pub struct NodeStatus {
     pub topics_in_transactions: Vec<String>,
     /// `true` if transactions are also open in topics that the client may not read.
     pub has_hidden_transactions: bool,
-    /// The number of partitions in which producers wait, because the leader denies the node's check for hanging
-    /// transactions.
+    /// The number of partitions where producers wait because the leader denies the check for hanging transactions.
     pub denied_transaction_checks: usize,
 }
 

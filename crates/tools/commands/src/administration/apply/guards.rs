@@ -64,8 +64,8 @@ pub async fn warn_of_hosts(changes: &[Change], admin: &Admin) -> Result<(), Comm
     Ok(())
 }
 
-/// Prints the warnings of `ottla acl`, `user` and `quota`. Returns the risk if the author may be unable to undo a
-/// change.
+/// Prints the warnings that `ottla acl`, `ottla user` and `ottla quota` give for the same changes.
+/// Returns [`Risk::Lockout`] if this client or the nodes may lose access to the cluster.
 async fn warn_of_lockouts(changes: &[Change], client: &Client) -> Result<Option<Risk>, CommandError> {
     let (mut added, mut removed, mut logins, mut locks_out) = (Vec::new(), Vec::new(), Vec::new(), false);
     for change in changes {
