@@ -8,6 +8,8 @@
 # Chromium, Prometheus (prometheus), nginx (nginx), and the tools that watch and harm a broker. Clients are pinned to
 # versions, most of them by hash. The script keeps what is installed already, so running it again costs next to nothing.
 #
+# `setup.sh seaweedfs` installs only that object store, with micromamba. The tests that need it do so themselves.
+#
 # It needs Debian or Ubuntu, and root or sudo. Elsewhere, first install the packages of `install_packages`.
 # Distributions have old versions of Go and Node.js: if one is missing or too old, both come as wheels from PyPI.
 set -euo pipefail
@@ -240,10 +242,23 @@ install_clients() {
   return "$status"
 }
 
+install_seaweedfs() {
+  local version=4.18 to=$PWD/target/foreign/seaweedfs
+  if compgen -G "$to/conda-meta/seaweedfs-$version-*.json" > /dev/null; then return 0; fi
+  command -v micromamba > /dev/null || return 1
+  rm -rf "$to"
+  fetch 300 micromamba create --quiet --yes --prefix "$to" --channel conda-forge "seaweedfs=$version"
+}
+
 # A second run, such as that of .ci/scripts, waits for the first one instead of removing its unfinished directories.
 mkdir -p target/foreign
 exec 9> target/foreign/setup.lock
 flock 9
+
+if [[ ${1-} == seaweedfs ]]; then
+  install_seaweedfs
+  exit
+fi
 
 install_packages
 unpack_package prometheus

@@ -1,4 +1,4 @@
-//! The rule that files are removed, cut or replaced only through the crate `deletion` (ADR 34).
+//! The rule that files and objects are removed, cut or replaced only through the crate `deletion` (ADR 34).
 
 use proc_macro2::{Delimiter, TokenTree};
 
@@ -8,8 +8,11 @@ use crate::{SourceFile, Violation, Workspace};
 /// The code that may call all of [`CALLS`].
 const EXEMPT: [&str; 2] = ["crates/base/host/", "crates/base/deletion/"];
 
-/// The functions that remove or cut a file, or that store a log start offset.
-const CALLS: [&str; 11] = [
+/// The functions that remove or cut a file, that remove an object, or that store a log start offset.
+const CALLS: [&str; 14] = [
+    "delete",
+    "remove_object",
+    "delete_stream",
     "remove_file",
     "remove_dir",
     "remove_dir_all",
@@ -65,6 +68,9 @@ const HARMLESS: &[(&str, &str, usize)] = &[
     ("core/storage/src/log_dir_move.rs", "note_log_start_offset", 1),
     // This replaces the older one of the audit log's two files, at the size that the operator has set.
     ("node/security/src/audit/file.rs", "rename", 1),
+    // These are the request that `deletion::delete_object` sends after its check.
+    ("base/store/src/s3.rs", "delete", 1),
+    ("base/store/src/store.rs", "remove_object", 1),
     // This gives a former stray the start that an earlier deletion has set, and logged.
     ("core/storage/src/log_dir/stray_start.rs", "raise_log_start_offset", 1),
 ];
@@ -82,6 +88,8 @@ fn file_violations(file: &SourceFile) -> Vec<Violation> {
     }
     let mut calls = Vec::new();
     windows(&file.tokens, &mut |tokens| calls.extend(call(tokens).filter(|(_, line)| !file.is_test_line(*line))));
+    // Elsewhere the word has other meanings, and no other crate has a client of S3.
+    calls.retain(|(name, _)| *name != "delete" || path.starts_with("base/store/"));
     let is_harmless = |name: &str| {
         let count = calls.iter().filter(|(other, _)| *other == name).count();
         HARMLESS.contains(&(path, name, count))
@@ -126,6 +134,12 @@ mod tests {
         for allowed in ["crates/base/deletion/src/a.rs", "crates/core/storage/src/a/tests.rs", "bench/src/a.rs"] {
             assert_eq!(lines(allowed, text), [0; 0], "{allowed}");
         }
+    }
+
+    #[test]
+    fn other_ways_to_remove_an_object_are_found() {
+        let text = "fn a() { client.delete(b);\nclient.delete_stream(b);\nbucket.remove_object(b); }";
+        assert_eq!(lines("crates/base/store/src/a.rs", text), [1, 2, 3]);
     }
 
     #[test]

@@ -5,6 +5,7 @@ mod cuts;
 mod directories;
 mod earlier_release;
 mod early_clients;
+mod in_a_bucket;
 mod kills;
 mod later_runs;
 mod refusals;

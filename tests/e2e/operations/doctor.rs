@@ -128,3 +128,21 @@ fn foreign_data_and_damage_are_reported() {
     assert!(code == 1 && texts(&findings, "FAIL", "identity").contains("node.id=7"), "{findings:?}");
     assert!(texts(&findings, "WARN", "damage").contains("t-0/00000000000000000000.damage"), "{findings:?}");
 }
+
+#[test]
+fn a_directory_is_tested_as_a_store_and_keeps_its_files() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("mine"), b"mine").unwrap();
+    for (place, code, text) in
+        [(".", 0, "OK    conditions"), ("missing", 1, "FAIL  directory"), ("gs://a", 1, "gs:// is not supported")]
+    {
+        let mut command = Command::new(ottla_binary());
+        let ended = run(command.current_dir(&dir).args(["doctor", "--store", place]), b"");
+        assert!(
+            ended.status.code() == Some(code) && String::from_utf8_lossy(&ended.stdout).contains(text),
+            "{ended:?}"
+        );
+    }
+    let left: Vec<_> = crate::storage::kafka_logs::tree(dir.path()).into_keys().collect();
+    assert_eq!(left, [".lock", "mine"].map(|name| dir.path().join(name)));
+}

@@ -32,6 +32,8 @@ pub enum DirKind {
     Profiles,
     /// A directory of a backup, with the batches of a topic or the states of earlier runs.
     Backup,
+    /// Any directory or prefix in a bucket that `ottla doctor` tests.
+    TestedStore,
 }
 
 /// The extensions of a log's files whose names begin with an offset.
@@ -99,6 +101,7 @@ impl DirKind {
             DirKind::TemporaryCluster => name == ".lock",
             DirKind::Profiles => name.ends_with(".json"),
             DirKind::Backup => name.ends_with(".batches") || name.strip_suffix(".json").is_some_and(is_number),
+            DirKind::TestedStore => name.strip_prefix("ottla-doctor-").is_some_and(is_number),
             DirKind::Quarantine | DirKind::TemporaryNodes => false,
         }
     }

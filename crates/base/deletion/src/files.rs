@@ -1,4 +1,4 @@
-//! Removes files and directories, and cuts files. Nothing here is durable before the caller syncs.
+//! Removes files, directories and objects, and cuts files. Nothing here is durable before the caller syncs.
 
 use std::io;
 use std::path::Path;
@@ -15,11 +15,30 @@ use crate::report::{Deleted, report, report_unknown};
 /// # Errors
 /// `InvalidInput` if neither Ottla nor Apache Kafka writes such a file there. The file then stays.
 pub fn delete_file(disk: &Disk, kind: DirKind, path: &Path, reason: &Reason) -> io::Result<()> {
+    check_name(kind, path)?;
+    unless_missing(remove(disk, path).map(|bytes| report(path, Deleted::Bytes(bytes), reason)))
+}
+
+/// Calls `remove` for the object with the URL `url` in a bucket, whose prefix is like a directory of this `kind`.
+///
+/// # Errors
+/// `InvalidInput` if Ottla writes no such object there. The object then stays.
+pub fn delete_object<E: From<io::Error>>(
+    kind: DirKind,
+    url: &Path,
+    reason: &Reason,
+    remove: impl FnOnce() -> Result<(), E>,
+) -> Result<(), E> {
+    check_name(kind, url)?;
+    remove().map(|()| report(url, Deleted::Bytes(0), reason))
+}
+
+fn check_name(kind: DirKind, path: &Path) -> io::Result<()> {
     if !path.file_name().and_then(|name| name.to_str()).is_some_and(|name| kind.has_file(name)) {
         let refusal = format!("{} is not removed, because no broker writes such a file", path.display());
         return Err(io::Error::new(io::ErrorKind::InvalidInput, refusal));
     }
-    unless_missing(remove(disk, path).map(|bytes| report(path, Deleted::Bytes(bytes), reason)))
+    Ok(())
 }
 
 /// Removes all that Ottla or Apache Kafka writes into a directory of this `kind` from `path`, and the directory itself

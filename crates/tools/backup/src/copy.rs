@@ -24,10 +24,10 @@ use record::{Offset, PartitionIndex, Timestamp};
 
 use crate::cluster_reads::is_rolled_back;
 use crate::completion;
-use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::manifest::{Manifest, TopicCopy};
 use crate::progress::Progress;
+use crate::repository::Repository;
 use crate::transfers::run_all;
 use continuation::tombstone_retention_ms;
 pub use merge::{CopiedTopic, CopyReport};
@@ -51,7 +51,7 @@ pub async fn copy(
     progress: &Progress,
 ) -> Result<CopyReport, BackupError> {
     // Locks before the end offsets are read. If another run finished in between, they would look like a truncation.
-    let opened = match BackupDir::open(disk, path, false) {
+    let opened = match Repository::open(disk, path, false) {
         Err(BackupError::NoBackup(_)) => None,
         opened => Some(opened?),
     };
@@ -68,14 +68,13 @@ pub async fn copy(
     let clock = Clock::real();
     let time = Timestamp(clock.now_ms());
     let source = Source::read(admin, earlier.unwrap_or(&Manifest::default()), options).await?;
-    let (dir, earlier) = opened.map_or_else(|| BackupDir::create(disk, path, &cluster_id), Ok)?;
-    dir.remove_unused_files(&earlier)?;
-    let (admin, progress, number) = (admin.clone(), progress.clone(), earlier.run + 1);
-    let run = Arc::new(RunContext { admin, dir: Arc::new(dir), clock, progress, number });
+    let (repository, earlier) = opened.map_or_else(|| Repository::create(disk, path, &cluster_id), Ok)?;
+    let (admin, progress, number) = (admin.clone(), progress.clone(), repository.begin_run(&earlier)?);
+    let run = Arc::new(RunContext { admin, repository: Arc::new(repository), clock, progress, number });
     let mut jobs = Vec::new();
     for topic in &source.topics {
         let continued = continued(&earlier, topic).map(|index| &earlier.topics[index]).filter(|_| !options.anew);
-        continued.into_iter().try_for_each(|copy| run.dir.check_sizes(copy))?;
+        continued.into_iter().try_for_each(|copy| run.repository.check_sizes(copy))?;
         jobs.extend(partition_jobs(&run, topic, continued));
     }
     if jobs.iter().any(PartitionJob::finds_all_expired) {
@@ -86,15 +85,15 @@ pub async fn copy(
     }
     let mut results = run_all(&run.admin, jobs, PartitionJob::run).await;
     if earlier.run > 0 {
-        results = results.and_then(|results| run.dir.write_run(&earlier).map(|()| results));
+        results = results.and_then(|results| run.repository.write_run(&earlier).map(|()| results));
     }
     let results = results.inspect_err(|_| {
         // The files of a failed run must not keep a disk full. The next run removes those that stay.
-        let _ = run.dir.remove_unused_files(&earlier);
+        let _ = run.repository.abandon_run(&earlier);
     })?;
-    let mut report = merge(&earlier, time, source, results, options);
-    run.dir.commit(&report.manifest)?;
-    report.foreign_files = run.dir.foreign_files(&report.manifest)?;
+    let mut report = merge(&earlier, number, time, source, results, options);
+    run.repository.commit(&report.manifest)?;
+    report.foreign_files = run.repository.foreign_files(&report.manifest)?;
     if let Some(time) = report.complete_as_of {
         report.warnings.extend(completion::report(&run.admin, time).await.err().map(CopyWarning::NotReported));
     }

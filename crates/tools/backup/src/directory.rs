@@ -1,6 +1,5 @@
 //! The files of a backup: `manifest.json`, `topics/TOPIC_ID/PARTITION-OFFSET-RUN.batches`, and `runs/RUN.json`.
 
-mod names;
 mod removal;
 
 use std::io::{self, ErrorKind};
@@ -11,13 +10,11 @@ use record::{BatchHeader, HEADER_LEN, PartitionIndex, TopicId};
 
 use crate::error::BackupError;
 use crate::manifest::{DataFile, Manifest, TopicCopy};
-use names::{HARMLESS, MANIFEST, RUNS, TOPICS};
+use crate::names::{self, HARMLESS, MANIFEST, RUNS, TOPICS};
 use removal::Entries;
 
 /// The unit in bytes in which common filesystems give space to files.
 const BLOCK_BYTES: u64 = 4096;
-/// The largest size of a manifest in bytes, which is enough for several million data files.
-const MANIFEST_BYTES_MAX: u64 = 1 << 30;
 
 /// The directory of a backup, locked against other processes. Only its owner can read the files that it creates.
 #[derive(Debug)]
@@ -40,7 +37,7 @@ pub fn read_manifest(disk: &Disk, path: &Path) -> Result<Manifest, BackupError> 
 fn read_manifest_file(disk: &Disk, file: &Path) -> Result<Option<Manifest>, BackupError> {
     match disk.metadata_len(file) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Ok(len) if len > MANIFEST_BYTES_MAX => Err(BackupError::damaged(file, "it is too large")),
+        Ok(len) if len > Manifest::BYTES_MAX => Err(BackupError::damaged(file, "it is too large")),
         _ => Manifest::decode(&disk.read(file).map_err(BackupError::at(file))?, file).map(Some),
     }
 }
@@ -54,8 +51,7 @@ impl BackupDir {
             return Err(BackupError::NoBackup(path.to_owned()));
         }
         let (dir, mut manifest) = (BackupDir::lock(disk, path, is_read_only)?, read_manifest(disk, path)?);
-        if manifest.read_by.is_none() && manifest.earlier_runs.is_empty() {
-            // A run of Ottla 0.16 drops the list, but leaves the files.
+        if manifest.may_lack_earlier_runs() {
             let states = (1..manifest.run).filter_map(|run| dir.read_run(run).ok());
             manifest.earlier_runs = states.map(|state| state.latest_run()).collect();
         }
@@ -108,9 +104,7 @@ impl BackupDir {
 
     /// Stores the state of the run that made `manifest`, durably. The file counts once a manifest lists that run.
     pub fn write_run(&self, manifest: &Manifest) -> Result<(), BackupError> {
-        let mut state = Manifest { earlier_runs: Vec::new(), ..manifest.clone() };
-        state.topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(|partition| partition.files.clear());
-        self.write_new(&self.run_path(manifest.run), &state.encode())?;
+        self.write_new(&self.run_path(manifest.run), &manifest.encode_state())?;
         let dirs = [self.path.join(RUNS), self.path.clone()];
         dirs.iter().try_for_each(|dir| self.disk.sync_dir(dir).map_err(BackupError::at(dir)))
     }
@@ -172,10 +166,7 @@ impl BackupDir {
         let path = self.file_path(topic, partition, file);
         self.check_size(&path, file)?;
         let bytes = self.disk.read(&path).map_err(BackupError::at(&path))?;
-        if DataFile::describe(file.run, &bytes) != Some(*file) {
-            return Err(BackupError::damaged(&path, "its content does not match the checksum in the manifest"));
-        }
-        Ok(bytes)
+        file.check_content(&bytes, &path).map(|()| bytes)
     }
 
     /// Checks that all data files of `topic` exist and have the right sizes, without reading them.
@@ -187,9 +178,8 @@ impl BackupDir {
 
     fn check_size(&self, path: &Path, file: &DataFile) -> Result<(), BackupError> {
         match self.disk.metadata_len(path) {
-            Ok(len) if len == u64::from(file.bytes) => Ok(()),
-            Ok(len) => Err(BackupError::damaged(path, format!("it has {len} bytes instead of {}", file.bytes))),
-            Err(error) if error.kind() == ErrorKind::NotFound => Err(BackupError::damaged(path, "it is missing")),
+            Ok(len) => file.check_size(Some(len), path),
+            Err(error) if error.kind() == ErrorKind::NotFound => file.check_size(None, path),
             Err(error) => Err(BackupError::at(path)(error)),
         }
     }
@@ -209,12 +199,8 @@ impl BackupDir {
     }
 
     fn write_manifest(&self, manifest: &Manifest) -> Result<(), BackupError> {
-        let (path, bytes) = (self.path.join(MANIFEST), manifest.encode());
-        // A manifest that can't be read must not replace one that can.
-        if bytes.len() as u64 > MANIFEST_BYTES_MAX {
-            return Err(BackupError::at(&path)(ErrorKind::FileTooLarge.into()));
-        }
-        Manifest::decode(&bytes, &path)?;
+        let path = self.path.join(MANIFEST);
+        let bytes = manifest.encode_checked(None, &path)?;
         self.disk.write_private(&path, &bytes).map_err(BackupError::at(&path))
     }
 

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use client::{Refusal, RequestError, TopicPartition};
+use store::StoreError;
 
 use crate::part::Part;
 
@@ -29,6 +30,20 @@ pub enum BackupError {
         /// The error of the operating system.
         source: io::Error,
     },
+    /// The URL of a bucket or a setting for it is invalid, or there are no credentials.
+    #[error(transparent)]
+    StoreSettings(StoreError),
+    /// A request to the bucket failed.
+    #[error("{}: {source}", url.display())]
+    Store {
+        /// The object or the prefix.
+        url: PathBuf,
+        /// The cause of the failure.
+        source: StoreError,
+    },
+    /// Another process has taken the lease on the backup with this URL, or has changed its manifest.
+    #[error("another command has taken over the backup in {}; this one has stopped", .0.display())]
+    TakenOver(PathBuf),
     /// A file of the backup doesn't have the content that it was written with.
     #[error("{} is damaged: {reason}", path.display())]
     Damaged {

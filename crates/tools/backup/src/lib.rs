@@ -1,4 +1,5 @@
-//! Backups of a running cluster in a directory, and their restore. `docs/reference/backup.md` has the format.
+//! Backups of a running cluster and their restore. `docs/reference/backup.md` has the format. The `path` of a backup is
+//! a directory, or `s3://BUCKET/PREFIX`.
 //!
 //! ```text
 //! cluster --- copy: Kafka's protocol ---> DIR/manifest.json       --- Restore: RestoreBatches ---> cluster
@@ -15,7 +16,8 @@
 //! | module | holds |
 //! |---|---|
 //! | `manifest/` | what a backup contains, and its form as JSON |
-//! | `directory/` | the files of a backup, and the lock on them |
+//! | `repository`, `names` | the files of a backup, wherever they are |
+//! | `directory/`, `bucket/` | the two places for those files, each with its lock and its order of writes |
 //! | `cut/` | the order of reads by which no group is ahead of its output, and no record ahead of its schema |
 //! | `copy/` | one run of a backup: the state of the cluster, then the new records of each partition |
 //! | `restore/` | the plan of a restore, and its steps |
@@ -27,6 +29,7 @@
 //!
 //! The crate prints nothing. Its futures need a tokio runtime, and read and write data files on blocking threads.
 
+mod bucket;
 mod cluster_reads;
 mod completion;
 mod copy;
@@ -36,14 +39,15 @@ mod error;
 mod lacks;
 mod maintenance;
 mod manifest;
+mod names;
 mod part;
 mod progress;
+mod repository;
 mod restore;
 mod transfers;
 
 pub use completion::last_complete_backup;
 pub use copy::{CopiedTopic, CopyOptions, CopyReport, CopyWarning, copy};
-pub use directory::read_manifest;
 pub use error::BackupError;
 pub use lacks::Lack;
 pub use maintenance::{PruneTarget, Pruning, Verification, verify};
@@ -53,6 +57,7 @@ pub use manifest::{
 };
 pub use part::Part;
 pub use progress::Progress;
+pub use repository::{is_in_bucket, read_manifest};
 pub use restore::{
     ClusterItem, ItemAction, PlannedItem, PlannedTopic, Restore, RestoreOptions, RestorePlan, RestoreRisk, Rewind,
 };

@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use host::Disk;
 use record::{Offset, PartitionIndex, Timestamp, TopicId};
 
-use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::manifest::{CopyState, DataFile, Manifest, PartitionCopy, TopicCopy};
 use crate::progress::Progress;
+use crate::repository::Repository;
+use crate::transfers::on_threads;
 
 /// The result of [`verify`].
 #[derive(Debug)]
@@ -25,28 +26,35 @@ pub struct Verification {
 /// # Errors
 /// The directory has no finished backup or is in use, or the manifest is damaged.
 pub fn verify(disk: &Disk, path: &Path, progress: &Progress) -> Result<Verification, BackupError> {
-    let (dir, manifest) = BackupDir::open(disk, path, true)?;
+    let (repository, manifest) = Repository::open(disk, path, true)?;
     if manifest.run == 0 {
         return Err(BackupError::NoFinishedRun(path.to_owned()));
     }
     progress.expect(manifest.topics.iter().map(|topic| topic.bytes()).sum());
-    let mut damaged = Vec::new();
-    for topic in &manifest.topics {
-        for (partition, file) in topic.files() {
-            damaged.extend(dir.read_file(topic.id, partition, file).err().map(|error| (topic.label(), error)));
-            progress.advance(file.bytes.into(), file.bytes.into());
-        }
-    }
-    for earlier in &manifest.earlier_runs {
-        damaged.extend(dir.read_run(earlier.run).err().map(|error| (format!("run {}", earlier.run), error)));
-    }
+    let files: Vec<_> = manifest.topics.iter().flat_map(|topic| topic.files().map(move |file| (topic, file))).collect();
+    let of_files = on_threads(repository.parallel_reads(), &files, |&(topic, (partition, file))| {
+        let read = repository.read_file(topic.id, partition, file);
+        progress.advance(file.bytes.into(), file.bytes.into());
+        Ok(damage_in(read)?.map(|error| (topic.label(), error)))
+    })?;
+    let of_runs = on_threads(repository.parallel_reads(), &manifest.earlier_runs, |earlier| {
+        Ok(damage_in(repository.read_run(earlier.run))?.map(|error| (format!("run {}", earlier.run), error)))
+    })?;
+    let damaged = of_files.into_iter().chain(of_runs).flatten().collect();
     Ok(Verification { manifest, damaged })
 }
 
+/// Returns the damage that a read has found. Fails if a request has failed, which says nothing about the file.
+fn damage_in<T>(read: Result<T, BackupError>) -> Result<Option<BackupError>, BackupError> {
+    match read {
+        Err(error @ BackupError::Store { .. }) => Err(error),
+        read => Ok(read.err()),
+    }
+}
+
 /// A planned removal of data from a backup. Nothing changes before [`Pruning::execute`].
-#[derive(Debug)]
 pub struct Pruning {
-    dir: BackupDir,
+    repository: Repository,
     pruned: Manifest,
     /// `true` if `pruned` is the stored manifest.
     is_unchanged: bool,
@@ -80,7 +88,7 @@ impl Pruning {
     /// # Errors
     /// The backup can't be opened, or lacks one of the copies.
     pub fn prepare(disk: &Disk, path: &Path, target: &PruneTarget) -> Result<Pruning, BackupError> {
-        let (dir, manifest) = BackupDir::open(disk, path, false)?;
+        let (repository, manifest) = Repository::open(disk, path, false)?;
         let (mut pruned, mut losses) = (manifest.clone(), Vec::new());
         match target {
             PruneTarget::Expired => {
@@ -102,13 +110,13 @@ impl Pruning {
             PruneTarget::RunsBefore(time) => pruned.earlier_runs.retain(|earlier| earlier.time >= *time),
         }
         let runs: Vec<_> = manifest.earlier_runs.iter().filter(|run| !pruned.earlier_runs.contains(run)).collect();
-        let run_bytes: u64 = runs.iter().map(|earlier| dir.run_bytes(earlier.run)).sum();
+        let run_bytes: u64 = runs.iter().map(|earlier| repository.run_bytes(earlier.run)).sum();
         Ok(Pruning {
             freed_bytes: stored_bytes(&manifest).saturating_sub(stored_bytes(&pruned)) + run_bytes,
             runs: runs.len(),
-            foreign_files: dir.foreign_files(&manifest)?,
+            foreign_files: repository.foreign_files(&manifest)?,
             is_unchanged: pruned == manifest,
-            dir,
+            repository,
             pruned,
             losses,
         })
@@ -120,12 +128,7 @@ impl Pruning {
     /// # Errors
     /// The manifest can't be written, or a file can't be removed.
     pub fn execute(&self) -> Result<(), BackupError> {
-        // A full disk has no space to write the same manifest again.
-        if self.is_unchanged {
-            self.dir.remove_unused_files(&self.pruned)
-        } else {
-            self.dir.commit_pruned(&self.pruned)
-        }
+        self.repository.commit_pruned(&self.pruned, self.is_unchanged)
     }
 }
 

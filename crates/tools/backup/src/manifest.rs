@@ -4,6 +4,7 @@
 //! outside of its directory.
 
 mod encoding;
+mod file_checks;
 mod json;
 
 use std::collections::BTreeMap;
@@ -217,6 +218,15 @@ pub struct Quota {
     pub key: String,
     /// The limit that the quota sets, in the unit that `key` names.
     pub value: f64,
+}
+
+/// The field `claim` beside `backup`, which only a manifest in a bucket gets. Readers need not know it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Claim {
+    /// The highest number that a run has taken, whether or not that run has finished.
+    pub run: u32,
+    /// A random number of the process that has written the manifest.
+    pub writer: u64,
 }
 
 impl Manifest {

@@ -22,12 +22,12 @@ use client::{Admin, ConfigResource, IdentifiedPartition, Topic, TopicPartition};
 use host::{Clock, Disk};
 use record::{PartitionIndex, Timestamp, TopicId};
 
-use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::lacks::Lack;
 use crate::manifest::{CopyState, Manifest, TopicCopy};
 use crate::part::Part;
 use crate::progress::Progress;
+use crate::repository::Repository;
 use crate::transfers::run_all;
 pub use cluster_items::{ClusterItem, ItemAction, PlannedItem};
 pub use options::RestoreOptions;
@@ -39,7 +39,7 @@ pub use topics::PlannedTopic;
 /// A restore that is planned and has changed nothing yet. It holds the lock on the backup.
 pub struct Restore {
     admin: Admin,
-    dir: Arc<BackupDir>,
+    repository: Arc<Repository>,
     plan: RestorePlan,
 }
 
@@ -79,21 +79,23 @@ impl Restore {
         path: &Path,
         options: &RestoreOptions,
     ) -> Result<Restore, BackupError> {
-        let (dir, manifest) = BackupDir::open(disk, path, true)?;
+        let (repository, manifest) = Repository::open(disk, path, true)?;
         if manifest.run == 0 {
             return Err(BackupError::NoFinishedRun(path.to_owned()));
         }
-        let rewind = options.until.map(|until| Rewind::read(&dir, &manifest, until)).transpose()?;
+        let rewind = options.until.map(|until| Rewind::read(&repository, &manifest, until)).transpose()?;
         let manifest = rewind.as_ref().map(|rewind| rewind.apply(&manifest)).unwrap_or(manifest);
-        let chosen = selection::choose(&dir, &manifest, rewind.as_ref(), options)?;
-        chosen.iter().try_for_each(|chosen| dir.check_sizes(&chosen.copy))?;
+        let chosen = selection::choose(&repository, &manifest, rewind.as_ref(), options)?;
+        chosen.iter().try_for_each(|chosen| repository.check_sizes(&chosen.copy))?;
+        repository.read_headers_ahead(chosen.iter().map(|chosen| &chosen.copy))?;
         if !chosen.is_empty() || options.has(Part::Users) && !manifest.cluster.users.is_empty() {
             admin.check_restore_support().await?;
         }
         let present: HashMap<String, Topic> =
             admin.list_topics().await?.into_iter().map(|topic| (topic.name.clone(), topic)).collect();
         let now = Timestamp(Clock::real().now_ms());
-        let (topics, existing) = topics::plan(admin, &dir, chosen, &present, options, now).await?;
+        let (topics, existing) = topics::plan(admin, &repository, chosen, &present, options, now).await?;
+        repository.check_headers()?;
         group_offsets::check(admin, &topics).await?;
         let planned: HashSet<&str> = topics.iter().map(|topic| topic.target.name.as_str()).collect();
         let others: Vec<&str> = present.keys().map(String::as_str).filter(|name| !planned.contains(name)).collect();
@@ -107,7 +109,7 @@ impl Restore {
             plan.schemas_in_the_way = is_other_cluster.then(|| name.clone());
         }
         plan.items = cluster_items::plan(admin, manifest.cluster, options).await?;
-        Ok(Restore { admin: admin.clone(), dir: Arc::new(dir), plan })
+        Ok(Restore { admin: admin.clone(), repository: Arc::new(repository), plan })
     }
 
     /// Returns the changes that [`Restore::execute`] makes.
@@ -128,7 +130,7 @@ impl Restore {
             jobs.extend((0..).map(PartitionIndex).zip(&topic.copy.partitions).map(|(partition, copy)| {
                 PartitionRestore {
                     admin: self.admin.clone(),
-                    dir: Arc::clone(&self.dir),
+                    repository: Arc::clone(&self.repository),
                     progress: progress.clone(),
                     copied_topic: topic.copy.id,
                     copy: copy.clone(),

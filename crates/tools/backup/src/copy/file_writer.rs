@@ -5,9 +5,9 @@ use std::sync::Arc;
 use client::IdentifiedPartition;
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::manifest::DataFile;
+use crate::repository::Repository;
 use crate::transfers::joined;
 
 /// The size in bytes from which a data file takes no more batches.
@@ -21,7 +21,7 @@ type WriteResult = Result<(DataFile, Vec<u8>), BackupError>;
 
 /// The writer of one partition's data files in one run.
 pub struct FileWriter {
-    dir: Arc<BackupDir>,
+    repository: Arc<Repository>,
     partition: IdentifiedPartition,
     run: u32,
     /// The data files of the partition that are on disk, from earlier runs and from this run.
@@ -33,8 +33,13 @@ pub struct FileWriter {
 
 impl FileWriter {
     /// Returns a writer that adds to `files`, the data files of earlier runs.
-    pub fn new(dir: Arc<BackupDir>, partition: IdentifiedPartition, run: u32, files: Vec<DataFile>) -> FileWriter {
-        FileWriter { dir, partition, run, files, filling: Vec::new(), writing: None }
+    pub fn new(
+        repository: Arc<Repository>,
+        partition: IdentifiedPartition,
+        run: u32,
+        files: Vec<DataFile>,
+    ) -> FileWriter {
+        FileWriter { repository, partition, run, files, filling: Vec::new(), writing: None }
     }
 
     /// Adds a whole batch whose offsets are above the offsets of all earlier batches.
@@ -43,7 +48,9 @@ impl FileWriter {
             && self.writing.is_none()
             && let Some(small) = self.files.pop_if(|file| file.bytes < SMALL_FILE_BYTES)
         {
-            self.filling = self.dir.read_file(self.partition.topic_id, self.partition.name.partition, &small)?;
+            let (repository, topic, index) =
+                (Arc::clone(&self.repository), self.partition.topic_id, self.partition.name.partition);
+            self.filling = joined(spawn_blocking(move || repository.read_file(topic, index, &small)).await)?;
         }
         self.filling.extend_from_slice(batch);
         if self.filling.len() >= FILE_BYTES { self.begin_write().await } else { Ok(()) }
@@ -66,12 +73,12 @@ impl FileWriter {
     async fn begin_write(&mut self) -> Result<(), BackupError> {
         let spare = self.end_write().await?;
         let mut bytes = std::mem::replace(&mut self.filling, spare);
-        let (dir, partition, run) = (Arc::clone(&self.dir), self.partition.clone(), self.run);
+        let (repository, partition, run) = (Arc::clone(&self.repository), self.partition.clone(), self.run);
         let previous_end = self.files.last().map(|file| file.end);
         self.writing = Some(spawn_blocking(move || {
             let file = DataFile::describe(run, &bytes).filter(|file| Some(file.start) >= previous_end);
             let file = file.ok_or_else(|| BackupError::LogChanged(partition.name.clone()))?;
-            dir.write_file(partition.topic_id, partition.name.partition, &file, &bytes)?;
+            repository.write_file(partition.topic_id, partition.name.partition, &file, &bytes)?;
             bytes.clear();
             Ok((file, bytes))
         }));

@@ -53,13 +53,14 @@ pub fn continued(manifest: &Manifest, topic: &SourceTopic) -> Option<usize> {
 /// partition of the topics in `source`, in order.
 pub fn merge(
     earlier: &Manifest,
+    run: u32,
     time: Timestamp,
     source: Source,
     results: Vec<Result<CopiedPartition, BackupError>>,
     options: &CopyOptions,
 ) -> CopyReport {
     let Source { topics, listed, high_watermarks, schema_topic, read_by, cluster, mut warnings, failures } = source;
-    let (run, read_by) = (earlier.run + 1, Some(read_by));
+    let read_by = Some(read_by);
     let mut manifest = Manifest { run, time, read_by, cluster, schema_topic, ..earlier.clone() };
     manifest.earlier_runs.extend((earlier.run > 0).then(|| earlier.latest_run()));
     for copy in manifest.topics.iter_mut().filter(|copy| copy.state == CopyState::Current) {

@@ -11,10 +11,10 @@ use super::continuation::{Restart, has_outgrown, is_same_log, may_lack_tombstone
 use super::file_writer::FileWriter;
 use super::late_commits::LateCommits;
 use super::warning::CopyWarning;
-use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::manifest::{LastBatch, PartitionCopy};
 use crate::progress::Progress;
+use crate::repository::Repository;
 
 /// The maximum number of bytes that one fetch requests.
 const FETCH_BYTES: i32 = 4 << 20;
@@ -22,7 +22,7 @@ const FETCH_BYTES: i32 = 4 << 20;
 /// The state that the jobs of all partitions share during one run.
 pub struct RunContext {
     pub admin: Admin,
-    pub dir: Arc<BackupDir>,
+    pub repository: Arc<Repository>,
     pub clock: Clock,
     pub progress: Progress,
     pub number: u32,
@@ -69,7 +69,7 @@ impl PartitionJob {
         mut transfer: BatchTransfer,
     ) -> Result<(Result<CopiedPartition, BackupError>, BatchTransfer), BackupError> {
         match self.continue_or_restart(&mut transfer).await {
-            Err(error @ BackupError::Io { .. }) => Err(error),
+            Err(error @ (BackupError::Io { .. } | BackupError::Store { .. } | BackupError::TakenOver(_))) => Err(error),
             result => Ok((result, transfer)),
         }
     }
@@ -124,7 +124,8 @@ impl PartitionJob {
         copy.markers_from.get_or_insert(copy.end);
         let is_outgrown = has_outgrown(&files);
         let (mut has_records, begun) = (!files.is_empty(), Timestamp(self.run.clock.now_ms()));
-        let mut writer = FileWriter::new(Arc::clone(&self.run.dir), self.partition.clone(), self.run.number, files);
+        let mut writer =
+            FileWriter::new(Arc::clone(&self.run.repository), self.partition.clone(), self.run.number, files);
         let mut copied = CopiedPartition { copy, ..CopiedPartition::default() };
         self.raise_start(&mut copied, self.bounds.start);
         let mut late_commits = LateCommits::new(self.early_mark);

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use deletion::{DirKind, Reason, delete_empty_dir, delete_file};
 use host::Disk;
 
-use super::names::{self, HARMLESS, MANIFEST, RUNS, TOPICS};
 use crate::error::BackupError;
 use crate::manifest::Manifest;
+use crate::names::{self, HARMLESS, MANIFEST, RUNS, TOPICS};
 
 /// A function that returns the number of the run that writes a file with some name; `None` if no run does.
 type WriterOf = fn(&str) -> Option<u32>;
@@ -68,13 +68,7 @@ impl Entries {
 }
 
 fn named_files(root: &Path, manifest: &Manifest) -> HashSet<PathBuf> {
-    let mut named = HashSet::new();
-    for topic in &manifest.topics {
-        let dir = names::topic_dir(root, topic.id);
-        named.extend(topic.files().map(|(partition, file)| dir.join(names::of_data_file(partition, file))));
-    }
-    named.extend(manifest.earlier_runs.iter().map(|earlier| root.join(RUNS).join(names::of_run_file(earlier.run))));
-    named
+    names::keys_in(manifest).map(|key| root.join(key)).collect()
 }
 
 /// Removes a file that a run has written and that the manifest doesn't name.

@@ -2,13 +2,14 @@
 //!
 //! The checksum covers the value of `backup` without white space, so the file may be indented in any way.
 
+use std::io::ErrorKind;
 use std::path::Path;
 
 use record::{Offset, ReplicatedBatches};
 use serde_json::{Value, json};
 
 use super::json::Json as _;
-use super::{DataFile, Manifest, PartitionCopy, TopicCopy};
+use super::{Claim, DataFile, Manifest, PartitionCopy, TopicCopy};
 use crate::error::BackupError;
 
 /// The number of the latest format, whose data files may have commit markers. A backup without any has format 1, which
@@ -16,17 +17,53 @@ use crate::error::BackupError;
 const FORMAT: u64 = 2;
 
 impl Manifest {
+    /// The largest size of a manifest in bytes, which is enough for several million data files.
+    pub(crate) const BYTES_MAX: u64 = 1 << 30;
+
+    /// Returns whether a run of Ottla 0.16 may have dropped the list of earlier runs. Such a run leaves their files.
+    pub(crate) fn may_lack_earlier_runs(&self) -> bool {
+        self.read_by.is_none() && self.earlier_runs.is_empty()
+    }
+
+    /// Returns the content for the file `path`. A manifest that can't be read must not replace one that can.
+    pub(crate) fn encode_checked(&self, claim: Option<Claim>, path: &Path) -> Result<Vec<u8>, BackupError> {
+        let bytes = self.encode_claimed(claim);
+        if bytes.len() as u64 > Manifest::BYTES_MAX {
+            return Err(BackupError::at(path)(ErrorKind::FileTooLarge.into()));
+        }
+        Manifest::decode(&bytes, path).map(|_| bytes)
+    }
+
+    /// Returns the content of the file in `runs` for the run that made this manifest.
+    pub(crate) fn encode_state(&self) -> Vec<u8> {
+        let mut state = Manifest { earlier_runs: Vec::new(), ..self.clone() };
+        state.topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(|partition| partition.files.clear());
+        state.encode()
+    }
+
     /// Returns the content of the manifest's file.
     pub(crate) fn encode(&self) -> Vec<u8> {
+        self.encode_claimed(None)
+    }
+
+    fn encode_claimed(&self, claim: Option<Claim>) -> Vec<u8> {
         let backup = self.to_json();
         let has_markers = self.topics.iter().flat_map(TopicCopy::files).any(|(_, file)| file.markers > 0);
         let mut file = json!({"format": if has_markers { FORMAT } else { 1 }, "crc32c": checksum(&backup)});
+        if let Some(Claim { run, writer }) = claim {
+            file["claim"] = json!({"run": run, "writer": format!("{writer:016x}")});
+        }
         file["backup"] = backup;
         format!("{file}\n").into_bytes()
     }
 
     /// Reads a manifest from `bytes`, the content of the file `path`, and checks that its numbers fit together.
     pub(crate) fn decode(bytes: &[u8], path: &Path) -> Result<Manifest, BackupError> {
+        Manifest::decode_claimed(bytes, path).map(|(manifest, _)| manifest)
+    }
+
+    /// Returns the manifest in `bytes`, and the highest number that a run has taken.
+    pub(crate) fn decode_claimed(bytes: &[u8], path: &Path) -> Result<(Manifest, u32), BackupError> {
         let file: Value = serde_json::from_slice(bytes).map_err(|error| BackupError::damaged(path, error))?;
         match file["format"].as_u64() {
             Some(1..=FORMAT) => {}
@@ -37,12 +74,13 @@ impl Manifest {
             return Err(BackupError::damaged(path, "its content does not match its checksum"));
         }
         let manifest = Manifest::from_json(&file["backup"]).map_err(|error| BackupError::damaged(path, error))?;
-        if manifest.run == u32::MAX {
+        let claimed_run = file["claim"]["run"].as_u64().unwrap_or(0).max(manifest.run.into());
+        if claimed_run >= u64::from(u32::MAX) {
             return Err(BackupError::damaged(path, "the number of its run is too large"));
         }
         match manifest.topics.iter().find(|topic| !is_consistent(topic, manifest.run)) {
             Some(topic) => Err(BackupError::damaged(path, format!("the numbers of topic `{}` don't fit", topic.name))),
-            None => Ok(manifest),
+            None => Ok((manifest, claimed_run as u32)),
         }
     }
 }

@@ -11,10 +11,10 @@ use record::{Batch, Offset, TopicId};
 use tokio::task::{JoinHandle, spawn_blocking};
 
 use super::transactions::OpenTransactions;
-use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::manifest::{DataFile, PartitionCopy};
 use crate::progress::Progress;
+use crate::repository::Repository;
 use crate::transfers::joined;
 
 /// The size in bytes from which a request takes no more batches.
@@ -25,7 +25,7 @@ const ATTEMPTS: usize = 10;
 /// The restore of one partition.
 pub struct PartitionRestore {
     pub admin: Admin,
-    pub dir: Arc<BackupDir>,
+    pub repository: Arc<Repository>,
     pub progress: Progress,
     /// The id of the topic in the backup.
     pub copied_topic: TopicId,
@@ -131,10 +131,11 @@ impl PartitionRestore {
 
     /// Begins to read a data file. The result has the batches to restore, without producers and transactions.
     fn begin_read(&self, file: DataFile) -> JoinHandle<Result<Vec<u8>, BackupError>> {
-        let (dir, topic, partition) = (Arc::clone(&self.dir), self.copied_topic, self.target.name.partition);
+        let (repository, topic, partition) =
+            (Arc::clone(&self.repository), self.copied_topic, self.target.name.partition);
         let open = self.open.clone();
         spawn_blocking(move || {
-            let mut bytes = dir.read_file(topic, partition, &file)?;
+            let mut bytes = repository.read_file(topic, partition, &file)?;
             let (mut read, mut kept) = (0, 0);
             while let Ok(header) = Batch::parse(&bytes[read..]).map(|batch| *batch.header()) {
                 let len = header.total_len();

@@ -7,9 +7,9 @@ use record::{BatchHeader, Offset, PartitionIndex, Timestamp, TopicId};
 use super::transactions::{PartitionTransactions, match_commits};
 use crate::copy::TRANSACTION_TIMEOUT;
 use crate::cut::decisions::held_offsets;
-use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::manifest::{CopyState, DataFile, GroupOffset, Manifest, PartitionCopy, TopicCopy};
+use crate::repository::Repository;
 
 /// The run from which a restore up to a time takes the offsets, configs, settings, users and ACLs.
 #[derive(Debug)]
@@ -21,6 +21,8 @@ pub struct Rewind {
     pub is_run_before: bool,
     /// The manifest of the run.
     pub state: Manifest,
+    /// The number of the run after that of `state`. In a bucket, an interrupted run uses up its number.
+    next_run: Option<u32>,
     /// The copies after the first run that began later than `until`; empty if that is the latest run.
     next_topics: Vec<TopicCopy>,
     /// The topics that are compacted in the latest run that has read them.
@@ -36,17 +38,19 @@ pub struct CutOff {
 
 impl Rewind {
     /// Reads the state of the last run of `manifest` before `until`.
-    pub(super) fn read(dir: &BackupDir, manifest: &Manifest, until: Timestamp) -> Result<Rewind, BackupError> {
+    pub(super) fn read(repository: &Repository, manifest: &Manifest, until: Timestamp) -> Result<Rewind, BackupError> {
         let runs = [&manifest.earlier_runs[..], &[manifest.latest_run()]].concat();
         // A run that was still reading at that time may have seen the accident. Its own start time names a run, too.
         let before = runs.iter().rfind(|run| run.read_by <= until || run.time == until);
         let run = before.unwrap_or(&runs[0]).run;
-        let state = if run == manifest.run { manifest.clone() } else { dir.read_run(run)? };
+        let state = if run == manifest.run { manifest.clone() } else { repository.read_run(run)? };
         // Without that state the plan only warns of more.
-        let next = runs.iter().find(|next| next.time > until).and_then(|next| dir.read_run(next.run).ok());
+        let next = runs.iter().find(|next| next.time > until).and_then(|next| repository.read_run(next.run).ok());
         let next_topics = next.map(|next| next.topics).unwrap_or_default();
         let compacted = manifest.topics.iter().filter(|copy| copy.is_compacted()).map(|copy| copy.id).collect();
-        Ok(Rewind { until, is_run_before: before.is_some(), state, next_topics, compacted })
+        let known_runs = runs.iter().map(|one| one.run).chain(manifest.topics.iter().map(|copy| copy.first_run));
+        let next_run = known_runs.filter(|later| *later > run).min();
+        Ok(Rewind { until, is_run_before: before.is_some(), state, next_run, next_topics, compacted })
     }
 
     /// Returns `manifest` with the topics, offsets and configs of the run. [`Rewind::cut`] shortens the records.
@@ -68,7 +72,7 @@ impl Rewind {
         }
         for copy in topics.iter_mut().filter(|copy| copy.first_run > self.state.run) {
             // A topic that the next run found may have been created before the time.
-            if self.is_run_before && copy.first_run == self.state.run + 1 && names.insert(copy.name.clone()) {
+            if self.is_run_before && Some(copy.first_run) == self.next_run && names.insert(copy.name.clone()) {
                 copy.state = CopyState::Current;
             }
         }
@@ -137,7 +141,7 @@ impl Rewind {
     /// Returns the transactions around the time, for each partition of each of `copies`.
     pub(super) fn transactions<'m>(
         &self,
-        dir: &BackupDir,
+        repository: &Repository,
         copies: impl Iterator<Item = &'m TopicCopy>,
     ) -> Vec<Vec<PartitionTransactions>> {
         let of_copy = |copy: &TopicCopy| {
@@ -146,7 +150,7 @@ impl Rewind {
                 let files = partition.files_from(floor);
                 let may_have_any = |file: &DataFile| file.markers > 0 || file.start.max(floor) < markers_from;
                 let files = if files.iter().any(may_have_any) { files } else { &[] };
-                let headers = files.iter().flat_map(|file| dir.headers(copy.id, index, file));
+                let headers = files.iter().flat_map(|file| repository.headers(copy.id, index, file));
                 PartitionTransactions::read(headers.skip_while(|one| one.base_offset < floor), markers_from, self.until)
             };
             (0..).map(PartitionIndex).zip(&copy.partitions).map(read).collect()
@@ -179,7 +183,7 @@ impl Rewind {
     /// `transactions` show that the batch was there.
     pub(super) fn cut(
         &self,
-        dir: &BackupDir,
+        repository: &Repository,
         copy: &mut TopicCopy,
         transactions: &[PartitionTransactions],
     ) -> Result<CutOff, BackupError> {
@@ -188,13 +192,14 @@ impl Rewind {
             let (floor, missed_end) = (self.floor(copy, index).max(found.committed_end), self.missed_end(copy, index));
             let (topic, partition) = (copy.id, &mut copy.partitions[index.0 as usize]);
             partition.missed_end = missed_end;
-            let read = |file: &DataFile| dir.read_file(topic, index, file);
+            let read = |file: &DataFile| repository.read_file(topic, index, file);
             if let Some(end) = end_before_later_batch(partition, floor, self.until, read)? {
                 partition.files.retain(|file| file.start < end);
                 (partition.start, partition.end, partition.high_watermark) = (partition.start.min(end), end, end);
             }
             let first_left_out = found.open.start().map_or(partition.end, |start| start.min(partition.end));
-            let headers = partition.files_from(first_left_out).iter().flat_map(|file| dir.headers(topic, index, file));
+            let headers =
+                partition.files_from(first_left_out).iter().flat_map(|file| repository.headers(topic, index, file));
             let is_left_out = |header: &BatchHeader| header.base_offset >= partition.end || found.open.has(header);
             for header in headers.filter(|header| !header.attributes.is_control() && is_left_out(header)) {
                 cut_off.records += u64::from(header.record_count.unsigned_abs());

@@ -8,11 +8,11 @@ use super::options::RestoreOptions;
 use super::rewind::{CutOff, Rewind};
 use super::risks::RestoreRisk;
 use super::transactions::OpenTransactions;
-use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::lacks::Lack;
 use crate::manifest::{CopyState, GroupOffset, Manifest, TopicCopy};
 use crate::part::Part;
+use crate::repository::Repository;
 
 /// A copy that a restore brings.
 pub struct ChosenCopy {
@@ -35,14 +35,14 @@ pub struct ChosenCopy {
 
 /// Returns the copies that `options` choose from `manifest`, which `rewind` has set back if there is one.
 pub fn choose(
-    dir: &BackupDir,
+    repository: &Repository,
     manifest: &Manifest,
     rewind: Option<&Rewind>,
     options: &RestoreOptions,
 ) -> Result<Vec<ChosenCopy>, BackupError> {
     let (mut chosen, mut names) = (Vec::new(), HashSet::new());
     let named = named_copies(manifest, options)?;
-    let mut transactions = rewind.map(|rewind| rewind.transactions(dir, named.iter().map(|(copy, _)| *copy)));
+    let mut transactions = rewind.map(|rewind| rewind.transactions(repository, named.iter().map(|(copy, _)| *copy)));
     for (position, (stored, passed_over)) in named.into_iter().enumerate() {
         let name = options.new_name.clone().unwrap_or_else(|| stored.name.clone());
         if !names.insert(name.clone()) {
@@ -59,7 +59,7 @@ pub fn choose(
             let transactions = std::mem::take(&mut transactions[position]);
             let is_compacted_since = rewind.is_compacted_since(&copy) && !rewind.is_later_copy(&copy);
             risks.extend(is_compacted_since.then_some(RestoreRisk::CompactedSince));
-            cut_off = rewind.cut(dir, &mut copy, &transactions)?;
+            cut_off = rewind.cut(repository, &mut copy, &transactions)?;
             let may_split = transactions.iter().zip(&copy.partitions).any(|(found, of)| found.may_split(of.end));
             risks.extend(may_split.then_some(RestoreRisk::SplitTransaction));
             open = (0..).map(PartitionIndex).zip(transactions.into_iter().map(|found| found.open)).collect();

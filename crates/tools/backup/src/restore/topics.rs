@@ -9,10 +9,10 @@ use super::options::RestoreOptions;
 use super::risks::{self, RestoreRisk};
 use super::selection::ChosenCopy;
 use super::transactions::OpenTransactions;
-use crate::directory::BackupDir;
 use crate::error::BackupError;
 use crate::lacks::Lack;
 use crate::manifest::TopicCopy;
+use crate::repository::Repository;
 
 /// A topic that a restore creates or continues.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ pub struct PlannedTopic {
 /// out because they exist.
 pub async fn plan(
     admin: &Admin,
-    dir: &BackupDir,
+    repository: &Repository,
     chosen: Vec<ChosenCopy>,
     present: &HashMap<String, Topic>,
     options: &RestoreOptions,
@@ -71,7 +71,7 @@ pub async fn plan(
         }
         keep_defaults(&mut target, &copy, &configs, options);
         configs.extend(target.configs.iter().cloned());
-        risks.extend(risks::of_configs(&copy, &configs, now, |index, file| dir.headers(copy.id, index, file)));
+        risks.extend(risks::of_configs(&copy, &configs, now, |index, file| repository.headers(copy.id, index, file)));
         let records = copy.records().saturating_sub(cut_off.records);
         let bytes = copy.files().map(|(_, file)| file.record_bytes()).sum::<u64>().saturating_sub(cut_off.bytes);
         let unfinished = unfinished.map(|topic| topic.id);

@@ -1,4 +1,4 @@
-//! `ottla backup`: copies a cluster into a directory, and lists, verifies and prunes such a backup.
+//! `ottla backup`: copies a cluster into a directory or a bucket, and lists, verifies and prunes such a backup.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ const COMMAND_WORDS: [&str; 5] = ["list", "verify", "prune", "help", "restore"];
 /// The Jaro similarity from which a word counts as a misspelling.
 const SIMILARITY_MIN: f64 = 0.75;
 
-/// Copy topics, group offsets, settings, quotas, users and ACLs into a directory; a later run adds what is new
+/// Copy topics, group offsets, settings, quotas, users and ACLs into a directory or S3; a later run adds what is new
 #[derive(Debug, clap::Args)]
 #[command(
     subcommand_negates_reqs = true,
@@ -29,6 +29,7 @@ const SIMILARITY_MIN: f64 = 0.75;
 Examples:
   ottla backup /backups/kafka                    the first run copies everything, later ones what is new
   ottla backup /backups/kafka --topic orders --without users,acls
+  ottla backup s3://backups/kafka                with the variables and profiles of AWS
   ottla backup list /backups/kafka
   ottla backup verify /backups/kafka
   ottla backup prune /backups/kafka --execute
@@ -39,7 +40,7 @@ An interrupted run leaves the backup as it was. docs/reference/restore.md says w
 pub struct BackupArgs {
     #[command(subcommand)]
     command: Option<BackupCommand>,
-    /// Directory of the backup; a missing one is created
+    /// Directory of the backup, which is created if it is missing, or s3://BUCKET/PREFIX
     #[arg(required = true)]
     dir: Option<PathBuf>,
     /// Copy only this topic; may be repeated [default: all but the internal ones]
@@ -61,7 +62,7 @@ Examples:
   ottla backup list /backups/kafka
   ottla backup list /backups/kafka --json | jq -r 'select(.state == \"deleted\") | .label'")]
     List {
-        /// Directory of the backup
+        /// Directory of the backup, or s3://BUCKET/PREFIX
         dir: PathBuf,
     },
     /// Read all files of a backup, and compare them with their checksums
@@ -69,7 +70,7 @@ Examples:
 Example:
   ottla backup verify /backups/kafka")]
     Verify {
-        /// Directory of the backup
+        /// Directory of the backup, or s3://BUCKET/PREFIX
         dir: PathBuf,
     },
     /// Remove the records that have expired in the cluster from a backup, or whole copies of topics
@@ -81,7 +82,7 @@ Examples:
   ottla backup prune /backups/kafka --records-before 2026-11-01 --execute
   ottla backup prune /backups/kafka --runs-before 2026-11-01 --execute")]
     Prune {
-        /// Directory of the backup
+        /// Directory of the backup, or s3://BUCKET/PREFIX
         dir: PathBuf,
         /// Remove this copy instead, as NAME or NAME@RUN from `ottla backup list`; may be repeated
         #[arg(short, long, value_name = "COPY")]
@@ -132,15 +133,20 @@ fn check_spelling(dir: &Path, disk: &Disk) -> Result<(), CommandError> {
 
 /// Says that the run begins a new backup, if it does. The directory may be the mount point of a disk that is missing.
 async fn announce_first_run(dir: &Path, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let manifest = backup::read_manifest(&Disk::real(), dir);
-    if !matches!(manifest, Err(BackupError::NoBackup(_)) | Ok(Manifest { run: 0, .. })) {
-        return Ok(());
+    match backup::read_manifest(&Disk::real(), dir) {
+        Err(BackupError::NoBackup(_)) | Ok(Manifest { run: 0, .. }) => {}
+        // The run would wait for the same failure again.
+        Err(error @ BackupError::Store { .. }) => return Err(error.into()),
+        _ => return Ok(()),
     }
     let text = format!("first run: {} has no backup yet, so this run begins a new one", dir.display());
     output.line(&text, &json!({"type": "first_run", "text": text}))?;
     if let Some(then) = backup::last_complete_backup(admin).await {
-        let (then, dir) = (time(then), dir.display());
-        warn(&format!("the cluster has a backup as of {then} already; is the disk of {dir} mounted?"), output)?;
+        let question = match backup::is_in_bucket(dir) {
+            true => format!("is {} the right place?", dir.display()),
+            false => format!("is the disk of {} mounted?", dir.display()),
+        };
+        warn(&format!("the cluster has a backup as of {} already; {question}", time(then)), output)?;
     }
     Ok(())
 }

@@ -88,6 +88,9 @@ impl From<BackupError> for CommandError {
                 CommandFailureKind::Failed,
                 Some("`ottla backup prune DIR` frees space, with --records-before TIME also without a newer run"),
             ),
+            BackupError::Store { source, .. } | BackupError::StoreSettings(source) => {
+                (CommandFailureKind::Failed, Some(source.advice()))
+            }
             _ => (CommandFailureKind::Failed, None),
         };
         CommandError::of(kind, error).with_hint(hint)

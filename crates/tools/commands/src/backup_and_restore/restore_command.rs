@@ -27,6 +27,7 @@ use crate::output::{OutputFormat, table};
 Examples:
   ottla restore /backups/kafka --dry-run                       shows the plan and changes nothing
   ottla restore /backups/kafka
+  ottla restore s3://backups/kafka
   ottla restore /backups/kafka --topic orders --to orders-old  one topic, beside the present one
   ottla restore /backups/kafka --config retention.ms=-1        an old backup, whose records would expire
   ottla restore /backups/kafka --until 2026-11-21T14:02:00Z    the cluster as it was before an accident
@@ -34,7 +35,7 @@ Examples:
 Topics that exist are refused before anything changes. The topics serve no clients until all are complete. After an
 interruption, the same command continues.")]
 pub struct RestoreArgs {
-    /// Directory of the backup
+    /// Directory of the backup, or s3://BUCKET/PREFIX
     dir: PathBuf,
     /// Restore only this topic and its groups' offsets, as NAME or NAME@RUN from `ottla backup list`; may be repeated
     #[arg(short, long, value_name = "COPY")]

@@ -12,6 +12,9 @@ use super::tls_transport::HttpsConnector;
 use super::url::Url;
 use crate::outgoing::tls_client::Tls;
 
+/// The number of connections that stay open between requests. An object store gets many requests at a time.
+const IDLE_MAX: usize = 64;
+
 /// The connections to one web server. The agent follows no redirect.
 pub(super) struct WebAgent {
     pub(super) inner: Agent,
@@ -26,6 +29,7 @@ impl WebAgent {
         let proxy = proxy::choose(url, |name| std::env::var(name).ok()).map_err(invalid)?;
         let through = proxy.as_ref().map(|proxy| format!("{}:{}", proxy.host(), proxy.port()));
         let config = Agent::config_builder().proxy(proxy).max_redirects(0).http_status_as_error(false);
+        let config = config.max_idle_connections(IDLE_MAX).max_idle_connections_per_host(IDLE_MAX);
         let config = config.user_agent("ottla").accept(accept).timeout_global(Some(time_limit)).build();
         let connector = ConnectProxyConnector::default().chain(TcpConnector::default()).chain(HttpsConnector(tls));
         Ok(WebAgent { inner: Agent::with_parts(config, connector, DefaultResolver::default()), through })

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use ureq::http::{Request, header};
+use ureq::http::{Request, Response, header};
 
 use super::agent::{WebAgent, explain, invalid};
 use super::url::Url;
@@ -75,5 +75,28 @@ impl WebService {
         }
         let body = response.body_mut().with_config().limit(BODY_BYTES_MAX).read_to_vec().map_err(explain)?;
         Ok(WebResponse { status: response.status().as_u16(), body })
+    }
+
+    /// Sends `request` unchanged, as a signed request needs it. Its URI must be of this service's server. Returns the
+    /// response with its headers, whatever its status. Blocks.
+    ///
+    /// # Errors
+    /// The whole response doesn't come within `time_limit`, or its body reaches `bytes_max` (`FileTooLarge`).
+    pub fn exchange(
+        &self,
+        request: Request<&[u8]>,
+        bytes_max: u64,
+        time_limit: Duration,
+    ) -> io::Result<Response<Vec<u8>>> {
+        let agent = &self.agent.inner;
+        let request = agent.configure_request(request).timeout_global(Some(time_limit)).build();
+        let has_body = matches!(request.method().as_str(), "PUT" | "POST");
+        let sent = if has_body { agent.run(request) } else { agent.run(request.map(|_| ())) };
+        let (head, mut body) = sent.map_err(|error| self.agent.explain(error))?.into_parts();
+        match body.with_config().limit(bytes_max).read_to_vec() {
+            Ok(body) => Ok(Response::from_parts(head, body)),
+            Err(ureq::Error::BodyExceedsLimit(_)) => Err(io::ErrorKind::FileTooLarge.into()),
+            Err(error) => Err(explain(error)),
+        }
     }
 }

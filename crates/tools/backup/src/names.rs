@@ -4,13 +4,29 @@ use std::path::{Path, PathBuf};
 
 use record::{PartitionIndex, TopicId};
 
-use crate::manifest::DataFile;
+use crate::manifest::{DataFile, Manifest};
 
 pub const MANIFEST: &str = "manifest.json";
+pub const LOCK: &str = ".lock";
 pub const TOPICS: &str = "topics";
 pub const RUNS: &str = "runs";
 /// The names of the entries that a directory may contain and still count as empty.
-pub const HARMLESS: [&str; 3] = [".lock", "manifest.json.tmp", "lost+found"];
+pub const HARMLESS: [&str; 3] = [LOCK, "manifest.json.tmp", "lost+found"];
+
+/// Returns the keys of all files that `manifest` names. A key is the path of a file within its backup.
+pub fn keys_in(manifest: &Manifest) -> impl Iterator<Item = String> {
+    let topics = manifest.topics.iter();
+    let data = topics.flat_map(|topic| topic.files().map(|(index, file)| key_of_data_file(topic.id, index, file)));
+    data.chain(manifest.earlier_runs.iter().map(|earlier| key_of_run_file(earlier.run)))
+}
+
+pub fn key_of_data_file(topic: TopicId, partition: PartitionIndex, file: &DataFile) -> String {
+    format!("{TOPICS}/{topic}/{}", of_data_file(partition, file))
+}
+
+pub fn key_of_run_file(run: u32) -> String {
+    format!("{RUNS}/{}", of_run_file(run))
+}
 
 /// Returns the directory with the data files of `topic` in the backup `root`.
 pub fn topic_dir(root: &Path, topic: TopicId) -> PathBuf {

@@ -1,0 +1,123 @@
+//! [`Store`]: the operations that buckets and directories share.
+
+use std::ops::{ControlFlow, Range};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use deletion::{DirKind, Reason};
+use host::Disk;
+
+use crate::directory::Directory;
+use crate::error::StoreError;
+use crate::location::Location;
+use crate::object::{Condition, Object, Version};
+use crate::s3::{Bucket, TIMEOUT};
+
+/// The objects at one [`Location`]. Keys are relative to the location, with slashes between their parts.
+pub struct Store {
+    root: PathBuf,
+    pub(crate) backend: Backend,
+}
+
+pub(crate) enum Backend {
+    Directory(Directory),
+    Bucket(Bucket),
+}
+
+impl Store {
+    /// Opens the store without a request. The settings of a bucket come from the environment and from `~/.aws`.
+    pub fn open(disk: &Disk, location: &Location) -> Result<Store, StoreError> {
+        let (root, backend) = match location {
+            Location::Directory(path) => (path.clone(), Backend::Directory(Directory::new(disk, path))),
+            Location::Bucket(place) => (place.to_string().into(), Backend::Bucket(Bucket::open(disk, place)?)),
+        };
+        Ok(Store { root, backend })
+    }
+
+    /// Returns the URL or the path of an object, for messages.
+    pub fn name_of(&self, key: &str) -> PathBuf {
+        if key.is_empty() { self.root.clone() } else { self.root.join(key) }
+    }
+
+    /// Returns the time after which a small request counts as stalled.
+    pub fn timeout(&self) -> Duration {
+        match &self.backend {
+            Backend::Directory(_) => TIMEOUT,
+            Backend::Bucket(bucket) => bucket.timeout,
+        }
+    }
+
+    /// Returns an object of at most `bytes_max` bytes. The deadline grows with that size.
+    pub fn get(&self, key: &str, bytes_max: u64) -> Result<Object, StoreError> {
+        match &self.backend {
+            Backend::Directory(directory) => directory.get(key, bytes_max),
+            Backend::Bucket(bucket) => bucket.get(key, None, bytes_max),
+        }
+    }
+
+    /// Returns exactly the bytes in `range`, which is not empty and lies within the object.
+    pub fn range(&self, key: &str, range: Range<u64>) -> Result<Vec<u8>, StoreError> {
+        let len = range.end - range.start;
+        match &self.backend {
+            Backend::Directory(directory) => directory.range(key, range),
+            Backend::Bucket(bucket) => match bucket.get(key, Some(range), len) {
+                Ok(object) if object.bytes.len() as u64 == len => Ok(object.bytes),
+                Ok(_) | Err(StoreError::TooLarge) => Err(StoreError::NoRanges),
+                Err(error) => Err(error),
+            },
+        }
+    }
+
+    /// Stores an object if `condition` holds. Also succeeds if the object has this content already, so writers that
+    /// compete must write different bytes.
+    ///
+    /// # Errors
+    /// After [`StoreError::Unavailable`], the write may have happened, or may happen at any later time.
+    pub fn put(&self, key: &str, bytes: &[u8], condition: Condition<'_>) -> Result<Version, StoreError> {
+        let written = match &self.backend {
+            Backend::Directory(directory) => directory.put(key, bytes, condition),
+            Backend::Bucket(bucket) => bucket.put(key, bytes, condition),
+        };
+        if written != Err(StoreError::Conflict) {
+            return written;
+        }
+        // After a lost response, the retry conflicts with the first attempt. A proxy may have retried, too.
+        match self.get(key, bytes.len() as u64) {
+            Ok(stored) if stored.bytes == bytes => Ok(stored.version),
+            Ok(_) | Err(StoreError::Missing | StoreError::TooLarge) => written,
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Checks that the store refuses writes whose conditions don't hold. The object `key` must exist and have content.
+    /// A store that fails the check empties the object.
+    pub fn check_conditions(&self, key: &str) -> Result<(), StoreError> {
+        let other = Version(format!("\"{:032}\"", 0));
+        [Condition::Absent, Condition::Unchanged(&other)].into_iter().try_for_each(|condition| {
+            match self.put(key, b"", condition) {
+                Ok(_) => Err(StoreError::NoConditions),
+                Err(StoreError::Conflict) => Ok(()),
+                Err(error) => Err(error),
+            }
+        })
+    }
+
+    /// Calls `visit` with the key and the size in bytes of each object whose key begins with `prefix`. The marker of a
+    /// folder, which some tools create in a bucket, appears as an empty object with the name of the folder.
+    pub fn list(&self, prefix: &str, mut visit: impl FnMut(&str, u64) -> ControlFlow<()>) -> Result<(), StoreError> {
+        match &self.backend {
+            Backend::Directory(directory) => directory.list(prefix, &mut visit),
+            Backend::Bucket(bucket) => bucket.list(prefix, &mut visit),
+        }
+    }
+
+    /// Removes an object, if Ottla writes its name into directories of this `kind`. A missing object is no error. A
+    /// delayed attempt may arrive at any later time, so the key must never be used again.
+    pub fn discard(&self, kind: DirKind, key: &str, reason: &Reason) -> Result<(), StoreError> {
+        let name = self.name_of(key);
+        match &self.backend {
+            Backend::Directory(directory) => Ok(deletion::delete_file(&directory.disk, kind, &name, reason)?),
+            Backend::Bucket(bucket) => deletion::delete_object(kind, &name, reason, || bucket.remove_object(key)),
+        }
+    }
+}
