@@ -48,12 +48,12 @@ fn all_commands_work_and_unknown_objects_stay() {
     assert_warns(&place.objects(&broker, "backup"), "runs/notes.json");
     assert_eq!(fields(&place.objects(&broker, "backup list"), "summary", "run"), [2]);
     assert_restores(&place.with("AWS_ACCESS_KEY_ID", "reader"), &broker);
-    place.objects(&broker, &format!("restore --topic orders --to earlier --until {until}"));
+    place.objects(&broker, &format!("restore --topic orders --to earlier --until @{until}"));
     assert_eq!(records(&broker, "earlier"), before);
     assert!(place.failure(&broker_with(&[]), "backup").contains("the backup is of cluster"));
 
     place.objects(&broker, "backup prune --topic orders --execute");
-    place.objects(&broker, &format!("backup prune --runs-before {} --execute", now_ms()));
+    place.objects(&broker, &format!("backup prune --runs-before @{} --execute", now_ms()));
     assert_eq!(place.keys(), [".lock", "manifest.json", &unknown[0], &unknown[1]]);
     place.remove("manifest.json");
     assert!(place.failure(&broker, "backup").contains("is not empty"));

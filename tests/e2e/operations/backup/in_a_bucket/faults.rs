@@ -65,8 +65,11 @@ impl StalledCommand {
             request.forward()
         });
         let process = stalling.against(broker, words).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-        let command = StalledCommand { process, resumed };
-        testkit::wait_until("the request to hold", || reached.get().is_some());
+        let mut command = StalledCommand { process, resumed };
+        if testkit::poll(testkit::PATIENCE, || reached.get()).is_none() {
+            command.process.kill().unwrap();
+            panic!("no request to hold: {:?}", std::io::read_to_string(command.process.stderr.take().unwrap()));
+        }
         command
     }
 
@@ -132,7 +135,7 @@ fn a_live_run_keeps_its_lease_and_a_killed_one_loses_it() {
     assert_eq!(place.data_keys().len(), 2);
     // Run 3 is the next one after run 1, so its new topic may be older than the time.
     let target = broker_with(&[]);
-    place.objects(&target, &format!("restore --until {until}"));
+    place.objects(&target, &format!("restore --until @{until}"));
     assert_eq!(values(&target, "young"), ["early"]);
 }
 

@@ -1,9 +1,8 @@
-//! Installs and starts SeaweedFS on the loopback interface, and gives each test a prefix in its bucket.
+//! Installs and starts SeaweedFS on the loopback interface, and runs commands with its bucket.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::Arc;
 
 use harness::tools::{output_of, run};
 use harness::unused_port;
@@ -17,7 +16,7 @@ use crate::cli::json_lines;
 /// The secret key of the users `writer` and `reader`, and a part of all other secrets.
 pub const SECRET: &str = "never-shown";
 
-/// A server with the bucket `backups`. It stops when no test uses it.
+/// A server with the bucket `backups`.
 pub struct Seaweed {
     process: Child,
     port: u16,
@@ -79,18 +78,13 @@ fn write_identities(home: &Path) {
 pub struct Place {
     pub server: Arc<Seaweed>,
     pub url: String,
-    prefix: String,
+    prefix: &'static str,
     variables: Vec<(&'static str, String)>,
 }
 
 impl Place {
     pub fn new() -> Place {
-        static SERVER: Mutex<Weak<Seaweed>> = Mutex::new(Weak::new());
-        static PLACES: AtomicU32 = AtomicU32::new(0);
-        let mut shared = SERVER.lock().unwrap_or_else(PoisonError::into_inner);
-        let server = shared.upgrade().unwrap_or_else(|| Arc::new(Seaweed::start()));
-        *shared = Arc::downgrade(&server);
-        let prefix = format!("tests/{}", PLACES.fetch_add(1, Ordering::Relaxed));
+        let (server, prefix) = (Arc::new(Seaweed::start()), "daily/kafka");
         let variables = vec![
             ("AWS_ENDPOINT_URL", format!("http://127.0.0.1:{}", server.port)),
             ("AWS_ACCESS_KEY_ID", "writer".to_owned()),
