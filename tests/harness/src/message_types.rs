@@ -284,6 +284,12 @@ pub static MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     accept_lost_logs::AcceptLostLogsResponse
     adopt_strays::AdoptStraysRequest
     adopt_strays::AdoptStraysResponse
+    alter_remote_logs::AlterRemoteLogsRequest
+    alter_remote_logs::AlterRemoteLogsResponse
+    attach_topic::AttachTopicRequest
+    attach_topic::AttachTopicResponse
+    describe_tiering::DescribeTieringRequest
+    describe_tiering::DescribeTieringResponse
     check_links::CheckLinksRequest
     check_links::CheckLinksResponse
     console_session::ConsoleSessionRequest

@@ -16,3 +16,10 @@ pub mod balance {
     pub const STALL_TIMEOUT: &str = "ottla.balance.stall.timeout.ms";
     pub const REPLACE_AFTER: &str = "ottla.balance.replace.after.ms";
 }
+
+/// The topic configs that turn tiered storage on and off.
+pub mod tiering {
+    pub const ENABLE: &str = "remote.storage.enable";
+    pub const DELETE_ON_DISABLE: &str = "remote.log.delete.on.disable";
+    pub const DOWNLOAD: &str = "ottla.tier.download";
+}

@@ -83,6 +83,7 @@ pub use settings::original_values::OriginalConfigValues;
 pub use settings::quotas::{QuotaWindow, QuotaWindows};
 pub use settings::registry::RegistryConfig;
 pub use settings::replication::{ReplicationConfig, ThrottledRates, ThrottledReplicas};
+pub use settings::tiering::{TieringConfig, TopicTiering};
 pub use settings::topic::TopicConfig;
 pub use settings::transaction_coordinator::TransactionCoordinatorConfig;
 pub use settings::{Config, LogTaskIntervals};

@@ -15,6 +15,7 @@ pub mod original_values;
 pub mod quotas;
 pub mod registry;
 pub mod replication;
+pub mod tiering;
 pub mod topic;
 pub mod transaction_coordinator;
 
@@ -99,6 +100,7 @@ pub struct Config {
     pub cleaner: CleanerConfig,
     /// The time in which each old segment is checked once for damage (`ottla.scrub.interval.ms`); 0 for never.
     pub scrub_interval: Duration,
+    pub tiering: tiering::TieringConfig,
     /// `true` if the operator says at this start that the metadata has lost changes (`ottla.metadata.rolled.back.ms`).
     pub reports_rollback: bool,
     /// The duration of an operation on a log from which on its log directory counts as slow (`ottla.slow.disk.ms`).
@@ -181,6 +183,7 @@ impl Default for Config {
             cleaner: CleanerConfig::default(),
             reports_rollback: false,
             scrub_interval: Duration::from_secs(14 * 24 * 60 * 60),
+            tiering: tiering::TieringConfig::default(),
             slow_disk: Duration::from_millis(20),
             gathering_time: Duration::ZERO,
             lag_series_max: 2000,

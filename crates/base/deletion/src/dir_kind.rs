@@ -34,6 +34,8 @@ pub enum DirKind {
     Backup,
     /// Any directory or prefix in a bucket that `ottla doctor` tests.
     TestedStore,
+    /// The directory or the prefix of tiered storage, or any directory in it.
+    Tier,
 }
 
 /// The extensions of a log's files whose names begin with an offset.
@@ -50,6 +52,7 @@ const LOG_FILES: &[&str] = &[
     "offset-gaps",
     "partition.metadata.copy",
     "partition.moved",
+    "remote-log",
     "stray-start",
     "verified",
 ];
@@ -102,6 +105,11 @@ impl DirKind {
             DirKind::Profiles => name.ends_with(".json"),
             DirKind::Backup => name.ends_with(".batches") || name.strip_suffix(".json").is_some_and(is_number),
             DirKind::TestedStore => name.strip_prefix("ottla-doctor-").is_some_and(is_number),
+            DirKind::Tier => {
+                matches!(name, ".lock" | "marker" | "manifest")
+                    || name.starts_with("hold.")
+                    || matches!(extension, Some("log" | "meta" | "page"))
+            }
             DirKind::Quarantine | DirKind::TemporaryNodes => false,
         }
     }
@@ -113,6 +121,7 @@ impl DirKind {
             (DirKind::Data, "__cluster_metadata-0") => DirKind::MetadataLog,
             (DirKind::Data, "quarantine") => DirKind::Quarantine,
             (DirKind::Data, "tls") => DirKind::Certificates,
+            (DirKind::Data | DirKind::TemporaryNodes, "tier") | (DirKind::Tier, _) => DirKind::Tier,
             (DirKind::Data, _) if is_log_name(log_of(name)) => DirKind::of_log(name),
             (DirKind::Log | DirKind::Staged, _) if name == "previous" => DirKind::SetAside,
             (DirKind::Staged, _) if name == "log" => DirKind::Log,

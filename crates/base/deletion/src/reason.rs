@@ -38,6 +38,12 @@ pub enum Reason {
         /// `retention.bytes`.
         bytes: i64,
     },
+    /// The store of tiered storage has the records, and the local retention is over or the disk is low on space.
+    InStore,
+    /// The records in the store lie below the log start offset, which has risen for a reason that was reported then.
+    BelowLogStart,
+    /// An operator has turned tiered storage off for the topic, with `remote.log.delete.on.disable=true`.
+    TieringDisabled,
     /// A compaction or a repair has written a segment that replaces this one.
     Compaction,
     /// Later snapshots replace the records, in the metadata log or in `__share_group_state`.
@@ -74,6 +80,9 @@ impl fmt::Display for Reason {
             Reason::Retention { ms, bytes: ..0 } => write!(f, "retention.ms={ms}"),
             Reason::Retention { ms: ..0, bytes } => write!(f, "retention.bytes={bytes}"),
             Reason::Retention { ms, bytes } => write!(f, "retention.ms={ms} or retention.bytes={bytes}"),
+            Reason::InStore => f.write_str("tiered storage has them"),
+            Reason::BelowLogStart => f.write_str("they lie below the log start offset"),
+            Reason::TieringDisabled => f.write_str("tiered storage was turned off for the topic"),
             Reason::Compaction => f.write_str("a compacted or repaired segment replaces them"),
             Reason::Snapshot => f.write_str("later snapshots replace them"),
             Reason::LeaderDeleted(leader) => write!(f, "the leader, broker {leader}, has deleted them"),

@@ -76,6 +76,13 @@ impl Disk {
         opened.map(File::new)
     }
 
+    /// Creates a file without a name on the filesystem of `dir`, or in memory if `dir` is `None`. The file is gone when
+    /// it is closed, so no crash leaves it behind. Some filesystems, such as NFS, refuse this.
+    pub fn unnamed_file(&self, dir: Option<&Path>) -> io::Result<File> {
+        let dir = dir.filter(|_| matches!(self.0, DiskBackend::Real));
+        self.with_descriptor(|| os_filesystem::unnamed_file(dir)).map(FileBackend::Real).map(File::new)
+    }
+
     fn with_descriptor<T>(&self, call: impl Fn() -> io::Result<T>) -> io::Result<T> {
         // A simulated shortage lasts for a number of calls, not for a time.
         let pause = if matches!(self.0, DiskBackend::Real) { descriptor_wait::PAUSE } else { Duration::ZERO };

@@ -8,7 +8,7 @@ use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, MetadataExt as _, Open
 use std::path::Path;
 use std::sync::OnceLock;
 
-use rustix::fs::{AtFlags, FallocateFlags, FlockOperation, StatxFlags};
+use rustix::fs::{AtFlags, FallocateFlags, FlockOperation, MemfdFlags, Mode, OFlags, StatxFlags};
 use rustix::io::Errno;
 
 use crate::filesystem_types::{DirEntry, FileTimes, OpenMode, mix};
@@ -273,4 +273,12 @@ mod tests {
         let table = ["4.18.0-553.el8", "5.4.0-216-generic", "5.8.0", "5.10.0-35-amd64", "6.1.0", "", "odd"];
         assert_eq!(table.map(is_at_least_5_8), [false, false, true, true, true, false, false]);
     }
+}
+
+pub(crate) fn unnamed_file(dir: Option<&Path>) -> io::Result<File> {
+    let descriptor = match dir {
+        Some(dir) => rustix::fs::open(dir, OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR)?,
+        None => rustix::fs::memfd_create("ottla", MemfdFlags::CLOEXEC)?,
+    };
+    Ok(File(descriptor.into()))
 }

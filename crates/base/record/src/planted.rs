@@ -6,6 +6,16 @@
 /// A bug that the simulator can plant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
+    /// A replica removes local segments that no manifest lists.
+    SegmentsGoBeforeUpload,
+    /// A leader overwrites the manifest, whoever has written it since.
+    ManifestsAreOverwritten,
+    /// The objects of failed uploads stay in the store.
+    FailedUploadsStay,
+    /// A replica that starts takes its first local offset for the log start offset (KAFKA-15351).
+    RestartsForgetRemoteRecords,
+    /// A leader that was elected without all records doesn't compare its log with the store.
+    ElectionsIgnoreTheStore,
     /// The last known leader is elected when no replica is in sync, without a comparison of the logs.
     LogsAreNotCompared,
     /// A killed process counts as one that may have lost records.

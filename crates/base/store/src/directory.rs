@@ -4,11 +4,15 @@ use std::hash::{DefaultHasher, Hasher as _};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use host::{Disk, OpenMode};
 
 use crate::error::StoreError;
 use crate::object::{Condition, Object, Version, Visitor};
+
+const LOCK_PAUSE: Duration = Duration::from_millis(5);
+const LOCK_ATTEMPTS: u32 = 2_000;
 
 /// The directory of a store. Like a bucket it must exist: a missing one may be a disk that is not mounted.
 pub struct Directory {
@@ -29,7 +33,8 @@ impl Directory {
     }
 
     pub fn range(&self, key: &str, range: Range<u64>) -> Result<Vec<u8>, StoreError> {
-        Ok(read(&self.open(key)?, range)?)
+        let file = self.open(key)?;
+        if file.len()? < range.end { Err(StoreError::TooShort) } else { Ok(read(&file, range)?) }
     }
 
     fn open(&self, key: &str) -> Result<host::File, StoreError> {
@@ -41,12 +46,8 @@ impl Directory {
         }
     }
 
-    /// Stores an object if `condition` holds. Fails while another writer has the lock on the directory.
     pub fn put(&self, key: &str, bytes: &[u8], condition: Condition<'_>) -> Result<Version, StoreError> {
-        let _lock = self.disk.lock_dir(&self.root).map_err(|error| match error.kind() {
-            ErrorKind::WouldBlock => StoreError::Disk("another command is using the directory".to_owned()),
-            _ => error.into(),
-        })?;
+        let _lock = if matches!(condition, Condition::Always) { None } else { Some(self.lock()?) };
         let path = self.root.join(key);
         let holds = match condition {
             Condition::Always => true,
@@ -56,26 +57,68 @@ impl Directory {
         if !holds {
             return Err(StoreError::Conflict);
         }
-        self.disk.create_dir_all(path.parent().unwrap_or(&self.root))?;
-        path.ancestors().skip(2).take(key.matches('/').count()).try_for_each(|dir| self.disk.sync_dir(dir))?;
+        self.create_folders(key)?;
         self.disk.write_private(&path, bytes)?;
         Ok(version_of(bytes))
     }
 
+    /// Waits for the lock that all conditional writers of the directory share.
+    fn lock(&self) -> Result<host::DirLock, StoreError> {
+        for _ in 0..LOCK_ATTEMPTS {
+            match self.disk.lock_dir(&self.root) {
+                #[expect(clippy::disallowed_methods, reason = "a blocking lock could not time out")]
+                Err(error) if error.kind() == ErrorKind::WouldBlock => std::thread::sleep(LOCK_PAUSE),
+                locked => return Ok(locked?),
+            }
+        }
+        Err(StoreError::Disk("another process is using the directory".to_owned()))
+    }
+
+    fn create_folders(&self, key: &str) -> io::Result<()> {
+        if !self.disk.exists(&self.root)? {
+            return Err(io::Error::new(ErrorKind::NotFound, "the directory does not exist"));
+        }
+        let path = self.root.join(key);
+        self.disk.create_dir_all(path.parent().unwrap_or(&self.root))?;
+        path.ancestors().skip(2).take(key.matches('/').count()).try_for_each(|dir| self.disk.sync_dir(dir))
+    }
+
+    pub fn copy(&self, from: &str, to: &str) -> Result<(), StoreError> {
+        self.create_folders(to)?;
+        let path = self.root.join(to);
+        match self.disk.hard_link(&self.root.join(from), &path) {
+            Ok(()) => Ok(self.disk.sync_dir(path.parent().unwrap_or(&self.root))?),
+            Err(_) => self.put(to, &self.get(from, u64::MAX)?.bytes, Condition::Always).map(drop),
+        }
+    }
+
     pub fn list(&self, prefix: &str, visit: Visitor<'_>) -> Result<(), StoreError> {
-        let mut folders = vec![String::new()];
+        let mut folders = vec![prefix[..prefix.rfind('/').map_or(0, |slash| slash + 1)].to_owned()];
         while let Some(folder) = folders.pop() {
-            for entry in self.disk.read_dir(&self.root.join(&folder))? {
+            for entry in self.entries(&folder)? {
                 let key = format!("{folder}{}{}", entry.name, if entry.is_dir { "/" } else { "" });
-                let is_wanted = key.starts_with(prefix);
+                if !key.starts_with(prefix) {
+                    continue;
+                }
                 if entry.is_dir {
-                    folders.extend((is_wanted || prefix.starts_with(&key)).then_some(key));
-                } else if is_wanted && visit(&key, self.disk.metadata_len(&self.root.join(&key))?).is_break() {
-                    return Ok(());
+                    folders.push(key);
+                    continue;
+                }
+                match self.disk.metadata_len(&self.root.join(&key)) {
+                    Ok(bytes) if visit(&key, bytes).is_break() => return Ok(()),
+                    Err(error) if error.kind() != ErrorKind::NotFound => return Err(error.into()),
+                    _ => {}
                 }
             }
         }
         Ok(())
+    }
+
+    pub fn entries(&self, folder: &str) -> io::Result<Vec<host::DirEntry>> {
+        match self.disk.read_dir(&self.root.join(folder)) {
+            Err(error) if error.kind() == ErrorKind::NotFound && self.disk.exists(&self.root)? => Ok(Vec::new()),
+            entries => entries,
+        }
     }
 }
 

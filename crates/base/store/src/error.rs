@@ -44,6 +44,9 @@ pub enum StoreError {
     /// The object doesn't exist.
     #[error("the object is missing")]
     Missing,
+    /// The object ends before the requested range does.
+    #[error("the object is too short")]
+    TooShort,
     /// The object is larger than the caller allows.
     #[error("the object is too large")]
     TooLarge,
@@ -70,7 +73,7 @@ impl StoreError {
             StoreError::NoConditions | StoreError::Conflict => "conditions",
             StoreError::NoRanges => "ranges",
             StoreError::Full => "space",
-            StoreError::Missing | StoreError::TooLarge => "objects",
+            StoreError::Missing | StoreError::TooShort | StoreError::TooLarge => "objects",
             StoreError::Disk(_) => "directory",
         }
     }
@@ -94,7 +97,7 @@ impl StoreError {
             StoreError::NoConditions => "upgrade the store, and check that no proxy drops If-Match or If-None-Match",
             StoreError::NoRanges => "check that no proxy drops the header Range",
             StoreError::Full => "add space, or raise the quota of the bucket",
-            StoreError::Missing | StoreError::TooLarge | StoreError::Conflict => {
+            StoreError::Missing | StoreError::TooShort | StoreError::TooLarge | StoreError::Conflict => {
                 "check that no cache, lifecycle rule or other program changes the objects"
             }
             StoreError::Disk(_) => "check that the directory exists, and that this user may write to it",

@@ -23,7 +23,7 @@ pub struct BucketPrefix {
 }
 
 impl Location {
-    /// Reads `s3://BUCKET/PREFIX`, or the path of a directory.
+    /// Reads `s3://BUCKET/PREFIX`, `file:///PATH`, or the path of a directory.
     ///
     /// # Errors
     /// The URL is malformed or has another scheme. The error doesn't repeat the URL, which may contain a password.
@@ -34,6 +34,7 @@ impl Location {
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("s3") => {
                 BucketPrefix::parse(rest.strip_prefix('/').unwrap_or_default()).map(Location::Bucket)
             }
+            Some(("file", rest)) if rest.starts_with("//") => Ok(Location::Directory(rest[1..].into())),
             Some((scheme, rest)) if is_scheme(scheme) && rest.starts_with('/') => Err(StoreError::Settings(format!(
                 "{scheme}:// is not supported: expected s3://BUCKET/PREFIX, or the path of a directory"
             ))),

@@ -115,6 +115,17 @@ impl Bucket {
         }
     }
 
+    pub fn folders(&self, prefix: &str) -> Result<Vec<String>, StoreError> {
+        let path = self.path(prefix)?;
+        let listed = self.request(async || self.client.list_with_delimiter(Some(&path)).await)?;
+        Ok(listed.common_prefixes.iter().filter_map(|folder| folder.filename().map(str::to_owned)).collect())
+    }
+
+    pub fn copy(&self, from: &str, to: &str) -> Result<(), StoreError> {
+        let (from, to) = (self.path(from)?, self.path(to)?);
+        self.request(async || self.client.copy(&from, &to).await)
+    }
+
     pub fn remove_object(&self, key: &str) -> Result<(), StoreError> {
         let path = self.path(key)?;
         match self.request(async || self.client.delete(&path).await) {

@@ -62,7 +62,8 @@ impl Store {
             Backend::Directory(directory) => directory.range(key, range),
             Backend::Bucket(bucket) => match bucket.get(key, Some(range), len) {
                 Ok(object) if object.bytes.len() as u64 == len => Ok(object.bytes),
-                Ok(_) | Err(StoreError::TooLarge) => Err(StoreError::NoRanges),
+                Ok(_) => Err(StoreError::TooShort),
+                Err(StoreError::TooLarge) => Err(StoreError::NoRanges),
                 Err(error) => Err(error),
             },
         }
@@ -108,6 +109,35 @@ impl Store {
         match &self.backend {
             Backend::Directory(directory) => directory.list(prefix, &mut visit),
             Backend::Bucket(bucket) => bucket.list(prefix, &mut visit),
+        }
+    }
+
+    /// Returns the names of the folders directly below `prefix`, which is empty or ends with a slash. Some may be empty.
+    pub fn folders(&self, prefix: &str) -> Result<Vec<String>, StoreError> {
+        match &self.backend {
+            Backend::Directory(directory) => Ok(directory
+                .entries(prefix)?
+                .into_iter()
+                .filter(|entry| entry.is_dir)
+                .map(|entry| entry.name)
+                .collect()),
+            Backend::Bucket(bucket) => bucket.folders(prefix),
+        }
+    }
+
+    /// Copies an object within the store, without a download.
+    pub fn copy(&self, from: &str, to: &str) -> Result<(), StoreError> {
+        match &self.backend {
+            Backend::Directory(directory) => directory.copy(from, to),
+            Backend::Bucket(bucket) => bucket.copy(from, to),
+        }
+    }
+
+    /// Removes the folder `prefix` of a directory if it is empty. A bucket has no folders of their own.
+    pub fn discard_empty_folder(&self, prefix: &str) {
+        if let Backend::Directory(directory) = &self.backend {
+            // A folder that stays does no harm.
+            let _ = deletion::delete_empty_dir(&directory.disk, &self.name_of(prefix));
         }
     }
 

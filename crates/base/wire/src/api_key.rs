@@ -139,6 +139,9 @@ api_keys! { OWN_DEFINITIONS:
     20027 CHECK_LINKS "CheckLinks" 0..=0 0;
     20028 ADOPT_STRAYS "AdoptStrays" 0..=0 0;
     20029 CONSOLE_SESSION "ConsoleSession" 0..=0 0;
+    20030 DESCRIBE_TIERING "DescribeTiering" 0..=0 0;
+    20031 ATTACH_TOPIC "AttachTopic" 0..=0 0;
+    20032 ALTER_REMOTE_LOGS "AlterRemoteLogs" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

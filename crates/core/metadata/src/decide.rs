@@ -10,6 +10,7 @@ mod cluster;
 mod decision;
 mod leadership;
 mod security;
+mod tiering;
 mod topics;
 
 pub use alter_configs::{
@@ -41,6 +42,7 @@ pub use security::quotas::{
     QuotaChange, REQUEST_PERCENTAGE,
 };
 pub use security::scram::{AlterScramCredentials, ScramAlteration};
+pub use tiering::asks_for_tiering;
 pub use topics::adopt_strays::{AdoptStrays, AdoptedPartition};
 pub use topics::copy_topic::{CopyTopic, StagedPartition};
 pub use topics::create_partitions::{CreatePartitions, PartitionCountIncrease, PartitionCreationResult};
@@ -51,6 +53,7 @@ pub use topics::create_topics::{
 pub use topics::delete_topics::{DeleteTopics, DeletedTopic, TopicDeletionResult, TopicSelector};
 pub use topics::kept_topics::KeepDeleted;
 pub use topics::reassignment::{ReassignReplicas, Reassignment, ReassignmentOutcome};
+pub use topics::remote_logs::AlterRemoteLogs;
 pub use topics::replication_factor_increase::RaiseReplication;
 
 use std::sync::Arc;
@@ -62,7 +65,7 @@ use self::cluster::{brokers, controllers, features, log_dirs, producer_ids, sche
 use self::leadership::{alter_partitions, elections, suspected_brokers, unclean_recovery};
 use self::security::{acls, delegation_tokens, quotas, scram};
 use self::topics::{
-    adopt_strays, copy_topic, create_partitions, create_topics, delete_topics, kept_topics, reassignment,
+    adopt_strays, copy_topic, create_partitions, create_topics, delete_topics, kept_topics, reassignment, remote_logs,
     replication_factor_increase,
 };
 use crate::records::RegisterControllerRecord;
@@ -79,6 +82,8 @@ pub enum MetadataOp {
     DeleteTopics(DeleteTopics),
     /// Ends the keeping of the deleted topics with these ids.
     DiscardDeletedTopics(Vec<TopicId>),
+    /// Records what a broker has done in the store of tiered storage.
+    AlterRemoteLogs(AlterRemoteLogs),
     /// Creates a topic from the logs that replicas have staged for an undelete or a fork.
     CopyTopic(CopyTopic),
     /// Makes strays the replicas of their topic again.
@@ -152,6 +157,8 @@ pub enum Reply {
     DeleteTopics(Vec<TopicDeletionResult>),
     /// Confirms that none of the deleted topics is kept any more.
     DiscardDeletedTopics,
+    /// Confirms the change of the remote logs.
+    AlterRemoteLogs,
     /// Confirms that the new topic exists.
     CopyTopic,
     /// Confirms that the metadata has the replicas.
@@ -223,6 +230,7 @@ pub fn decide(
         MetadataOp::CreatePartitions(i) => Ok(create_partitions::decide(image, i)?.map(Reply::CreatePartitions)),
         MetadataOp::DeleteTopics(i) => Ok(delete_topics::decide(image, i).map(Reply::DeleteTopics)),
         MetadataOp::DiscardDeletedTopics(i) => Ok(kept_topics::discard(image, i).map(|()| Reply::DiscardDeletedTopics)),
+        MetadataOp::AlterRemoteLogs(i) => Ok(remote_logs::decide(image, i)?.map(|()| Reply::AlterRemoteLogs)),
         MetadataOp::CopyTopic(i) => Ok(copy_topic::decide(image, i)?.map(|()| Reply::CopyTopic)),
         MetadataOp::AdoptStrays(i) => Ok(adopt_strays::decide(image, i)?.map(|()| Reply::AdoptStrays)),
         MetadataOp::AlterConfigs(i) => Ok(alter_configs::decide(image, i)?.map(Reply::AlterConfigs)),

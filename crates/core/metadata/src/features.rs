@@ -55,6 +55,12 @@ pub const EVENTS_AND_STALLS: i16 = 4;
 /// The level of [`OTTLA_FEATURE`] from which a running broker opens a stray when the metadata adopts it.
 pub const ADOPTS_STRAYS: i16 = 5;
 
+/// The level of [`OTTLA_FEATURE`] from which a node has tiered storage.
+pub const TIERED_STORAGE: i16 = 6;
+
+/// The feature by which a broker announces that its settings have `ottla.tier.url`. It is never finalized.
+pub const HAS_STORE: &str = "ottla.has.store";
+
 /// The feature by which a broker announces that its settings have `broker.session.timeout.ms`.
 /// The lease of such a broker lasts the whole session, so controllers don't replace a silent one earlier.
 /// The feature stands only in registrations, and is never finalized.

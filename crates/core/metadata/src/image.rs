@@ -10,6 +10,7 @@ mod config;
 mod delegation_tokens;
 mod deleted_topics;
 mod quotas;
+mod remote_logs;
 mod scram;
 mod snapshot;
 mod topic;
@@ -27,6 +28,7 @@ pub use config_types::dynamic::Configs;
 pub use delegation_tokens::DelegationTokens;
 pub use deleted_topics::DeletedTopics;
 pub use quotas::{AppliedQuota, CLIENT_ID, ClientQuotas, IP, QuotaOwner, USER, owner as quota_owner};
+pub use remote_logs::RemoteLogs;
 pub use scram::{ScramIterationsAndSaltLen, ScramUsers};
 pub(crate) use snapshot::partition_record;
 pub use topic::{Partition, Topic, Topics};
@@ -48,6 +50,7 @@ pub struct Image {
     controllers: Arc<BTreeMap<BrokerId, Arc<RegisterControllerRecord>>>,
     topics: Arc<Topics>,
     deleted_topics: Arc<DeletedTopics>,
+    remote_logs: Arc<RemoteLogs>,
     broker_configs: Arc<BTreeMap<BrokerId, Arc<Configs>>>,
     default_broker_configs: Arc<Configs>,
     client_metrics: Arc<ConfigsByResourceName>,
@@ -99,6 +102,7 @@ impl Image {
             controllers: Arc::default(),
             topics: Arc::default(),
             deleted_topics: Arc::default(),
+            remote_logs: Arc::default(),
             broker_configs: Arc::default(),
             default_broker_configs: Arc::default(),
             client_metrics: Arc::default(),
@@ -220,6 +224,10 @@ impl Image {
     /// Returns the deleted topics that are kept for an undelete. Images share them as long as none changes.
     pub fn deleted_topics(&self) -> &Arc<DeletedTopics> {
         &self.deleted_topics
+    }
+
+    pub fn remote_logs(&self) -> &RemoteLogs {
+        &self.remote_logs
     }
 
     /// Returns the topic that one or more undeletes have made of the deleted topic `source`. Searches all topics.
@@ -359,6 +367,9 @@ impl Image {
             Record::RemoveTopic(r) => Arc::make_mut(&mut self.topics).remove(r.topic_id)?,
             Record::KeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).keep(r),
             Record::DiscardKeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).discard(r.topic_id),
+            Record::RemoteLog(r) => Arc::make_mut(&mut self.remote_logs).insert(r),
+            Record::RemoveRemoteLog(r) => Arc::make_mut(&mut self.remote_logs).remove(r.id),
+            Record::RemoteStore(r) => Arc::make_mut(&mut self.remote_logs).store = Some(r.id),
             Record::TopicOrigin(r) => {
                 Arc::make_mut(&mut self.topics).topic_mut(r.topic_id)?.origin = Some(Arc::new(r.clone()));
             }

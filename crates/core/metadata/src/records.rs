@@ -18,6 +18,7 @@ mod cluster;
 mod config;
 mod control;
 mod controller;
+mod remote_log;
 mod security;
 mod topic;
 mod topic_copy;
@@ -37,6 +38,7 @@ pub use control::{
     SnapshotHeaderRecord, Voter, VoterEndpoint, VotersRecord,
 };
 pub use controller::{RegisterControllerRecord, UnregisterControllerRecord};
+pub use remote_log::{RemoteLogRecord, RemoteStoreRecord, RemoveRemoteLogRecord};
 pub use security::{
     AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, QuotaEntity, RemoveAccessControlEntryRecord,
     RemoveDelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
@@ -230,6 +232,9 @@ records! {
         20003 => HighestSchemaId(HighestSchemaIdRecord);
         /// Shuts out the log directories of a removed broker.
         20004 => RemovedLogDirs(RemovedLogDirsRecord);
+        20005 => RemoteLog(RemoteLogRecord);
+        20006 => RemoveRemoteLog(RemoveRemoteLogRecord);
+        20007 => RemoteStore(RemoteStoreRecord);
     }
     control {
         /// Begins a leadership of the metadata log.

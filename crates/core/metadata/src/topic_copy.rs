@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use config_types::keys::tiering;
 use record::{BrokerId, LeaderEpoch, Offset, ProducerId, Timestamp, TopicId};
 
 use crate::features::BALANCE_AND_RESTORE;
@@ -49,8 +50,13 @@ impl CopySource {
             Some(topic) => CopySource::existing(topic),
             None => CopySource::deleted(image, kept()?),
         };
-        source.configs.retain(|key, _| !THROTTLED_REPLICAS.contains(&&**key));
+        source.configs.retain(|key, _| !THROTTLED_REPLICAS.contains(&&**key) && &**key != tiering::DOWNLOAD);
         Some(source)
+    }
+
+    /// Returns the value of a config that the copy gets.
+    pub fn config(&self, key: &str) -> Option<&str> {
+        self.configs.get(key).map(|value| &**value)
     }
 
     fn existing(topic: &Topic) -> CopySource {
@@ -196,8 +202,10 @@ pub enum IncompletePartition {
 /// The part of a replica's log that can be copied.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SourceLog {
-    /// The log start offset.
+    /// The first offset on the replica's disk.
     pub start: Offset,
+    /// The number of offsets below `start` whose records only tiered storage has.
+    pub remote_offsets: i64,
     /// The offset after the last batch that can be copied.
     pub end: Offset,
     /// The leader epoch of the record before `end`; -1 if there is none.

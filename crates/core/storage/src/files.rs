@@ -45,6 +45,8 @@ pub(crate) const APPEND_TIMES: &str = "append-times";
 /// The name of the empty file in the directory of a log whose offsets may have gaps, because a leader's log has them;
 /// written by Ottla only.
 pub(crate) const OFFSET_GAPS: &str = "offset-gaps";
+/// The file with what a replica knows of its records in tiered storage. The crate `tier` has its format.
+pub(crate) const REMOTE_LOG: &str = "remote-log";
 
 /// The kinds of files that a segment keeps open. The type takes one byte, because there is one value per file of each
 /// segment.

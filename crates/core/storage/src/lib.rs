@@ -39,6 +39,8 @@
 //! [`record::stamp`] puts in front. Reads look at batch headers only. Only lookups by timestamp, compactions and
 //! repairs decode the records of producers.
 //!
+//! A log is what lies on the disk. With tiered storage, its start is the *local* start of the partition.
+//!
 //! An idle log has no open files: a segment opens its files on first use, and beyond a limit per [`LogDir`] the least
 //! recently used ones are closed.
 //!
@@ -82,8 +84,8 @@ pub use config_types::log::{CompactionSettings, LogConfig};
 pub use files::open_files::ReadMode;
 pub use log::bulk_operations::{LogLoadProgress, NewLog};
 pub use log::{
-    AppendAsFollowerError, AppendError, AppendOutcome, AppendOutcomes, CloseError, EndTransactionError, EpochReader,
-    Flush, Log, LogDeletion, SegmentsBeforeRecopy,
+    AppendAsFollowerError, AppendError, AppendOutcome, AppendOutcomes, CloseError, EarlierSegment, EndTransactionError,
+    EpochReader, Flush, Log, LogDeletion, SegmentsBeforeRecopy,
 };
 pub use log_dir::{
     FlushEveryMessageTopics, KeptLog, KeptTopic, LastDirUse, LastShutdown, LeftoverPartitionDir,
@@ -93,9 +95,10 @@ pub use log_dir::{
 pub use log_dir_move::{FutureLog, LogDirMoveResult};
 pub use log_position::{AtomicLogPosition, LogPosition};
 pub use log_source::{CutTransaction, LogPrefix, LogSource, LogSummary, StageError, StagedContent, StagingTarget};
+pub use producers::replay::ProducerReplay;
 pub use producers::{ActiveProducer, SequenceError};
 pub use read_error::ReadError;
-pub use reader::batch_listing::{BatchListing, ListedBatch};
+pub use reader::batch_listing::{BatchListing, ListedBatch, is_aborted};
 pub use reader::page_cache_residency::PageCacheResidency;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;

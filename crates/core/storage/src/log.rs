@@ -7,7 +7,8 @@
 //! A follower keeps the records that it removes: in `quarantine` if they may have been committed, and as
 //! `set_aside_segments` until it has copied the log again. `snapshot_schedule` decides on producer snapshots between
 //! two rolls, and `flush_tracking` knows which changes may not be durable yet. `epoch_reader` shows the leader
-//! epochs to other threads. `keep` prepares the log of a deleted topic to be kept, and opens a kept one.
+//! epochs to other threads. `keep` prepares the log of a deleted topic to be kept, and opens a kept one. `prepend`
+//! puts a segment from tiered storage in front of the log.
 
 mod append;
 mod append_as_follower;
@@ -18,6 +19,7 @@ mod flush;
 mod flush_tracking;
 mod keep;
 mod open;
+mod prepend;
 mod quarantine;
 mod record_deletion;
 mod set_aside_segments;
@@ -31,6 +33,7 @@ pub use append::{AppendError, AppendOutcome, AppendOutcomes};
 pub use append_as_follower::AppendAsFollowerError;
 pub use epoch_reader::EpochReader;
 pub use flush::{CloseError, Flush};
+pub use prepend::EarlierSegment;
 pub use record_deletion::LogDeletion;
 pub use set_aside_segments::SegmentsBeforeRecopy;
 pub use transactions::EndTransactionError;

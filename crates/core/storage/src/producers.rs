@@ -4,6 +4,7 @@
 //! Nothing here does I/O.
 
 pub(crate) mod producer_id_limit;
+pub(crate) mod replay;
 pub(crate) mod snapshot;
 
 use std::collections::BTreeMap;

@@ -31,6 +31,15 @@ pub enum ReadError {
     /// The read would block on the disk, but [`crate::ReadMode::CachedOnly`] forbids that.
     #[error("the batch headers are not in the page cache")]
     NotCached,
+    /// Only tiered storage has the records, and a download has begun. The read may succeed later.
+    #[error("the records are being downloaded from tiered storage")]
+    Downloading,
+    /// Only tiered storage has the records, and can't be read now for the reason in the text.
+    #[error("{0}")]
+    StoreUnavailable(String),
+    /// The object that the text names is missing from tiered storage, or is damaged.
+    #[error("{0}")]
+    ObjectLost(String),
     /// An I/O error of reading a file of the log.
     #[error(transparent)]
     Io(#[from] io::Error),

@@ -8,6 +8,7 @@
 pub(crate) mod aborted_transactions;
 pub(crate) mod batch_listing;
 pub(crate) mod page_cache_residency;
+mod tiering;
 pub(crate) mod timestamp_lookup;
 
 use std::io;
@@ -171,6 +172,15 @@ impl LogReader {
         let options = ReadOptions { upper: self.within_end(options.upper), ..options };
         if !self.has_below(from, options.upper)? {
             return Ok(None);
+        }
+        // A download from tiered storage has lowered the start since the list was loaded.
+        let log_start_offset = list.all()[0].base_offset;
+        if from < log_start_offset {
+            return Err(ReadError::OffsetOutOfRange {
+                requested: from,
+                log_start_offset,
+                log_end_offset: self.end().offset,
+            });
         }
         match read_in(list.from(from), from, &options) {
             // The log start offset has passed `from` in the meantime.

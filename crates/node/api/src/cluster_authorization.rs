@@ -35,6 +35,7 @@ macro_rules! guarded {
 const GUARDED: &[ClusterAclProtectedApi] = guarded! {
     Describe {
         check_access::CheckAccessResponse
+        describe_tiering::DescribeTieringResponse
         check_links::CheckLinksResponse
         describe_acls::DescribeAclsResponse
         describe_clients::DescribeClientsResponse
@@ -51,6 +52,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
     Alter {
         add_raft_voter::AddRaftVoterResponse
         adopt_strays::AdoptStraysResponse
+        attach_topic::AttachTopicResponse
         import_scram_credentials::ImportScramCredentialsResponse
         remove_raft_voter::RemoveRaftVoterResponse
         unregister_broker::UnregisterBrokerResponse
@@ -63,6 +65,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         assign_replicas_to_dirs::AssignReplicasToDirsResponse
         broker_heartbeat::BrokerHeartbeatResponse
         broker_registration::BrokerRegistrationResponse
+        alter_remote_logs::AlterRemoteLogsResponse
         commit_topic_copy::CommitTopicCopyResponse
         console_session::ConsoleSessionResponse
         controller_registration::ControllerRegistrationResponse

@@ -11,6 +11,7 @@ mod queue_metrics;
 mod quorum_metrics;
 mod registry_metrics;
 mod replica_metrics;
+mod tiering_metrics;
 mod transaction_metrics;
 
 pub use http_endpoints::{MonitoredNode, MonitoredServices, ask};

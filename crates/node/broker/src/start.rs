@@ -276,6 +276,7 @@ fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedL
         transactions: Some(Arc::clone(&node.coordinators.transactions)),
         queues: Some(node.queues.clone()),
         registry: Some(Arc::clone(&node.registry)),
+        remote_store: Some(Arc::clone(&node.partitions.remote_store)),
         encrypted: protected.iter().flatten().cloned().collect(),
         logins: node.security.authentication.listeners.iter().flatten().cloned().collect(),
     }
@@ -454,8 +455,9 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let pools = ThreadPools::start().map_err(StartError::Threads)?;
     let trash = Trash::new(disk.clone(), Arc::clone(&pools.general));
     let (replication, BrokerRoutes { to_coordinators, to_queues, to_replicas, to_audit_topic, to_brokers }) =
-        replication_parts(&config, &between_brokers, &published, &trash, &metrics);
+        replication_parts((&config, cluster), &between_brokers, &published, &trash, &metrics);
     let (replica_fetchers, throttles) = (replication.followers.clone(), Arc::clone(&replication.throttles));
+    let remote_store = Arc::clone(&replication.remote_store);
     let (first_users, view) = (first_users(options, &config, placement, &rng), Arc::clone(&published));
     let coordinators = CoordinatorParts { to_coordinators, to_queues, pools: &pools };
     let parts =
@@ -473,6 +475,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
         replica_fetchers,
         throttles,
+        remote_store,
     };
     let (clients, quotas) = (Clients::new(&config, &clock), Quotas::new(clock.clone(), config.quotas));
     let node = Arc::new(Node {

@@ -4,8 +4,8 @@
 
 use metadata::decide::SupportedFeature;
 use metadata::features::{
-    ADOPTS_STRAYS, BOOTSTRAP_FEATURES, ELR_VERSION, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, OTTLA_FEATURE,
-    SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION, WHOLE_SESSION,
+    BOOTSTRAP_FEATURES, ELR_VERSION, GROUP_VERSION, HAS_STORE, KRAFT_VERSION, METADATA_VERSION, OTTLA_FEATURE,
+    SHARE_VERSION, STREAMS_VERSION, TIERED_STORAGE, TRANSACTION_VERSION, WHOLE_SESSION,
 };
 use metadata::records::FeatureRange;
 use metadata::{Image, metadata_version};
@@ -26,7 +26,7 @@ pub const SUPPORTED: &[SupportedFeature] = &[
 ];
 
 /// The feature that announces what the broker can do beyond Apache Kafka's protocol.
-const EXTENSIONS: SupportedFeature = SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: ADOPTS_STRAYS };
+const EXTENSIONS: SupportedFeature = SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: TIERED_STORAGE };
 
 /// Returns the levels of each feature that the broker serves, with which it registers.
 pub fn ranges() -> Vec<FeatureRange> {
@@ -40,8 +40,10 @@ pub fn ranges() -> Vec<FeatureRange> {
 
 /// Returns [`ranges`], and the features by which a broker with these settings asks controllers for something.
 pub fn announced(config: &config::Config) -> Vec<FeatureRange> {
-    let whole_session = FeatureRange { name: WHOLE_SESSION.into(), min_supported_version: 0, max_supported_version: 1 };
-    ranges().into_iter().chain((!config.cluster.times.suspects_silent).then_some(whole_session)).collect()
+    let flags = [(WHOLE_SESSION, !config.cluster.times.suspects_silent), (HAS_STORE, config.tiering.url.is_some())];
+    let range =
+        |(name, _): (&str, _)| FeatureRange { name: name.into(), min_supported_version: 0, max_supported_version: 1 };
+    ranges().into_iter().chain(flags.into_iter().filter(|(_, is_set)| *is_set).map(range)).collect()
 }
 
 /// Returns the names and levels of the features (KIP-584) that are in use in the cluster.

@@ -174,7 +174,7 @@ impl LeaderOffsets {
         }
         // On a pool, because the lookup reads files.
         let (partition, (sender, found)) = (Arc::clone(partition), oneshot::channel());
-        let task = Box::new(move || drop(sender.send(partition.reader().offset_for_timestamp(timestamp, end))));
+        let task = Box::new(move || drop(sender.send(partition.offset_for_timestamp(timestamp, end))));
         if let Some(pool) = self.groups.context().pool.upgrade() {
             // A pool that is too busy drops the sender.
             drop(pool.try_run(task));

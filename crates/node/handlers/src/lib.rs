@@ -16,6 +16,7 @@ pub mod share_groups;
 pub mod share_state;
 pub mod streams_groups;
 pub mod table;
+pub mod tiering;
 pub mod topics;
 pub mod transactions;
 mod unconfirmed_leader;

@@ -174,6 +174,9 @@ pub const TABLE: &[Api] = &[
     api!(cluster::check_links::CheckLinksRequest),
     api!(decided topics::adopt_strays::AdoptStraysRequest),
     api!(security::console_session::ConsoleSessionRequest),
+    api!(tiering::describe_tiering::DescribeTieringRequest),
+    api!(tiering::attach_topic::AttachTopicRequest),
+    api!(between nodes tiering::alter_remote_logs::AlterRemoteLogsRequest),
 ];
 
 #[cfg(test)]

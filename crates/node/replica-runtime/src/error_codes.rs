@@ -130,10 +130,12 @@ pub fn delete_records_failure(error: &DeleteRecordsError) -> ErrorCode {
 pub fn read_failure(error: &ReadError) -> ErrorCode {
     match error {
         ReadError::OffsetOutOfRange { .. } => ErrorCode::OFFSET_OUT_OF_RANGE,
-        ReadError::Corrupt { .. } => ErrorCode::CORRUPT_MESSAGE,
+        ReadError::Corrupt { .. } | ReadError::ObjectLost(_) => ErrorCode::CORRUPT_MESSAGE,
         ReadError::Deleted => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         // A fetch handles `NotCached` itself, by another read attempt that may block on the disk.
-        ReadError::NotCached | ReadError::Io(_) => ErrorCode::KAFKA_STORAGE_ERROR,
+        ReadError::NotCached | ReadError::Downloading | ReadError::StoreUnavailable(_) | ReadError::Io(_) => {
+            ErrorCode::KAFKA_STORAGE_ERROR
+        }
     }
 }
 

@@ -33,6 +33,7 @@ use storage::{FlushEveryMessageTopics, Log, LogDirMoveResult};
 use crate::internal_topics::{SHARE_STATE_TOPIC, is_internal};
 use crate::log_dirs::{LogDirs, LogsFoundAtStartup, Stray, Trash, in_parallel, log_name};
 use crate::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
+use crate::remote_store::RemoteStore;
 use crate::replica_fetcher::{FollowedPartition, ReplicaFetchers};
 use crate::replication_throttle::ReplicationThrottles;
 use crate::view::{HostedPartition, HostedTopic, View};
@@ -57,6 +58,7 @@ pub struct ReplicationContext {
     pub throttles: Arc<ReplicationThrottles>,
     /// The limits from the configuration file, which stored configs override.
     pub rates: ThrottledRates,
+    pub remote_store: Arc<RemoteStore>,
 }
 
 /// The part of the thread `hosting` that opens the logs of this node's partitions, and takes them out of service.
@@ -177,8 +179,14 @@ impl HostedLogs {
         let (_, metadata) =
             topic.partitions().find(|(one, _)| *one == index).expect("the metadata has every partition of the view");
         // Also after a failed move: the old partition is retired, so a new one must serve whichever log came back.
-        let next =
-            self.partition(topic, index, metadata, &settings, log.map_err(LogUnavailableError::from), Some(partition));
+        let next = self.partition(
+            (view.image(), topic),
+            index,
+            metadata,
+            &settings,
+            log.map_err(LogUnavailableError::from),
+            Some(partition),
+        );
         let replaced = |one: &HostedPartition| match one {
             HostedPartition::Open(one) if Arc::ptr_eq(one, partition) => next.clone(),
             other => other.clone(),
@@ -347,7 +355,7 @@ impl HostedLogs {
                 }
                 // The results are in the order of `needed`, which was built by the same walk.
                 let log = logs.next().expect("the opener returns one result for each needed log");
-                self.partition(topic, index, partition, settings, log, None)
+                self.partition((image, topic), index, partition, settings, log, None)
             };
             let partitions = topic.partitions().map(partition).collect();
             HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions }
@@ -372,7 +380,7 @@ impl HostedLogs {
     /// offline then. `moved` is the partition that had the log in another log directory until now.
     fn partition(
         &self,
-        topic: &Topic,
+        (image, topic): (&Image, &Topic),
         index: PartitionIndex,
         partition: &metadata::Partition,
         settings: &Arc<TopicSettings>,
@@ -398,6 +406,7 @@ impl HostedLogs {
             let alterations = self.replication.alterations.clone();
             let open = Partition::new(index, topic.id, Arc::clone(settings), log, flush_queue, alterations);
             let open = Arc::new(open);
+            open.set_remote_log(image.remote_logs().of_topic(topic.id), &self.replication.remote_store);
             // Before `follow`, which would otherwise start the replication without the followers' progress.
             moved.into_iter().for_each(|moved| open.continue_from(moved));
             open.follow(partition, self.broker, self.opener.clock.monotonic());
@@ -437,7 +446,8 @@ impl HostedLogs {
         let own = image.broker_configs(self.broker).and_then(|configs| configs.value(cordoned_log_dirs::KEY));
         let entries = own.map_or_else(|| self.static_cordoned.clone(), cordoned_log_dirs::entries);
         self.opener.dirs.cordon(&entries);
-        let ReplicationContext { throttles, rates, .. } = &self.replication;
+        let ReplicationContext { throttles, rates, remote_store, .. } = &self.replication;
+        remote_store.configure(image, self.broker);
         throttles.set_rates(effective_settings::throttled_rates(*rates, image, self.broker));
         let defaults = self.defaults_of(image);
         let defaults_changed = defaults != self.defaults;
@@ -448,7 +458,10 @@ impl HostedLogs {
             else {
                 continue;
             };
-            if defaults_changed || topic.configs != before.configs {
+            let remote_log = image.remote_logs().of_topic(topic.id);
+            let has_other_log = remote_log != view.image().remote_logs().of_topic(topic.id);
+            if defaults_changed || has_other_log || topic.configs != before.configs {
+                hosted.open_partitions().for_each(|partition| partition.set_remote_log(remote_log, remote_store));
                 let settings = TopicSettings::new(self.topic_config(topic));
                 hosted.open_partitions().for_each(|partition| partition.set_config(Arc::clone(&settings)));
                 changed = true;

@@ -8,6 +8,7 @@
 //! - [`hosting`] opens and retires logs to match the cluster metadata, in the directories that [`log_dirs`] chooses.
 //! - [`maintenance`] applies retention, compacts logs and repairs damage.
 //! - [`leadership_lease`] and [`metadata_freshness`] say how far the node can rely on its metadata.
+//! - [`remote_store`] downloads what readers need of tiered partitions. `tier-runtime` does their background work.
 //! - [`topic_copies`] builds the logs of forks and undeleted topics.
 //! - [`error_codes`] converts errors to Kafka's codes, [`internal_topics`] describes the topics that only brokers
 //!   write, and [`broker_connections`] reaches other brokers.
@@ -27,8 +28,10 @@ pub mod log_dirs;
 pub mod maintenance;
 pub mod metadata_freshness;
 pub mod partition;
+pub mod remote_store;
 pub mod replica_fetcher;
 pub mod replication_throttle;
+pub mod stop_signal;
 pub mod topic_copies;
 pub mod view;
 
@@ -55,6 +58,8 @@ pub struct Partitions {
     pub fetch_sessions: fetch::FetchSessions,
     /// The threads that copy partitions from other brokers.
     pub replica_fetchers: replica_fetcher::ReplicaFetchers,
+    /// The store of tiered storage.
+    pub remote_store: Arc<remote_store::RemoteStore>,
     /// The limits on the copying of throttled replicas.
     pub throttles: Arc<replication_throttle::ReplicationThrottles>,
 }

@@ -3,4 +3,3 @@
 pub mod cleaner;
 pub mod periodic_tasks;
 pub mod scrubber;
-pub mod stop_signal;

@@ -65,7 +65,8 @@ impl MetadataFreshness {
         self.held_since().take_if(|_| self.is_recent(now));
     }
 
-    fn is_recent(&self, now: Duration) -> bool {
+    /// Returns whether the node has had all confirmed changes a few seconds ago.
+    pub fn is_recent(&self, now: Duration) -> bool {
         self.current_at.borrow().is_none_or(|at| now <= at + RECENT)
     }
 

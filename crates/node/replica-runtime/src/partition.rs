@@ -28,17 +28,20 @@ mod log_info_for_election;
 mod log_lock;
 mod maintenance_access;
 mod offset_waiters;
+mod reads;
 mod replication;
 mod restore;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
+mod tiered_replica;
+mod tiering;
 mod transactions;
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use config::TopicConfig;
 use config::topic::CleanupPolicy;
 use metrics::page_cache::PageCacheBytesGauge;
@@ -62,8 +65,10 @@ use leadership::{Leadership, SharedLeadership};
 pub use log_lock::OutOfServiceLog;
 use log_lock::{LogLock, LogState};
 pub use offset_waiters::{OffsetWaiterId, Waiters};
+pub use reads::{DOWNLOAD_POLL, until_downloaded};
 use replication::ReplicationState;
 pub use restore::{RestoreError, RestoredBatches};
+pub use tiered_replica::{RemoteRecords, TierWork, TieredReplica};
 
 /// A partition of which this node has a replica, with its open log.
 pub struct Partition {
@@ -90,6 +95,9 @@ pub struct Partition {
     is_being_restored: AtomicBool,
     log: LogLock,
     reader: LogReader,
+    tiered: ArcSwapOption<TieredReplica>,
+    /// A copy of the start in `tiered`, which each response has; `i64::MAX` unless the partition is tiered.
+    remote_start: AtomicI64,
     dir: Arc<LogDir>,
     /// The requests that wait until the high watermark rises: consumers' fetches, and requests whose records must reach
     /// all replicas in sync.
@@ -135,6 +143,8 @@ impl TopicSettings {
             // Nothing may leave a log before it is whole, and followers must not take its gaps for missed tombstones.
             topic.cleanup = CleanupPolicy { deletes: false, compacts: false };
         }
+        // A broker's default policy may compact, which the controller can't refuse for a topic that exists.
+        topic.cleanup.compacts &= !topic.tiering.is_enabled;
         Arc::new(TopicSettings { log: topic.log_config().into(), topic })
     }
 
@@ -169,6 +179,8 @@ impl Partition {
             is_being_restored: AtomicBool::new(settings.topic.is_being_restored),
             settings: ArcSwap::new(settings),
             reader: log.reader(),
+            tiered: ArcSwapOption::empty(),
+            remote_start: AtomicI64::new(i64::MAX),
             dir: Arc::clone(log.dir()),
             log: LogLock::new(log),
             fetch_waiters: Waiters::default(),
@@ -472,13 +484,13 @@ impl Partition {
         }
     }
 
-    /// Returns the first offset of the partition's log.
+    /// Returns the first offset of the partition, on this disk or in tiered storage.
     pub fn log_start_offset(&self) -> Offset {
-        self.reader.log_start_offset()
+        self.reader.log_start_offset().min(Offset(self.remote_start.load(Ordering::Acquire)))
     }
 
-    /// Returns the reader of the partition's log. It reads up to the log end; for consumers, the caller must stop at
-    /// the high watermark.
+    /// Returns the reader of the partition's local log. It reads up to the log end; for consumers, the caller must stop
+    /// at the high watermark.
     pub fn reader(&self) -> &LogReader {
         &self.reader
     }

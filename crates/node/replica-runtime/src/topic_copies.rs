@@ -15,6 +15,7 @@ use wire::{ErrorCode, KafkaError};
 use crate::error_codes::{append_failure, read_failure, stage_failure};
 use crate::log_dirs::{LogDirs, in_parallel};
 use crate::partition::ReadUpperBound;
+use crate::partition::RemoteRecords;
 use crate::view::View;
 
 /// The largest number of threads that stage the logs of one request. They mostly wait for syncs.
@@ -70,8 +71,14 @@ impl TopicCopies {
         if summary.is_damaged {
             return Err(stage_failure(&StageError::Damaged));
         }
-        describe(&log, &summary, stable, until)
-            .map_err(|error| KafkaError::new(read_failure(&error), error.to_string()))
+        let local = describe(&log, &summary, stable, until)
+            .map_err(|error| KafkaError::new(read_failure(&error), error.to_string()))?;
+        let start = match (view.image().remote_logs().of_topic(source), view.topic_by_id(source)) {
+            (None, _) => local.start,
+            (Some(_), Some(topic)) => topic.partition(index)?.log_start_offset(),
+            (Some(remote_log), None) => RemoteRecords::load(log.reader(), remote_log).start,
+        };
+        Ok(SourceLog { remote_offsets: (local.start - start).max(0), ..local })
     }
 
     /// Returns the partitions of the deleted `topics` whose logs this broker keeps, each with the id of its topic.
@@ -176,6 +183,7 @@ fn describe(
     });
     Ok(SourceLog {
         start,
+        remote_offsets: 0,
         end,
         last_epoch,
         high_watermark: summary.high_watermark,

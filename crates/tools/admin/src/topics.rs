@@ -7,3 +7,4 @@ pub mod deletion;
 pub mod registry_topic;
 pub mod replication;
 pub mod stray_survey;
+pub mod tiering_survey;

@@ -73,7 +73,7 @@ impl Risk {
             | "max.compaction.lag.ms" => (Risk::ShorterRetention, may_be_less(after, before)),
             // Records with old timestamps of their producers then expire at once.
             "message.timestamp.type" => (Risk::ShorterRetention, may_become("CreateTime")),
-            // Apache Kafka then deletes the segments in tiered storage (KIP-950).
+            // The cluster then deletes the records in tiered storage (KIP-950).
             "remote.storage.enable" => (Risk::ShorterRetention, may_become("false")),
             "unclean.leader.election.enable" => (Risk::WeakerDurability, may_become("true")),
             "min.insync.replicas" => (Risk::WeakerDurability, may_be_less(after, before)),

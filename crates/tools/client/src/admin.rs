@@ -22,6 +22,7 @@ mod reassignments;
 mod registry_topic;
 mod replica_sizes_and_lag;
 mod scram_users;
+mod tiering;
 mod topic_configs;
 mod transactions;
 
@@ -68,6 +69,7 @@ pub use quotas::{QuotaOwner, Quotas};
 pub use reassignments::Reassignment;
 pub use replica_sizes_and_lag::{Follower, LogCompaction, LogDirSpace, Replica};
 pub use scram_users::{ScramCredentialInfo, ScramUser};
+pub use tiering::{Attachment, StoredTopic, TieredReplica, TieringStatus};
 pub use topic_configs::{ConfigSource, TopicConfig};
 pub use transactions::{OpenTransaction, TransactionDescription, TransactionListing};
 

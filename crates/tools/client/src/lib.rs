@@ -73,6 +73,7 @@ pub use admin::{
     TransactionDescription, TransactionListing, UnreadRecords,
 };
 pub use admin::{AdoptedPartition, Adoption, StrayLog};
+pub use admin::{Attachment, StoredTopic, TieredReplica, TieringStatus};
 pub use admin::{
     BACKUP_GROUP, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, HAS_OFFSETS, IdentifiedPartition,
     LAST_COMPLETE_BACKUP, ScramCredential, UNFINISHED_RESTORE,

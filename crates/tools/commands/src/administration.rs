@@ -12,6 +12,7 @@ pub mod group;
 pub mod quota;
 mod rollback_guards;
 pub mod schema;
+pub mod tier;
 pub mod top;
 pub mod topic;
 pub mod txn;

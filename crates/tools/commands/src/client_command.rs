@@ -4,7 +4,7 @@ use std::pin::Pin;
 
 use crate::administration::cluster::recover_quorum::RecoverQuorum;
 use crate::administration::{
-    acl, apply, clients, cluster, config, events, export, group, quota, schema, top, topic, txn, user,
+    acl, apply, clients, cluster, config, events, export, group, quota, schema, tier, top, topic, txn, user,
 };
 use crate::backup_and_restore::{backup_command, restore_command};
 use crate::command_error::CommandError;
@@ -26,6 +26,8 @@ pub enum ClientCommand {
     Schema(schema::SchemaCommand),
     #[command(subcommand)]
     Txn(txn::TxnCommand),
+    #[command(subcommand)]
+    Tier(tier::TierCommand),
     Cluster(cluster::ClusterArgs),
     Events(events::EventsArgs),
     Clients(clients::ClientsArgs),
@@ -63,6 +65,7 @@ impl ClientCommand {
                 ClientCommand::Group(command) => group::run(command, connect, output).await,
                 ClientCommand::Schema(command) => schema::run(command, connect, output).await,
                 ClientCommand::Txn(command) => txn::run(command, connect, output).await,
+                ClientCommand::Tier(command) => tier::run(command, connect, output).await,
                 ClientCommand::Cluster(args) => cluster::run(args, connect, output, recover).await,
                 ClientCommand::Events(args) => events::run(args, connect, output).await,
                 ClientCommand::Clients(args) => clients::run(args, connect, output).await,

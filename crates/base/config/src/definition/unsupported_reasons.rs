@@ -33,7 +33,6 @@ pub const NO_WARMUP: &str = "the assignor sticky makes no warm-up tasks, as in K
 pub const TIMERS: &str = "the coordinator has a timer for each transaction";
 pub const ALWAYS_VERIFIED: &str = "partitions always check the transactions of their records";
 pub const NO_TWO_PHASE_COMMIT: &str = "Ottla has no two-phase commit yet";
-pub const NO_REMOTE: &str = "Ottla has no tiered storage yet";
 pub const NO_JVM: &str = "Ottla has its own metrics and loads no Java classes";
 pub const EXPIRED_TOKENS: &str = "expired tokens are useless at once, and go when new ones come";
 pub const NO_LISTENER_KEYS: &str =

@@ -17,6 +17,7 @@ use crate::settings::connection_limits::{self, ConnectionLimits};
 use crate::settings::group_coordinator::GroupCoordinatorConfig;
 use crate::settings::log_cleaner::{self, CleanerConfig};
 use crate::settings::replication::{FOLLOWER_RATE, LEADER_RATE, REASSIGNMENT_RATE, ThrottledRates};
+use crate::settings::tiering::{self, TieringConfig};
 use crate::settings::topic::TopicConfig;
 
 /// Returns the settings for topics without own values: `defaults` changed by the stored broker configs `pairs`, such as
@@ -95,6 +96,12 @@ pub fn connection_limits(
 pub fn scrub_interval(at_startup: Duration, dynamic: &dyn DynamicConfigs, broker: BrokerId) -> Duration {
     let config = Config { scrub_interval: at_startup, ..Config::default() };
     with_stored(config, dynamic, broker, &[SCRUB_INTERVAL]).scrub_interval
+}
+
+/// Returns the settings of tiered storage: `at_startup`, changed by the stored configs of all brokers and of `broker`.
+pub fn tiering(at_startup: &TieringConfig, dynamic: &dyn DynamicConfigs, broker: BrokerId) -> TieringConfig {
+    let config = Config { tiering: at_startup.clone(), ..Config::default() };
+    with_stored(config, dynamic, broker, tiering::RUN_TIME_KEYS).tiering
 }
 
 /// Returns the value of the boolean key `name` that applies now to the node with the settings `config`; `None` if

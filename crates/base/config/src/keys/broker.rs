@@ -259,6 +259,7 @@ impl BrokerConfigKey {
             &[ROLLBACK_NOTICED_MS],
             log_cleaner::RUN_TIME_KEYS,
             connection_limits::RUN_TIME_KEYS,
+            crate::settings::tiering::RUN_TIME_KEYS,
         ]
         .into_iter()
         .flatten();

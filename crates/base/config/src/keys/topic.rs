@@ -9,7 +9,6 @@ use config_types::dynamic::ConfigRefusal;
 use record::{Compression, TimestampType};
 
 use crate::definition::key::{ConfigKey, ConfigUpdateMode, double, flag, int, list, long, text};
-use crate::definition::unsupported_reasons::NO_REMOTE;
 use crate::definition::validator::ConfigValueValidator;
 use crate::definition::value_parsers::{boolean, decimal, millis, number, put};
 use crate::error::InvalidConfigValue;
@@ -123,15 +122,15 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .at_least(-2)
         .scope(ConfigUpdateMode::RunTime)
         .synonym("log.local.retention.bytes")
-        .no_effect(NOT_TIERED)
-        .doc("The size of the part of a tiered log that stays on the broker's disk."),
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.tiering.local_retention_bytes, number(v)))
+        .doc("The size of a tiered log that stays on the disk; -2 for retention.bytes, -1 for no limit."),
     long("local.retention.ms")
         .default("-2")
         .at_least(-2)
         .scope(ConfigUpdateMode::RunTime)
         .synonym("log.local.retention.ms")
-        .no_effect(NOT_TIERED)
-        .doc("The time for which the records of a tiered log stay on the broker's disk."),
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.tiering.local_retention_ms, number(v)))
+        .doc("The time for which tiered records stay on the disk; -2 for retention.ms, -1 for no limit."),
     long("max.compaction.lag.ms")
         .default("9223372036854775807")
         .at_least(1)
@@ -209,30 +208,31 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .at_least(-1)
         .scope(ConfigUpdateMode::RunTime)
         .synonym("log.remote.copy.lag.bytes")
-        .no_effect(NOT_TIERED)
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.tiering.copy_lag_bytes, number(v)))
         .doc("The size of the newer records behind a segment from which on it is copied to remote storage."),
     long("remote.copy.lag.ms")
         .default("0")
         .at_least(-1)
         .scope(ConfigUpdateMode::RunTime)
         .synonym("log.remote.copy.lag.ms")
-        .no_effect(NOT_TIERED)
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.tiering.copy_lag_ms, number(v)))
         .doc("The age of a segment from which on it is copied to remote storage."),
     flag("remote.log.copy.disable")
         .default("false")
         .scope(ConfigUpdateMode::RunTime)
-        .no_effect(NOT_TIERED)
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.tiering.is_copy_disabled, boolean(v)))
         .doc("Stops copying the segments of a tiered log to remote storage."),
     flag("remote.log.delete.on.disable")
         .default("false")
         .scope(ConfigUpdateMode::RunTime)
-        .no_effect(NOT_TIERED)
+        // The controller reads it.
+        .obeyed(|_, _| Ok(()))
         .doc("Deletes a topic's segments in remote storage when tiered storage is turned off for it."),
     flag("remote.storage.enable")
         .default("false")
         .scope(ConfigUpdateMode::RunTime)
-        .only_default(NO_REMOTE)
-        .doc("Copies segments to remote storage."),
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.tiering.is_enabled, boolean(v)))
+        .doc("Copies segments to the store in ottla.tier.url, where clients read them as before."),
     long("retention.bytes")
         .default("-1")
         .scope(ConfigUpdateMode::RunTime)
@@ -285,6 +285,12 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .internal()
         .no_effect(OF_TESTS)
         .doc("The largest size of a segment, for tests."),
+    flag(config_types::keys::tiering::DOWNLOAD)
+        .default("false")
+        .scope(ConfigUpdateMode::RunTime)
+        .internal()
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.tiering.is_downloading, boolean(v)))
+        .doc("Has all replicas of a tiered topic get their records back from the store. ottla tier download sets it."),
     text("ottla.unfinished.restore")
         .scope(ConfigUpdateMode::RunTime)
         .internal()
@@ -295,7 +301,6 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         ),
 ];
 
-const NOT_TIERED: &str = "only topics with tiered storage need it, which is not supported yet";
 const OF_TESTS: &str = "only tests of Apache Kafka need smaller segments";
 const ONE_LZ4: &str = "Ottla always compresses lz4 at its fast level";
 const PREALLOCATED: &str = "Ottla does not preallocate files";
@@ -306,7 +311,12 @@ const PREALLOCATED: &str = "Ottla does not preallocate files";
 /// [`ConfigRefusal::InvalidConfig`] with Kafka's message.
 pub fn check(configs: &BTreeMap<&str, &str>) -> Result<(), ConfigRefusal> {
     let pairs = configs.iter().map(|(key, value)| (*key, Some(*value)));
-    TopicConfig::default().with(pairs).map_err(|reason| ConfigRefusal::InvalidConfig(reason.to_string()))?;
+    let invalid = |reason: InvalidConfigValue| ConfigRefusal::InvalidConfig(reason.to_string());
+    // The brokers' own default for the retention is unknown here, so it limits nothing.
+    let config = TopicConfig { retention_ms: -1, ..TopicConfig::default() }.with(pairs).map_err(invalid)?;
+    if config.tiering.is_enabled {
+        check_tiered(&config).map_err(invalid)?;
+    }
     let lag = |key, default| configs.get(key).and_then(|value| value.trim().parse::<i64>().ok()).unwrap_or(default);
     let (least, most) = (lag("min.compaction.lag.ms", 0), lag("max.compaction.lag.ms", i64::MAX));
     match least <= most {
@@ -315,6 +325,32 @@ pub fn check(configs: &BTreeMap<&str, &str>) -> Result<(), ConfigRefusal> {
             "conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})"
         ))),
     }
+}
+
+/// Checks the settings of a tiered topic against each other, with the texts of Kafka's `LogConfig`.
+fn check_tiered(config: &TopicConfig) -> Result<(), InvalidConfigValue> {
+    if config.cleanup.compacts {
+        return Err(InvalidConfigValue::new(
+            "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.",
+        ));
+    }
+    let by_size = ("bytes", config.tiering.local_retention_bytes, config.retention_bytes);
+    for (unit, local, total) in [by_size, ("ms", config.tiering.local_retention_ms, config.retention_ms)] {
+        let rule = match local {
+            -2 => continue,
+            -1 if total >= 0 => format!("Value must not be -1 as retention.{unit} value is set as {total}."),
+            _ if (0..local).contains(&total) => {
+                format!("Value must not be more than retention.{unit} property value: {total}")
+            }
+            _ if config.tiering.is_copy_disabled && local != total => {
+                format!("With remote.log.copy.disable=true it must be -2, or the value of retention.{unit}.")
+            }
+            _ => continue,
+        };
+        let text = format!("Invalid value {local} for configuration local.retention.{unit}: {rule}");
+        return Err(InvalidConfigValue::new(text));
+    }
+    Ok(())
 }
 
 /// Parses the value of `compression.type`. Returns `None` for `producer`, which keeps the producer's compression.

@@ -6,6 +6,7 @@ use config_types::log::{CompactionSettings, LogConfig};
 use record::{Compression, CompressionSetting, TimestampType};
 
 use super::replication::ThrottledReplicas;
+use crate::settings::tiering::{AS_RETENTION, TopicTiering};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 
@@ -81,6 +82,7 @@ pub struct TopicConfig {
     pub takes_dead_letters: bool,
     /// `true` while the topic is being restored from a backup (`ottla.unfinished.restore`).
     pub is_being_restored: bool,
+    pub tiering: TopicTiering,
 }
 
 impl Default for TopicConfig {
@@ -115,11 +117,24 @@ impl Default for TopicConfig {
             retention_bytes: -1,
             takes_dead_letters: false,
             is_being_restored: false,
+            tiering: TopicTiering::default(),
         }
     }
 }
 
 impl TopicConfig {
+    /// Returns the settings for tiered storage with the values that Kafka's special ones stand for. A limit that is
+    /// still negative is no limit.
+    pub fn effective_tiering(&self) -> TopicTiering {
+        let (own, log) = (self.tiering, self.log_config());
+        let or = |value, special, other| if value == special { other } else { value };
+        let local_retention_ms = or(own.local_retention_ms, AS_RETENTION, log.retention_ms);
+        let local_retention_bytes = or(own.local_retention_bytes, AS_RETENTION, log.retention_bytes);
+        let copy_lag_ms = or(own.copy_lag_ms, -1, local_retention_ms);
+        let copy_lag_bytes = or(own.copy_lag_bytes, -1, local_retention_bytes);
+        TopicTiering { local_retention_ms, local_retention_bytes, copy_lag_ms, copy_lag_bytes, ..own }
+    }
+
     /// Returns the compression and level with which the broker stores batches; `None` if they keep the producer's
     /// compression.
     pub fn encoding(&self) -> Option<CompressionSetting> {

@@ -37,6 +37,7 @@ pub fn refusal(
         (_, "NoSuchKey") => StoreError::Missing,
         (_, "NoSuchBucket") => StoreError::NoBucket,
         (304 | 412, _) => StoreError::Conflict,
+        (416, _) => StoreError::TooShort,
         (_, "RequestTimeTooSkewed") => StoreError::Clock,
         (_, "InvalidAccessKeyId") => credentials("the store does not know the access key"),
         (_, "SignatureDoesNotMatch") => credentials("the secret key is wrong, or a proxy changes the requests"),

@@ -72,4 +72,7 @@ pub struct CopiedPartition<'a> {
     /// can take.
     #[kafka(tag = 0)]
     pub missing_replicas: i32,
+    /// The size of the records that a fork copies within the store of tiered storage.
+    #[kafka(tag = 1)]
+    pub remote_bytes: i64,
 }

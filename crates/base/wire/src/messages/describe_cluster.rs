@@ -154,6 +154,9 @@ pub struct NodeStatus<'a> {
     /// The number of partitions where producers wait because the leader denies the check for hanging transactions.
     #[kafka(tag = 17)]
     pub denied_transaction_checks: i32,
+    /// The faults of tiered storage on this node, each as a sentence.
+    #[kafka(tag = 18)]
+    pub tiering_problems: Array<'a, &'a str>,
 }
 
 /// A log that the node keeps and doesn't serve.

@@ -101,4 +101,7 @@ pub struct ReplicaStepResult<'a> {
     pub newest_timestamp: i64,
     /// The transactions that have records below `end_offset`, and no marker there.
     pub transactions: Array<'a, TransactionAtCut>,
+    /// The number of offsets below `log_start_offset` whose records only tiered storage has.
+    #[kafka(tag = 0)]
+    pub remote_offsets: i64,
 }

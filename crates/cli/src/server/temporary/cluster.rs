@@ -94,6 +94,7 @@ impl TemporaryCluster {
     /// Starts the nodes with these ids side by side. The nodes join the first node if it runs already.
     async fn start_nodes(&mut self, plan: &ClusterPlan, ids: &[usize]) -> Result<(), CommandError> {
         let first_node = self.nodes.first().map(address_of);
+        host::Disk::real().create_dir_all(&self.dir.of_node(0).with_file_name(super::plan::TIER))?;
         for &id in ids.iter().rev() {
             let options = plan.node_options(id, &self.dir.of_node(id), first_node);
             self.starting.push(on_thread(move || broker::start(&options)));

@@ -9,7 +9,7 @@ use commands::command_error::CommandError;
 use super::seed::Seed;
 
 /// The defaults in which a temporary node differs from an ordinary node. The user's settings override them.
-const DEFAULTS: [(&str, &str); 11] = [
+const DEFAULTS: [(&str, &str); 12] = [
     ("group.initial.rebalance.delay.ms", "0"),
     ("group.streams.initial.rebalance.delay.ms", "0"),
     ("group.consumer.assignment.interval.ms", "0"),
@@ -21,11 +21,15 @@ const DEFAULTS: [(&str, &str); 11] = [
     ("share.coordinator.state.topic.num.partitions", "3"),
     // The timestamps in a seed file grow old. The other keys for retention take precedence over this one.
     ("log.retention.hours", "-1"),
+    ("remote.log.manager.task.interval.ms", "500"),
     // A test suite may run one cluster for each core.
     ("num.network.threads", "2"),
     // All nodes stop together, so none could take over.
     ("controlled.shutdown.enable", "false"),
 ];
+
+/// The name of the directory for tiered storage.
+pub const TIER: &str = "tier";
 
 /// The keys that would put data elsewhere, or the nodes into another cluster.
 const RESERVED_KEYS: [&str; 10] = [
@@ -92,6 +96,8 @@ impl ClusterPlan {
     pub fn node_options(&self, id: usize, dir: &Path, first_node: Option<SocketAddr>) -> ServeOptions {
         let options = self.options.clone();
         let defaults = DEFAULTS.iter().map(|&(key, value)| (key.to_owned(), value.to_owned()));
+        // One store for all nodes, beside their data directories.
+        let defaults = defaults.chain([("ottla.tier.url".to_owned(), dir.with_file_name(TIER).display().to_string())]);
         ServeOptions {
             overrides: defaults.chain([("node.id".to_owned(), id.to_string())]).chain(options.overrides).collect(),
             data_dirs: vec![dir.to_owned()],

@@ -9,6 +9,7 @@ use wire::messages::restore_batches::UNFINISHED_RESTORE;
 use super::decision::ControllerDecision;
 use super::leadership::eligible_leaders;
 use super::leadership::partition_change::MIN_IN_SYNC;
+use crate::decide::tiering;
 use crate::records::ConfigRecord;
 use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name, rollback};
 
@@ -199,6 +200,12 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -
     // The result is checked as a whole, because one config can limit another.
     check_whole(intent, &wanted.resource, current, &next)?;
     check_existence(image, &wanted.resource)?;
+    let remote_log = match &wanted.resource {
+        ConfigResource::Topic(name) => image.topic(name).map_or(Ok(None), |topic| {
+            tiering::after_change(image, topic, |key| next.get(key).map_or(current.value(key), Option::as_deref))
+        })?,
+        _ => None,
+    };
     // A request that replaces all configs must repeat the stored value, so it chooses nothing by that.
     let only_repeats = intent.replace && current.value(MIN_IN_SYNC) == Some("1");
     if chooses_one_in_sync(&wanted.resource, &next) && !only_repeats {
@@ -208,7 +215,7 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -
     let changed = next.into_iter().filter(|(key, value)| current.value(key) != value.as_deref());
     let changes: Vec<Record> = changed.map(|(key, value)| record(&wanted.resource, key, value)).collect();
     eligible_leaders::check_configs(image, &wanted.resource, &changes)?;
-    Ok(changes)
+    Ok(changes.into_iter().chain(remote_log).collect())
 }
 
 /// Returns whether the changes `next` set `min.insync.replicas=1` for all brokers. The value alone doesn't show that an

@@ -7,5 +7,6 @@ pub(super) mod create_topics;
 pub(super) mod delete_topics;
 pub(super) mod kept_topics;
 pub(super) mod reassignment;
+pub(super) mod remote_logs;
 pub(super) mod replica_placement;
 pub(super) mod replication_factor_increase;

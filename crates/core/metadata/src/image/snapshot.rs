@@ -41,6 +41,7 @@ impl Image {
             push_topic(&mut records, topic);
         }
         records.extend(self.deleted_topics.records());
+        records.extend(self.remote_logs.records());
         // The image does not contain the broker that got the last block. Only the next id matters.
         if self.next_producer_id.0 != 0 {
             let next_producer_id = self.next_producer_id;

@@ -5,6 +5,7 @@ use crate::testing::{add_described, brokers, ids, uuid};
 
 fn log(last_epoch: i32, end: i64, high_watermark: i64) -> SourceLog {
     SourceLog {
+        remote_offsets: 0,
         start: Offset(0),
         end: Offset(end),
         last_epoch: LeaderEpoch(last_epoch),

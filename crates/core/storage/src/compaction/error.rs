@@ -78,9 +78,11 @@ impl From<ReadError> for CompactionError {
             ReadError::Corrupt { segment, position } => CompactionError::Damaged { segment, position },
             ReadError::Deleted => CompactionError::GivenUp,
             ReadError::Io(error) => error.into(),
-            other @ (ReadError::NotCached | ReadError::OffsetOutOfRange { .. }) => {
-                CompactionError::Io(io::Error::other(other))
-            }
+            other @ (ReadError::NotCached
+            | ReadError::Downloading
+            | ReadError::StoreUnavailable(_)
+            | ReadError::ObjectLost(_)
+            | ReadError::OffsetOutOfRange { .. }) => CompactionError::Io(io::Error::other(other)),
         }
     }
 }

@@ -98,13 +98,13 @@ impl<'a> CleanedSegmentWriter<'a> {
             return Ok(());
         }
         let file = self.create(files::LOG)?;
-        let (source, mut copied) = (self.first.log()?, 0);
+        let mut copied = 0;
         let mut bytes = vec![0; self.unchanged.min(COPY_BYTES) as usize];
         while copied < self.unchanged {
             let bytes = &mut bytes[..(self.unchanged - copied).min(COPY_BYTES) as usize];
             // The bytes are read and written.
             (self.pace)(2 * bytes.len() as u64)?;
-            source.read_exact_at(bytes, copied.into())?;
+            self.first.log()?.read_exact_at(bytes, copied.into())?;
             self.dir.take_space(bytes.len() as u64)?;
             self.dir.watch(file.write_all_at(bytes, copied.into()))?;
             copied += bytes.len() as u32;

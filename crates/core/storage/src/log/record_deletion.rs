@@ -7,6 +7,7 @@ use deletion::{Deleted, Reason};
 use record::Offset;
 
 use super::{AppendError, Log};
+use crate::producers::replay::ProducerReplay;
 
 /// One deletion of records from a log, for one reason.
 ///
@@ -60,6 +61,11 @@ impl LogDeletion<'_> {
     /// Removes all records and restarts the log at `offset`, durably. An error fails the log directory.
     pub fn truncate_fully_and_start_at(self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.run(|log| log.truncate_fully_and_start_at(offset))
+    }
+
+    /// Removes all records and restarts the log at `offset`, durably, with the state of the `producers` there.
+    pub fn restart_with(self, offset: Offset, producers: ProducerReplay) -> Result<Vec<PathBuf>, AppendError> {
+        self.run(|log| log.restart_with(offset, producers.0))
     }
 
     /// Restarts the log at `start`. Its segments stay in the directory `previous` until [`Log::settle_previous`] finds

@@ -187,7 +187,18 @@ impl Log {
     ) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         self.refusable(self.dir.check_space_for_change())?;
-        Ok(Arc::clone(&self.dir).change_whole(|| self.restart_at(offset, keep))?)
+        Ok(Arc::clone(&self.dir).change_whole(|| self.restart_at(offset, keep, ProducerStates::default()))?)
+    }
+
+    /// Restarts the log at `offset` as [`Log::truncate_fully_and_start_at`] does, with the `producers` at that offset.
+    pub(super) fn restart_with(
+        &mut self,
+        offset: Offset,
+        producers: ProducerStates,
+    ) -> Result<Vec<PathBuf>, AppendError> {
+        self.dir.check()?;
+        self.refusable(self.dir.check_space_for_change())?;
+        Ok(Arc::clone(&self.dir).change_whole(|| self.restart_at(offset, None, producers))?)
     }
 
     /// Removes the list of a segment's damage. Otherwise the next start would look for it in the batches that come now.
@@ -366,7 +377,12 @@ impl Log {
     /// The old segments are gone, durably, before the checkpoint has the new log start offset. The checkpoint is
     /// written before the new segment exists: if there is no segment, the next start creates one at the offset in the
     /// checkpoint.
-    fn restart_at(&mut self, offset: Offset, keep: Option<&TruncatedBatchesDir>) -> io::Result<Vec<PathBuf>> {
+    fn restart_at(
+        &mut self,
+        offset: Offset,
+        keep: Option<&TruncatedBatchesDir>,
+        mut producers: ProducerStates,
+    ) -> io::Result<Vec<PathBuf>> {
         let (disk, path, shared) = (self.dir.disk(), self.path(), Arc::clone(&self.shared));
         let end = LogPosition { offset, segment: offset, position: 0 };
         // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
@@ -378,6 +394,14 @@ impl Log {
         self.shared.segments.load().all().iter().for_each(|segment| segment.mark_retired());
         let retired = retire_keeping(disk, &path, RetiredSegmentRange::From(Offset(0)), keep)?;
         AppendTimes::remove(disk, &path)?;
+        producers.forget_below(self.inherited_end);
+        if offset == self.inherited_end {
+            // Their ids may be those of another cluster.
+            producers = ProducerStates::default();
+        }
+        if !producers.is_empty() {
+            crate::producers::snapshot::store(&producers, disk, &path, offset, Durable::Yes)?;
+        }
         // The old segments are gone durably before the checkpoints change. Otherwise a crash could bring them back.
         disk.sync_dir(&path)?;
         self.dir.note_log_start_offset(self.name(), offset)?;
@@ -390,9 +414,9 @@ impl Log {
         // The recovery point lies in this segment, so its name must be durable.
         disk.sync_dir(&path)?;
         self.unflushed.names = false;
-        (self.producers, self.epochs) = (ProducerStates::default(), crate::leader_epochs::LeaderEpochs::default());
+        (self.producers, self.epochs) = (producers, crate::leader_epochs::LeaderEpochs::default());
         self.epoch_reader.publish(&self.epochs);
-        self.shared.unstable.replace(std::iter::empty());
+        self.shared.unstable.replace(self.producers.open_transactions().map(|offset| LogPosition { offset, ..end }));
         self.epochs.store(disk, &path, Durable::Yes)?;
         // Readers see the new log only when all of it is on disk.
         self.shared.set_log_start_offset(offset);

@@ -140,6 +140,10 @@ impl Log {
         self.producers.forget_below(end);
     }
 
+    pub fn inherited_end(&self) -> Offset {
+        self.inherited_end
+    }
+
     /// Returns the epoch with which a follower in `epoch` should compare its log, and the end offset of that epoch
     /// (KIP-101, KIP-279). That is the largest epoch up to `epoch`. It ends where the next epoch begins, or at the log
     /// end offset if it is the latest. Returns `None` if `epoch` is above all epochs of the log.

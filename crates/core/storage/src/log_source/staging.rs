@@ -161,6 +161,7 @@ impl LogStaging<'_> {
             return Err(StageError::Changed);
         }
         self.log.start = self.log.start.max(source.reader.log_start_offset()).min(cut);
+        self.copy_small(&from.dir().join(files::REMOTE_LOG))?;
         if self.log.start == cut {
             return Ok(());
         }

@@ -10,6 +10,7 @@ use super::{LogReader, ReadOptions};
 use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::segment::header_scan::BatchHeaderScan;
+use crate::transactions::AbortedTransaction;
 
 /// The largest number of batches in a listing, which bounds its memory and the time that it takes.
 const BATCHES_MAX: usize = 4096;
@@ -37,6 +38,25 @@ pub struct ListedBatch {
 }
 
 impl BatchListing {
+    /// Returns the listing from the offset `from` on of the batches in `slice`, which is no part of a segment.
+    pub fn outside_of_log(
+        from: Offset,
+        slice: FileSlice,
+        headers: impl Iterator<Item = BatchHeader>,
+        aborted: &[AbortedTransaction],
+    ) -> BatchListing {
+        let mut end = slice.position as u32;
+        let listed = headers.map(|header| {
+            let (position, offsets) = (end, header.base_offset..header.next_offset());
+            end += header.total_len() as u32;
+            ListedBatch { header, offsets, is_aborted: is_aborted(&header, aborted), position }
+        });
+        let batches: Vec<_> = listed.collect();
+        let until = batches.last().map_or(from, |last| last.offsets.end);
+        // No segment has this base offset, so no read takes a position in the listing for a hint.
+        BatchListing { offsets: from..until, batches, source: Some((Offset(-1), slice)) }
+    }
+
     /// Returns the size of all listed batches in bytes.
     pub fn bytes(&self) -> u32 {
         self.batches.first().zip(self.batches.last()).map_or(0, |(first, last)| last.end() - first.position)
@@ -89,13 +109,7 @@ impl LogReader {
         let until = batches.last().map_or(from, |last| last.offsets.end);
         if finds_aborted && batches.iter().any(|batch| has_transactional_records(&batch.header)) {
             let aborted = self.aborted_in(&list, start.segment, &(start.offset..until), options.mode)?;
-            for batch in batches.iter_mut().filter(|batch| has_transactional_records(&batch.header)) {
-                let BatchHeader { producer_id, base_offset, .. } = batch.header;
-                batch.is_aborted = aborted.iter().any(|aborted| {
-                    aborted.producer_id == producer_id
-                        && (aborted.first_offset..aborted.last_offset).contains(&base_offset)
-                });
-            }
+            batches.iter_mut().for_each(|batch| batch.is_aborted = is_aborted(&batch.header, &aborted));
         }
         Ok(BatchListing { offsets: from..until, batches, source: Some((start.segment, slice)) })
     }
@@ -132,6 +146,13 @@ fn list_from(
             return Ok(batches);
         }
     }
+}
+
+/// Returns whether the batch has records of one of the `aborted` transactions, which are ordered by their markers.
+pub fn is_aborted(batch: &BatchHeader, aborted: &[AbortedTransaction]) -> bool {
+    let later = &aborted[aborted.partition_point(|one| one.last_offset <= batch.base_offset)..];
+    let next_of_producer = || later.iter().find(|one| one.producer_id == batch.producer_id);
+    has_transactional_records(batch) && next_of_producer().is_some_and(|one| one.first_offset <= batch.base_offset)
 }
 
 fn has_transactional_records(header: &BatchHeader) -> bool {

@@ -21,6 +21,7 @@ use net::{EventLoopObserver, LoopObservers};
 use record::BrokerId;
 use replica_runtime::log_dirs::LogDirs;
 use replica_runtime::partition::Partition;
+use replica_runtime::remote_store::RemoteStore;
 use replica_runtime::view::View;
 use security::authentication::SaslListener;
 use security::encryption::EncryptedListener;
@@ -74,6 +75,7 @@ pub struct MonitoredServices {
     pub queues: Option<Queues>,
     /// The schema registry, whose subjects `/metrics` counts.
     pub registry: Option<Arc<dyn SchemaRegistry>>,
+    pub remote_store: Option<Arc<RemoteStore>>,
     /// The encrypted listeners, whose certificates have metrics.
     pub encrypted: Vec<Arc<EncryptedListener>>,
     /// The listeners with SASL, whose logins are counted.
@@ -168,6 +170,7 @@ impl MonitoredNode {
             lag: &lag,
             queues: &queues,
             registry: serving.and_then(|serving| serving.registry.as_ref()?.figures()),
+            remote_store: serving.and_then(|serving| serving.remote_store.as_deref()),
             encrypted: serving.map_or(&[], |serving| &serving.encrypted),
             logins: serving.map_or(&[], |serving| &serving.logins),
             quorum: serving.map(|serving| serving.peers.quorum_health(self.metrics.clock.monotonic())),
@@ -353,6 +356,7 @@ mod tests {
             transactions: None,
             queues: None,
             registry: None,
+            remote_store: None,
             encrypted,
             logins,
         });

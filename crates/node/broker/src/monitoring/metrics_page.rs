@@ -26,6 +26,7 @@ use metrics::prometheus_text::{MetricType, PrometheusText};
 use metrics::requests::ApiCounters;
 use net::{EventLoopObserver, EventLoopStats, HandshakeFailure, LoopObservers};
 use replica_runtime::partition::Partition;
+use replica_runtime::remote_store::RemoteStore;
 use replica_runtime::view::{HostedPartition, HostedTopic, View};
 use security::authentication::SaslListener;
 use security::encryption::EncryptedListener;
@@ -34,7 +35,7 @@ use wire::ApiKey;
 
 use super::queue_metrics::{self, QueueFigures};
 use super::{
-    backup_metrics, balancer_metrics, lag_metrics, quorum_metrics, registry_metrics, replica_metrics,
+    backup_metrics, balancer_metrics, lag_metrics, quorum_metrics, registry_metrics, replica_metrics, tiering_metrics,
     transaction_metrics,
 };
 
@@ -62,6 +63,7 @@ pub struct MetricsScrapeSources<'s> {
     pub queues: &'s QueueFigures,
     /// The figures of the schema registry; `None` unless the node serves it.
     pub registry: Option<RegistryFigures>,
+    pub remote_store: Option<&'s RemoteStore>,
     /// The encrypted listeners, whose certificates have metrics.
     pub encrypted: &'s [Arc<EncryptedListener>],
     /// The listeners with SASL, whose logins are counted.
@@ -97,6 +99,7 @@ pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
     transaction_metrics::write(&mut text, of.transactions);
     queue_metrics::write(&mut text, of.queues);
     registry_metrics::write(&mut text, of.registry);
+    of.remote_store.inspect(|store| tiering_metrics::write(&mut text, store, of.view));
     backup_metrics::write(&mut text, of.view.image(), metrics.clock.now_ms());
     text.finish()
 }

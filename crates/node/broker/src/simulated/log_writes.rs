@@ -7,10 +7,10 @@ use config::CleanerConfig;
 use host::Rng;
 use record::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use replica_runtime::maintenance::cleaner::Cleaner;
-use replica_runtime::maintenance::stop_signal::StopSignal;
 use replica_runtime::partition::{AckCondition, Partition};
 use replica_runtime::replica_fetcher::FollowerAppender;
 use replica_runtime::replication_throttle::Throttle;
+use replica_runtime::stop_signal::StopSignal;
 use replica_runtime::view::View;
 use storage::TransactionEnd;
 

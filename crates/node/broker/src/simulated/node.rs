@@ -46,7 +46,8 @@ static IDLE_COORDINATORS: LazyLock<StartedCoordinators> = LazyLock::new(|| {
     let (config, published, pools) = (DEFAULTS.clone(), Arc::default(), ThreadPools::inline());
     let metrics = Metrics::new(Clock::sim(SimClock::at(0)));
     let trash = Trash::new(Disk::sim(SimDisk::new()), Arc::clone(&pools.general));
-    let (_, routes) = replication_parts(&config, &ClientSecurity::default(), &published, &trash, &metrics);
+    let (_, routes) =
+        replication_parts((&config, record::Uuid::ZERO), &ClientSecurity::default(), &published, &trash, &metrics);
     let parts =
         CoordinatorParts { to_coordinators: routes.to_coordinators, to_queues: routes.to_queues, pools: &pools };
     let (dirs, peers) = (Arc::new(LogDirs::none()), peers(&config, watch::channel(Arc::default()).1));
@@ -60,7 +61,8 @@ pub(super) fn assemble(id: BrokerId, dir: Arc<LogDir>, clock: Clock) -> Arc<Node
     let (published, pools, metrics) = (Arc::default(), ThreadPools::inline(), Metrics::new(clock.clone()));
     let (rng, trash) =
         (Rng::seeded(clock.now_ms().cast_unsigned()), Trash::new(dir.disk().clone(), Arc::clone(&pools.general)));
-    let (replication, routes) = replication_parts(&config, &ClientSecurity::default(), &published, &trash, &metrics);
+    let (replication, routes) =
+        replication_parts((&config, record::Uuid::ZERO), &ClientSecurity::default(), &published, &trash, &metrics);
     let security = security(&config, dir.disk(), (&clock, &rng), &published);
     let log_dirs = Arc::new(LogDirs::new(vec![dir], None, false));
     let cluster = cluster(&config, &log_dirs, &published);
@@ -74,6 +76,7 @@ pub(super) fn assemble(id: BrokerId, dir: Arc<LogDir>, clock: Clock) -> Arc<Node
         to_brokers: routes.to_brokers,
         fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
         replica_fetchers: replication.followers,
+        remote_store: replication.remote_store,
         throttles: replication.throttles,
     };
     Arc::new(Node {

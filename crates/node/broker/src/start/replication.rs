@@ -12,6 +12,7 @@ use replica_runtime::broker_connections::BrokerConnectOptions;
 use replica_runtime::hosting::ReplicationContext;
 use replica_runtime::log_dirs::Trash;
 use replica_runtime::partition::IsrChangeQueue;
+use replica_runtime::remote_store::RemoteStore;
 use replica_runtime::replica_fetcher::{FetcherContext, FollowerAppender, ReplicaFetchers};
 use replica_runtime::replication_throttle::ReplicationThrottles;
 use replica_runtime::view::View;
@@ -74,7 +75,7 @@ pub struct BrokerRoutes {
 /// Returns the parts of the node that replicate its partitions, and its routes to other brokers. `protection` is that
 /// of connections between brokers.
 pub fn replication_parts(
-    config: &Config,
+    (config, cluster): (&Config, record::Uuid),
     protection: &ClientSecurity,
     published: &Arc<ArcSwap<View>>,
     trash: &Trash,
@@ -99,6 +100,7 @@ pub fn replication_parts(
         alterations: IsrChangeQueue::default(),
         throttles,
         rates: config.replication.rates,
+        remote_store: Arc::new(RemoteStore::new(config, cluster, metrics.clock.clone())),
     };
     let [to_coordinators, to_queues, to_replicas, to_audit_topic, to_brokers] =
         ["transactions", "queues", "scrubber", "audit", "watchdog"]

@@ -11,8 +11,8 @@ use replica_runtime::maintenance::periodic_tasks::{
     PeriodicTasks, PeriodicTasksSignal, PeriodicTasksThread, SharedTaskDeadline,
 };
 use replica_runtime::maintenance::scrubber::{Scrubber, ScrubberThread};
-use replica_runtime::maintenance::stop_signal::StopSignal;
 use replica_runtime::replication_throttle::Throttle;
+use replica_runtime::stop_signal::StopSignal;
 use storage::LogDir;
 
 /// The running threads that work on logs beside requests.

@@ -7,6 +7,7 @@ mod conditions;
 mod disks;
 mod replacement;
 mod stall_history;
+mod tiering;
 
 use std::io;
 use std::sync::Arc;
@@ -34,10 +35,12 @@ impl WatchdogThread {
                     _ = stopped => {}
                     () = disks::watch(&node) => {}
                     () = conditions::watch(&node) => {}
+                    () = tiering::watch(&node) => {}
                     () = active_controller::watch(&node) => {}
                     () = replacement::watch(&node, &clients) => {}
                 }
             });
+            node.partitions.remote_store.stop.set();
             // The lookup of a name may still be under way.
             runtime.shutdown_background();
         })?;

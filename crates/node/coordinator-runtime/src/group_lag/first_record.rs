@@ -74,7 +74,11 @@ pub fn find_all(view: &View, searches: &[Search], clock: &Clock) -> Vec<Result<F
 
 fn find(partition: &Partition, from: Offset) -> Result<FirstRecord, ReadError> {
     let (stable, end) = (partition.last_stable(), partition.high_watermark());
-    let mut from = from.max(partition.log_start_offset());
+    let local_start = partition.local_start();
+    if let Some((offset, timestamp)) = partition.estimate_remote(from.max(partition.log_start_offset()))? {
+        return Ok(FirstRecord { offset, timestamp, is_stable: true });
+    }
+    let mut from = from.max(local_start);
     for step in STEPS {
         if from >= end.offset {
             return Ok(FirstRecord::not_before(end.offset));

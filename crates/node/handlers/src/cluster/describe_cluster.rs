@@ -101,10 +101,12 @@ fn respond_with_status(
     let cluster = ListenerClusterView::new(call.view, node, call.connection.listener);
     let unlisted = call.view.image().brokers().filter(|broker| !broker.fenced && cluster.alive(broker.id).is_none());
     let failed = node.partitions.log_dirs.failed_paths();
+    let of_tiering = tier_runtime::status::problems(call.view, &node.partitions.remote_store);
     let may_read = |topic: &&str| call.authorization().may(Operation::Read, Resource::topic(topic));
     let (readable, hidden): (Vec<_>, Vec<_>) = node_status::topics_in_transactions(call.view).partition(may_read);
     let status = NodeStatus {
         failed_log_dirs: failed.iter().map(String::as_str).collect(),
+        tiering_problems: of_tiering.iter().map(String::as_str).collect(),
         topics_in_transactions: readable.into(),
         has_hidden_transactions: !hidden.is_empty(),
         unlisted_brokers: unlisted.map(|broker| broker.id.0).collect(),

@@ -11,6 +11,7 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
+use std::time::Duration;
 
 use access::{Operation, Resource};
 use api::call::{Call, HandlerResult, Responder};
@@ -18,8 +19,9 @@ use api::node::Node;
 use net::{DeferredResponse, Outbox};
 use record::{LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use replica_runtime::error_codes::read_failure;
-use replica_runtime::partition::{Partition, ReadUpperBound};
+use replica_runtime::partition::{DOWNLOAD_POLL, Partition, ReadUpperBound};
 use storage::ReadError;
+use tokio::time::{Instant, sleep};
 use wire::ErrorCode;
 use wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -131,16 +133,25 @@ pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Out
         return HandlerResult::Done;
     }
     let node = Arc::clone(call.node);
+    let asked = u64::try_from(request.timeout_ms).ok().filter(|ms| *ms > 0).map(Duration::from_millis);
+    let deadline = Instant::now() + asked.unwrap_or_else(|| node.partitions.remote_store.settings().lookup_timeout);
     HandlerResult::Later(Box::pin(async move {
         confirm(&node, &mut topics).await;
-        if are_done(&topics) {
-            return DeferredResponse::write(move |outbox| respond(responder, &topics, outbox));
+        while !are_done(&topics) {
+            let is_last = Instant::now() >= deadline;
+            let work = move || {
+                topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(|lookup| lookup.run(is_last));
+                topics
+            };
+            topics = match node.pools.blocking_work.run(work).await {
+                Ok(topics) => topics,
+                Err(unfinished) => return unfinished.close(),
+            };
+            if !are_done(&topics) {
+                sleep(DOWNLOAD_POLL).await;
+            }
         }
-        let work = move || {
-            topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(PartitionOffsetLookup::run);
-            topics
-        };
-        node.pools.blocking_work.respond(work, move |topics, outbox| respond(responder, &topics, outbox)).await
+        DeferredResponse::write(move |outbox| respond(responder, &topics, outbox))
     }))
 }
 
@@ -192,19 +203,22 @@ fn look_up(
     let found = |offset, leader_epoch| {
         Ok(OffsetLookupState::Done(Some(ListOffsetsResult { offset, timestamp: Timestamp::NONE, leader_epoch })))
     };
-    let earliest = || {
-        let start = partition.log_start_offset();
-        found(start, partition.epoch_at(start))
-    };
+    let at = |offset| found(offset, partition.epoch_at(offset));
+    let (start, remote) = (partition.log_start_offset(), partition.tiered().map(|tiered| tiered.records()));
+    let uploaded_end = remote.as_ref().and_then(|remote| remote.manifest.from(start).last()).map(|last| last.end);
+    let none = || Ok(OffsetLookupState::Done(None));
     let state = match requested.timestamp {
         LATEST => found(partition.latest_offset(end)?, partition.leader_epoch()),
-        EARLIEST => earliest(),
+        EARLIEST if end != ReadUpperBound::LogEnd && remote.is_some_and(|remote| !remote.is_known) => {
+            Err(ErrorCode::OFFSET_NOT_AVAILABLE)
+        }
+        EARLIEST => at(start),
         MAX_TIMESTAMP if version >= 7 => Ok(OffsetLookupState::MaxTimestamp(Arc::clone(partition), end)),
-        // Without tiered storage, the whole log is local.
-        EARLIEST_LOCAL if version >= 8 => earliest(),
-        // The broker has no tiered storage.
-        LATEST_TIERED if version >= 9 => Ok(OffsetLookupState::Done(None)),
-        EARLIEST_PENDING_UPLOAD if version >= 11 => Ok(OffsetLookupState::Done(None)),
+        EARLIEST_LOCAL if version >= 8 => at(partition.local_start()),
+        LATEST_TIERED if version >= 9 => uploaded_end.map_or_else(none, |end| at(end + -1)),
+        EARLIEST_PENDING_UPLOAD if version >= 11 => {
+            partition.tiered().map_or_else(none, |_| at(uploaded_end.unwrap_or(start)))
+        }
         0.. => Ok(OffsetLookupState::Timestamp(Arc::clone(partition), end, Timestamp(requested.timestamp))),
         // Apache Kafka's error for a special timestamp that the request's version doesn't have.
         _ => Err(ErrorCode::UNSUPPORTED_VERSION),
@@ -222,19 +236,22 @@ impl PartitionOffsetLookup {
     }
 
     /// Makes the partition's lookup by timestamp, if there is one to make. May block on the disk.
-    fn run(&mut self) {
-        let found = match &self.state {
+    /// A lookup that waits for tiered storage stays to be made, unless this attempt `is_last` (KIP-1075).
+    fn run(&mut self, is_last: bool) {
+        let (partition, end, found) = match &self.state {
             Ok(OffsetLookupState::Timestamp(partition, end, timestamp)) => {
-                let upper = partition.read_end(*end).offset;
-                finish(partition, *end, partition.reader().offset_for_timestamp(*timestamp, upper))
+                (partition, *end, partition.offset_for_timestamp(*timestamp, partition.read_end(*end).offset))
             }
             Ok(OffsetLookupState::MaxTimestamp(partition, end)) => {
-                let upper = partition.read_end(*end).offset;
-                finish(partition, *end, partition.reader().max_timestamp(upper))
+                (partition, *end, partition.max_timestamp(partition.read_end(*end).offset))
             }
             Ok(OffsetLookupState::Done(_) | OffsetLookupState::Unconfirmed(..)) | Err(_) => return,
         };
-        self.state = found.map(OffsetLookupState::Done);
+        self.state = match found {
+            Err(ReadError::Downloading) if is_last => Err(ErrorCode::REQUEST_TIMED_OUT),
+            Err(ReadError::Downloading) => return,
+            found => finish(partition, end, found).map(OffsetLookupState::Done),
+        };
     }
 
     /// Returns the partition's part of the response, which has this version.

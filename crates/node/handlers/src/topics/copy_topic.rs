@@ -5,6 +5,7 @@
 //! and the undecided transactions in a deleted source, which are aborted.
 
 mod open_transactions;
+mod remote_part;
 mod replicas;
 
 use std::sync::Arc;
@@ -26,6 +27,8 @@ use wire::{ErrorCode, KafkaError};
 
 use super::commit_topic_copy::{commit, config_overrides};
 use super::stage_replicas::{CopyIds, ReplicaStep};
+use crate::tiering::store_calls::may_be_committed;
+use remote_part::RemotePart;
 use replicas::ReplicaBrokers;
 
 /// The longest time for staging the logs. Brokers remove a staged log after twice this time unless its topic exists.
@@ -55,7 +58,11 @@ pub fn handle(call: &Call<'_>, request: CopyTopicRequest<'_>, outbox: &mut Outbo
     };
     let (node, authorization, client) = (Arc::clone(call.node), call.authorization(), call.connection.forwarded());
     HandlerResult::later(async move {
-        let cuts = run(&node, &copy).await;
+        let mut remote = RemotePart::of(&node, &copy.intent, &copy.source);
+        let cuts = run(&node, &copy, &mut remote).await;
+        if !copy.validate_only && cuts.as_ref().is_err_and(|error| !may_be_committed(error)) {
+            remote.abandon(&node, copy.source.partitions.len()).await;
+        }
         if cuts.is_ok() && !copy.validate_only {
             let (topic, source, is_undelete) = (&*copy.intent.name, &*copy.source.name, copy.intent.is_undelete);
             let (id, principal) = (copy.intent.id, client.principal.as_str());
@@ -64,7 +71,7 @@ pub fn handle(call: &Call<'_>, request: CopyTopicRequest<'_>, outbox: &mut Outbo
             authorization.note_changes(std::iter::once(AuditedChange::of_copied_topic(topic, verb, source)));
         }
         move |outbox: &mut Outbox| match &cuts {
-            Ok(cuts) => responder.respond(outbox, &response(&node, &copy, cuts)),
+            Ok(cuts) => responder.respond(outbox, &response(&node, &copy, cuts, &remote)),
             Err(error) => refuse(&responder, error, outbox),
         }
     })
@@ -104,7 +111,7 @@ fn check(call: &Call<'_>, request: &CopyTopicRequest<'_>) -> Result<CheckedCopy,
 }
 
 /// Carries out the copy, or with `validate_only` only inspects the logs. Returns the cut of each partition.
-async fn run(node: &Arc<Node>, copy: &CheckedCopy) -> Result<Vec<ChosenCut>, KafkaError> {
+async fn run(node: &Arc<Node>, copy: &CheckedCopy, remote: &mut RemotePart) -> Result<Vec<ChosenCut>, KafkaError> {
     let CheckedCopy { intent, source, until, validate_only } = copy;
     let ids = CopyIds { source: intent.source_id, is_undelete: intent.is_undelete, target: intent.id };
     let brokers = ReplicaBrokers::new(node, ids);
@@ -116,19 +123,23 @@ async fn run(node: &Arc<Node>, copy: &CheckedCopy) -> Result<Vec<ChosenCut>, Kaf
     if intent.is_undelete {
         open_transactions::settle(node, &brokers, &mut cuts, *validate_only).await?;
     }
+    remote.plan(node, &mut cuts, *until, *validate_only).await?;
     if *validate_only {
         return Ok(cuts);
     }
     let too_slow =
         |_| Err(KafkaError::new(ErrorCode::REQUEST_TIMED_OUT, "The replicas took too long to copy segments."));
-    let partitions =
-        match tokio::time::timeout(STAGING_TIME_MAX, brokers.stage(source, &cuts)).await.unwrap_or_else(too_slow) {
-            Ok(partitions) => partitions,
-            Err(error) => {
-                brokers.broadcast_step(source, &ReplicaStep::Unstage).await;
-                return Err(error);
-            }
-        };
+    let staging = async {
+        let partitions = brokers.stage(source, &cuts).await?;
+        remote.finish(node).await.map(|()| partitions)
+    };
+    let partitions = match tokio::time::timeout(STAGING_TIME_MAX, staging).await.unwrap_or_else(too_slow) {
+        Ok(partitions) => partitions,
+        Err(error) => {
+            brokers.broadcast_step(source, &ReplicaStep::Unstage).await;
+            return Err(error);
+        }
+    };
     // The logs stay staged after an error, because a request whose response is lost may still be committed.
     match commit(node, &CopyTopic { partitions, ..intent.clone() }).await {
         Err(error) if error.code == ErrorCode::NOT_CONTROLLER => {
@@ -138,19 +149,22 @@ async fn run(node: &Arc<Node>, copy: &CheckedCopy) -> Result<Vec<ChosenCut>, Kaf
     }
 }
 
-fn response(node: &Node, copy: &CheckedCopy, cuts: &[ChosenCut]) -> CopyTopicResponse<'static> {
+fn response(node: &Node, copy: &CheckedCopy, cuts: &[ChosenCut], remote: &RemotePart) -> CopyTopicResponse<'static> {
     let configs = copy.source.configs.iter().map(|(key, value)| (&**key, &**value));
     let (config, _) = node.topic_defaults(node.view().image()).with_stored(configs);
     let now_ms = node.clock.now_ms();
     let partitions =
-        copy.source.partitions.iter().zip(cuts).map(|(partition, ChosenCut { cut, log })| CopiedPartition {
-            log_start_offset: cut.start.0,
-            log_end_offset: cut.end_after_markers().0,
-            bytes: i64::try_from(log.bytes).unwrap_or(i64::MAX),
-            is_past_retention: cut.start < cut.end && is_past_retention(&config, log.newest, now_ms),
-            aborted_transactions: cut.transactions.iter().filter(|one| !one.is_committed).count() as i32,
-            replicas: partition.replicas.iter().map(|broker| broker.0).collect(),
-            missing_replicas: i32::try_from(partition.missing_replicas).unwrap_or(i32::MAX),
+        copy.source.partitions.iter().zip(cuts).enumerate().map(|(at, (partition, ChosenCut { cut, log }))| {
+            CopiedPartition {
+                log_start_offset: remote.cuts.get(at).map_or(cut.start, |remote| remote.start).0,
+                remote_bytes: remote.cuts.get(at).map_or(0, |remote| remote.bytes),
+                log_end_offset: cut.end_after_markers().0,
+                bytes: i64::try_from(log.bytes).unwrap_or(i64::MAX),
+                is_past_retention: cut.start < cut.end && is_past_retention(&config, log.newest, now_ms),
+                aborted_transactions: cut.transactions.iter().filter(|one| !one.is_committed).count() as i32,
+                replicas: partition.replicas.iter().map(|broker| broker.0).collect(),
+                missing_replicas: i32::try_from(partition.missing_replicas).unwrap_or(i32::MAX),
+            }
         });
     CopyTopicResponse {
         topic_id: if copy.validate_only { Uuid::ZERO } else { copy.intent.id },

@@ -231,6 +231,7 @@ fn log_to_wire<'a>(log: &SourceLog) -> ReplicaStepResult<'a> {
         error_message: None,
         is_complete: false,
         log_start_offset: log.start.0,
+        remote_offsets: log.remote_offsets,
         end_offset: log.end.0,
         last_epoch: log.last_epoch.0,
         high_watermark: log.high_watermark.0,
@@ -243,6 +244,7 @@ fn log_to_wire<'a>(log: &SourceLog) -> ReplicaStepResult<'a> {
 fn log_from_wire(result: &ReplicaStepResult<'_>) -> SourceLog {
     SourceLog {
         start: Offset(result.log_start_offset),
+        remote_offsets: result.remote_offsets.clamp(0, result.log_start_offset.max(0)),
         end: Offset(result.end_offset),
         last_epoch: LeaderEpoch(result.last_epoch),
         high_watermark: Offset(result.high_watermark),

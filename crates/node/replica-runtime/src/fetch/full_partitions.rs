@@ -203,7 +203,8 @@ impl FullFetchPartitions {
                     watched.register(partition, *number, changes);
                     let max_bytes = limits.remaining(result.totals.bytes, watched.request.max_bytes());
                     // Only the first batch of the whole response may exceed the limits (KIP-74).
-                    let read = watched.read(partition, sender, max_bytes, result.totals.bytes == 0, mode);
+                    let read =
+                        watched.read(partition, sender, max_bytes, result.totals.bytes == 0, mode).within(limits);
                     if watched.idle.is_some() {
                         return false;
                     }

@@ -110,6 +110,9 @@ pub struct PartitionRead {
     has_offsets: bool,
     /// `true` when the follower gets no records now because its replica is throttled.
     is_throttled: bool,
+    /// `true` when the records must come from tiered storage. The fetch waits for them also after an error of the
+    /// store, which a client would otherwise get and repeat without a pause.
+    awaits_store: bool,
     /// `true` when the partition was not read because the read would have blocked on the disk.
     pub needs_disk: bool,
 }
@@ -133,6 +136,7 @@ pub struct FetchReadTotals {
     available: u64,
     /// `true` when a partition has an error or a diverging log, which the response reports without delay.
     is_urgent: bool,
+    is_downloading: bool,
     /// `true` when a follower gets to know a higher high watermark or log start offset.
     has_offsets: bool,
 }
@@ -305,6 +309,13 @@ impl PartitionFetchRequest {
         }
     }
 
+    /// Returns whether a follower asks for records that only tiered storage has (KIP-405).
+    fn has_moved(&self, partition: &Partition) -> bool {
+        self.end == ReadUpperBound::LogEnd
+            && self.fetch_offset < partition.local_start()
+            && self.fetch_offset >= partition.log_start_offset()
+    }
+
     /// Sends a consumer away that is ahead of a leader which may have been replaced. Its offset may be from the
     /// successor, and OFFSET_OUT_OF_RANGE would make it read all records again, or skip some.
     fn check_end_is_known(&self, partition: &Partition, sender: &FetchRequester) -> Result<(), ErrorCode> {
@@ -399,16 +410,17 @@ impl PartitionRead {
         // Loaded once, so that the records and the follower's progress refer to the same end.
         let end = partition.read_end(if reads_committed { ReadUpperBound::LastStable } else { request.end });
         let ReadAttemptOptions { position, max_bytes, at_least_one_batch, mode, .. } = options;
-        let (reader, from) = (partition.reader(), request.fetch_offset);
+        let from = request.fetch_offset;
         let limits = ReadOptions { upper: end, max_bytes, at_least_one_batch, hint: position, mode };
         let read = match (&divergence, preferred_read_replica) {
-            (None, None) if reads_committed => reader.read_committed(from, limits).map(Option::unzip),
-            (None, None) => reader.read(from, limits).map(|records| (records, None)),
+            (None, None) if request.has_moved(partition) => return PartitionRead::moved(partition),
+            (None, None) => partition.read(from, limits, reads_committed),
             // A client that must truncate its log, or read from another replica, gets no records.
-            _ => Ok((None, None)),
+            _ => Ok(None),
         };
-        let (records, aborted) = match read {
-            Ok((records, aborted)) => (records, aborted.unwrap_or_default()),
+        let ((records, aborted), awaits_store) = match read {
+            Ok(records) => (records.unzip(), false),
+            Err(ReadError::Downloading) => ((None, None), true),
             Err(error) => return PartitionRead::unread(&error),
         };
         // The offset of a diverging log counts other records than ours, so it acknowledges nothing.
@@ -435,14 +447,23 @@ impl PartitionRead {
             end: Some(end),
             high_watermark,
             last_stable_offset: if reads_committed { end.offset } else { partition.last_stable().offset },
-            aborted,
+            aborted: aborted.unwrap_or_default(),
             log_start_offset,
             records: records.filter(|_| !is_throttled),
             divergence,
             preferred_read_replica,
             has_offsets: request.waits_for(high_watermark, log_start_offset),
             is_throttled,
+            awaits_store,
             needs_disk: false,
+        }
+    }
+
+    /// Returns the result for a follower whose records only tiered storage has. It learns where the local log begins.
+    fn moved(partition: &Partition) -> PartitionRead {
+        PartitionRead {
+            log_start_offset: partition.local_start(),
+            ..PartitionRead::failed(ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE)
         }
     }
 
@@ -450,6 +471,9 @@ impl PartitionRead {
     fn unread(error: &ReadError) -> PartitionRead {
         match error {
             ReadError::NotCached => PartitionRead { needs_disk: true, ..PartitionRead::failed(ErrorCode::NONE) },
+            ReadError::StoreUnavailable(_) | ReadError::ObjectLost(_) => {
+                PartitionRead { awaits_store: true, ..PartitionRead::failed(read_failure(error)) }
+            }
             error => PartitionRead::failed(read_failure(error)),
         }
     }
@@ -468,7 +492,17 @@ impl PartitionRead {
             preferred_read_replica: None,
             has_offsets: false,
             is_throttled: false,
+            awaits_store: false,
             needs_disk: false,
+        }
+    }
+
+    /// Returns this result for a fetch with `limits`. One that waits for no bytes takes an empty response for proof
+    /// that there are no records, as backups do. So it gets a temporary error while they are being downloaded.
+    pub(super) fn within(self, limits: &FetchLimits) -> PartitionRead {
+        match self.awaits_store && self.error_code.is_none() && limits.min_bytes == 0 {
+            true => PartitionRead { awaits_store: true, ..PartitionRead::failed(ErrorCode::OFFSET_NOT_AVAILABLE) },
+            false => self,
         }
     }
 
@@ -507,7 +541,8 @@ impl PartitionRead {
     /// limit. For an offset below the last segment it returns `u64::MAX`, because such a fetch never waits. `max_bytes`
     /// is the limit that the partition was read with.
     pub fn available(&self, request: &PartitionFetchRequest, max_bytes: u32) -> u64 {
-        let has_more = |end: &LogPosition| request.fetch_offset < end.offset && !self.is_throttled;
+        let has_more =
+            |end: &LogPosition| request.fetch_offset < end.offset && !self.is_throttled && !self.awaits_store;
         let Some(end) = self.end.filter(has_more) else { return 0 };
         if request.fetch_offset < end.segment {
             return u64::MAX;
@@ -592,8 +627,14 @@ impl FetchReadTotals {
     pub fn add(&mut self, request: &PartitionFetchRequest, read: &PartitionRead, max_bytes: u32) {
         self.bytes += read.len();
         self.available = self.available.saturating_add(read.available(request, max_bytes));
-        self.is_urgent |= read.is_urgent();
+        self.is_urgent |= read.is_urgent() && !read.awaits_store;
+        self.is_downloading |= read.awaits_store;
         self.has_offsets |= read.has_offsets;
+    }
+
+    /// Returns whether the response has no records, and tiered storage may soon give some.
+    pub fn awaits_download(&self) -> bool {
+        self.is_downloading && self.bytes == 0 && !self.is_urgent
     }
 
     /// Returns whether the fetch responds before its deadline: at once, or soon with new offsets.

@@ -102,7 +102,7 @@ struct LastReportedOffsets {
 /// The result of one attempt to read the partitions of a fetch session that may have changed.
 pub struct FetchSessionRead {
     parts: Vec<(u32, PartitionRead)>,
-    totals: FetchReadTotals,
+    pub totals: FetchReadTotals,
     /// `true` when the attempt ended at a partition whose read would have blocked on the disk. The next attempt begins
     /// with that partition.
     pub needs_disk: bool,
@@ -307,7 +307,7 @@ impl SessionPartitions {
                     // Before the read, so that no change after it is missed.
                     queued.register(&partition, number, &self.changes);
                     // Only the first batch of the whole response may exceed the limits (KIP-74).
-                    queued.read(&partition, sender, max_bytes, result.totals.bytes == 0, mode)
+                    queued.read(&partition, sender, max_bytes, result.totals.bytes == 0, mode).within(limits)
                 }
                 Err(code) => PartitionRead::failed(code),
             };

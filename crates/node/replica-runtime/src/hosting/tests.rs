@@ -34,6 +34,7 @@ fn hosting(sim: &SimDisk) -> HostedLogs {
     };
     let trash = Trash::new(disk, Arc::clone(&pool));
     let replication = ReplicationContext {
+        remote_store: Arc::new(RemoteStore::new(&config::Config::default(), record::Uuid::ZERO, host::Clock::real())),
         followers: replica_fetchers(trash.clone()),
         alterations: IsrChangeQueue::default(),
         throttles: Arc::default(),

@@ -19,10 +19,10 @@ use metrics::{Metrics, ThreadExitFlagGuard};
 use record::{BrokerId, Timestamp};
 use storage::{CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, DirtyLogRange};
 
-use super::stop_signal::StopSignal;
 use crate::metadata_freshness::MetadataFreshness;
 use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
+use crate::stop_signal::StopSignal;
 use crate::view::View;
 use log_selection::CompactionCandidate;
 

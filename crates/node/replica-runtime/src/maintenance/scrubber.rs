@@ -14,6 +14,7 @@
 mod failed_repairs;
 mod remote_replicas;
 mod schedule;
+mod uploaded_records;
 
 use std::io;
 use std::path::PathBuf;
@@ -29,14 +30,15 @@ use metrics::{Metrics, ThreadExitFlagGuard};
 use record::{BrokerId, Offset, Timestamp};
 use storage::{CompactionMemory, LogDir, LostRecords, SegmentRepairError, SegmentRepairOptions};
 
-use super::stop_signal::StopSignal;
 use crate::broker_connections::BrokerConnectOptions;
 use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
+use crate::stop_signal::StopSignal;
 use crate::view::View;
 use failed_repairs::{FailedSegmentRepairs, SegmentKey};
 use remote_replicas::RepairReplicas;
 use schedule::ScrubWindow;
+use uploaded_records::{read_uploaded, with_upload_of};
 
 /// The running thread of the scrubber.
 pub struct ScrubberThread {
@@ -222,9 +224,9 @@ impl Scrubber {
             partition.dir().path().join(partition.reader().log_name()).join(format!("{:020}.log", base_offset.0));
         let offsets = |LostRecords { offsets, .. }: &LostRecords| format!("{} to {}", offsets.start, offsets.end.0 - 1);
         let offsets = lost.iter().map(offsets).collect::<Vec<_>>().join(", ");
-        let what_now = match (lost.is_empty(), self.others(partition).is_empty()) {
+        let what_now = match (lost.is_empty(), !self.has_source(partition, base_offset)) {
             (true, _) => "the page cache still has all of it; the file is rewritten",
-            (false, false) => "the records are fetched again from another broker",
+            (false, false) => "the records are fetched again from another broker or from tiered storage",
             (false, true) => {
                 "no other broker has the partition in sync, so consumers get CORRUPT_MESSAGE there; all other \
                  records are served"
@@ -243,7 +245,7 @@ impl Scrubber {
         failures.keep_only(|key| known.iter().any(|(known, _)| known == key));
         for (key, partition) in known {
             let is_due = failures.is_due(&key, self.clock.monotonic(), interval);
-            if is_due && !self.others(&partition).is_empty() && !self.stop.wait(Duration::ZERO) {
+            if is_due && self.has_source(&partition, key.2) && !self.stop.wait(Duration::ZERO) {
                 self.repair(&partition, key.2, failures);
             }
         }
@@ -321,8 +323,16 @@ impl Scrubber {
                 repaired => return repaired,
             }
         }
+        if let Some(tiered) = with_upload_of(partition, base_offset) {
+            let replica = |from| read_uploaded(&tiered, from, &self.stop);
+            return scrub.repair(base_offset, &SegmentRepairOptions { replica: &replica, ..run });
+        }
         // Without another replica, the page cache may still have what the disk has lost.
         refused.map_or_else(|| scrub.repair(base_offset, &run), |reason| Err(SegmentRepairError::Replica(reason)))
+    }
+
+    fn has_source(&self, partition: &Partition, base_offset: Offset) -> bool {
+        !self.others(partition).is_empty() || with_upload_of(partition, base_offset).is_some()
     }
 
     /// Returns the other brokers that have the partition in sync, its leader first.

@@ -123,10 +123,10 @@ impl Partition {
     /// Returns the position at which this follower continues to copy; `None` if this node leads the partition, or its
     /// log is out of service.
     pub fn fetch_from(&self) -> Option<FollowerFetchPosition> {
-        let place = self.log.with(|log| {
+        let place = self.log.with(|_| {
             let Leadership { epoch, is_here } = self.leadership.load();
-            let (log_start, end) = (self.reader.log_start_offset(), self.reader.end().offset);
-            let last_epoch = if end > log_start { log.epoch_at(Offset(end.0 - 1)) } else { LeaderEpoch::NONE };
+            let (log_start, end) = (self.log_start_offset(), self.reader.end().offset);
+            let last_epoch = if end > log_start { self.epoch_at(end + -1) } else { LeaderEpoch::NONE };
             (!is_here).then_some(FollowerFetchPosition { epoch, end, last_epoch, log_start })
         });
         place.ok().flatten()
@@ -250,7 +250,7 @@ impl Partition {
         leaders_end: Offset,
     ) -> Result<Truncation, FollowerAppendError> {
         self.truncate_copy(epoch, |log, copy, end| {
-            let start = self.log_start_offset();
+            let start = self.local_start();
             if end > start && log.epoch_at(end + -1) > epoch {
                 // The cluster metadata went back to an earlier state. Its present epoch may be given for the second
                 // time, so records of that epoch can't be compared either.
@@ -262,6 +262,7 @@ impl Partition {
                     truncated_records::truncate(log, copy, to, self.high_watermark().offset)?
                 }
                 OutOfRangeAction::RestartAt(at) => {
+                    self.raise_remote_start(at);
                     let reason = Reason::LeaderDeleted(copy.leader);
                     RemovedSegmentFiles::deleted(log.delete_for(&reason).truncate_fully_and_start_at(at)?)
                 }
@@ -386,6 +387,9 @@ impl Partition {
             // Counted before the error is returned: a failed truncation may have removed a part.
             if to != from {
                 self.truncations.fetch_add(1, Ordering::SeqCst);
+            }
+            if to < from {
+                self.limit_remote_start(to)?;
             }
             Ok(Truncation { from, to, lost_committed: to < committed, removed: removed? })
         });

@@ -24,7 +24,20 @@ impl Partition {
     /// wakes every request that waits for the partition: if this node no longer leads it, they fail, and their clients
     /// look for the new leader.
     pub fn follow(self: &Arc<Self>, assignment: &metadata::Partition, this: BrokerId, now: Duration) {
-        let (before, next) = (self.leadership.load(), Leadership::of(assignment, this));
+        match self.tiered() {
+            Some(tiered) => self.follow_tiered(&tiered, assignment, this, now),
+            None => self.assume(Leadership::of(assignment, this), assignment, this, now),
+        }
+    }
+
+    pub(super) fn assume(
+        self: &Arc<Self>,
+        next: Leadership,
+        assignment: &metadata::Partition,
+        this: BrokerId,
+        now: Duration,
+    ) {
+        let before = self.leadership.load();
         let is_replicated = assignment.replicas.len() > 1 || self.replication.get().is_some();
         if before == next && !is_replicated {
             return;

@@ -26,7 +26,10 @@ impl Partition {
         let written_before = noted.map_err(PartitionAppendError::from)?;
         // Never beyond the high watermark: records that are not committed don't expire.
         let start = self.reader.retained_from(&settings.log, now, written_before, self.high_watermark().offset)?;
+        let start = self.retained_with_remote(start, &settings.log, now)?;
         if start > self.log_start_offset() {
+            // Retention must free space when the disk is full. After a crash the records expire again.
+            let _ = self.note_remote_start(start);
             self.note_start(start)?;
         }
         Ok(start)
@@ -44,7 +47,12 @@ impl Partition {
         if before.0 < 0 || before > self.high_watermark().offset {
             return Err(DeleteRecordsError::OffsetOutOfRange);
         }
-        Ok(self.note_start(before)?)
+        Ok(self.note_remote_start(before).and_then(|()| self.note_start(before))?)
+    }
+
+    /// Makes `start` durable as the log start offset of a tiered partition, which the checkpoints don't have.
+    fn note_remote_start(&self, start: Offset) -> Result<(), PartitionAppendError> {
+        Ok(self.tiered().map_or(Ok(()), |tiered| tiered.write_note(&self.reader, start)).map_err(AppendError::from)?)
     }
 
     /// Stores `start` as the new log start offset for the next checkpoint, unless a higher one is stored already.
@@ -65,6 +73,7 @@ impl Partition {
     /// time.
     pub fn advance_start(&self, start: Offset, reason: &Reason) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let before = self.log_start_offset();
+        self.raise_remote_start(start.min(self.reader.end().offset));
         let removed = self.expire_below(start, reason);
         // Also after an error, which may come when the start has risen already.
         if self.log_start_offset() > before {
@@ -74,7 +83,7 @@ impl Partition {
         removed
     }
 
-    fn expire_below(&self, start: Offset, reason: &Reason) -> Result<Vec<PathBuf>, PartitionAppendError> {
+    pub(super) fn expire_below(&self, start: Offset, reason: &Reason) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let mut removed = Vec::new();
         loop {
             // The lock is released after a few segments, because their removal syncs and appends wait for it.
@@ -107,7 +116,15 @@ impl Partition {
     /// will get.
     pub fn epoch_at(&self, offset: Offset) -> LeaderEpoch {
         let written = self.log.epochs().ok().filter(|_| offset < self.reader.end().offset);
-        written.map_or_else(|| self.leader_epoch(), |epochs| epochs.at(offset))
+        let local = written.map_or_else(|| self.leader_epoch(), |epochs| epochs.at(offset));
+        // Afterwards, because the local start rises before the log forgets epochs.
+        self.manifest_with(offset).map_or(local, |manifest| manifest.epoch_at(offset))
+    }
+
+    /// Returns the manifest if only tiered storage has `offset`.
+    pub(super) fn manifest_with(&self, offset: Offset) -> Option<Arc<tier::Manifest>> {
+        let is_remote = (self.log_start_offset()..self.local_start()).contains(&offset);
+        is_remote.then(|| self.tiered()).flatten().map(|tiered| tiered.records().manifest)
     }
 
     /// Returns the partition's largest leader epoch that is not above `epoch`, with its end offset (KIP-101, KIP-279);
@@ -123,7 +140,11 @@ impl Partition {
             current if current == present => Some((current, end)),
             // This leader's own epoch may have no records yet. Then the latest one that has records ends at the log
             // end.
-            older => epochs.end_of(older, end).or(Some((older, self.reader.log_start_offset()))),
+            older => {
+                let local = epochs.end_of(older, end).unwrap_or((older, self.local_start()));
+                let manifest = self.manifest_with(local.1 + -1).filter(|manifest| manifest.end >= local.1);
+                Some(manifest.map_or(local, |manifest| manifest.end_of_epoch(older, local.1)))
+            }
         })
     }
 }

@@ -2,6 +2,7 @@
 
 use metadata::Broker;
 use metadata::decide::{LeaderEpochOffsetRange, ReplicaLog};
+use storage::Log;
 
 use super::Partition;
 
@@ -22,12 +23,22 @@ impl Partition {
             start: self.log_start_offset(),
             end: self.reader.end().offset,
             high_watermark: self.high_watermark().offset,
-            epochs: (log.epoch_starts().rev().take(ReplicaLog::EPOCHS_MAX))
-                .map(|(epoch, start)| LeaderEpochOffsetRange { epoch, start })
-                .collect(),
+            epochs: self.latest_epochs(log),
             is_intact,
             is_damaged: !log.damage().is_empty(),
         });
         described.ok()
+    }
+
+    /// Returns the latest leader epochs of the records in both tiers, the latest first.
+    fn latest_epochs(&self, log: &Log) -> Vec<LeaderEpochOffsetRange> {
+        let (start, local_start) = (self.log_start_offset(), self.local_start());
+        let manifest = self.manifest_with(start).unwrap_or_default();
+        let remote =
+            manifest.epochs.iter().filter(|one| one.start < local_start && one.epoch >= manifest.epoch_at(start));
+        let mut all: Vec<_> = remote.map(|one| (one.epoch, one.start.max(start))).chain(log.epoch_starts()).collect();
+        all.dedup_by_key(|(epoch, _)| *epoch);
+        let latest = all.into_iter().rev().take(ReplicaLog::EPOCHS_MAX);
+        latest.map(|(epoch, start)| LeaderEpochOffsetRange { epoch, start }).collect()
     }
 }

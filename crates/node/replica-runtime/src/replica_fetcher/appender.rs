@@ -16,7 +16,8 @@ use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::followed_partition::FollowedPartition;
 use crate::log_dirs::Trash;
 use crate::partition::{
-    FollowerAppendError, FollowerFetchPosition, LeaderOffsets, Partition, RemovedSegmentFiles, Truncation,
+    FollowerAppendError, FollowerFetchPosition, LeaderOffsets, Partition, RemovedSegmentFiles, TieredReplica,
+    Truncation,
 };
 use crate::replication_throttle::ReplicationThrottles;
 
@@ -76,6 +77,13 @@ impl FollowerAppender {
                 Ok(FetchOutcome::Continue)
             }
             LeaderResponse::OutOfRange => Ok(FetchOutcome::OutOfRange),
+            LeaderResponse::MovedToStore(local_start) => {
+                // A round of tiered storage restarts the log, so that no fetcher waits for the store.
+                let is_news =
+                    |tiered: &Arc<TieredReplica>| tiered.work().leaders_local_start.replace(local_start).is_none();
+                partition.tiered().filter(is_news).inspect(|tiered| tiered.hurry());
+                Ok(FetchOutcome::refused(wire::ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE))
+            }
             LeaderResponse::Refused(code) => Ok(FetchOutcome::refused(code)),
         };
         // A panic under the lock of the log breaks that log only. The task continues with its other partitions.

@@ -17,6 +17,8 @@ pub enum LeaderResponse<'a> {
     Diverging(EpochEnd),
     /// The follower's log ends outside of the leader's log, or its last leader epoch is unknown to the leader.
     OutOfRange,
+    /// Only tiered storage has the next records. The leader has those from this offset on (KIP-405).
+    MovedToStore(Offset),
     /// Another error, without records.
     Refused(ErrorCode),
 }
@@ -42,6 +44,9 @@ impl<'a> LeaderResponse<'a> {
         match data.error_code {
             ErrorCode::NONE => {}
             ErrorCode::OFFSET_OUT_OF_RANGE => return LeaderResponse::OutOfRange,
+            ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE => {
+                return LeaderResponse::MovedToStore(Offset(data.log_start_offset));
+            }
             code => return LeaderResponse::Refused(code),
         }
         let (epoch, end) = (data.diverging_epoch.epoch, data.diverging_epoch.end_offset);

@@ -57,11 +57,10 @@ pub(super) fn visit(
 /// `bytes` is no batch afterwards.
 fn read_batch(partition: &Partition, offset: Offset, bytes: &mut Vec<u8>) -> Result<Found<'static>, ReadError> {
     bytes.clear();
-    let reader = partition.reader();
-    match reader.read(offset, ReadOptions { max_bytes: 1, ..ReadOptions::up_to(reader.end()) }) {
-        Ok(Some(slice)) => slice.read_into(bytes).map(|_| Found::Unreadable).map_err(ReadError::from),
+    match partition.read(offset, ReadOptions { max_bytes: 1, ..ReadOptions::up_to(partition.reader().end()) }, false) {
+        Ok(Some((slice, _))) => slice.read_into(bytes).map(|_| Found::Unreadable).map_err(ReadError::from),
         Ok(None) | Err(ReadError::OffsetOutOfRange { .. }) => Ok(Found::Deleted),
-        Err(ReadError::Corrupt { .. }) => Ok(Found::Unreadable),
+        Err(ReadError::Corrupt { .. } | ReadError::ObjectLost(_)) => Ok(Found::Unreadable),
         Err(error) => Err(error),
     }
 }

@@ -13,6 +13,7 @@ use net::BlockingPool;
 use record::{BrokerId, Offset, Timestamp};
 use replica_runtime::broker_connections::BrokerConnections;
 use replica_runtime::error_codes::{append_failure, invalid_batch};
+use replica_runtime::partition::until_downloaded;
 use replica_runtime::partition::{AckCondition, Partition};
 use replica_runtime::view::View;
 use storage::AppendOutcomes;
@@ -111,8 +112,11 @@ impl DeadLetterWriter {
         let mut format = usual.clone();
         loop {
             let from = *next;
-            let (of, with, now) = (Arc::clone(letters), format.clone(), Timestamp(self.clock.stamp_ms()));
-            let built = self.pool.run(move || build_batch(&of, &with, from, now)).await;
+            let build = || {
+                let (of, with, now) = (Arc::clone(letters), format.clone(), Timestamp(self.clock.stamp_ms()));
+                self.pool.run(move || build_batch(&of, &with, from, now))
+            };
+            let built = until_downloaded(build).await;
             let built = built.map_err(|_| DeadLetterError::OutOfService)??;
             let Some(bytes) = built.bytes else { return Ok(()) };
             let size = bytes.len().min(format.bytes_max);

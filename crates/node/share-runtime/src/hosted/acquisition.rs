@@ -10,8 +10,9 @@ use std::sync::Arc;
 use host::FileSlice;
 use record::Offset;
 use replica_runtime::error_codes::read_failure;
+use replica_runtime::partition::Partition;
 use share::{AcquireLimits, Acquired, LogBatch, LogExcerpt, Now, SharePartition};
-use storage::{BatchListing, LogPosition, LogReader, ReadError, ReadMode, ReadOptions};
+use storage::{BatchListing, LogPosition, ReadError, ReadMode, ReadOptions};
 use wire::{ErrorCode, KafkaError};
 
 use super::HostedSharePartition;
@@ -49,6 +50,8 @@ pub enum PartitionAttempt {
     Loading,
     /// Another node may have taken over, and finished the records. Nobody calls the fetch when that is ruled out.
     Unconfirmed,
+    /// The records must come from tiered storage. Nobody calls the fetch when they are there.
+    AwaitsStore,
     /// The attempt has passed many offsets without records, and the next one continues.
     Interrupted,
     NeedsDisk(ColdListing),
@@ -57,7 +60,7 @@ pub enum PartitionAttempt {
 
 /// A listing of batches that has to wait for the disk.
 pub struct ColdListing {
-    reader: LogReader,
+    partition: Arc<Partition>,
     offsets: Range<Offset>,
     options: ReadOptions,
     finds_aborted: bool,
@@ -67,7 +70,7 @@ impl ColdListing {
     /// Lists the batches. Blocks.
     pub fn read(self) -> Result<BatchListing, ReadError> {
         let options = ReadOptions { mode: ReadMode::MayBlock, ..self.options };
-        self.reader.list_batches(self.offsets, options, self.finds_aborted)
+        self.partition.list_batches(self.offsets, options, self.finds_aborted)
     }
 }
 
@@ -130,8 +133,7 @@ impl HostedSharePartition {
         limits: PartitionLimits,
         mut from_disk: Option<Result<BatchListing, ReadError>>,
     ) -> PartitionAttempt {
-        let (reader, now, finds_aborted) =
-            (self.partition.reader(), self.context.now(), records.settings().reads_committed);
+        let (partition, now, finds_aborted) = (&self.partition, self.context.now(), records.settings().reads_committed);
         records.pass_time(now.monotonic);
         for round in 0..LISTINGS_MAX {
             records.follow_log_start(self.partition.log_start_offset());
@@ -146,18 +148,19 @@ impl HostedSharePartition {
             let (max_bytes, mode) = (limits.max_bytes, ReadMode::CachedOnly);
             let options = ReadOptions { upper, max_bytes, at_least_one_batch: true, hint, mode };
             let listed =
-                from_disk.take().unwrap_or_else(|| reader.list_batches(offsets.clone(), options, finds_aborted));
+                from_disk.take().unwrap_or_else(|| partition.list_batches(offsets.clone(), options, finds_aborted));
             let listing = match listed {
                 Ok(listing) if listing.bytes() > max_bytes && !limits.is_first => return PartitionAttempt::Nothing,
                 Ok(listing) => listing,
                 Err(ReadError::NotCached) => {
                     return PartitionAttempt::NeedsDisk(ColdListing {
-                        reader: reader.clone(),
+                        partition: Arc::clone(partition),
                         offsets,
                         options,
                         finds_aborted,
                     });
                 }
+                Err(ReadError::Downloading | ReadError::StoreUnavailable(_)) => return PartitionAttempt::AwaitsStore,
                 // Retention has just passed the offset.
                 Err(ReadError::OffsetOutOfRange { .. }) => continue,
                 Err(error) => {

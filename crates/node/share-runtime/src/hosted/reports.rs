@@ -85,6 +85,15 @@ impl HostedSharePartition {
 
     /// Returns the time since the largest timestamp of the batch at `offset`; `None` if it has none or can't be read.
     async fn age_of(&self, offset: Offset, upper: LogPosition) -> Option<Duration> {
+        let timestamp = match self.partition.estimate_remote(offset).ok()? {
+            Some((_, estimate)) => estimate,
+            None => self.local_timestamp(offset.max(self.partition.local_start()), upper).await?,
+        };
+        let age_ms = u64::try_from(self.context.clock.now_ms() - timestamp.0).unwrap_or(0);
+        (timestamp > Timestamp::NONE).then(|| Duration::from_millis(age_ms))
+    }
+
+    async fn local_timestamp(&self, offset: Offset, upper: LogPosition) -> Option<Timestamp> {
         let reader = self.partition.reader().clone();
         let list = move |mode| {
             reader.list_batches(offset..offset + 1, ReadOptions { mode, ..ReadOptions::up_to(upper) }, false)
@@ -93,8 +102,6 @@ impl HostedSharePartition {
             Err(ReadError::NotCached) => self.context.disk_lookups.run(move || list(ReadMode::MayBlock)).await.ok()?,
             listed => listed,
         };
-        let timestamp =
-            Some(listed.ok()?.batches.first()?.header.max_timestamp).filter(|time| *time > Timestamp::NONE)?;
-        Some(Duration::from_millis(u64::try_from(self.context.clock.now_ms() - timestamp.0).unwrap_or(0)))
+        Some(listed.ok()?.batches.first()?.header.max_timestamp)
     }
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use record::{Offset, Timestamp};
 use replica_runtime::error_codes::read_failure;
 use replica_runtime::partition::ReadUpperBound;
+use replica_runtime::partition::until_downloaded;
 use share::{GroupSettings, OffsetReset, SharePartition, StateVersion};
 use wire::{ErrorCode, KafkaError};
 
@@ -77,8 +78,12 @@ impl HostedSharePartition {
             OffsetReset::ByDuration(age) => {
                 let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
                 let since = Timestamp(self.context.clock.now_ms().saturating_sub(age_ms).max(0));
-                let (reader, latest) = (self.partition.reader().clone(), latest?);
-                let found = self.context.disk_lookups.run(move || reader.offset_for_timestamp(since, latest)).await;
+                let latest = latest?;
+                let look_up = || {
+                    let partition = Arc::clone(&self.partition);
+                    self.context.disk_lookups.run(move || partition.offset_for_timestamp(since, latest))
+                };
+                let found = until_downloaded(look_up).await;
                 let found = found.map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?.map_err(|error| read_failure(&error))?;
                 Ok(found.map_or(latest, |(offset, _)| offset))
             }

@@ -25,7 +25,7 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
         }
         found
     };
-    let of_node = of_clock(status).into_iter().chain(of_denied_checks(status));
+    let of_node = of_clock(status).into_iter().chain(of_denied_checks(status)).chain(of_tiering(status));
     of_node.chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
 }
 
@@ -62,6 +62,14 @@ pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
              to snapshots, read them with `ottla log dump`, and produce again what is missing",
             status.node
         )
+    })
+}
+
+fn of_tiering(status: &NodeStatus) -> impl Iterator<Item = Finding> {
+    let remedy =
+        "records that are not uploaded stay on the disks; see `ottla tier status` and `ottla doctor --store URL`";
+    status.tiering_problems.iter().map(move |problem| {
+        Finding::warning(Node(status.node), format!("tiered storage on node {}: {problem}", status.node), remedy)
     })
 }
 

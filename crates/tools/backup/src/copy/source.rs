@@ -21,9 +21,9 @@ pub const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(10);
 /// The configs that decide when records are removed. A restore keeps their values where its cluster has other defaults.
 const REMOVAL_CONFIGS: [&str; 5] =
     ["cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"];
-/// The configs that name the throttled replicas during a reassignment. They don't fit another cluster.
-const THROTTLED_REPLICAS: [&str; 2] =
-    ["follower.replication.throttled.replicas", "leader.replication.throttled.replicas"];
+/// The configs of a reassignment or a download that is under way. They don't fit another cluster.
+const OF_OPERATIONS: [&str; 3] =
+    ["follower.replication.throttled.replicas", "leader.replication.throttled.replicas", "ottla.tier.download"];
 
 /// The state of the cluster at the start of a run.
 #[derive(Default)]
@@ -159,7 +159,7 @@ impl SourceTopic {
         for config in admin.describe_configs(&ConfigResource::Topic(topic.name.clone())).await? {
             let (key, Some(value)) = (config.key, config.value) else { continue };
             match config.origin {
-                ConfigOrigin::Topic if !THROTTLED_REPLICAS.contains(&key.as_str()) => configs.insert(key, value),
+                ConfigOrigin::Topic if !OF_OPERATIONS.contains(&key.as_str()) => configs.insert(key, value),
                 _ if REMOVAL_CONFIGS.contains(&key.as_str()) => defaults.insert(key, value),
                 _ => None,
             };

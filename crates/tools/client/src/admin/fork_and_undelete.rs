@@ -62,6 +62,8 @@ pub struct CopiedPartition {
     pub latest: Offset,
     /// The size of the records in one replica.
     pub bytes: u64,
+    /// The size of the records that a fork copies within the store of tiered storage.
+    pub remote_bytes: u64,
     /// `true` if all records are older than `retention.ms` of the new topic, so that retention removes them at once.
     pub is_past_retention: bool,
     /// The number of transactions whose abort marker the copy adds, because the copied records don't end them.
@@ -139,6 +141,7 @@ impl Admin {
             earliest: Offset(partition.log_start_offset),
             latest: Offset(partition.log_end_offset),
             bytes: u64::try_from(partition.bytes).unwrap_or(0),
+            remote_bytes: u64::try_from(partition.remote_bytes).unwrap_or(0),
             is_past_retention: partition.is_past_retention,
             aborted_transactions: u32::try_from(partition.aborted_transactions).unwrap_or(0),
             replicas: partition.replicas.iter().map(BrokerId).collect(),

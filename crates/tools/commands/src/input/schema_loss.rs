@@ -6,7 +6,7 @@ use client::Admin;
 use crate::command_error::CommandError;
 
 /// The user's consent to a loss of schemas. `--yes` doesn't give it, because scripts pass that for all topics.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct SchemaLossArgs {
     /// Continue although this is the topic of the schema registry, and schemas will be lost
     #[arg(long)]

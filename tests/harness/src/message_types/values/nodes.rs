@@ -99,7 +99,7 @@ structs! {
         throttle_time_ms, error_code, error_message, topic_id, is_being_restored, partitions, restores_share_groups,
     }
     copy_topic::CopiedPartition<'static> {
-        log_start_offset, log_end_offset, bytes, is_past_retention, aborted_transactions, replicas, missing_replicas,
+        log_start_offset, log_end_offset, bytes, is_past_retention, aborted_transactions, replicas, missing_replicas, remote_bytes
     }
     discard_deleted_topic::DiscardDeletedTopicRequest { topic_id }
     discard_deleted_topic::DiscardDeletedTopicResponse<'static> { throttle_time_ms, error_code, error_message }
@@ -117,7 +117,7 @@ structs! {
     stage_replicas::StageReplicasResponse<'static> { throttle_time_ms, error_code, broker_epoch, partitions }
     stage_replicas::ReplicaStepResult<'static> {
         error_code, error_message, is_complete, log_start_offset, end_offset, last_epoch, high_watermark, bytes,
-        newest_timestamp, transactions,
+        newest_timestamp, transactions, remote_offsets
     }
 
     find_first_records::FindFirstRecordsRequest<'static> { searches }
@@ -165,6 +165,25 @@ structs! {
     adopt_strays::AdoptStraysRequest<'static> { name, topic_id, configs, partitions }
     adopt_strays::AdoptedReplicas<'static> { partition_index, replicas, seen_epoch, stray_epoch }
     adopt_strays::AdoptStraysResponse<'static> { throttle_time_ms, error_code, error_message }
+    alter_remote_logs::AlterRemoteLogsRequest<'static> {
+        action, id, name, replication_factor, configs, partitions, user
+    }
+    alter_remote_logs::AlterRemoteLogsResponse<'static> { throttle_time_ms, error_code, error_message }
+    attach_topic::AttachTopicRequest<'static> { cluster_id, remote_log_id, name, replication_factor, configs }
+    attach_topic::AttachTopicResponse<'static> { throttle_time_ms, error_code, error_message, partitions }
+    attach_topic::AttachedPartition { log_start_offset, log_end_offset, leader_epoch }
+    describe_tiering::DescribeTieringRequest<'static> { topic, lists_store }
+    describe_tiering::DescribeTieringResponse<'static> {
+        throttle_time_ms, error_code, error_message, store, store_problem, replicas, pending_removals, stored_topics
+    }
+    describe_tiering::TieredReplica<'static> {
+        topic, partition_index, is_leader, is_known, log_start_offset, local_start_offset, uploaded_end_offset,
+        log_end_offset, local_bytes, remote_bytes, pending_bytes, pending_timestamp, borrowed_bytes, is_downloaded,
+        problem
+    }
+    describe_tiering::StoredTopic<'static> {
+        cluster_id, remote_log_id, name, partitions, bytes, newest_timestamp, state
+    }
 
     check_links::CheckLinksRequest { timeout_ms }
     check_links::CheckLinksResponse<'static> { throttle_time_ms, error_code, unreachable }

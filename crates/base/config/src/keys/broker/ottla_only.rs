@@ -269,6 +269,19 @@ pub const KEYS: &[ConfigKey<Config>] = &[
             "After an operation on a log has taken this long, requests that write to its log directory are served by \
              other threads for 5 seconds, so that they delay no other clients. With 0 they always are.",
         ),
+    long("ottla.tier.cache.bytes")
+        .default("1073741824")
+        .at_least(16 << 20)
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.tiering.cache_bytes, number(v)))
+        .doc("The disk space for records that consumers are reading from tiered storage."),
+    text("ottla.tier.url")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.tiering.url, crate::settings::tiering::url(v)))
+        .doc(
+            "The store for tiered topics, the same on all brokers: s3://BUCKET/PREFIX or file:///PATH. Without it, a \
+             single node uses the directory tier in its first log directory.",
+        ),
 ];
 
 /// Completes a key of the balancer. `BalanceSettings::read` reads its value.

@@ -11,6 +11,7 @@ use crate::decide::leadership::elections::RestartedBrokerLogState;
 use crate::decide::leadership::partition_change;
 use crate::decide::leadership::partition_change::{PartitionChangeRules, TopicReplicationDefaults};
 use crate::decide::leadership::{elections, eligible_leaders, quorum_loss_recovery};
+use crate::decide::tiering;
 use crate::features::METADATA_VERSION;
 use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, RemovedLogDirsRecord,
@@ -106,6 +107,7 @@ pub(crate) fn register(
     check_identity(image, intent)?;
     check_log_dirs(image, intent)?;
     check_features(image, intent)?;
+    tiering::check_broker(image, &intent.features)?;
     let mut record = RegisterBrokerRecord {
         broker_id: intent.id,
         incarnation_id: intent.incarnation,

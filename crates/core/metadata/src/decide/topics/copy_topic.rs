@@ -10,9 +10,10 @@ use super::create_topics::{ConfigCheck, TakenNames};
 use super::replica_placement::ReplicaPlacer;
 use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::directory_of_new_replica;
+use crate::decide::tiering;
 use crate::records::{
-    ConfigRecord, ConfigResource, DiscardKeptTopicRecord, PartitionOrigin, PartitionRecord, TopicOriginRecord,
-    TopicRecord,
+    ConfigRecord, ConfigResource, DiscardKeptTopicRecord, PartitionOrigin, PartitionRecord, RemoteLogRecord,
+    TopicOriginRecord, TopicRecord,
 };
 use crate::topic_copy::{CopySource, LogCut, check_support};
 use crate::{Image, Record, Refusal};
@@ -72,7 +73,19 @@ impl CopyTopic {
             (self.check_configs)(&configs)?;
         }
         replace_missing_replicas(image, &mut source);
+        self.remote_log(image, &source)?;
         Ok(source)
+    }
+
+    /// Returns the record that gives the new topic a remote log. An undeleted topic takes over that of its source.
+    fn remote_log(&self, image: &Image, source: &CopySource) -> Result<Option<Record>, Refusal> {
+        match image.remote_logs().of_topic(self.source_id).filter(|_| self.is_undelete) {
+            None => tiering::of_new_topic(image, (self.id, &self.name), |key| source.config(key)),
+            Some(id) if tiering::asks_for_tiering(|key| source.config(key)) => {
+                Ok(Some(RemoteLogRecord { id, topic_id: self.id, topic_name: self.name.as_str().into() }.into()))
+            }
+            Some(_) => Err(Refusal::InvalidConfig("A tiered topic can only be undeleted as a tiered topic.".into())),
+        }
     }
 }
 
@@ -109,6 +122,7 @@ pub(crate) fn decide(image: &Image, intent: &CopyTopic) -> Result<ControllerDeci
     }
     let name: Arc<str> = intent.name.as_str().into();
     let mut records: Vec<Record> = vec![TopicRecord { name: Arc::clone(&name), topic_id }.into()];
+    records.extend(intent.remote_log(image, &source)?);
     let resource = ConfigResource::Topic(name);
     records
         .extend(source.configs.into_iter().map(|(key, value)| ConfigRecord::new(&resource, key, Some(value)).into()));

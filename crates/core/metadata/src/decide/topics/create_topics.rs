@@ -10,6 +10,7 @@ use record::{BrokerId, PartitionIndex, TopicId, Uuid};
 use super::replica_placement;
 use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assignment};
 use crate::decide::decision::ControllerDecision;
+use crate::decide::tiering;
 use crate::records::{ConfigRecord, ConfigResource, TopicRecord};
 use crate::{Image, Record, Refusal, check_topic_name};
 
@@ -167,6 +168,8 @@ impl<'a> TopicCreator<'a> {
     fn create_one(&mut self, topic: &NewTopic) -> Result<CreatedTopic, Refusal> {
         self.names.check(&topic.name)?;
         check_configs(topic, self.intent.check_configs)?;
+        let own = configs(topic);
+        let remote_log = tiering::of_new_topic(self.image, (topic.id, &topic.name), |key| *own.get(key)?)?;
         let partitions = self.partitions(topic)?;
         let created = CreatedTopic {
             id: topic.id,
@@ -177,6 +180,7 @@ impl<'a> TopicCreator<'a> {
         // Later topics of this request must not collide with this one, which the image doesn't have yet.
         self.names.collisions.extend(Some(collision_entry(&topic.name)).filter(|(_, name)| may_collide(name)));
         self.record(topic, partitions);
+        self.records.extend(remote_log);
         Ok(created)
     }
 

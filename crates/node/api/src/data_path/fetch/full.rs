@@ -117,6 +117,7 @@ impl ParkableFetch for FullFetch {
             return FetchAttemptResult::NeedsDisk;
         };
         match is_expired || partitions.is_empty() || result.totals.is_response_due(&self.limits) {
+            _ if !is_expired && result.totals.awaits_download() => FetchAttemptResult::Downloading,
             true if !is_expired && result.totals.has_only_offsets(&self.limits) => FetchAttemptResult::OnlyOffsets,
             true => FetchAttemptResult::Complete(Some(result)),
             false => FetchAttemptResult::Incomplete,

@@ -96,6 +96,7 @@ impl IncrementalFetch {
         let result = partitions.read(&self.node.view(), &self.sender, &self.limits, mode);
         match is_expired || result.is_response_due(&self.limits) {
             _ if result.needs_disk => FetchAttemptResult::NeedsDisk,
+            _ if !is_expired && result.totals.awaits_download() => FetchAttemptResult::Downloading,
             true if !is_expired && result.has_only_offsets(&self.limits) => FetchAttemptResult::OnlyOffsets,
             // Only a completing attempt takes the changes: the session counts them as sent from then on.
             true => FetchAttemptResult::Complete(IncrementalFetchResponse::Changes(

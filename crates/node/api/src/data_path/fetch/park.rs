@@ -50,6 +50,8 @@ pub enum FetchAttemptResult<D> {
     /// The partitions have new offsets for a follower, and no records. An attempt after [`OFFSETS_MAX_WAIT`] completes
     /// the fetch.
     OnlyOffsets,
+    /// The only records for the fetch are being downloaded from tiered storage.
+    Downloading,
     /// The attempt would have blocked on the disk, which it may not do on an event loop.
     NeedsDisk,
 }
@@ -63,13 +65,18 @@ pub fn serve<F: ParkableFetch>(
     node: &Node,
     outbox: &mut Outbox,
 ) -> HandlerResult {
-    let first = match fetch.attempt(max_wait.is_zero(), ReadMode::CachedOnly) {
+    let store = &node.partitions.remote_store;
+    // A fetch that waits for no new records still waits for those in tiered storage.
+    let is_final = max_wait.is_zero() && !store.is_in_use();
+    let first = match fetch.attempt(is_final, ReadMode::CachedOnly) {
         FetchAttemptResult::Complete(data) => {
             fetch.respond(data, context, outbox);
             return HandlerResult::Done;
         }
         first => first,
     };
+    let is_downloading = matches!(first, FetchAttemptResult::Downloading);
+    let max_wait = if is_downloading { max_wait.max(store.settings().fetch_wait) } else { max_wait };
     let deadline = FetchDeadline::after(max_wait, node.clock.simulated());
     let (context, lookups) = (context.clone(), node.pools.disk_lookups.clone());
     HandlerResult::Later(Box::pin(async move {
@@ -106,7 +113,7 @@ async fn complete<F: ParkableFetch>(
                 continue;
             }
             FetchAttemptResult::OnlyOffsets => true,
-            FetchAttemptResult::Incomplete => false,
+            FetchAttemptResult::Incomplete | FetchAttemptResult::Downloading => false,
         };
         // The metric counts the fetch once, however often it waits.
         parked.get_or_insert_with(|| WaitingRequestTimer::begin(ApiKey::FETCH));

@@ -22,6 +22,7 @@ enum Condition {
     LostSession,
     StrayLogs,
     RolledBackMetadata,
+    FailingTiering,
     /// A voter that is no broker doesn't answer this node's active controller. A broker would be fenced.
     SilentController(BrokerId),
 }
@@ -52,10 +53,15 @@ fn present(node: &Node) -> BTreeSet<Condition> {
     present.extend(node.cluster.peers.has_lost_session(node.clock.monotonic()).then_some(Condition::LostSession));
     let (view, health) = (node.view(), node.cluster.peers.quorum_health(node.clock.monotonic()));
     present.extend(view.is_rolled_back().then_some(Condition::RolledBackMetadata));
+    present.extend(tiering_problem(node).map(|_| Condition::FailingTiering));
     let silent = health.silent_voters.into_iter().chain(health.silent_learners);
     let controllers = silent.filter(|id| view.image().is_only_controller(*id));
     present.extend(controllers.map(Condition::SilentController));
     present
+}
+
+fn tiering_problem(node: &Node) -> Option<String> {
+    tier_runtime::status::problems(&node.view(), &node.partitions.remote_store).into_iter().next()
 }
 
 /// Returns the milliseconds by which the clock is known to be ahead, or behind if negative.
@@ -92,6 +98,10 @@ impl Condition {
             }
             (Condition::RolledBackMetadata, false) => {
                 of_node("applies retention and compaction again", "an operator has accepted the metadata")
+            }
+            (Condition::FailingTiering, true) => of_node("has a fault in tiered storage", &tiering_problem(node)?),
+            (Condition::FailingTiering, false) => {
+                of_node("has no fault in tiered storage", "its requests succeed again")
             }
             (Condition::LostSession, true) => of_node("has lost its session", "it reaches no active controller"),
             (Condition::LostSession, false) => of_node("has a session again", "it reaches the active controller"),

@@ -16,8 +16,8 @@ use wire::messages::fetch::{self, FetchPartition, FetchRequest, FetchResponse, F
 
 use crate::broker_connections::{BrokerConnectOptions, BrokerConnections};
 use crate::fetch::READ_COMMITTED;
-use crate::maintenance::stop_signal::StopSignal;
 use crate::replica_fetcher::PartitionKey;
+use crate::stop_signal::StopSignal;
 
 /// The connections to other brokers for one repair. They open with the first read.
 pub struct RepairReplicas<'a> {
@@ -58,7 +58,8 @@ impl RepairReplicas<'_> {
         };
         let request = FetchRequest {
             max_wait_ms: WAIT_MS,
-            min_bytes: 1,
+            // With any other value, an empty response could mean that tiered storage is slow.
+            min_bytes: 0,
             max_bytes: READ_BYTES,
             isolation_level: READ_COMMITTED,
             topics: vec![FetchTopic { topic: "", topic_id, partitions: vec![partition].into() }].into(),

@@ -87,6 +87,8 @@ pub struct NodeStatus {
     pub has_hidden_transactions: bool,
     /// The number of partitions where producers wait because the leader denies the check for hanging transactions.
     pub denied_transaction_checks: usize,
+    /// The faults of tiered storage on the node, each as a sentence.
+    pub tiering_problems: Vec<String>,
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -211,6 +213,7 @@ impl NodeStatus {
             failed_log_dirs: status.failed_log_dirs.iter().map(str::to_owned).collect(),
             topics_in_transactions: status.topics_in_transactions.iter().map(str::to_owned).collect(),
             has_hidden_transactions: status.has_hidden_transactions,
+            tiering_problems: status.tiering_problems.iter().map(str::to_owned).collect(),
             denied_transaction_checks: usize::try_from(status.denied_transaction_checks).unwrap_or(0),
         }
     }

@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use admin::formatting::{plural, time};
 use admin::topics::deletion::{kept_topics, undelete_notice};
 use admin::topics::registry_topic::SchemaLoss;
+use admin::topics::tiering_survey::TieringSurvey;
 use client::{Admin, Client, DeletedTopic, ErrorCode, Operation, PartitionIndex, Refusal, TopicId};
 use serde_json::json;
 
@@ -104,6 +105,9 @@ async fn delete_all(
     admin: &Admin,
     output: OutputFormat,
 ) -> Result<(), CommandError> {
+    // A broker that hangs must not delay the deletion.
+    let survey = tokio::time::timeout(std::time::Duration::from_secs(2), TieringSurvey::take(admin, None));
+    let tiered = if args.now { survey.await.ok().and_then(Result::ok) } else { None }.unwrap_or_default().topics;
     let outcomes = admin.delete_and_identify_topics(names).await?;
     let ids: BTreeSet<TopicId> = outcomes.iter().filter_map(|(_, outcome)| outcome.as_ref().ok().copied()).collect();
     let kept =
@@ -143,6 +147,13 @@ async fn delete_all(
                 output.line(&text, &json!({"name": name, "id": id.to_string(), "deleted": true}))?;
             }
         }
+    }
+    for name in tiered.keys().filter(|name| names.contains(&name.as_str()) && failed.is_empty()) {
+        let hint = "`ottla tier status` names it until then";
+        writeln!(
+            io::stderr(),
+            "note: the records of `{name}` in tiered storage are removed in the background; {hint}"
+        )?;
     }
     CommandError::of_all(failed)
 }

@@ -58,11 +58,14 @@ pub struct TopicForkArgs {
     /// End each partition before its first batch with a later record: 2026-11-21T14:00 (UTC), or @ and milliseconds
     #[arg(long, value_name = "TIME", value_parser = datetime::parse)]
     until: Option<i64>,
+    /// Of a tiered topic, copy only the records on the disks, to a topic that is not tiered
+    #[arg(long)]
+    local: bool,
     #[command(flatten)]
     options: CopyOptions,
 }
 
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 struct CopyOptions {
     /// Give the new topic another value of a config, by Kafka's key
     #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = key_value)]
@@ -89,7 +92,9 @@ pub async fn undelete(args: &TopicUndeleteArgs, admin: &Admin, output: OutputFor
 pub async fn fork(args: &TopicForkArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let source = CopySource::Existing { name: args.source.clone(), until: args.until.map(Timestamp) };
     warn(source.compaction_warning(admin).await)?;
-    run(&source, &args.copy, &args.options, admin, output).await
+    let mut options = args.options.clone();
+    options.config.extend(args.local.then(|| ("remote.storage.enable".to_owned(), "false".to_owned())));
+    run(&source, &args.copy, &options, admin, output).await
 }
 
 /// Returns the only deleted topic that had `name` and, if given, `id`. The failure for several lists them, and has the
@@ -188,6 +193,7 @@ fn partition_json(partition: &CopiedPartition) -> Value {
         "earliest": partition.earliest.0,
         "latest": partition.latest.0,
         "bytes": partition.bytes,
+        "remote_bytes": partition.remote_bytes,
         "past_retention": partition.is_past_retention,
         "aborted_transactions": partition.aborted_transactions,
         "replicas": partition.replicas.iter().map(|broker| broker.0).collect::<Vec<_>>(),
@@ -197,9 +203,17 @@ fn partition_json(partition: &CopiedPartition) -> Value {
 
 fn partitions_table(copied: &CopiedTopic) -> comfy_table::Table {
     let mut table = table(&["PARTITION", "EARLIEST", "LATEST", "SIZE", "REPLICAS"], &[0, 1, 2, 3]);
-    for CopiedPartition { index, earliest, latest, bytes, replicas, .. } in &copied.partitions {
+    for CopiedPartition { index, earliest, latest, bytes, remote_bytes, replicas, .. } in &copied.partitions {
+        let in_store =
+            if *remote_bytes > 0 { format!(", {} in the store", size(*remote_bytes)) } else { String::new() };
         let replicas: Vec<String> = replicas.iter().map(ToString::to_string).collect();
-        table.add_row([index.to_string(), earliest.to_string(), latest.to_string(), size(*bytes), replicas.join(",")]);
+        table.add_row([
+            index.to_string(),
+            earliest.to_string(),
+            latest.to_string(),
+            size(*bytes) + &in_store,
+            replicas.join(","),
+        ]);
     }
     table
 }

@@ -1,0 +1,85 @@
+//! Runs the requests of handlers to the store on its own threads, so that a store that hangs blocks no other work.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::node::Node;
+use record::{PartitionIndex, Timestamp, Uuid};
+use tier::{ObjectStore, PartitionObjects, Place, TierError};
+use tier_runtime::branches::NewBranch;
+use wire::{ErrorCode, KafkaError};
+
+/// The beginning of the messages of all errors that come from the store.
+const OF_STORE: &str = "tiered storage: ";
+/// The number of calls of one request that wait for a thread at a time.
+const CALLS_AT_A_TIME: usize = 64;
+/// The longest time for the calls of one step.
+const TIME_MAX: Duration = Duration::from_secs(4 * 60);
+
+/// Calls `work` for each of `items`, and returns the results in their order.
+pub async fn for_each<I: Send + 'static, T: Send + 'static>(
+    node: &Node,
+    items: impl IntoIterator<Item = I>,
+    work: impl Fn(&dyn ObjectStore, I) -> Result<T, TierError> + Send + Sync + 'static,
+) -> Result<Vec<T>, KafkaError> {
+    let (store, work, mut items) = (&node.partitions.remote_store, Arc::new(work), items.into_iter().peekable());
+    let failure = |cause: String| KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, format!("{OF_STORE}{cause}"));
+    store.problem().map_or(Ok(()), |problem| Err(failure(problem)))?;
+    let begin = |item| {
+        let (own, work) = (Arc::clone(store), Arc::clone(&work));
+        store.requests.run(move || work(own.objects()?, item))
+    };
+    let all = async {
+        let mut results = Vec::new();
+        while items.peek().is_some() && results.iter().all(Result::is_ok) {
+            for call in items.by_ref().take(CALLS_AT_A_TIME).map(begin).collect::<Vec<_>>() {
+                results.push(call.await.unwrap_or_else(|error| Err(error.into())));
+            }
+        }
+        results.into_iter().collect::<Result<_, _>>().map_err(|error| failure(error.to_string()))
+    };
+    tokio::time::timeout(TIME_MAX, all).await.unwrap_or_else(|_| Err(failure("the store is too slow".to_owned())))
+}
+
+/// The remote logs of one fork or attach.
+#[derive(Clone, Copy)]
+pub struct Branches {
+    pub source_cluster: Uuid,
+    pub source: Uuid,
+    pub target: Uuid,
+}
+
+impl Branches {
+    /// Calls `work` for each partition with its one of `items`.
+    pub async fn for_each<I: Send + 'static, T: Send + 'static>(
+        self,
+        node: &Node,
+        items: impl IntoIterator<Item = I>,
+        work: impl Fn(&NewBranch<'_>, I) -> Result<T, TierError> + Send + Sync + 'static,
+    ) -> Result<Vec<T>, KafkaError> {
+        let (cluster, rng, now) = (node.cluster.id, node.rng.clone(), Timestamp(node.clock.stamp_ms()));
+        for_each(node, (0..).map(PartitionIndex).zip(items), move |store, (index, item)| {
+            let objects = PartitionObjects { store, place: Place { cluster, log: self.target, index } };
+            let source = Place { cluster: self.source_cluster, log: self.source, index };
+            work(&NewBranch { objects, source, now, rng: &rng }, item)
+        })
+        .await
+    }
+
+    /// Removes what was written for the `partitions` of a topic that is refused. `ottla tier list` shows what stays.
+    pub async fn abandon(self, node: &Node, partitions: usize) {
+        let _ = self.for_each(node, 0..partitions, |branch, _| branch.abandon()).await;
+    }
+}
+
+/// Returns whether a topic may exist although its creation has failed with `error`.
+pub fn may_be_committed(error: &KafkaError) -> bool {
+    !matches!(
+        error.code,
+        ErrorCode::TOPIC_ALREADY_EXISTS
+            | ErrorCode::INVALID_CONFIG
+            | ErrorCode::INVALID_REPLICATION_FACTOR
+            | ErrorCode::INVALID_TOPIC_EXCEPTION
+            | ErrorCode::REPLICA_NOT_AVAILABLE
+    ) && !error.message.as_deref().is_some_and(|text| text.starts_with(OF_STORE))
+}

@@ -1,0 +1,68 @@
+//! Removes the objects of topics that are deleted for good, or no longer tiered. One broker of the cluster does that.
+
+use deletion::Reason;
+use metadata::Image;
+use metadata::records::RemoteLogRecord;
+use record::{BrokerId, PartitionIndex, TopicId, Uuid};
+use tier::{PartitionObjects, Place, TierError};
+
+use crate::context::Tiering;
+
+/// The change of the metadata that the cleanup of the remote log with this id needs next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CleanupStep {
+    /// The time for an undelete is over. The objects go once the controller has confirmed that.
+    Expire(Uuid),
+    /// A whole pass has found no object.
+    Forget(Uuid),
+}
+
+impl Tiering {
+    /// Returns whether the broker `this` is the one that writes the marker and cleans up.
+    pub fn is_caretaker(&self, this: BrokerId) -> bool {
+        self.published.load().image().brokers().filter(|one| one.is_active()).map(|one| one.id).min() == Some(this)
+    }
+
+    /// Makes one pass over the remote logs without a topic. Returns the changes for the controller.
+    pub fn clean_up(&self) -> Vec<CleanupStep> {
+        let (view, mut steps, mut failure) = (self.published.load_full(), Vec::new(), None);
+        let unused = view.image().remote_logs().iter().filter(|log| view.image().topic_by_id(log.topic_id).is_none());
+        for log in unused.filter(|_| self.has_current_metadata()) {
+            match self.clean_up_log(view.image(), log) {
+                Ok(step) => steps.extend(step),
+                Err(error) => {
+                    failure = Some(format!("the objects of the former topic {} stay: {error}", log.topic_name))
+                }
+            }
+        }
+        self.store.cleanup_problem.store(failure.map(Into::into));
+        steps
+    }
+
+    fn clean_up_log(&self, image: &Image, log: &RemoteLogRecord) -> Result<Option<CleanupStep>, TierError> {
+        if let Some(kept) = image.deleted_topics().by_id(log.topic_id) {
+            let has_expired = self.store.clock.trusted_ms().is_some_and(|now_ms| kept.is_expired(now_ms));
+            return Ok(has_expired.then_some(CleanupStep::Expire(log.id)));
+        }
+        // Nothing is uploaded before the cluster has a store.
+        if image.remote_logs().store.is_none() {
+            return Ok(Some(CleanupStep::Forget(log.id)));
+        }
+        if !self.store.works() {
+            return Ok(None);
+        }
+        let reason = if log.topic_id == TopicId::ZERO { Reason::TieringDisabled } else { Reason::TopicDeleted };
+        let (store, cluster, mut was_empty) = (self.store.checked_objects()?, self.store.cluster, true);
+        let prefix = format!("{cluster}/{}/", log.id);
+        for index in store.ids_below(&prefix)?.into_iter().map(PartitionIndex) {
+            let objects = PartitionObjects { store, place: Place { cluster, log: log.id, index } };
+            was_empty &= objects.purge(&reason, &|holder| self.is_gone(holder))?;
+        }
+        if was_empty {
+            store.discard_empty_folder(&prefix);
+            let (topic, prefix) = (&*log.topic_name, store.name_of(&prefix));
+            tracing::info!(topic, prefix, reason = reason.to_string(), "deleted the records in tiered storage");
+        }
+        Ok(was_empty.then_some(CleanupStep::Forget(log.id)))
+    }
+}

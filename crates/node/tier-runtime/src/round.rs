@@ -1,0 +1,187 @@
+//! One round of a tiered replica: finds what is due, reads the manifest, and does it.
+//!
+//! `leader` and `follower` agree with the manifest, `uploads` and `sweeps` change the store, and `local` moves the
+//! start of the local log.
+
+mod follower;
+mod leader;
+mod local;
+mod sweeps;
+mod uploads;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::TopicTiering;
+use record::{LeaderEpoch, Offset, Timestamp};
+use replica_runtime::partition::{Partition, TieredReplica};
+use tier::{PartitionObjects, StoredManifest, TierError};
+
+use crate::context::Tiering;
+
+/// The longest pause after a round that has failed, or that has not given clients what they wait for.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// The largest number of segments that one step of a round handles, so that other partitions get their turns.
+const SEGMENTS_PER_ROUND: usize = 64;
+/// The size of the segments after which a step of a round takes no more.
+const BYTES_PER_ROUND: i64 = 256 << 20;
+
+type Step = Result<(), TierError>;
+
+struct Round<'a> {
+    tiering: &'a Tiering,
+    partition: &'a Arc<Partition>,
+    tiered: &'a TieredReplica,
+    objects: PartitionObjects<'a>,
+    settings: TopicTiering,
+    epoch: LeaderEpoch,
+    /// `true` if this broker is the elected leader in `epoch`, even if it doesn't serve clients yet.
+    leads: bool,
+    /// The leader's manifest.
+    stored: StoredManifest,
+}
+
+/// Returns whether clients or the replication wait until the replica has read the manifest.
+pub fn is_urgent(partition: &Partition, tiered: &TieredReplica) -> bool {
+    let lacks_manifest = partition.local_start() > partition.log_start_offset().max(tiered.records().manifest.end);
+    let work = tiered.work();
+    lacks_manifest || work.is_deferred || work.leaders_local_start.is_some()
+}
+
+impl Tiering {
+    /// Does what is due for `partition`, and keeps the result in its state. Calls for one partition must not overlap.
+    pub fn run_round(&self, partition: &Arc<Partition>) {
+        let Some(tiered) = partition.tiered().filter(|_| !partition.is_retired() && !partition.dir().failed()) else {
+            return;
+        };
+        tiered.work().due_at = self.store.clock.monotonic().saturating_add(self.store.settings().interval);
+        // A full disk must not prevent the uploads that make room.
+        let _ = tiered.write_note(partition.reader(), Offset(0));
+        let result = Round::new(self, partition, &tiered).and_then(Round::run);
+        let is_unfinished = result == Err(TierError::Interrupted) || is_urgent(partition, &tiered);
+        let mut work = tiered.work();
+        if is_unfinished || result.is_err() && work.problem.is_none() {
+            work.due_at = work.due_at.min(self.store.clock.monotonic() + RETRY_PAUSE);
+        }
+        if result == Err(TierError::Interrupted) || partition.is_retired() {
+            return;
+        }
+        let had_problem = std::mem::replace(&mut work.problem, result.clone().err()).is_some();
+        drop(work);
+        match (result, had_problem, partition.reader().log_name()) {
+            (Err(error), false, log) => tracing::error!(log, %error, "tiered storage fails for a partition"),
+            (Ok(()), true, log) => tracing::info!(log, "tiered storage works again for a partition"),
+            _ => {}
+        }
+    }
+}
+
+impl<'a> Round<'a> {
+    fn new(
+        tiering: &'a Tiering,
+        partition: &'a Arc<Partition>,
+        tiered: &'a TieredReplica,
+    ) -> Result<Round<'a>, TierError> {
+        // The node reports a store that is away once, and not for each partition.
+        if !tiering.store.works() {
+            return Err(TierError::Interrupted);
+        }
+        let objects = PartitionObjects { store: tiering.store.objects()?, place: tiered.place };
+        let (epoch, leads) = partition.elected(tiered);
+        let (settings, stored) = (partition.tiering_settings(), StoredManifest::default());
+        Ok(Round { tiering, partition, tiered, objects, settings, epoch, leads, stored })
+    }
+
+    fn run(mut self) -> Step {
+        if is_urgent(self.partition, self.tiered) {
+            self.read_manifest()?;
+            if !is_urgent(self.partition, self.tiered) {
+                self.tiered.hurry();
+            }
+            return Ok(());
+        }
+        let release_end = self.release_end()?;
+        let upload_end = self.upload_end(release_end)?;
+        let sweep_start = self.due_sweep();
+        let has_segments = release_end > self.partition.local_start() || upload_end.is_some();
+        if !has_segments && sweep_start.is_none() && !self.needs_manifest() {
+            return self.download();
+        }
+        if let Err(error) = self.read_manifest() {
+            // The way out of tiered storage needs only the replica's own copy of the manifest.
+            return self.download().and(Err(error));
+        }
+        // No step keeps the others from running: a full store needs its deletions, and a full disk its releases.
+        let results = [
+            self.retry_unreadable(),
+            upload_end.map_or(Ok(()), |end| self.upload(end)),
+            self.copy_borrowed(),
+            self.release(release_end),
+            self.download(),
+            sweep_start.map_or(Ok(()), |start| self.sweep(start)),
+        ];
+        let errors = results.into_iter().filter_map(Result::err);
+        errors.min_by_key(|error| *error == TierError::Interrupted).map_or(Ok(()), Err)
+    }
+
+    fn needs_manifest(&self) -> bool {
+        let (manifest, work) = (self.tiered.records().manifest, self.tiered.work().clone());
+        let is_outdated = work.owned_in != Some(self.epoch) || self.leads && self.updated(&manifest) != *manifest;
+        self.leads && is_outdated || !manifest.exists() || manifest.has_source() || work.unreadable.is_some()
+    }
+
+    fn read_manifest(&mut self) -> Step {
+        self.tiering.store.checked_objects()?;
+        self.stored = self.objects.read_manifest()?;
+        if self.leads { self.own_manifest() } else { self.follow_manifest() }
+    }
+
+    /// Reads the offset again at which a client has failed, until that works or the offset is gone.
+    fn retry_unreadable(&self) -> Step {
+        let Some(offset) = self.tiered.work().unreadable else { return Ok(()) };
+        if offset >= self.partition.log_start_offset() {
+            self.objects.reader(&self.tiered.records().manifest).read(offset..self.partition.local_start(), 0)?;
+        }
+        self.tiered.work().unreadable = None;
+        Ok(())
+    }
+
+    /// Calls `step`, which returns the size of the segment that it has handled, until it returns `None` or the round
+    /// has had its share.
+    fn repeat(&mut self, mut step: impl FnMut(&mut Self) -> Result<Option<i64>, TierError>) -> Step {
+        let (mut segments, mut bytes) = (0, 0);
+        while segments < SEGMENTS_PER_ROUND && bytes < BYTES_PER_ROUND {
+            self.check_role()?;
+            let Some(size) = step(self)? else { return Ok(()) };
+            (segments, bytes) = (segments + 1, bytes + size);
+        }
+        self.tiered.hurry();
+        Ok(())
+    }
+
+    /// Ends the round if the partition is no longer as the round has found it.
+    fn check_role(&self) -> Step {
+        let Round { partition, tiered, .. } = self;
+        let is_same = partition.leader_epoch() == self.epoch && partition.tiering_settings() == self.settings;
+        if is_same && !partition.is_retired() && partition.has_remote_log_of(tiered) {
+            Ok(())
+        } else {
+            Err(TierError::Interrupted)
+        }
+    }
+
+    fn discard(&self, files: Vec<PathBuf>) {
+        // Responses on their way may still read the segments.
+        let due = self.monotonic().saturating_add(self.partition.file_delete_delay());
+        files.into_iter().for_each(|path| self.tiering.trash.add(path, due));
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.tiering.store.clock.monotonic()
+    }
+
+    fn now(&self) -> Timestamp {
+        Timestamp(self.tiering.store.clock.stamp_ms())
+    }
+}

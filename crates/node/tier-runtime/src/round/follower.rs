@@ -1,0 +1,41 @@
+//! A follower takes the leader's manifest, and skips the records that the leader no longer has on its disk.
+
+use record::Offset;
+use tier::{Manifest, TierError};
+
+use super::{Round, Step};
+
+impl Round<'_> {
+    pub(super) fn follow_manifest(&mut self) -> Step {
+        let (stored, own) = (&self.stored.manifest, self.tiered.records().manifest);
+        // A manifest from an older backup of the bucket may lack records that have left this disk.
+        if stored.is_newer_than(&own) && stored.end >= own.end.min(self.partition.local_start()) {
+            self.partition.adopt_manifest(self.tiered, stored)?;
+        }
+        let Some(leaders_start) = self.tiered.work().leaders_local_start else { return Ok(()) };
+        let manifest = self.tiered.records().manifest;
+        if self.partition.reader().end().offset < leaders_start {
+            if manifest.end < leaders_start {
+                return Err(TierError::Interrupted);
+            }
+            let skips_all = self.tiering.store.settings().followers_skip_uploaded;
+            self.restart_at(&manifest, if skips_all { manifest.end } else { leaders_start }, false)?;
+        }
+        self.tiered.work().leaders_local_start = None;
+        Ok(())
+    }
+
+    /// Restarts the log at `offset`, or at the end of the uploaded segment around it, where the producers are known.
+    pub(super) fn restart_at(&self, manifest: &Manifest, offset: Offset, keeps_own: bool) -> Step {
+        let reader = self.objects.reader(manifest);
+        let start = match reader.segment_before(offset)?.filter(|segment| segment.end >= offset) {
+            Some(segment) => (segment.end, reader.producers_at(&segment, segment.end)?),
+            None => (offset, Default::default()),
+        };
+        self.tiered.write_note(self.partition.reader(), Offset(0))?;
+        self.check_role()?;
+        self.tiered.work().is_downloaded = false;
+        self.discard(self.partition.restart_after_remote(self.epoch, start, keeps_own).map_err(TierError::local)?);
+        Ok(())
+    }
+}

@@ -1,0 +1,108 @@
+//! The leader takes over the manifest, after a check that its log continues the uploaded records.
+
+use record::Offset;
+use store::StoreError;
+use tier::{Manifest, StoredConfig, TierError};
+
+use super::{Round, Step};
+
+impl Round<'_> {
+    /// Makes the manifest that was just read this leader's, with the present log start offset.
+    pub(super) fn own_manifest(&mut self) -> Step {
+        let mut next = self.newest_manifest()?;
+        if next.owner > self.epoch {
+            // Usually this node is about to hear of its successor.
+            let is_lasting = self.tiered.work().owned_in.take().is_none() && self.tiering.has_current_metadata();
+            return Err(if is_lasting { TierError::Fenced(next.owner) } else { TierError::Interrupted });
+        }
+        let is_deferred = self.tiered.work().is_deferred;
+        let shared_end = next.end.min(self.partition.reader().end().offset);
+        let differs = !self.agrees(&next, shared_end);
+        let must_restart = differs || shared_end < next.end;
+        if must_restart && !is_deferred {
+            return Err(TierError::Diverged(next.end));
+        }
+        if !must_restart {
+            next = self.updated(&next);
+        }
+        // Before the log continues, so that no earlier leader can add anything after the comparison.
+        self.commit(Manifest { owner: self.epoch, ..next })?;
+        if must_restart {
+            let (log, offset) = (self.partition.reader().log_name(), self.stored.manifest.end.0);
+            tracing::warn!(log, offset, "the new leader lacks uploaded records, and continues after them");
+            self.restart_at(&self.stored.manifest, self.stored.manifest.end, differs)?;
+        }
+        self.partition.assume_deferred(self.tiered, self.epoch);
+        let mut work = self.tiered.work();
+        if work.owned_in.replace(self.epoch) != Some(self.epoch) {
+            // An earlier leader may have left an upload or a deletion unfinished.
+            work.reconcile_at = self.monotonic();
+        }
+        Ok(())
+    }
+
+    /// Returns the manifest of the store, or a better one if that is lost or was replaced by an older one.
+    fn newest_manifest(&self) -> Result<Manifest, TierError> {
+        let (stored, own) = (&self.stored.manifest, self.tiered.records().manifest);
+        let is_lost = own.is_newer_than(stored) || !stored.exists();
+        // The topic may be deleted, and its objects removed.
+        if is_lost && !self.tiering.has_current_metadata() {
+            return Err(TierError::Interrupted);
+        }
+        let (mut newest, log) = (Manifest::clone(if is_lost { &own } else { stored }), self.partition.reader());
+        if is_lost && own.exists() {
+            tracing::warn!(log = log.log_name(), "the manifest in the store is lost or outdated, and is written again");
+        }
+        let (start, local_start) = (self.partition.log_start_offset(), self.partition.local_start());
+        if is_lost || newest.end.max(start) < local_start {
+            let gaps_below = if log.end().offset == Offset(0) { Offset(i64::MAX) } else { local_start };
+            self.objects.add_unlisted(&mut newest, gaps_below)?;
+        }
+        if !newest.exists() {
+            newest.raise_start(newest.extents.first().map_or(local_start, |first| first.start.min(local_start)));
+        } else if newest.end.max(start) < local_start {
+            tracing::error!(
+                log = log.log_name(),
+                from = newest.end.0,
+                before = local_start.0,
+                "neither the store nor the leader has these offsets; readers pass the gap"
+            );
+        }
+        newest.end = newest.end.max(local_start);
+        Ok(newest)
+    }
+
+    /// Returns whether the local records below `end` are those of `manifest`. The same epoch at one offset means the
+    /// same records up to there (KIP-101).
+    pub(super) fn agrees(&self, manifest: &Manifest, end: Offset) -> bool {
+        let end = end.min(manifest.extents.last().map_or(Offset(0), |last| last.end));
+        end <= self.partition.local_start().max(manifest.start)
+            || self.partition.epoch_at(end + -1) == manifest.epoch_at(end + -1)
+    }
+
+    /// Returns `manifest` with the present log start offset and the present metadata of the topic.
+    pub(super) fn updated(&self, manifest: &Manifest) -> Manifest {
+        let mut next = manifest.clone();
+        next.raise_start(self.partition.log_start_offset());
+        if let Some(topic) = self.tiering.published.load().image().topic_by_id(self.partition.topic_id()) {
+            let configs =
+                topic.configs.iter().map(|(name, value)| StoredConfig { name: name.clone(), value: value.clone() });
+            (next.topic, next.partitions) = (topic.name.clone(), topic.partitions.len() as i32);
+            next.configs = configs.collect();
+        }
+        next
+    }
+
+    /// Makes `next` the manifest of the store, and then that of the readers.
+    pub(super) fn commit(&mut self, next: Manifest) -> Step {
+        self.check_role()?;
+        if next != self.stored.manifest {
+            match self.objects.write_manifest(&mut self.stored, next, &self.tiering.rng) {
+                // The next round reads what the other writer has left.
+                Err(TierError::Store { error: StoreError::Conflict, .. }) => return Err(TierError::Interrupted),
+                written => written?,
+            }
+        }
+        Ok(self.partition.adopt_manifest(self.tiered, &self.stored.manifest)?)
+    }
+}
