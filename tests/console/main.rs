@@ -28,6 +28,7 @@ mod rest;
 mod schemas;
 mod search;
 mod site;
+mod tiering;
 mod topics;
 mod tours;
 mod truthful_actions;

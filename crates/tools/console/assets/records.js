@@ -33,7 +33,7 @@
     if (!step) throw new Error(part('.problem .message', page)?.textContent ?? 'Load the page again.')
     part('.records-rows').append(...part('.records-rows', step).children)
     if (!part('[data-first]')) part('[data-first]', step)?.remove()
-    if (!part('.records-end a', step)) part('.records-end > .buttons', step)?.remove()
+    if (!part('.records-end > .buttons a', step)) part('.records-end > .buttons', step)?.remove()
     for (const selector of ['.records-progress', '.records-end']) {
       part(selector).replaceChildren(...part(selector, step).childNodes)
     }

@@ -24,6 +24,6 @@ pub use found_record::{FoundRecord, content_len};
 pub use order::ReadOrder;
 pub use output::Output;
 pub use query::{Decoding, RecordQuery};
-pub use reading::{DeletedOffsets, LeaderWait, Reading, UnreadPartition};
+pub use reading::{DeletedOffsets, LOCAL_START, LeaderWait, Reading, UnreadPartition};
 pub use scan::{ScanLimits, StopReason};
 pub use worker::{Pieces, compute, stream};

@@ -9,6 +9,7 @@ mod findings;
 mod health;
 mod lookup;
 mod reports;
+mod tiering;
 mod usage;
 mod views;
 

@@ -36,6 +36,8 @@ pub struct Findings {
     pub scanned_bytes: u64,
     /// The number of partitions that the topic has.
     pub partition_count: usize,
+    /// The number of offsets that the step has left out because of [`RecordQuery::is_local_only`].
+    pub stored_offsets: u64,
 }
 
 /// The progress of a read in one partition.
@@ -62,10 +64,11 @@ pub async fn read<T: Send + 'static>(
 }
 
 async fn find(client: &Client, query: RecordQuery, limits: ScanLimits) -> Result<Findings, Problem> {
-    let order = query.order;
+    let RecordQuery { order, is_local_only, .. } = query;
     let mut reading = Reading::open(client, query, LeaderWait::Short).await?;
     let ends: Vec<_> = reading.places.iter().map(|place| (!place.has_failed).then_some(place.log.end)).collect();
-    let remaining = reading.remaining();
+    let (remaining, stored_offsets) =
+        if is_local_only { reading.remaining_on_disks().await? } else { (reading.remaining(), 0) };
     if remaining.is_empty() {
         reading.check_right().await?;
     }
@@ -88,6 +91,7 @@ async fn find(client: &Client, query: RecordQuery, limits: ScanLimits) -> Result
         },
         partitions: progress.collect(),
         scanned_bytes,
+        stored_offsets,
         partition_count: reading.partition_count(),
         unread: reading.unread,
         deleted: reading.deleted,

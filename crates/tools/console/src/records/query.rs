@@ -27,6 +27,8 @@ pub struct RecordQuery {
     pub filter: RecordFilter,
     /// The source of the schemas for keys and values that name one.
     pub decoding: Decoding,
+    /// `true` if a read of one step stops before the records that only tiered storage has.
+    pub is_local_only: bool,
 }
 
 /// The source of the schemas with which a read decodes records.
@@ -51,6 +53,7 @@ impl RecordQuery {
             isolation: Isolation::ReadCommitted,
             filter: RecordFilter::default(),
             decoding: Decoding::Off,
+            is_local_only: false,
         }
     }
 }

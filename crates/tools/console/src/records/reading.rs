@@ -28,6 +28,10 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 /// The size of the fetch that looks past a transaction marker, in bytes.
 const PROBE_BYTES: i32 = 32 << 10;
 const PROBES_AT_A_TIME: usize = 64;
+/// The longest time that a fetch waits for a broker's download from tiered storage.
+const DOWNLOAD_TIME: Duration = Duration::from_secs(15);
+/// The lookup of the first offset on a leader's disk, which has a special timestamp (KIP-405).
+pub const LOCAL_START: OffsetSpec = OffsetSpec::At(Timestamp(-4));
 
 /// The time that a read gives a partition whose leader doesn't serve it.
 #[derive(Clone, Copy)]
@@ -160,6 +164,32 @@ impl Reading {
     pub fn remaining(&self) -> Vec<(PartitionIndex, Range<Offset>)> {
         let remaining = self.places.iter().map(|place| (place.partition, place.remaining(self.query.order)));
         remaining.filter(|(_, offsets)| !offsets.is_empty()).collect()
+    }
+
+    /// Returns the part of [`Reading::remaining`] that a read reaches without tiered storage, and the number of
+    /// remaining offsets that only the store has.
+    pub(super) async fn remaining_on_disks(&mut self) -> Result<(Vec<(PartitionIndex, Range<Offset>)>, u64), Problem> {
+        let (remaining, mut local, mut stored) = (self.remaining(), Vec::new(), 0_u64);
+        let partitions: Vec<_> = remaining.iter().map(|(partition, _)| *partition).collect();
+        let starts = self.reader.offsets(&partitions, LOCAL_START).await;
+        for ((partition, offsets), start) in remaining.into_iter().zip(starts) {
+            match start {
+                // A broker that doesn't know the lookup has no tiered storage.
+                Ok(None) | Err(Refusal { code: ErrorCode::UNSUPPORTED_VERSION, .. }) => {
+                    local.push((partition, offsets))
+                }
+                Ok(Some(start)) => {
+                    let first = offsets.start.max(self.places[self.index_of(partition)].log.start);
+                    let count = offset_count(&(first..start.min(offsets.end)));
+                    stored = stored.saturating_add(count);
+                    local.push((partition, if count > 0 { start..offsets.end } else { offsets }));
+                }
+                Err(refusal) => self.fail(partition, refusal)?,
+            }
+        }
+        // A forward read begins in the store, and must not skip it.
+        local.retain(|(_, offsets)| !offsets.is_empty() && (stored == 0 || self.query.order == ReadOrder::Newest));
+        Ok((local, stored))
     }
 
     /// Takes one step in `ranges`, a part of [`Reading::remaining`], and moves the positions behind its matches.
@@ -404,7 +434,7 @@ impl Reading {
             if requests.is_empty() {
                 break;
             }
-            for (request, mut result) in requests.iter().zip(self.reader.fetch(&requests).await) {
+            for (request, mut result) in requests.iter().zip(fetch_with_downloads(&mut self.reader, &requests).await) {
                 if result.is_ok() {
                     let (partition, position) = (request.partition, scan.first_unread(request.partition));
                     let index = self.places.partition_point(|place| place.partition < partition);
@@ -466,6 +496,25 @@ impl PartitionPlace {
             (Some(position), ReadOrder::Oldest) => position..self.log.end,
             (Some(position), ReadOrder::Newest) => self.log.start..position,
         }
+    }
+}
+
+/// Fetches `wanted`, and repeats the requests whose records a broker is still downloading from tiered storage. A
+/// download may take longer than [`LeaderWait::Short`]. The reader pauses between its attempts.
+async fn fetch_with_downloads(
+    reader: &mut BatchReader,
+    wanted: &[BatchRequest],
+) -> Vec<Result<PartitionBatches, Refusal>> {
+    let (deadline, mut results) = (Instant::now() + DOWNLOAD_TIME, reader.fetch(wanted).await);
+    loop {
+        let all = wanted.iter().copied().zip(&mut results);
+        let (requests, open): (Vec<_>, Vec<_>) = all
+            .filter(|(_, result)| matches!(result, Err(Refusal { code: ErrorCode::OFFSET_NOT_AVAILABLE, .. })))
+            .unzip();
+        if requests.is_empty() || Instant::now() >= deadline {
+            return results;
+        }
+        open.into_iter().zip(reader.fetch(&requests).await).for_each(|(result, again)| *result = again);
     }
 }
 

@@ -30,6 +30,12 @@ const BUDGET_BYTES: Param = Param::new(
     ParamKind::Integer,
     "The number of uncompressed bytes after which the request ends, at most 1 GiB. It also ends after a second.",
 );
+const STORE: Param = Param::new(
+    "store",
+    "Tiered storage too",
+    ParamKind::Flag,
+    "Lets the search of a page read records that only tiered storage has. The API always reads them.",
+);
 
 /// The result of one step of a read or a search.
 #[derive(Serialize, JsonSchema)]
@@ -69,6 +75,8 @@ struct ShownRecords {
     count: usize,
     partition_count: usize,
     end_cursor: String,
+    /// The number of offsets in tiered storage that the search reads only if the user agrees.
+    stored_offsets: u64,
     /// The mistake in the form, because of which nothing was read.
     mistake: Option<Problem>,
 }
@@ -94,6 +102,7 @@ impl View for RecordList {
         UNCOMMITTED,
         LIMIT,
         BUDGET_BYTES,
+        STORE,
         CURSOR,
     ];
 
@@ -150,7 +159,7 @@ impl RecordList {
             records: for_json.iter().map(RecordJson::whole).collect(),
             order,
             stopped_by: found.stop,
-            is_complete: found.stop == StopReason::End && found.unread.is_empty(),
+            is_complete: found.stop == StopReason::End && found.unread.is_empty() && found.stored_offsets == 0,
             cursor: found.cursor,
             next_offset: found.next_offset,
             partitions: found.partitions,
@@ -164,6 +173,7 @@ impl RecordList {
                 count: for_page.len(),
                 partition_count: found.partition_count,
                 end_cursor: found.end_cursor,
+                stored_offsets: found.stored_offsets,
                 mistake: None,
             },
         }
@@ -244,7 +254,7 @@ impl RecordList {
     fn end(&self, call: &Call) -> Markup {
         let first = carry(
             call,
-            &[FROM, UNTIL, ORDER, COLUMNS],
+            &[FROM, UNTIL, ORDER, COLUMNS, STORE],
             carry(call, &CONDITIONS, links::records(call.required(&TOPIC))),
         );
         let next = call.url().with(CURSOR.name, &self.cursor);
@@ -252,10 +262,11 @@ impl RecordList {
             (StopReason::Budget, _) => Some("Continue the search"),
             (StopReason::Limit, ReadOrder::Newest) => Some("Older records"),
             (StopReason::Limit, ReadOrder::Oldest) => Some("Newer records"),
-            (StopReason::End, _) => (!self.is_complete).then_some("Try the missing partitions again"),
+            (StopReason::End, _) => (!self.unread.is_empty()).then_some("Try the missing partitions again"),
         };
         html! {
             @if self.shown.count == 0 && self.is_complete { div.records-empty { (self.emptiness(call)) } }
+            @if self.stopped_by == StopReason::End && self.shown.stored_offsets > 0 { (self.store_question(call)) }
             @if label.is_some() || call.text(&CURSOR).is_some() {
                 div.buttons {
                     @if let Some(label) = label {
@@ -265,6 +276,19 @@ impl RecordList {
                 }
             }
         }
+    }
+
+    /// Asks whether the search is to continue in tiered storage. The script never follows this link by itself.
+    fn store_question(&self, call: &Call) -> Markup {
+        let agreed = call.url().with(CURSOR.name, &self.cursor).with(STORE.name, "true");
+        let question = html! {
+            p {
+                "Only the store has " (plural(self.shown.stored_offsets, "offset")) " of this search. "
+                "Downloading them takes time, and may cost money. From and Until narrow the search."
+            }
+            (ui::button("Search the store", agreed))
+        };
+        ui::empty("Continue in tiered storage?", question)
     }
 
     fn emptiness(&self, call: &Call) -> Markup {
@@ -296,7 +320,9 @@ impl RecordList {
 
 fn request(call: &Call) -> Result<(RecordQuery, ScanLimits, Columns), Problem> {
     let bytes = call.number(&BUDGET_BYTES)?.unwrap_or(u64::MAX).min(ScanLimits::PAGE.bytes);
-    Ok((params::query(call)?, ScanLimits { records: limit(call)?, bytes, ..ScanLimits::PAGE }, Columns::of(call)?))
+    let is_local_only = call.is_page() && params::is_search(call) && !call.flag(&STORE);
+    let query = RecordQuery { is_local_only, ..params::query(call)? };
+    Ok((query, ScanLimits { records: limit(call)?, bytes, ..ScanLimits::PAGE }, Columns::of(call)?))
 }
 
 fn limit(call: &Call) -> Result<usize, Problem> {

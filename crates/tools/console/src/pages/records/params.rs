@@ -123,6 +123,7 @@ fn query_from(call: &Call, order: ReadOrder, start: Start) -> Result<RecordQuery
         isolation: if call.flag(&UNCOMMITTED) { Isolation::ReadUncommitted } else { Isolation::ReadCommitted },
         filter: filter(call)?,
         decoding: Decoding::of(call),
+        is_local_only: false,
     })
 }
 

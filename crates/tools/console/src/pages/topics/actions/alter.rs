@@ -17,6 +17,8 @@ use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding};
 use crate::pages::topics::lookup::{self, ID, TOPIC};
 use crate::pages::topics::reports::{Bounds, NamedPartition, Offsets, Replicas, length, partitions_of};
+use crate::pages::topics::tiering::{TopicTiering, is_tiered};
+use crate::records::LOCAL_START;
 use crate::route::{Action, Done, wait_until_visible};
 use crate::ui::{self, Column, Section, Tone};
 use crate::web::{Call, Command, PART_DEADLINE, Param, ParamKind, Problem, sentence, within};
@@ -98,6 +100,9 @@ impl Action for AlterTopic {
         validated.map_err(|error| at_field(error.into(), &[(ErrorCode::INVALID_CONFIG, SET)]))?;
         let after = changed(&configs, &changes);
         let mut warnings = retention_warnings(&admin, &topic, before, TopicConfigs(&after), call.now()).await;
+        if is_tiered(before) && !is_tiered(TopicConfigs(&after)) {
+            warnings.insert(0, end_of_tiering_warning(&admin, &topic).await);
+        }
         warnings.extend(changes.iter().filter_map(|change| change.warning(&topic)));
         Ok(AlterTopic { id: topic.id.to_string(), topic: topic.name, changes, warnings })
     }
@@ -214,16 +219,21 @@ async fn retention_warnings(
     let mut warnings = Vec::new();
     if let Some(ms) = stricter.ms {
         let since = Timestamp(now.0.saturating_sub_unsigned(ms).max(0));
-        let loss = records_before(admin, &partitions, since).await;
+        let loss = records_before(admin, &partitions, OffsetSpec::At(since)).await;
         let rule = format!("records older than {}", span(ms));
         warnings.push(loss_warning(&rule, loss.ok(), |records| plural(records, "record")));
     }
     if let Some(limit) = stricter.bytes {
-        let replicas = Replicas::load(admin, &partitions).await;
-        let excess =
-            |named: &NamedPartition<'_>| Some(replicas.of_leader(*named).ok()?.size_bytes.saturating_sub(limit));
+        let loss = if is_tiered(before) {
+            TopicTiering::load(admin, topic).await.ok().and_then(|tiering| tiering.bytes_above(limit))
+        } else {
+            let replicas = Replicas::load(admin, &partitions).await;
+            let excess =
+                |named: &NamedPartition<'_>| Some(replicas.of_leader(*named).ok()?.size_bytes.saturating_sub(limit));
+            partitions.iter().map(excess).sum()
+        };
         let rule = format!("the oldest records of a partition with more than {}", size(limit));
-        warnings.push(loss_warning(&rule, partitions.iter().map(excess).sum(), size));
+        warnings.push(loss_warning(&rule, loss, size));
     }
     if stricter.is_compacted {
         let message = "Compaction will delete all records but the last one of each key, and those without a key.";
@@ -232,10 +242,19 @@ async fn retention_warnings(
     warnings
 }
 
-/// Returns the number of records in front of the first one that has the timestamp `since` or a later one.
-async fn records_before(admin: &Admin, partitions: &[NamedPartition<'_>], since: Timestamp) -> Result<u64, Problem> {
-    let (bounds, first_kept) =
-        tokio::join!(Bounds::load(admin, partitions), Offsets::load(admin, partitions, OffsetSpec::At(since)));
+/// Returns the warning for turning tiered storage off. Brokers may release more segments until the change applies.
+async fn end_of_tiering_warning(admin: &Admin, topic: &Topic) -> TopicFinding {
+    let loss = records_before(admin, &partitions_of(topic), LOCAL_START).await;
+    let amount = loss.map_or_else(|_| "an unknown number".to_owned(), |records| plural(records, "record"));
+    let message =
+        format!("Turning tiering off permanently deletes the records that only the store has: {amount} at present.");
+    let advice = format!("To keep them, run `ottla tier download {}` instead.", topic.name);
+    TopicFinding::new(Tone::Bad, &message).advice(&advice)
+}
+
+/// Returns the number of records in front of the offsets that the lookup `kept` finds.
+async fn records_before(admin: &Admin, partitions: &[NamedPartition<'_>], kept: OffsetSpec) -> Result<u64, Problem> {
+    let (bounds, first_kept) = tokio::join!(Bounds::load(admin, partitions), Offsets::load(admin, partitions, kept));
     let mut sum: u64 = 0;
     for named in partitions {
         let all = bounds.of(*named)?;

@@ -18,6 +18,7 @@ use crate::pages::topics::findings::{self, TopicFinding, UnknownFigures};
 use crate::pages::topics::health::{self, Evidence, TopicHealth};
 use crate::pages::topics::lookup::{self, TOPIC, action_url};
 use crate::pages::topics::reports::{Bounds, Replicas, partitions_of};
+use crate::pages::topics::tiering::{TopicTiering, is_tiered};
 use crate::route::View;
 use crate::ui::{self, Page, Section, Tone};
 use crate::web::{Call, PART_DEADLINE, Param, Part, Problem, Url, within};
@@ -41,7 +42,7 @@ pub struct TopicOverview {
     replication_factor: u64,
     /// The number of offsets in all partitions. Compaction and transactions make the number of records lower.
     records: Option<u64>,
-    /// The size of one replica of all partitions.
+    /// The size of one replica of all partitions, on the disks.
     size_bytes: Option<u64>,
     /// The size of all replicas together. Files that the topic shares with a fork count for both.
     all_replicas_bytes: Option<u64>,
@@ -51,6 +52,8 @@ pub struct TopicOverview {
     page_cache: Part<TopicPageCache>,
     /// The progress of compaction; null unless the topic is known to be compacted.
     compaction: Option<Part<TopicCompaction>>,
+    /// The state of tiered storage; null unless the topic is known to be tiered.
+    tiering: Option<Part<TopicTiering>>,
     /// The subjects of the keys and values; null without a schema registry that shows them to the user at once.
     subjects: Option<TopicSubjects>,
     /// The reasons why figures are null.
@@ -107,6 +110,10 @@ impl View for TopicOverview {
         if let Ok(node) = &node {
             add_cluster_findings(&mut findings, node, &topic.name, replication_factor);
         }
+        let tiering = if is_tiered(known) { Some(TopicTiering::load(&admin, &topic).await) } else { None };
+        if let Some(tiering) = &tiering {
+            add_tiering_findings(&mut findings, tiering);
+        }
         let mut unknown_reasons = UnknownFigures::default();
         // The leaders refuse to tell the end of a topic that is being restored, which a finding explains.
         let records = if known.is_being_restored() { None } else { unknown_reasons.note(bounds.records(&partitions)) };
@@ -124,6 +131,7 @@ impl View for TopicOverview {
             retention: configs.as_ref().map(|_| TopicRetention::of(known)).map_err(Problem::clone).into(),
             page_cache: page_cache.into(),
             compaction: known.is_compacted().then(|| TopicCompaction::of(&partitions, &replicas, known).into()),
+            tiering: tiering.map(Part::from),
             subjects,
             unknown_reasons,
         })
@@ -144,7 +152,7 @@ impl View for TopicOverview {
             (self.unknown_reasons.callouts())
             (ui::stats(vec![
                 ("Records", findings::count(self.records)),
-                ("Size", findings::size(self.size_bytes)),
+                (if self.tiering.is_some() { "Size on disk" } else { "Size" }, findings::size(self.size_bytes)),
                 ("Partitions", ui::count(self.partitions)),
                 ("Replicas", ui::count(self.replication_factor)),
             ]))
@@ -159,6 +167,9 @@ impl View for TopicOverview {
                     (ui::card("Schemas", subjects.facts(&self.name)))
                 }
             }))
+            @if let Some(tiering) = &self.tiering {
+                (ui::card("Tiered storage", ui::part(tiering, |tiering| tiering.show(call.now().0))))
+            }
         };
         self.unknown_reasons
             .refresh_until_known(topic_page(&self.name, "Overview", body))
@@ -197,4 +208,13 @@ fn add_cluster_findings(findings: &mut Vec<TopicFinding>, node: &NodeDescription
         let message = "Each partition has one replica, which is lost with its node.";
         findings.push(TopicFinding::new(Tone::Neutral, message).advice(&advice));
     }
+}
+
+/// Adds the findings of tiered storage, which replace the one that the topic has no problem.
+fn add_tiering_findings(findings: &mut Vec<TopicFinding>, tiering: &Result<TopicTiering, Problem>) {
+    let unknown = |_| vec![TopicFinding::new(Tone::Unknown, "The state of tiered storage is unknown.")];
+    let added = tiering.as_ref().map_or_else(unknown, TopicTiering::findings);
+    findings.retain(|finding| added.is_empty() || !matches!(finding.tone, Tone::Good));
+    let after_worst = findings.iter().rposition(|finding| matches!(finding.tone, Tone::Bad)).map_or(0, |last| last + 1);
+    findings.splice(after_worst..after_worst, added);
 }
