@@ -62,9 +62,23 @@ metrics:
   alertRules: false
   labels: {}              # the labels by which your Prometheus selects both
 
+# The store of tiered topics.
+tier:
+  url: ""                 # s3://BUCKET/PREFIX, or file:///PATH of a volume in extraVolumeMounts that all pods share
+
+# The access to the buckets of tier.url and backup.url.
+s3:
+  endpoint: ""            # by default Amazon's
+  region: ""
+  caSecret: ""            # a Secret with ca.crt, for an endpoint with a private CA
+  secret: ""              # a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  serviceAccount: ""      # or: an existing ServiceAccount that has a role
+  metadataService: false  # allows EKS Pod Identity, or the machine's role
+
 backup:
   claim: ""               # an existing PersistentVolumeClaim; creates a CronJob
   directory: ""           # on the claim; by default the name of the StatefulSet. A restored cluster needs a new one
+  url: ""                 # or: s3://BUCKET/PREFIX, without a claim and a directory
   schedule: "0 * * * *"
   args: []                # further options of `ottla backup`
 

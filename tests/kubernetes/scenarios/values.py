@@ -18,7 +18,34 @@ REFUSALS = {
     "external.enabled=true,external.domain=kafka.test": "needs tls.secret and auth.secret",
     OPEN: "needs external.domain or external.hosts",
     OPEN + ",external.hosts={a,b}": "a host for each pod",
+    "tier.url=gs://records": "/tier/url",
+    "tier.url=s3://records": "tier.url needs s3.secret",
+    "tier.url=file:///archive": "that all pods share",
+    "backup.url=s3://backups": "backup.url needs s3.secret",
+    "backup.url=s3://backups,backup.claim=backups": "replaces backup.claim",
+    "backup.url=s3://both,tier.url=s3://both/,s3.secret=keys": "must differ",
+    "s3.secret=keys": "no effect without a bucket",
 }
+S3 = {
+    "endpoint": "https://s3.test",
+    "region": "north",
+    "caSecret": "store-ca",
+    "secret": "store-keys",
+    "serviceAccount": "archivist",
+    "metadataService": True,
+}
+# What a pod with the access of S3 has, with each run of white space as one blank.
+S3_ACCESS = [
+    "name: AWS_ENDPOINT_URL_S3 value: https://s3.test",
+    "name: AWS_REGION value: north",
+    "name: AWS_CA_BUNDLE value: /etc/ottla/s3/ca.crt",
+    "mountPath: /etc/ottla/s3 name: s3-ca",
+    "secretName: store-ca",
+    "key: AWS_ACCESS_KEY_ID name: store-keys",
+    "key: AWS_SECRET_ACCESS_KEY name: store-keys",
+    'serviceAccountName: "archivist"',
+    'name: OTTLA_S3_METADATA_SERVICE value: "true"',
+]
 # The values that no other scenario sets.
 RARE = {
     "image": {"pullSecrets": ["registry"]},
@@ -26,7 +53,9 @@ RARE = {
     "auth": {"secret": "admin", "superUsers": ["operator"]},
     "external": {"enabled": True, "allowInsecure": True, "hosts": ["a", "b", "c"], "sourceRanges": ["10.0.0.0/8"]},
     "console": {"enabled": True, "allowInsecure": True, "ingress": {"host": "console.test", "className": "proxy"}},
-    "backup": {"claim": "backups", "args": ["--without=users"]},
+    "tier": {"url": "s3://records"},
+    "s3": S3,
+    "backup": {"url": "s3://backups", "args": ["--without=users"]},
     "apply": {"file": "topics: []", "setPasswords": True, "allow": ["weaker-durability", "lockout"]},
     "resources": {"limits": {"memory": "512Mi"}},
     "jobs": {"alwaysDrain": True},
@@ -53,8 +82,22 @@ def run() -> None:
     assert {f"version: {version}", f"appVersion: {version}"} <= set(described), f"Chart.yaml lacks version {version}"
     for values, reason in REFUSALS.items():
         assert_refused(reason, "helm", "template", CHART, f"--set={values}")
+    only_the_users_of_a_bucket_get_access()
     rendered = release.helm("template", "other", CHART, "--values=-", stdin=json.dumps(RARE))
     release.kubectl("create", "--dry-run=server", "--warnings-as-errors", "--filename=-", stdin=rendered)
     rendered = release.helm("template", CHART, "--set=metrics.podMonitor=true,metrics.alertRules=true")
     rules = textwrap.indent((REPOSITORY / "packaging/monitoring/alerts.yml").read_text().strip(), "  ", lambda _: True)
     assert "kind: PodMonitor" in rendered and rules in rendered
+
+
+def only_the_users_of_a_bucket_get_access() -> None:
+    for key, kind, argument in [
+        ("tier", "StatefulSet", "--set=ottla.tier.url=s3://bucket/prefix"),
+        ("backup", "CronJob", "- backup - s3://bucket/prefix"),
+    ]:
+        values = RARE | {"tier": None, "backup": {"claim": "backups"}} | {key: {"url": "s3://bucket/prefix"}}
+        rendered = machine.run("helm", "template", CHART, "--values=-", stdin=json.dumps(values))
+        objects = [" ".join(text.split()) for text in rendered.split("\n---\n")]
+        [user] = [text for text in objects if f"kind: {kind} " in text]
+        for part in [argument, *S3_ACCESS]:
+            assert [text for text in objects if part in text] == [user], f"only the {kind} must have `{part}`"

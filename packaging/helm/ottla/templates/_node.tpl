@@ -1,6 +1,7 @@
 {{/* The pod template of the nodes. Each change of it restarts them. */}}
 {{- define "ottla.nodePod" -}}
 {{- $labels := include "ottla.nodeLabels" . | fromYaml | toJson -}}
+{{- $s3 := include "ottla.s3Access" (list . (include "ottla.tierUrl" .)) | fromYaml -}}
 metadata:
   labels: {{ merge (fromJson $labels) .Values.podLabels | toJson }}
   annotations:
@@ -13,6 +14,9 @@ metadata:
 spec:
   {{- include "ottla.pod" . | nindent 2 }}
   terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+  {{- with $s3.serviceAccount }}
+  serviceAccountName: {{ quote . }}
+  {{- end }}
   {{- with .Values.priorityClassName }}
   priorityClassName: {{ quote . }}
   {{- end }}
@@ -89,6 +93,7 @@ spec:
         - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
         - {name: XDG_CONFIG_HOME, value: /run/ottla}
         - {name: OTTLA_PROFILE, value: cluster}
+        {{- with $s3.env }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- with .Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
       ports:
         - {name: kafka, containerPort: 9092}
@@ -117,11 +122,13 @@ spec:
         - {name: chart, mountPath: /etc/ottla/chart, readOnly: true}
         - {name: profile, mountPath: /run/ottla, readOnly: true}
         {{- include "ottla.credentialMounts" . | indent 8 }}
+        {{- with $s3.mounts }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
   volumes:
     - {name: chart, configMap: {name: {{ include "ottla.name" . }}}}
     - {name: profile, emptyDir: {medium: Memory}}
     {{- include "ottla.credentialVolumes" (list . "ca.crt" "tls.crt" "tls.key") | indent 4 }}
+    {{- with $s3.volumes }}{{ toYaml . | nindent 4 }}{{ end }}
     {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}
 

@@ -69,8 +69,8 @@ securityContext:
 
 {{/*
 The pod template of a job that runs `ottla` against the cluster. Takes a dict with `root`, `name` and `args`, and
-optionally `volumes`, `mounts`, `script`: a shell script that gets the arguments instead, and `before`: the arguments
-of a command that must succeed first.
+optionally `serviceAccount`, `env`, `volumes`, `mounts`, `script`: a shell script that gets the arguments instead, and
+`before`: the arguments of a command that must succeed first.
 */}}
 {{- define "ottla.jobPod" -}}
 {{- $labels := set (include "ottla.labels" .root | fromYaml) "app.kubernetes.io/component" .name -}}
@@ -79,6 +79,9 @@ metadata:
 spec:
   {{- include "ottla.pod" .root | nindent 2 }}
   restartPolicy: Never
+  {{- with .serviceAccount }}
+  serviceAccountName: {{ quote . }}
+  {{- end }}
   {{- if .before }}
   initContainers:
     {{- include "ottla.jobContainer" (dict "root" .root "name" "before" "args" .before) | nindent 4 }}
@@ -102,6 +105,9 @@ spec:
     - --bootstrap={{ include "ottla.bootstrap" .root }}
     - --log-format=text
     {{- include "ottla.credentialArgs" .root | indent 4 }}
+  {{- with .env }}
+  env: {{- toYaml . | nindent 4 }}
+  {{- end }}
   resources: {{ toJson .root.Values.jobs.resources }}
   volumeMounts:
     {{- include "ottla.credentialMounts" .root | indent 4 }}

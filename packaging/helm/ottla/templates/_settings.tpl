@@ -26,6 +26,9 @@ ssl.truststore.location: /etc/ottla/tls/ca.crt
 {{- if .Values.auth.secret }}
 super.users: {{ prepend .Values.auth.superUsers .Values.auth.user | join ";User:" | print "User:" | quote }}
 {{- end }}
+{{- with include "ottla.tierUrl" . }}
+ottla.tier.url: {{ quote . }}
+{{- end }}
 {{- if .Values.racks.fromZones }}
 broker.rack: $(ZONE)
 {{- end }}

@@ -1,9 +1,12 @@
-{{- if .Values.backup.claim }}
+{{- if or .Values.backup.claim .Values.backup.url }}
 {{- $directory := .Values.backup.directory | default (include "ottla.name" .) }}
-{{- $args := concat (list "backup" (print "/backup/" $directory)) .Values.backup.args }}
-{{- $volumes := list (dict "name" "backup" "persistentVolumeClaim" (dict "claimName" .Values.backup.claim)) }}
-{{- $mounts := list (dict "name" "backup" "mountPath" "/backup") }}
-{{- $job := dict "root" . "name" "backup" "args" $args "volumes" $volumes "mounts" $mounts -}}
+{{- $place := .Values.backup.url | default (print "/backup/" $directory) }}
+{{- $job := dict "root" . "name" "backup" "args" (concat (list "backup" $place) .Values.backup.args) }}
+{{- $job = merge $job (include "ottla.s3Access" (list . $place) | fromYaml) }}
+{{- with .Values.backup.claim }}
+  {{- $_ := set $job "volumes" (list (dict "name" "backup" "persistentVolumeClaim" (dict "claimName" .))) }}
+  {{- $_ := set $job "mounts" (list (dict "name" "backup" "mountPath" "/backup")) }}
+{{- end -}}
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -23,6 +23,26 @@
   {{- fail "set only one of apply.content and apply.file" }}
 {{- end }}
 
+{{- $tier := include "ottla.tierUrl" . }}
+{{- $s3 := .Values.s3 | default dict }}
+{{- $hasCredentials := or $s3.secret $s3.serviceAccount $s3.metadataService }}
+{{- with .Values.backup }}
+  {{- if and .url (or .claim .directory) }}
+    {{- fail "backup.url replaces backup.claim and backup.directory, so remove them" }}
+  {{- else if and .url (not $hasCredentials) }}
+    {{- fail "backup.url needs s3.secret, s3.serviceAccount or s3.metadataService" }}
+  {{- else if and .url (eq (trimSuffix "/" (toString .url)) (trimSuffix "/" $tier)) }}
+    {{- fail "backup.url must differ from tier.url" }}
+  {{- end }}
+{{- end }}
+{{- if and (hasPrefix "s3://" $tier) (not $hasCredentials) (not .Values.extraEnv) }}
+  {{- fail "tier.url needs s3.secret, s3.serviceAccount, s3.metadataService, or credentials in extraEnv" }}
+{{- else if and (hasPrefix "file://" $tier) (not .Values.extraVolumeMounts) }}
+  {{- fail "a directory as tier.url needs a volume in extraVolumeMounts that all pods share" }}
+{{- else if and $hasCredentials (not .Values.backup.url) (not (hasPrefix "s3://" $tier)) }}
+  {{- fail "s3 has no effect without a bucket in tier.url or backup.url" }}
+{{- end }}
+
 {{- with .Values.external }}
   {{- if and .domain .hosts }}
     {{- fail "set only one of external.domain and external.hosts" }}
