@@ -256,6 +256,32 @@ groups:
             Check that `ottla backup` still runs. `ottla backup list DIR` says what its runs lack. If the cluster needs
             no more backups, run `ottla config alter --group ottla-backup --unset ottla.last.complete.backup.ms`.
 
+  - name: ottla-tiered-storage
+    rules:
+      - alert: OttlaTierStoreFailing
+        expr: ottla_tier_store_failing == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            {{ $labels.instance }} cannot use the store of tiered storage, or cannot remove a deleted topic from it.
+          description: >-
+            Without the store, consumers of old records wait and the disks fill. `ottla cluster` names the cause, and
+            `ottla doctor` with the settings and the environment of the node tests the store.
+
+      - alert: OttlaTieredReplicasFailing
+        expr: ottla_tier_failing_replicas > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Tiered replicas on {{ $labels.instance }} that fail, or whose uploads are 15 minutes behind: {{ $value }}.
+          description: >-
+            `ottla tier status` names each partition with its cause, such as a missing object or a full store. For slow
+            uploads, check the network and remote.log.manager.copy.max.bytes.per.second before the disks fill.
+
   - name: ottla-process
     rules:
       - alert: OttlaFileDescriptorsLow

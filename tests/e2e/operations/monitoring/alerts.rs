@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
 use std::thread;
 
 use harness::batch::{self, Identity, Record};
@@ -30,14 +31,17 @@ const CLUSTER: &str = "ottla";
 const DISKS: &str = "ottla-disks";
 /// The job of a node with troubles of its process and its consumers.
 const SINGLE: &str = "ottla-single";
+/// The job of a node whose tiered storage fails.
+const TIERED: &str = "ottla-tiered";
 
 #[test(needs_root, needs_tools)]
 fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
     require_strace();
     let disk = LoopFilesystem::mount(256 << 20).unwrap_or_else(|reason| testkit::cannot_run(reason));
     // A node keeps its address for metrics when it restarts.
-    let addresses: Vec<String> = (0..5).map(|_| unused_address()).collect();
-    let jobs = [(CLUSTER, &addresses[..3]), (DISKS, &addresses[3..4]), (SINGLE, &addresses[4..])];
+    let addresses: Vec<String> = (0..6).map(|_| unused_address()).collect();
+    let jobs =
+        [(CLUSTER, &addresses[..3]), (DISKS, &addresses[3..4]), (SINGLE, &addresses[4..5]), (TIERED, &addresses[5..])];
     // Before the nodes, which start while Prometheus waits for its first scrape.
     let prometheus = Prometheus::start(&jobs.map(|(job, targets)| (job, targets.to_vec())));
     output_of(program("promtool").args(["check", "rules", "--lint-fatal"]).arg(packaged("alerts.yml")), b"");
@@ -46,6 +50,7 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
     let mut nodes = Nodes::start_at(3, |id| (BrokerPlacement::default(), options(id as usize - 1)));
     let mut with_disks = start_with_disks(&disk, &addresses[3]);
     let mut single = Broker::own(&["--metrics", &addresses[4], "--set", "ottla.metrics.lag.max.series=1"]);
+    let tiered = Broker::own(&["--metrics", &addresses[5], "--set", "remote.log.manager.task.interval.ms=200"]);
     prometheus.await_targets(addresses.len());
     thread::scope(|scope| {
         scope.spawn(|| {
@@ -56,6 +61,7 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
             nodes_fail(&prometheus, &mut nodes);
             a_drain_cannot_end(&prometheus, &nodes);
         });
+        scope.spawn(|| tiered_storage_fails(&prometheus, &tiered));
         scope.spawn(|| disks_fail(&prometheus, &mut with_disks, &disk));
         scope.spawn(|| {
             data_is_at_risk(&prometheus, &mut single);
@@ -192,6 +198,25 @@ fn disks_fail(prometheus: &Prometheus, node: &mut Broker, disk: &LoopFilesystem)
         node.kill();
         disk.cut_power(|| ());
         node.start_again();
+    });
+}
+
+fn tiered_storage_fails(prometheus: &Prometheus, node: &Broker) {
+    let store = node.data_dir().join("tier");
+    Connection::open(node).create_topic_with("t", 1, &[("remote.storage.enable", "true"), ("local.retention.ms", "1")]);
+    produce_aged(node, "t", HOUR_MS);
+    testkit::wait_until("the record is uploaded", || !prometheus.query("ottla_tier_stored_bytes > 0").is_empty());
+    prometheus.assert_fired_by(TIERED, &["OttlaTieredReplicasFailing"], || {
+        let below =
+            |dir: PathBuf| dir.read_dir().unwrap().map(|entry| entry.unwrap().path()).find(|path| path.is_dir());
+        // A file in place of CLUSTER-ID/LOG-ID fails the topic, while the store still has its marker.
+        let log = below(store.clone()).and_then(below).unwrap();
+        fs::rename(&log, node.home().join("objects")).unwrap();
+        File::create(log).unwrap();
+        produce_aged(node, "t", HOUR_MS);
+    });
+    prometheus.assert_fired_by(TIERED, &["OttlaTierStoreFailing"], || {
+        fs::rename(&store, node.home().join("unmounted")).unwrap();
     });
 }
 
