@@ -146,3 +146,29 @@ fn a_directory_is_tested_as_a_store_and_keeps_its_files() {
     let left: Vec<_> = crate::storage::kafka_logs::tree(dir.path()).into_keys().collect();
     assert_eq!(left, [".lock", "mine"].map(|name| dir.path().join(name)));
 }
+
+/// Runs `ottla doctor` for a new node whose tiered topics go to the directory `store`.
+fn doctor_with_store(store: &Path) -> (i32, Vec<Value>) {
+    let (data, url) = (tempfile::tempdir().unwrap(), format!("ottla.tier.url=file://{}", store.display()));
+    doctor(&["--data", data.path().to_str().unwrap(), "--listen", "127.0.0.1:0", "--set", &url])
+}
+
+#[test]
+fn the_store_of_tiered_topics_is_tested() {
+    let store = tempfile::tempdir().unwrap();
+    let (code, findings) = doctor_with_store(store.path());
+    assert!(code == 0 && texts(&findings, "OK", "tier").contains("can rely on conditional writes"), "{findings:?}");
+    let (code, findings) = doctor_with_store(&store.path().join("unmounted"));
+    assert!(code == 1 && texts(&findings, "FAIL", "tier").starts_with("directory: "), "{findings:?}");
+    let left: Vec<_> = store.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
+    assert!(left.iter().all(|name| name == ".lock"), "{left:?}");
+}
+
+#[test(needs_root)]
+fn root_leaves_nothing_in_the_store_of_another_user() {
+    let store = tempfile::tempdir().unwrap();
+    std::os::unix::fs::chown(store.path(), Some(10001), None).unwrap();
+    let (_, findings) = doctor_with_store(store.path());
+    assert!(texts(&findings, "WARN", "tier").contains("not tested as root"), "{findings:?}");
+    assert_eq!(store.path().read_dir().unwrap().count(), 0);
+}

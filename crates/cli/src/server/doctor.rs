@@ -2,7 +2,7 @@
 //! object store can't be used.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use broker::LogLevels;
 use broker::doctor::{DoctorFinding, DoctorSeverity, examine};
@@ -11,7 +11,7 @@ use commands::connection::options::ConnectionArgs;
 use commands::output::OutputFormat;
 use host::Disk;
 use serde_json::json;
-use store::StoreCheck;
+use store::{Location, StoreCheck};
 
 use crate::server::serve::BrokerArgs;
 
@@ -23,7 +23,8 @@ Examples:
   ottla doctor --store s3://backups/kafka
   ottla doctor --json | jq 'select(.severity != \"OK\")'
 
-It takes the options of `ottla serve` and changes nothing. The exit code is 1 if a check has the result FAIL.";
+It takes the options of `ottla serve`. The exit code is 1 if a check has the result FAIL.
+It writes only to the store in --store or ottla.tier.url: one small object, which it deletes.";
 
 /// Check settings, data directories, ports and limits, with advice on each problem
 #[derive(clap::Args)]
@@ -39,14 +40,33 @@ pub struct DoctorArgs {
 /// Checks the settings and prints the result of each check. Fails if one of them is [`DoctorSeverity::Fail`].
 pub fn run(args: DoctorArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let findings = match &args.store {
-        Some(place) => store::examine(&Disk::real(), place).into_iter().map(finding_of).collect(),
-        None => examine(&args.settings.options(connect, LogLevels::default())?),
+        Some(place) => examine_store(place),
+        None => examine(&args.settings.options(connect, LogLevels::default())?, examine_tier),
     };
     findings.iter().try_for_each(|finding| print(finding, output))?;
     match findings.iter().filter(|finding| finding.severity == DoctorSeverity::Fail).count() {
         0 => Ok(()),
         failed => Err(CommandError::failed(format!("{failed} of {} checks failed", findings.len()))),
     }
+}
+
+fn examine_store(place: &Path) -> Vec<DoctorFinding> {
+    store::examine(&Disk::real(), place).into_iter().map(finding_of).collect()
+}
+
+/// Tests the store of tiered storage. All findings get one subject, because a node has a `clock` and `tls` of its own.
+fn examine_tier(url: &str) -> Vec<DoctorFinding> {
+    const SUBJECT: &str = "tier";
+    // Root would pass checks that the broker fails, and leave a lock file that the broker can't open.
+    if let Ok(Location::Directory(dir)) = Location::parse(Path::new(url))
+        && let Ok((owner @ 1.., 0)) = host::system::owner_and_user(&dir)
+    {
+        let text = format!("{} is not tested as root, because it belongs to the user {owner}", dir.display());
+        return vec![DoctorFinding::warn(SUBJECT, text, "run `ottla doctor` as the user of the broker")];
+    }
+    let of_tier =
+        |one: DoctorFinding| DoctorFinding { subject: SUBJECT, text: format!("{}: {}", one.subject, one.text), ..one };
+    examine_store(Path::new(url)).into_iter().map(of_tier).collect()
 }
 
 fn finding_of(check: StoreCheck) -> DoctorFinding {

@@ -20,8 +20,8 @@ use crate::start::{ServeOptions, sources};
 pub use finding::{DoctorFinding, DoctorSeverity};
 
 /// Checks the machine and the settings with which `ottla serve` would start, for `ottla doctor`. Returns one finding or
-/// more for each check.
-pub fn examine(options: &ServeOptions) -> Vec<DoctorFinding> {
+/// more for each check. `examine_store` gets `ottla.tier.url` if that is set; the caller decides whether it may write.
+pub fn examine(options: &ServeOptions, examine_store: fn(&str) -> Vec<DoctorFinding>) -> Vec<DoctorFinding> {
     let disk = Disk::real();
     let loaded = sources(&disk, options).and_then(|sources| Ok(Config::load(&sources)?));
     let mut findings = Vec::new();
@@ -41,6 +41,7 @@ pub fn examine(options: &ServeOptions) -> Vec<DoctorFinding> {
             authentication::examine(&disk, &config, options, &mut findings);
             findings.push(console::examine(&config, options.tls.as_ref(), is_running));
             system::examine(&config, &mut findings);
+            findings.extend(config.tiering.url.as_deref().into_iter().flat_map(examine_store));
         }
         Err(error) => findings.push(DoctorFinding::fail(
             "config",
