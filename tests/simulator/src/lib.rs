@@ -32,6 +32,9 @@
 //! * all replicas are in sync, have every acknowledged record, and take new ones;
 //! * a broker that is then killed permanently is fenced.
 //!
+//! [`tier_records`] is a smaller simulation of its own, with one tiered partition and a store that fails. Each
+//! committed record must stay readable until its retention ends, and no object may be left over.
+//!
 //! [`ProtocolRule`] lists the rules by which the nodes keep these promises. [`without`] breaks one of them, which must
 //! lead to a violation. [`with`] plants a [`Bug`] in the product, which must lead to a violation too.
 
@@ -44,6 +47,7 @@ mod node;
 mod protocol_rules;
 mod report;
 mod scenarios;
+mod tiering;
 mod topic_settings;
 mod world;
 
@@ -70,4 +74,10 @@ pub fn operate(seed: u64, only: Option<Operation>) -> Result<SimulationReport, V
 /// Simulates one cluster that balances itself. Sixteen successive seeds have all combinations of faults during moves.
 pub fn balance(seed: u64) -> Result<SimulationReport, Violation> {
     balanced_cluster::simulate(seed)
+}
+
+/// Simulates one tiered partition. Fifteen successive seeds have all numbers of replicas with all ends of the topic,
+/// and each sixteenth seed fills a page of the manifest.
+pub fn tier_records(seed: u64) -> Result<SimulationReport, Violation> {
+    tiering::scenario::simulate(seed)
 }

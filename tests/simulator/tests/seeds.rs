@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread;
 
 use ottla_simulator::{
-    Bug, Operation, ProtocolRule, SimulationReport, Violation, balance, operate, simulate, with, without,
+    Bug, Operation, ProtocolRule, SimulationReport, Violation, balance, operate, simulate, tier_records, with, without,
 };
 
 type Outcome = Result<SimulationReport, Violation>;
@@ -76,6 +76,33 @@ fn one_cluster_spreads_its_replicas_over_new_nodes() {
 fn one_cluster_forks_and_undeletes_topics() {
     let seed = number("OTTLA_SEED").unwrap_or(1);
     operate(seed, Some(Operation::ForkAndUndelete)).unwrap_or_else(|violation| panic!("{violation}"));
+}
+
+#[test]
+fn a_few_tiered_partitions_survive_a_failing_store() {
+    campaign("a_few_tiered", 3, tier_records);
+}
+
+#[test(long, needs_optimized)]
+fn tiered_partitions_keep_their_records_and_leave_no_objects() {
+    campaign("leave_no_objects", 48, tier_records);
+}
+
+#[test(long)]
+fn equal_seeds_give_equal_tiered_partitions() {
+    assert_eq!(tier_records(1), tier_records(1));
+}
+
+#[test(long)]
+fn every_bug_planted_in_tiered_storage_is_found() {
+    let bugs = [
+        Bug::SegmentsGoBeforeUpload,
+        Bug::ManifestsAreOverwritten,
+        Bug::FailedUploadsStay,
+        Bug::RestartsForgetRemoteRecords,
+        Bug::ElectionsIgnoreTheStore,
+    ];
+    for_each(&bugs, |&bug| find(bug, 1, |seed| with(bug, || tier_records(seed)), tier_records));
 }
 
 #[test(long, needs_optimized)]

@@ -11,3 +11,10 @@ impl fmt::Display for Violation {
         f.write_str(&self.0)
     }
 }
+
+impl Violation {
+    /// Returns the violation that a step has failed with `error` although no fault has struck it.
+    pub(crate) fn unexpected(error: impl fmt::Debug) -> Violation {
+        Violation(format!("unexpected error: {error:?}"))
+    }
+}

@@ -19,9 +19,11 @@ use record::planted::{self, Bug};
 use record::{BrokerId, PartitionIndex, Uuid};
 use replica_runtime::hosting::{ReplicaDataLossTracker, inherited_end};
 use replica_runtime::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
+use replica_runtime::remote_store::RemoteStore;
 use replica_runtime::replica_fetcher::{FollowedPartition, FollowerAppender, PartitionKey};
 use replica_runtime::view::{HostedPartition, HostedTopic, View};
 use storage::{FlushEveryMessageTopics, LastShutdown, Log, LogConfig, LogDir};
+use tier_runtime::Tiering;
 use wire::messages::fetch::FetchRequest;
 
 use super::follower::SimulatedFetchers;
@@ -47,6 +49,8 @@ pub struct SimulatedReplicas {
     /// The time of the next search for followers that have fallen behind.
     next_check: Duration,
     leaders: SimulatedFetchers,
+    /// The store of tiered storage, if the simulation has one.
+    store: Option<Arc<RemoteStore>>,
 }
 
 /// The shortest time between two searches for followers that have fallen behind.
@@ -71,6 +75,20 @@ impl SimulatedReplicas {
             requested: Vec::new(),
             next_check: Duration::ZERO,
             leaders: SimulatedFetchers::default(),
+            store: None,
+        }
+    }
+
+    /// Gives the broker a store for tiered topics, before it opens its logs. Returns the background work, which the
+    /// caller runs.
+    pub fn use_store(&mut self, store: RemoteStore, rng: Rng) -> Tiering {
+        Tiering {
+            store: Arc::clone(self.store.insert(Arc::new(store))),
+            published: Arc::clone(&self.node.partitions.published),
+            freshness: Arc::clone(self.peers().freshness()),
+            trash: self.appender.trash.clone(),
+            rng,
+            unknown_holders: Default::default(),
         }
     }
 
@@ -92,6 +110,7 @@ impl SimulatedReplicas {
         let durable = image.topics().iter().filter(|topic| settings(topic).flush_messages == 1);
         let synced = FlushEveryMessageTopics { by_default: false, exceptions: durable.map(|topic| topic.id).collect() };
         self.integrity.before_settings(&synced);
+        self.store.iter().for_each(|store| store.configure(image, self.appender.this));
         let before = Arc::clone(&self.view);
         let mut changed = Vec::new();
         for topic in image.topics().iter() {
@@ -112,7 +131,14 @@ impl SimulatedReplicas {
                     }
                 });
             }
-            changed.push(HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions });
+            let hosted = HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions };
+            if let Some(store) = &self.store {
+                for partition in hosted.open_partitions() {
+                    partition.set_remote_log(image.remote_logs().of_topic(topic.id), store);
+                    partition.set_config(Arc::clone(&settings));
+                }
+            }
+            changed.push(hosted);
         }
         let ids: Vec<Uuid> = changed.iter().map(|topic| topic.id).collect();
         self.publish(before.next(Arc::clone(image), changed));

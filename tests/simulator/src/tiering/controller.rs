@@ -1,0 +1,119 @@
+//! A model of the controller: the metadata of a cluster with one tiered partition.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker::simulated::PartitionKey;
+use config::{TopicConfig, TopicTiering};
+use host::Rng;
+use metadata::decide::{AlteredPartition, ProposedIsrChange};
+use metadata::records::{PartitionRecord, RegisterBrokerRecord, RemoteLogRecord, RemoteStoreRecord, TopicRecord};
+use metadata::{Image, LogEnd, Record};
+use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Uuid};
+use tier::Place;
+
+pub(super) const PARTITION: PartitionKey = (Uuid([7; 16]), PartitionIndex(0));
+pub(super) const PLACE: Place = Place { cluster: Uuid([1; 16]), log: PARTITION.0, index: PARTITION.1 };
+
+/// The decisions of the controller. Brokers see a change after [`Controller::publish`].
+pub(super) struct Controller {
+    pub(super) partition: PartitionRecord,
+    pub(super) settings: TopicConfig,
+    /// The epochs of the brokers that are not fenced.
+    pub(super) active: BTreeMap<BrokerId, i64>,
+    pub(super) is_deleted: bool,
+    pub(super) remote_log: Option<RemoteLogRecord>,
+    pub(super) store: Option<Uuid>,
+    pub(super) image: Arc<Image>,
+}
+
+impl Controller {
+    pub(super) fn new(replicas: Vec<BrokerId>, rng: &Rng) -> Controller {
+        let (topic_id, leader, isr) = (PARTITION.0, replicas[0], replicas.clone());
+        let first = PartitionRecord { leader_epoch: LeaderEpoch(0), partition_epoch: 0, ..Default::default() };
+        let local_retention_bytes = rng.below(4) as i64 * 600;
+        let settings = TopicConfig {
+            segment_bytes: 400,
+            segment_index_bytes: 100,
+            min_insync_replicas: 1,
+            retention_ms: -1,
+            producer_id_expiration_ms: 5_000,
+            file_delete_delay: Duration::from_secs(rng.below(3)),
+            tiering: TopicTiering { is_enabled: true, local_retention_bytes, ..Default::default() },
+            ..Default::default()
+        };
+        Controller {
+            partition: PartitionRecord { topic_id, replicas, isr, leader, ..first },
+            settings,
+            active: BTreeMap::new(),
+            is_deleted: false,
+            remote_log: Some(RemoteLogRecord { id: PLACE.log, topic_id, topic_name: "t".into() }),
+            store: None,
+            image: Arc::default(),
+        }
+    }
+
+    pub(super) fn publish(&mut self) {
+        let registration = |(&broker_id, &broker_epoch)| {
+            RegisterBrokerRecord { broker_id, broker_epoch, fenced: false, ..Default::default() }.into()
+        };
+        let mut records: Vec<Record> = self.active.iter().map(registration).collect();
+        if !self.is_deleted {
+            records.push(TopicRecord { name: "t".into(), topic_id: PARTITION.0 }.into());
+            records.push(self.partition.clone().into());
+        }
+        records.extend(self.remote_log.clone().map(Record::from));
+        records.extend(self.store.map(|id| Record::from(RemoteStoreRecord { id })));
+        let end = LogEnd { offset: self.next_offset(), epoch: LeaderEpoch(0) };
+        self.image = Arc::new(Image::restore(PLACE.cluster, end, &records).expect("the records fit together"));
+    }
+
+    fn next_offset(&self) -> Offset {
+        self.image.end().offset + 1
+    }
+
+    pub(super) fn register(&mut self, id: BrokerId) {
+        self.active.insert(id, self.next_offset().0);
+        self.publish();
+    }
+
+    /// Fences a broker. The last replica in sync stays in the ISR, and the partition has no leader then.
+    pub(super) fn fence(&mut self, id: BrokerId) {
+        self.active.remove(&id);
+        if self.partition.isr != [id] {
+            self.partition.isr.retain(|other| *other != id);
+            self.partition.partition_epoch += 1;
+        }
+        match self.partition.leader == id {
+            true => self.elect(self.partition.isr.iter().copied().find(|other| *other != id).unwrap_or(BrokerId::NONE)),
+            false => self.publish(),
+        }
+    }
+
+    pub(super) fn elect(&mut self, leader: BrokerId) {
+        self.partition.leader = leader;
+        self.partition.leader_epoch.0 += 1;
+        self.partition.partition_epoch += 1;
+        self.publish();
+    }
+
+    pub(super) fn elect_uncleanly(&mut self, leader: BrokerId) {
+        self.partition.isr = vec![leader];
+        // An only replica must notice its loss without the controller.
+        if self.partition.replicas.len() > 1 {
+            self.partition.doubtful_election.leader_epoch = LeaderEpoch(self.partition.leader_epoch.0 + 1);
+            self.partition.doubtful_election.is_unclean = true;
+        }
+        self.elect(leader);
+    }
+
+    /// Accepts the `change` of a leader that has the newest metadata.
+    pub(super) fn alter(&mut self, change: &ProposedIsrChange) -> AlteredPartition {
+        self.partition.isr = change.isr.iter().map(|(id, _)| *id).collect();
+        self.partition.partition_epoch += 1;
+        self.publish();
+        let PartitionRecord { leader, leader_epoch, isr, partition_epoch, .. } = self.partition.clone();
+        AlteredPartition { leader: Some(leader), leader_epoch, isr, leader_recovery_state: 0, partition_epoch }
+    }
+}
