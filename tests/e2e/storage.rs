@@ -12,4 +12,5 @@ mod retention;
 mod scrubber;
 mod slow_disk;
 pub mod snapshots;
+mod tiering;
 mod wrong_clock;

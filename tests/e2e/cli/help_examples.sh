@@ -89,6 +89,11 @@ prepare() {
     *'topic undelete'* | *'topic discard'*)
       TOPIC_ID=$(ottla topic describe orders --json | jq -r .id)
       ottla topic delete greetings orders ;;
+    *'ottla tier'*)
+      start_other --set remote.log.manager.task.interval.ms=100
+      ottla topic create orders --config remote.storage.enable=true --config local.retention.ms=1
+      echo one | ottla produce orders
+      until [[ $(ottla tier status --json) == *'"earliest_local":1'* ]]; do sleep 0.1; done ;;
     *'topic adopt'*)
       start_other
       kill $!

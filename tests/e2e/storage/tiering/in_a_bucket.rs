@@ -1,0 +1,63 @@
+//! A tiered topic in a real S3 server, behind a proxy that causes faults.
+
+use std::collections::HashSet;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, RwLock};
+
+use harness::http_proxy::{self, response};
+use harness::seaweed::{SECRET, Seaweed};
+
+use super::*;
+
+/// Starts a proxy that loses the first response to each write, and spoils some reads of records. All requests hang
+/// while `gate` is locked. Returns the proxy's URL.
+fn start_proxy(server: &Seaweed, gate: Arc<RwLock<()>>) -> String {
+    let (seen, reads) = (Mutex::new(HashSet::new()), AtomicUsize::new(0));
+    http_proxy::start(server.port, move |request| {
+        drop(gate.read());
+        let (mut whole, line) = (request.forward(), request.head.lines().next().unwrap().to_owned());
+        if request.is("GET", ".log ") {
+            match reads.fetch_add(1, Relaxed) % 4 {
+                0 => whole = response(503, "<Error><Code>SlowDown</Code></Error>"),
+                2 => whole.truncate(whole.len() - 9),
+                _ => {}
+            }
+        } else if !request.is("GET", "") && seen.lock().unwrap().insert((line, request.body)) {
+            whole.clear();
+        }
+        whole
+    })
+}
+
+#[test(needs_tools)]
+fn a_topic_outlasts_lost_responses_and_a_hanging_store_and_leaves_no_object() {
+    let (server, gate) = (Seaweed::start(), Arc::new(RwLock::new(())));
+    let variables = server.variables().into_iter().chain([("AWS_ENDPOINT_URL", start_proxy(&server, gate.clone()))]);
+    let mut broker = Broker::unstarted(Default::default());
+    broker.set_environment(variables.map(|(name, value)| (name, value.into())).collect());
+    broker.set_options(options("s3://backups/tier", &[]));
+    broker.start_again();
+    Connection::open(&broker).create_topic_with("t", 1, &TIERED);
+    write(&broker, "t", 0..3);
+    await_status(&broker, "t", "earliest_local", 3);
+
+    let closed = gate.write().unwrap();
+    write(&broker, "t", 3..5);
+    await_report(&broker, 1, "s3://backups/tier");
+    assert!(broker.stop().success());
+    broker.start_again();
+    write(&broker, "t", 5..6);
+    assert_reads(&broker, "t --from 3", 3..6);
+    drop(closed);
+    await_status(&broker, "t", "earliest_local", 6);
+    assert_reads(&broker, "t", 0..6);
+
+    succeed(&broker, "topic fork t copy");
+    succeed(&broker, "topic delete --now t");
+    await_status(&broker, "copy", "borrowed_bytes", 0);
+    succeed(&broker, "tier download copy");
+    let listing = || String::from_utf8(server.request("GET", "?list-type=2&prefix=tier/", b"").unwrap()).unwrap();
+    assert_eventually!(listing().matches("<Key>").count() == 1, "more than the marker is left: {}", listing());
+    assert_reads(&broker, "copy", 0..6);
+    assert!(!broker.stderr().contains(SECRET));
+}
