@@ -10,11 +10,13 @@
 //! | `cluster_life/backups.rs` | backups, and their restores into a second cluster |
 //! | `cluster_life/site.rs` | the machines, and the operations on nodes |
 //! | `cluster_life/faults.rs` | the faults, and what `ottla cluster --check` must say of them |
+//! | `cluster_life/archive.rs` | the store of the tiered topics, and its faults |
 //!
 //! - `OTTLA_LIFE_SECONDS` sets the time in which faults and operations begin, and makes the seed random.
 //! - `OTTLA_SEED` then repeats the choices of each actor. Their timing differs from run to run.
 //! - `OTTLA_UPGRADE_FROM` bootstraps the cluster with that release. A node runs the present one from its next roll on.
 
+mod archive;
 mod backups;
 mod clients;
 mod faults;
@@ -32,6 +34,7 @@ use testkit::Random;
 use crate::admin::topic_recreation::SetOnDrop;
 use crate::client_library::block_on;
 use crate::replication::network::Network;
+use archive::StoreFault;
 use faults::Fault;
 use life::Life;
 use site::{MACHINES, Site};
@@ -59,6 +62,9 @@ fn a_cluster_keeps_its_promises_all_its_life() {
         let life = Life::new(seed);
         let mut site = Site::found(network, &life);
         operators::set_up(&life);
+        if site.archive.is_some() {
+            archive::tier_topics(&life);
+        }
         thread::scope(|readers| {
             let _ends = SetOnDrop(&life.is_over);
             clients::start_readers(readers, &life);
@@ -69,15 +75,20 @@ fn a_cluster_keeps_its_promises_all_its_life() {
                 live(&mut site, &life, &mut random, Duration::from_secs(seconds));
             });
             site.await_health();
+            if site.archive.is_some() {
+                archive::check_end(&life);
+            }
             block_on(model::check_end(&life));
         });
         life.conclude();
     });
 }
 
-/// Takes steps for `duration`. Each kind of step comes once before any comes again.
+/// Takes steps for `duration`. Each kind of step comes once before any comes again. A fault of the store follows
+/// every second step.
 fn live(site: &mut Site<'_>, life: &Life, random: &mut Random, duration: Duration) {
     let (end, mut steps) = (Instant::now() + duration, Vec::new());
+    let mut store_faults = StoreFault::ALL.into_iter().flat_map(|fault| [Some(fault), None]).cycle();
     life.await_progress("a new cluster");
     while Instant::now() < end {
         if steps.is_empty() {
@@ -91,6 +102,10 @@ fn live(site: &mut Site<'_>, life: &Life, random: &mut Random, duration: Duratio
             // Without a wait for health: the command must find out by itself that the last fault isn't over yet.
             Step::Roll => site.roll(site.any_node(random)),
             Step::Resize => site.resize(random),
+        }
+        if let (Some(archive), Some(fault)) = (&site.archive, store_faults.next().flatten()) {
+            site.await_health();
+            archive.strike(fault, life, site::check);
         }
     }
 }

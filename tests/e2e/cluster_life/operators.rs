@@ -136,7 +136,7 @@ async fn apply_queue(life: &Life, client: &Client, round: u64) {
         std::fs::write(file.path(), text).unwrap();
         life.ottla(&format!("apply {} --yes", file.path().display()))
     };
-    let shortened = apply("topics: [{name: orders, configs: {retention.ms: 1}}]");
+    let shortened = apply("topics: [{name: orders, configs: {retention.ms: 10000}}]");
     life.expect("no file loses records without an explicit word", shortened.map_or(Ok(()), Err));
     let group = format!("groups: [{{name: {topic}, configs: {{share.auto.offset.reset: earliest}}}}]");
     life.insist("a file is applied", || apply(&format!("topics: [{{name: {topic}}}]\n{group}")).map(drop));

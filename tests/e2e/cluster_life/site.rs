@@ -8,6 +8,7 @@ use harness::clocks::Clocks;
 use harness::{Broker, BrokerPlacement, ottla_binary, revision};
 use testkit::Random;
 
+use super::archive::Archive;
 use super::life::{Life, bootstrap, ottla_at};
 use super::model::none;
 use super::operators::UNDELETED;
@@ -35,6 +36,8 @@ pub struct Site<'s> {
     pub network: &'s Network,
     pub life: &'s Life,
     machines: Vec<Machine>,
+    // The nodes end before the store is unmounted.
+    pub archive: Option<Archive>,
     /// The ids of the cluster's nodes.
     members: BTreeSet<i32>,
     /// The node whose drain has begun.
@@ -53,7 +56,8 @@ impl<'s> Site<'s> {
     /// Starts a cluster of three nodes.
     pub fn found(network: &'s Network, life: &'s Life) -> Site<'s> {
         let machines = (1..=MACHINES as i32).map(|id| Machine::new(network, id)).collect();
-        let mut site = Site { network, life, machines, members: BTreeSet::new(), draining: None };
+        let mut site =
+            Site { network, life, machines, archive: Archive::mount(), members: BTreeSet::new(), draining: None };
         for id in 1..=3 {
             site.machine(id).node.set_binary(revision::program());
             site.join(id);
@@ -128,7 +132,8 @@ impl<'s> Site<'s> {
 
     fn join(&mut self, id: i32) {
         let own = [format!("node.id={id}"), format!("listeners=PLAINTEXT://{}", listener(id))];
-        let settings = SETTINGS.map(str::to_owned).into_iter().chain(own);
+        let store = self.archive.iter().flat_map(Archive::settings);
+        let settings = SETTINGS.map(str::to_owned).into_iter().chain(own).chain(store);
         let mut options: Vec<String> = settings.flat_map(|setting| ["--set".to_owned(), setting]).collect();
         let others: Vec<String> = self.members.iter().copied().map(listener).collect();
         options.extend(if others.is_empty() {
