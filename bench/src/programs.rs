@@ -20,4 +20,5 @@ pub mod recovery;
 pub mod registry;
 pub mod shortcuts;
 pub mod slow_disk;
+pub mod tiering;
 pub mod transactions;

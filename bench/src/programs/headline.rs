@@ -3,7 +3,7 @@
 
 mod cell;
 mod chart;
-mod cold_reads;
+pub mod cold_reads;
 mod contents;
 mod curve;
 mod disk;

@@ -4,7 +4,8 @@
 //!   and those of the crash campaigns and the benchmarks.
 //! - [`connection`], [`calls`] and [`share_calls`] send single requests. [`batch`] and [`codecs`] build and read record
 //!   batches. They share no code with the broker, so that the broker's code never checks itself.
-//! - [`clocks`] and [`loop_filesystem`] cause faults. [`tools`] runs external programs.
+//! - [`clocks`] and [`loop_filesystem`] cause faults. [`tools`] runs external programs, and [`seaweed`] an
+//!   object store.
 //!
 //! A test suite that starts the binary calls [`main`]. Most functions panic on an error, which fails the test. The
 //! runner of tests, waits and random numbers are in the crate `testkit`.
@@ -29,11 +30,14 @@ pub mod codecs;
 pub mod connection;
 pub mod loop_filesystem;
 pub mod revision;
+pub mod seaweed;
 pub mod share_calls;
 pub mod tools;
 
 #[cfg(feature = "suites")]
 pub mod campaign;
+#[cfg(feature = "suites")]
+pub mod http_proxy;
 #[cfg(feature = "suites")]
 pub mod identity_provider;
 #[cfg(feature = "suites")]

@@ -2,8 +2,7 @@
 
 mod doctor;
 mod faults;
-mod proxy;
-mod seaweed;
+mod place;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -17,7 +16,7 @@ use harness::tools::output_of;
 use super::{Backup, assert_warns, broker_with, fields, now_ms, records, values, write, write_history};
 use crate::cli::ottla;
 use crate::storage::kafka_logs::tree;
-use seaweed::Place;
+use place::Place;
 
 /// Returns a broker whose topic `orders` has the record `first`.
 fn source() -> Broker {

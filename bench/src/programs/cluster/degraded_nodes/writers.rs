@@ -84,7 +84,7 @@ impl Acknowledgements {
 
     /// Returns the rate at the end of the fault, in percent of that before the fault.
     pub fn final_rate(&self) -> f64 {
-        let before = |end: Instant| self.times.iter().filter(|time| (end - SAMPLE..end).contains(time)).count() as f64;
+        let before = |end: Instant| self.times.iter().filter(|&time| (end - SAMPLE..end).contains(time)).count() as f64;
         100.0 * before(self.fault_began + FAULT) / before(self.fault_began)
     }
 }

@@ -1,10 +1,11 @@
 //! Tests of `ottla doctor --store` with a bucket, and of the sources of credentials.
 
+use harness::http_proxy::response;
+use harness::seaweed::SECRET;
 use harness::tools::run;
 use harness::unused_address;
 
-use super::proxy::response;
-use super::seaweed::{Place, SECRET};
+use super::place::Place;
 use super::source;
 use crate::cli::json_lines;
 

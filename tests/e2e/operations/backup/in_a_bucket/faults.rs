@@ -7,10 +7,10 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use harness::Broker;
 use harness::connection::Connection;
+use harness::http_proxy::{ProxiedRequest, response};
 
 use super::super::{broker_with, fields, now_ms, values, write};
-use super::proxy::{ProxiedRequest, response};
-use super::seaweed::Place;
+use super::place::Place;
 use super::{assert_restores, source};
 
 #[test(needs_tools)]

@@ -10,6 +10,7 @@ use std::thread;
 pub struct ProxiedRequest {
     /// The request line and the headers.
     pub head: String,
+    /// The whole body.
     pub body: Vec<u8>,
     port: u16,
 }
@@ -54,6 +55,7 @@ pub fn start(port: u16, respond: impl Fn(ProxiedRequest) -> Vec<u8> + Send + Syn
     url
 }
 
+/// Returns the bytes of a response.
 pub fn response(status: u16, body: &str) -> Vec<u8> {
     let len = body.len();
     format!("HTTP/1.1 {status} X\r\nconnection: close\r\netag: \"1\"\r\ncontent-length: {len}\r\n\r\n{body}").into()

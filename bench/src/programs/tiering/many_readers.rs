@@ -1,0 +1,60 @@
+//! Many consumers that each read their own part of a partition in the bucket, through a cache that is too small for all.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+
+use super::bucket::Bucket;
+use super::plan::Plan;
+use super::report::Report;
+use super::topics;
+use crate::load::workload::BULK;
+use crate::servers::broker_process::Setup;
+
+const READERS: u64 = 100;
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
+/// The limits in docs/reference/tiered-storage.md: the cache's files, the memory for each, and that for indexes and
+/// downloads.
+const FILES_MAX: u64 = 512;
+const MEMORY_PER_FILE: u64 = 300 << 10;
+pub const READERS_MEMORY: u64 = (32 + 10 * 4) << 20;
+
+pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
+    let (mut bucket, workload) = (Bucket::start(setup)?, BULK.with_bytes(plan.bytes() as f64));
+    bucket.setup.settings.push(format!("ottla.tier.cache.bytes={}", plan.small_cache_bytes()));
+    let mut broker = topics::start_filled(&bucket.setup, plan.segment_bytes(), &workload)?;
+    let server = &bucket.restart(&mut broker)?;
+    bucket.proxy.set_delay_ms(plan.delay_ms);
+    let (idle, requests, begin) = (server.resident_bytes()?, bucket.proxy.requests(), Instant::now());
+    let (share, mut files, mut bytes) = (workload.records() / READERS, 0, 0);
+    thread::scope(|scope| {
+        let start = |n| scope.spawn(move || topics::read(server, n * share..(n + 1) * share));
+        let readers: Vec<_> = (0..READERS).map(start).collect();
+        while !readers.iter().all(|reader| reader.is_finished()) {
+            thread::sleep(SAMPLE_INTERVAL);
+            let sizes = unnamed_files(server.pid)?;
+            (files, bytes) = (u64::max(files, sizes.len() as u64), u64::max(bytes, sizes.iter().sum()));
+        }
+        readers.into_iter().try_for_each(|reader| reader.join().expect("a reader doesn't panic"))
+    })?;
+    ensure!(bytes > 0, "the files of the cache were not found");
+    let (mut report, mb) = (Report::default(), |bytes: u64| bytes as f64 / 1e6);
+    let growth = server.peak_bytes()?.saturating_sub(idle);
+    report.at_most(mb(READERS_MEMORY + files * MEMORY_PER_FILE), "peak memory above idle", "MB", mb(growth));
+    // Responses that are being sent may keep further files open.
+    report.at_most(mb(plan.small_cache_bytes()), "peak of cache and files being sent", "MB", mb(bytes));
+    report.at_most(FILES_MAX as f64, "peak of cache and files being sent", "files", files as f64);
+    report.figures.add("all readers", "MB/s", mb(workload.bytes()) / begin.elapsed().as_secs_f64());
+    report.figures.add("broker's requests", "", (bucket.proxy.requests() - requests) as f64);
+    Ok(report)
+}
+
+/// Returns the sizes of the open files of a process that have no name.
+fn unnamed_files(pid: u32) -> Result<Vec<u64>> {
+    // A file may be closed meanwhile.
+    let open = fs::read_dir(format!("/proc/{pid}/fd"))?.filter_map(|entry| fs::metadata(entry.ok()?.path()).ok());
+    Ok(open.filter(|file| file.is_file() && file.nlink() == 0).map(|file| file.len()).collect())
+}

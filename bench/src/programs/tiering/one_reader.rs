@@ -1,0 +1,61 @@
+//! One consumer of records that only the bucket has. Each round begins with empty caches in the broker.
+
+use std::time::Instant;
+
+use anyhow::{Result, ensure};
+
+use super::bucket::Bucket;
+use super::download::Download;
+use super::plan::Plan;
+use super::report::Report;
+use super::topics;
+use crate::load::workload::BULK;
+use crate::servers::broker_process::Setup;
+use crate::servers::thread_times::ThreadTimes;
+
+/// The least value of `segment.bytes`.
+const SMALL_SEGMENT_BYTES: u64 = 1 << 20;
+/// The size of enough small segments for a page of the manifest, which costs a seek one more request.
+const PAGED_BYTES: u64 = 300_000_000;
+
+/// Reads the whole partition, in turns with a plain download of its objects.
+pub fn measure_rate(setup: &Setup, plan: &Plan) -> Result<Report> {
+    let (bucket, workload) = (Bucket::start(setup)?, BULK.with_bytes(plan.bytes() as f64));
+    let mut broker = topics::start_filled(&bucket.setup, plan.segment_bytes(), &workload)?;
+    let (download, mut report) = (Download::of(&bucket)?, Report::default());
+    ensure!(download.bytes >= workload.bytes(), "the bucket has only {} bytes", download.bytes);
+    // Neither side must pay for the server's first read.
+    download.run()?;
+    bucket.proxy.set_delay_ms(plan.delay_ms);
+    let rate_since = |begin: Instant| download.bytes as f64 / 1e6 / begin.elapsed().as_secs_f64();
+    for _ in 0..plan.rounds {
+        let (server, begin) = (bucket.restart(&mut broker)?, Instant::now());
+        download.run()?;
+        let plain = rate_since(begin);
+        let (requests, times, begin) = (bucket.proxy.requests(), ThreadTimes::of(&[server.pid])?, Instant::now());
+        topics::read(&server, 0..workload.records())?;
+        let (consumed, cpu_ns) = (rate_since(begin), ThreadTimes::of(&[server.pid])?.since(&times));
+        report.at_least(80.0, "consumer / plain download", "%", 100.0 * consumed / plain);
+        report.figures.add("consumer", "MB/s", consumed);
+        report.figures.add("plain download", "MB/s", plain);
+        report.figures.add("broker's requests", "", (bucket.proxy.requests() - requests) as f64);
+        report.figures.add("broker's CPU", "s/GB", cpu_ns as f64 / download.bytes as f64);
+    }
+    Ok(report)
+}
+
+/// Counts the requests that reach the store between a seek and its first record, even if they overlap.
+pub fn measure_seek(setup: &Setup, plan: &Plan) -> Result<Report> {
+    let (bucket, workload) = (Bucket::start(setup)?, BULK.with_bytes(plan.bytes().min(PAGED_BYTES) as f64));
+    let mut broker = topics::start_filled(&bucket.setup, SMALL_SEGMENT_BYTES, &workload)?;
+    bucket.proxy.set_delay_ms(plan.delay_ms);
+    let mut report = Report::default();
+    for round in 1..=plan.rounds {
+        let (server, offset) = (bucket.restart(&mut broker)?, workload.records() * round / (plan.rounds + 1));
+        let (requests, begin) = (bucket.proxy.requests(), Instant::now());
+        topics::read(&server, offset..offset + 1)?;
+        report.at_most(3.0, "requests before the first record", "", (bucket.proxy.requests() - requests) as f64);
+        report.figures.add("first record", "ms", begin.elapsed().as_secs_f64() * 1e3);
+    }
+    Ok(report)
+}
