@@ -1,4 +1,4 @@
-//! What the console shows of tiered topics, and what it asks before it reads or deletes their stored records.
+//! Tests what the console shows of tiered topics, and what it asks before it reads or deletes their stored records.
 
 use std::fs;
 

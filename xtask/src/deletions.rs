@@ -62,6 +62,9 @@ const HARMLESS: &[(&str, &str, usize)] = &[
     ("core/storage/src/log/truncate.rs", "note_log_start_offset", 1),
     ("core/storage/src/log/truncate.rs", "set_len", 1),
     ("core/storage/src/segment/rename_for_deletion.rs", "rename", 1),
+    // These put a downloaded segment in front of a log, and lower its start.
+    ("core/storage/src/log/prepend.rs", "rename", 1),
+    ("core/storage/src/log/prepend.rs", "note_log_start_offset", 1),
     // These give a log the start that it had in another directory.
     ("core/storage/src/log_dir/moved_by_hand.rs", "raise_log_start_offset", 1),
     ("core/storage/src/log_dir/staged_logs.rs", "note_log_start_offset", 1),

@@ -1,4 +1,5 @@
-//! Many consumers that each read their own part of a partition in the bucket, through a cache that is too small for all.
+//! Many consumers that each read their own part of a partition in the bucket, through a cache that is too small for
+//! all.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;

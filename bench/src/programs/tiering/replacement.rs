@@ -1,6 +1,6 @@
 //! Node 3 of three starts with an empty disk and its old id, and copies one partition from node 1.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 
@@ -16,6 +16,8 @@ use crate::servers::nodes::{self, Nodes};
 
 /// The number of the partition's segments. A tenth of them stays local.
 const SEGMENTS: u64 = 30;
+/// The value of `broker.session.timeout.ms`. A node with a new disk joins only when its old session has ended.
+const SESSION: Duration = Duration::from_secs(4);
 
 pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
     let (bucket, mut report) = (Bucket::start(setup)?, Report::default());
@@ -24,6 +26,7 @@ pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
         for _ in 0..plan.rounds {
             std::fs::remove_dir_all(nodes.node(3).data())?;
             rustix::fs::sync();
+            std::thread::sleep(SESSION);
             let begin = Instant::now();
             nodes.node_mut(3).restart()?;
             report.figures.add(format!("{name}: ready"), "s", begin.elapsed().as_secs_f64());
@@ -40,7 +43,8 @@ pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
 /// Returns a cluster with the records, whose node 3 is down.
 fn start_filled(bucket: &Bucket, plan: &Plan, is_tiered: bool, report: &mut Report) -> Result<Nodes> {
     let own_options = [Vec::new(), Vec::new(), vec!["--set".to_owned(), "node.id=3".to_owned()]];
-    let mut nodes = Nodes::with_options(&bucket.setup, &[], &own_options)?;
+    let session = format!("broker.session.timeout.ms={}", SESSION.as_millis());
+    let mut nodes = Nodes::with_options(&bucket.setup, &[&session], &own_options)?;
     let (leader, bytes) = (nodes.target(1)?, 2 * plan.bytes());
     let batch_bytes = batch_of(&BULK).len() as u64;
     let batches = bytes / SEGMENTS / batch_bytes;

@@ -51,19 +51,19 @@ pub fn run(args: DoctorArgs, connect: &ConnectionArgs, output: OutputFormat) -> 
 }
 
 fn examine_store(place: &Path) -> Vec<DoctorFinding> {
+    // Root would pass checks that the broker fails, and leave a lock file that the broker can't open.
+    if let Ok(Location::Directory(dir)) = Location::parse(place)
+        && let Ok((owner @ 1.., 0)) = host::system::owner_and_user(&dir)
+    {
+        let text = format!("{} is not tested as root, because it belongs to the user {owner}", dir.display());
+        return vec![DoctorFinding::warn("directory", text, "run `ottla doctor` as the user who uses it")];
+    }
     store::examine(&Disk::real(), place).into_iter().map(finding_of).collect()
 }
 
 /// Tests the store of tiered storage. All findings get one subject, because a node has a `clock` and `tls` of its own.
 fn examine_tier(url: &str) -> Vec<DoctorFinding> {
     const SUBJECT: &str = "tier";
-    // Root would pass checks that the broker fails, and leave a lock file that the broker can't open.
-    if let Ok(Location::Directory(dir)) = Location::parse(Path::new(url))
-        && let Ok((owner @ 1.., 0)) = host::system::owner_and_user(&dir)
-    {
-        let text = format!("{} is not tested as root, because it belongs to the user {owner}", dir.display());
-        return vec![DoctorFinding::warn(SUBJECT, text, "run `ottla doctor` as the user of the broker")];
-    }
     let of_tier =
         |one: DoctorFinding| DoctorFinding { subject: SUBJECT, text: format!("{}: {}", one.subject, one.text), ..one };
     examine_store(Path::new(url)).into_iter().map(of_tier).collect()

@@ -28,14 +28,18 @@ impl<'a> Branch<'a> {
     }
 
     /// Begins with all that the store has of `source`. Without a [hold](Branch::hold), that may be gone at any time.
-    pub fn read(objects: PartitionObjects<'a>, source: Place) -> Result<Branch<'a>, TierError> {
+    /// If its manifest `may_be_outdated`, all objects are listed.
+    pub fn read(objects: PartitionObjects<'a>, source: Place, may_be_outdated: bool) -> Result<Branch<'a>, TierError> {
         let of_source = PartitionObjects { place: source, ..objects };
         let mut manifest = of_source.read_manifest()?.manifest;
         if manifest.borrowed_below > Offset(0) {
             return Err(TierError::StillBorrowing);
         }
+        let gaps_below = if manifest.exists() { Offset(0) } else { Offset(i64::MAX) };
+        if may_be_outdated || !manifest.exists() {
+            of_source.add_unlisted(&mut manifest, gaps_below)?;
+        }
         if !manifest.exists() {
-            of_source.add_unlisted(&mut manifest, Offset(i64::MAX))?;
             manifest.raise_start(manifest.extents.first().map_or(Offset(0), |first| first.start));
         }
         let writers = manifest.extents.iter().map(|extent| extent.name.epoch);
@@ -102,7 +106,12 @@ impl<'a> Branch<'a> {
 
     /// Writes the manifest. The first leader of the new partition needs a later epoch than its owner.
     pub fn write(&self, rng: &Rng) -> Result<(), TierError> {
-        let first = Manifest { sequence: 0, branch_epoch: self.manifest.owner, ..self.manifest.clone() };
+        let first = Manifest {
+            sequence: 0,
+            topic_id: self.objects.place.log,
+            branch_epoch: self.manifest.owner,
+            ..self.manifest.clone()
+        };
         self.objects.write_manifest(&mut StoredManifest::default(), first, rng)
     }
 }
@@ -115,21 +124,26 @@ impl PartitionObjects<'_> {
     /// Takes the next step of a branch to objects of its own, and changes `manifest`, which the caller then writes.
     /// Returns the number of copied bytes.
     pub fn copy_borrowed(&self, manifest: &mut Manifest) -> Result<i64, TierError> {
-        let segment = self.reader(manifest).segment_before(manifest.borrowed_below)?;
-        match segment {
-            Some(segment) => {
-                let page = manifest.extents.iter().find(|extent| extent.is_page && extent.start == segment.start);
-                for name in std::iter::once(&segment).chain(page).flat_map(Extent::object_names) {
-                    self.store
-                        .at(&manifest.source.key(&name), |store, from| store.copy(from, &self.place.key(&name)))?;
+        let Some(segment) = self.reader(manifest).segment_before(manifest.borrowed_below)? else {
+            self.release_hold(manifest)?;
+            (manifest.source, manifest.borrowed_below) = (Place::default(), Offset(0));
+            return Ok(0);
+        };
+        let source = PartitionObjects { place: manifest.source, ..*self };
+        let page = manifest.extents.iter().find(|extent| extent.is_page && extent.start == segment.start);
+        for extent in std::iter::once(&segment).chain(page) {
+            for name in extent.object_names() {
+                match self.store.at(&source.place.key(&name), |store, from| store.copy(from, &self.place.key(&name))) {
+                    Err(error) if !error.is_loss() => return Err(error),
+                    _ => {}
                 }
-                manifest.borrowed_below = segment.start;
             }
-            None => {
-                self.release_hold(manifest)?;
-                (manifest.source, manifest.borrowed_below) = (Place::default(), Offset(0));
+            // S3 may report a failed copy as a success. But what the source has lost must not keep the rest borrowed.
+            if let Err(error) = self.check_presence(extent) {
+                source.check_presence(extent).err().filter(TierError::is_loss).ok_or(error)?;
             }
         }
-        Ok(segment.map_or(0, |segment| segment.bytes))
+        manifest.borrowed_below = segment.start;
+        Ok(segment.bytes)
     }
 }

@@ -39,6 +39,11 @@ pub enum TierError {
     LocalDamage(Offset),
     #[error("the source is a fork or an attached topic that is still copying its own source; try again later")]
     StillBorrowing,
+    #[error(
+        "no object is removed while a topic of another cluster copies them; if that cluster is gone, remove the objects \
+         called {0}"
+    )]
+    Held(String),
     /// The local disk or log refuses the step.
     #[error("{0}")]
     Local(String),

@@ -22,6 +22,8 @@ pub struct Manifest {
     pub topic: Arc<str>,
     pub partitions: i32,
     pub configs: Vec<StoredConfig>,
+    /// The id of the topic whose leader has written the manifest. An undelete changes it.
+    pub topic_id: Uuid,
     /// The log start offset. It rises before objects are removed.
     pub start: Offset,
     /// The offset at which the next upload begins.
@@ -62,6 +64,9 @@ pub struct Extent {
     pub end: Offset,
     /// The offset after the last batch that is neither a marker nor aborted. Later offsets are no lag.
     pub records_end: Offset,
+    /// The offset after the last batch in the objects, and the checksum in its header.
+    pub last_batch_end: Offset,
+    pub last_batch_crc: i32,
     /// The size of the batches.
     pub bytes: i64,
     /// The number of a segment's objects with batches.
@@ -181,6 +186,8 @@ impl Extent {
     pub(crate) fn of_page(name: ObjectName, segments: &[Extent], index_bytes: usize) -> Extent {
         let join = |page: Extent, next: &Extent| Extent {
             end: next.end,
+            last_batch_end: next.last_batch_end,
+            last_batch_crc: next.last_batch_crc,
             records_end: page.records_end.max(next.records_end),
             bytes: page.bytes + next.bytes,
             max_timestamp: page.max_timestamp.max(next.max_timestamp),

@@ -24,7 +24,7 @@ impl Place {
     }
 
     /// Returns the name of the object by which this partition keeps another one from removing objects.
-    pub(crate) fn hold_name(&self) -> String {
+    pub fn hold_name(&self) -> String {
         format!("{HOLD}{}.{}", self.cluster, self.log)
     }
 

@@ -13,7 +13,6 @@ use crate::manifest::{Extent, Manifest, Page};
 use crate::names::{MANIFEST, ObjectName, Place};
 use crate::object_store::ObjectStore;
 use crate::reader::RemoteReader;
-use crate::segment_index::SegmentIndex;
 
 /// The largest size of a manifest, which suffices for ten million segments.
 const MANIFEST_BYTES_MAX: u64 = 4_000_000;
@@ -88,8 +87,14 @@ impl<'a> PartitionObjects<'a> {
         Ok(())
     }
 
-    /// Checks that the store has each object of a segment up to its last byte.
-    pub fn check_presence(&self, index: &SegmentIndex) -> Result<(), TierError> {
+    /// Checks that the store has each object of `extent` in this prefix, up to its last byte.
+    pub fn check_presence(&self, extent: &Extent) -> Result<(), TierError> {
+        let without_source = Manifest::default();
+        let reader = self.reader(&without_source);
+        if extent.is_page {
+            return reader.page(extent).map(drop);
+        }
+        let index = reader.index(extent)?;
         index.chunks.chunk_by(|one, next| one.range.object == next.range.object).try_for_each(|of_object| {
             let last = of_object[of_object.len() - 1].range;
             let (key, end) = (self.place.key(&index.extent.name.batches(last.object)), last.bytes().end);

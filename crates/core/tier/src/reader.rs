@@ -152,6 +152,15 @@ impl RemoteReader<'_> {
         Ok(producers.only_open())
     }
 
+    /// Returns whether a read from the offset `start` on may need `part`.
+    pub fn needs(&self, part: Part, start: Offset) -> Result<bool, TierError> {
+        let (Part::Page(place, name, _) | Part::Index(place, name, _) | Part::Chunk(place, name, _)) = part;
+        let is_it = |extent: &Extent| extent.name == name && self.home(extent) == place;
+        let found =
+            self.find_segment(&(start.max(name.start)..name.end), &|_| true, &mut |one| Ok(is_it(one).then_some(())));
+        Ok(found?.is_some())
+    }
+
     /// Returns the prefix that has the objects of `extent`.
     pub fn home(&self, extent: &Extent) -> Place {
         if extent.start < self.manifest.borrowed_below { self.manifest.source } else { self.place }

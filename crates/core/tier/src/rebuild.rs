@@ -21,15 +21,38 @@ impl PartitionObjects<'_> {
         let indexes = self.names("", |_| false)?.into_iter().filter(|name| name.ends_with(".meta"));
         let mut names: Vec<_> = indexes.filter_map(|name| ObjectName::parse(&name)).collect();
         names.sort_by_key(|name| (name.start, Reverse(name.epoch)));
+        // The copies of a branch may go on with records of its source.
+        names.retain(|name| name.epoch >= manifest.branch_epoch);
         for name in names {
-            if name.end <= manifest.end || name.start > manifest.end.max(gaps_below) {
+            let last = manifest.extents.last().filter(|last| !manifest.exists() && name.start < last.end);
+            let may_branch = last.is_some_and(|last| last.start < name.start && last.name.epoch < name.epoch);
+            if name.end <= manifest.end && !may_branch || name.start > manifest.end.max(gaps_below) {
                 continue;
             }
-            let start = name.start.max(manifest.end);
-            let index =
-                self.reader(manifest).index(&Extent { name, start, index_bytes: INDEX_BYTES, ..Extent::default() })?;
-            manifest.push(Extent { start, ..index.extent }, &index.epochs);
+            let unlisted = Extent { name, start: manifest.end, index_bytes: INDEX_BYTES, ..Extent::default() };
+            let index = self.reader(manifest).index(&unlisted)?;
+            // Other epochs at the same offsets show where a branch has left its source.
+            if may_branch && index.epochs.first().is_some_and(|first| first.epoch > manifest.epoch_at(first.start)) {
+                manifest.extents.last_mut().into_iter().for_each(|last| last.end = name.start);
+                manifest.epochs.retain(|one| one.start < name.start);
+                manifest.end = name.start;
+            }
+            let is_older = index.epochs.last().is_some_and(|last| last.epoch < manifest.epoch_at(manifest.end));
+            if name.end > manifest.end && !is_older {
+                if name.start > manifest.end && !manifest.extents.is_empty() {
+                    manifest.push(lost_before(&index.extent, manifest.end), &[]);
+                }
+                manifest.push(Extent { start: name.start.max(manifest.end), ..index.extent }, &index.epochs);
+            }
         }
         Ok(())
     }
+}
+
+/// Returns an extent without objects from `start` up to `next`. Its readers get an error, and don't pass it in silence.
+fn lost_before(next: &Extent, start: Offset) -> Extent {
+    let mut name = next.name;
+    (name.start, name.end) = (start, next.start);
+    let (time, youngest) = (next.first_timestamp, next.youngest);
+    Extent { name, start, end: name.end, first_timestamp: time, max_timestamp: time, youngest, ..Extent::default() }
 }

@@ -20,8 +20,6 @@ pub struct SegmentIndex {
     pub(crate) aborted: Vec<AbortedEntry>,
     /// The state of the producers at the segment's end.
     pub(crate) producers: Arc<[u8]>,
-    /// The checksum in the header of the last batch.
-    pub last_batch_crc: i32,
 }
 
 /// Whole batches that one request downloads.

@@ -15,6 +15,9 @@ use crate::manifest::{Extent, Manifest};
 use crate::names::{HOLD, MANIFEST, ObjectName, Place};
 use crate::partition_objects::PartitionObjects;
 
+/// Returns whether the branch at a place will never release its hold.
+type IsGone<'a> = &'a dyn Fn(Place) -> Result<bool, TierError>;
+
 /// The differences between a manifest and the objects that a comparison has left.
 pub struct Differences {
     /// The first listed segment that lacks an object.
@@ -25,11 +28,11 @@ pub struct Differences {
 
 impl PartitionObjects<'_> {
     /// Returns whether a branch still reads the objects. Removes the holds of branches that `is_gone` accepts.
-    pub fn is_held(&self, is_gone: &dyn Fn(Place) -> bool) -> Result<bool, TierError> {
+    pub fn is_held(&self, is_gone: IsGone<'_>) -> Result<bool, TierError> {
         let mut is_held = false;
         for name in self.names(HOLD, |_| false)? {
             match self.place.holder(&name) {
-                Some(holder) if is_gone(holder) => self.discard(&name, &Reason::Outdated)?,
+                Some(holder) if is_gone(holder)? => self.discard(&name, &Reason::Outdated)?,
                 holder => is_held |= holder.is_some(),
             }
         }
@@ -81,7 +84,7 @@ impl PartitionObjects<'_> {
 
     /// Removes all objects of the partition, unless it [is held](PartitionObjects::is_held). Returns `true` if there
     /// were none. Objects that Ottla has not written stay.
-    pub fn purge(&self, reason: &Reason, is_gone: &dyn Fn(Place) -> bool) -> Result<bool, TierError> {
+    pub fn purge(&self, reason: &Reason, is_gone: IsGone<'_>) -> Result<bool, TierError> {
         if self.is_held(is_gone)? {
             return Ok(false);
         }

@@ -55,9 +55,15 @@ impl<'a> SegmentUpload<'a> {
             bytes.clear();
             slice.read_into(&mut bytes)?;
             let batches = ReplicatedBatches::check(&bytes).map_err(|_| TierError::LocalDamage(next))?;
-            let end = batches.last().map(|last| last.next_offset()).filter(|end| (next + 1..=name.end).contains(end));
-            next = end.ok_or(TierError::LocalDamage(next))?;
-            batches.iter().try_for_each(|batch| upload.add(&batch))?;
+            let end = batches.last().map(|last| last.next_offset()).filter(|end| *end > next);
+            // No checksum covers the offsets of a batch.
+            let segment_end =
+                log.segment_around(batches.first().map_or(next, |first| first.base_offset.min(name.end + -1))).1;
+            next =
+                end.filter(|end| segment_end.is_none_or(|limit| *end <= limit)).ok_or(TierError::LocalDamage(next))?;
+            // A read of a repaired segment goes on to its end.
+            let mut wanted = batches.iter().take_while(|batch| batch.header().base_offset < name.end);
+            wanted.try_for_each(|batch| upload.add(&batch))?;
         }
         upload.finish(now)
     }
@@ -80,7 +86,7 @@ impl<'a> SegmentUpload<'a> {
         if self.buffer.len() + len > OBJECT_BYTES {
             self.write_object()?;
         }
-        let SegmentIndex { extent, epochs, chunks, last_batch_crc, .. } = &mut self.index;
+        let SegmentIndex { extent, epochs, chunks, .. } = &mut self.index;
         let has_room = |last: &ChunkEntry| last.range.len as usize + len <= CHUNK_BYTES;
         if self.buffer.is_empty() || self.batches_in_chunk == CHUNK_BATCHES || !chunks.last().is_some_and(has_room) {
             let range = ChunkRange { object: extent.objects, position: self.buffer.len() as i32, len: 0, crc: 0 };
@@ -102,7 +108,7 @@ impl<'a> SegmentUpload<'a> {
         }
         (extent.bytes, extent.max_timestamp) =
             (extent.bytes + len as i64, extent.max_timestamp.max(header.max_timestamp));
-        *last_batch_crc = header.crc as i32;
+        (extent.last_batch_end, extent.last_batch_crc) = (header.next_offset(), header.crc as i32);
         self.batches_in_chunk += 1;
         self.producers.see(batch);
         self.buffer.extend_from_slice(batch.bytes());

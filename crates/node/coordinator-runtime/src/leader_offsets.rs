@@ -8,6 +8,7 @@ use coordinator::share::{StartOffsetLookup, StartOffsets};
 use metadata::Topic;
 use record::{BrokerId, Offset, PartitionIndex, Timestamp, TopicId};
 use replica_runtime::error_codes::read_failure;
+use replica_runtime::partition::until_downloaded;
 use replica_runtime::partition::{Partition, ReadUpperBound};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
@@ -173,15 +174,18 @@ impl LeaderOffsets {
             _ => {}
         }
         // On a pool, because the lookup reads files.
-        let (partition, (sender, found)) = (Arc::clone(partition), oneshot::channel());
-        let task = Box::new(move || drop(sender.send(partition.offset_for_timestamp(timestamp, end))));
-        if let Some(pool) = self.groups.context().pool.upgrade() {
-            // A pool that is too busy drops the sender.
-            drop(pool.try_run(task));
-        } else {
-            drop(task);
-        }
-        let found = found.await.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?;
+        let attempt = || {
+            let (partition, (sender, found)) = (Arc::clone(partition), oneshot::channel());
+            let task = Box::new(move || drop(sender.send(partition.offset_for_timestamp(timestamp, end))));
+            if let Some(pool) = self.groups.context().pool.upgrade() {
+                // A pool that is too busy drops the sender.
+                drop(pool.try_run(task));
+            } else {
+                drop(task);
+            }
+            found
+        };
+        let found = until_downloaded(attempt).await.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?;
         found.map(|found| found.map(|(offset, _)| offset)).map_err(|error| read_failure(&error))
     }
 }

@@ -187,6 +187,9 @@ impl RemoteStore {
         let waited = health.checking_since.map_or(Duration::ZERO, |since| self.clock.monotonic().saturating_sub(since));
         let silent = || format!("{} has not responded for {} s", self.location.display(), waited.as_secs());
         match &health.result {
+            Some(Err(error)) if self.at_startup.url.is_none() => {
+                Some(format!("{error}; this broker has no ottla.tier.url, which several brokers need"))
+            }
             Some(Err(error)) => Some(error.to_string()),
             _ => (waited >= SLOW_CHECK).then(silent),
         }
@@ -233,9 +236,7 @@ impl RemoteStore {
         let has_room = !dir.failed() && dir.is_low_on_space().is_ok_and(|is_low| !is_low);
         let dir = Some(dir.path()).filter(|path| has_room && Disk::real().unnamed_file(Some(path)).is_ok());
         let cache = self.cache_of(part);
-        if !cache.await_room(part, self.weight(part, dir.is_some())) {
-            return;
-        }
+        cache.await_room(part, self.weight(part, dir.is_some()));
         let result = match self.pace(&self.downloads, part.bytes()).and_then(|()| part.download(self.objects()?, dir)) {
             // A store that is not mounted lacks all objects, and has lost none.
             Err(error) if error.is_loss() => self.checked_objects().and(Err(error)),

@@ -73,12 +73,18 @@ impl TopicCopies {
         }
         let local = describe(&log, &summary, stable, until)
             .map_err(|error| KafkaError::new(read_failure(&error), error.to_string()))?;
-        let start = match (view.image().remote_logs().of_topic(source), view.topic_by_id(source)) {
-            (None, _) => local.start,
-            (Some(_), Some(topic)) => topic.partition(index)?.log_start_offset(),
-            (Some(remote_log), None) => RemoteRecords::load(log.reader(), remote_log).start,
+        let Some(remote_log) = view.image().remote_logs().of_topic(source) else { return Ok(local) };
+        let (start, newest) = match view.topic_by_id(source) {
+            Some(topic) => (topic.partition(index)?.log_start_offset(), local.newest),
+            None => {
+                let RemoteRecords { start, manifest, .. } = RemoteRecords::load(log.reader(), remote_log);
+                (
+                    start,
+                    manifest.from(start).iter().map(|extent| extent.max_timestamp).fold(local.newest, Timestamp::max),
+                )
+            }
         };
-        Ok(SourceLog { remote_offsets: (local.start - start).max(0), ..local })
+        Ok(SourceLog { remote_offsets: (local.start - start).max(0), newest, ..local })
     }
 
     /// Returns the partitions of the deleted `topics` whose logs this broker keeps, each with the id of its topic.

@@ -68,7 +68,7 @@ impl NewBranch<'_> {
     }
 
     fn up_to(&self, cut: &LogCut) -> Result<Branch<'_>, TierError> {
-        let mut branch = Branch::read(self.objects, self.source)?;
+        let mut branch = Branch::read(self.objects, self.source, false)?;
         branch.manifest.raise_start(cut.start);
         branch.manifest.owner = cut.marker_epoch;
         branch.truncate(cut.end)?;
@@ -78,7 +78,7 @@ impl NewBranch<'_> {
     /// Writes the manifest of an attached partition, and returns it.
     pub fn attach(&self) -> Result<Manifest, TierError> {
         Branch::hold(self.objects, self.source)?;
-        let mut branch = Branch::read(self.objects, self.source)?;
+        let mut branch = Branch::read(self.objects, self.source, true)?;
         branch.end_transactions(self.now, self.rng)?;
         branch.write(self.rng).map(|()| branch.manifest)
     }
@@ -86,6 +86,6 @@ impl NewBranch<'_> {
     /// Removes what was written for a topic that is known to be never created.
     pub fn abandon(&self) -> Result<(), TierError> {
         self.objects.release_hold(&Manifest { source: self.source, ..Manifest::default() })?;
-        self.objects.purge(&Reason::StagedLogUnused, &|_| false).map(drop)
+        self.objects.purge(&Reason::StagedLogUnused, &|_| Ok(false)).map(drop)
     }
 }

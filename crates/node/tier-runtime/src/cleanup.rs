@@ -56,6 +56,14 @@ impl Tiering {
         let prefix = format!("{cluster}/{}/", log.id);
         for index in store.ids_below(&prefix)?.into_iter().map(PartitionIndex) {
             let objects = PartitionObjects { store, place: Place { cluster, log: log.id, index } };
+            // Older metadata lacks the undelete, and the topic has been adopted from its strays.
+            let user = image.topic_by_id(objects.read_manifest()?.manifest.topic_id);
+            if let Some(topic) = user.filter(|_| reason == Reason::TopicDeleted) {
+                return Err(TierError::Local(format!(
+                    "they are the older records of {}; see `ottla tier attach`",
+                    topic.name
+                )));
+            }
             was_empty &= objects.purge(&reason, &|holder| self.is_gone(holder))?;
         }
         if was_empty {

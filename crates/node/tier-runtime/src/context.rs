@@ -12,7 +12,7 @@ use replica_runtime::metadata_freshness::MetadataFreshness;
 use replica_runtime::partition::{Partition, TieredReplica};
 use replica_runtime::remote_store::RemoteStore;
 use replica_runtime::view::{HostedTopic, View};
-use tier::Place;
+use tier::{Place, TierError};
 
 /// The time after which a fork or an attach that has not created its topic never will.
 const BRANCH_TIME_MAX: Duration = Duration::from_secs(20 * 60);
@@ -35,15 +35,21 @@ impl Tiering {
         self.freshness.allows_deletion(now) && self.freshness.is_recent(now) && !self.published.load().is_rolled_back()
     }
 
-    /// Returns whether the branch `holder` has failed. That of another cluster never counts as failed.
-    pub(crate) fn is_gone(&self, holder: Place) -> bool {
-        let is_known = self.published.load().image().remote_logs().by_id(holder.log).is_some();
-        if is_known || holder.cluster != self.store.cluster {
-            return false;
+    /// Returns whether the branch `holder` has failed.
+    ///
+    /// # Errors
+    /// A branch of another cluster has had its hold for long. Only an operator knows whether it still needs it.
+    pub(crate) fn is_gone(&self, holder: Place) -> Result<bool, TierError> {
+        if self.published.load().image().remote_logs().by_id(holder.log).is_some() {
+            return Ok(false);
         }
-        let (now, mut unknown) =
-            (self.store.clock.monotonic(), self.unknown_holders.lock().unwrap_or_else(PoisonError::into_inner));
-        now >= *unknown.entry(holder.log).or_insert(now) + BRANCH_TIME_MAX
+        let now = self.store.clock.monotonic();
+        let since =
+            *self.unknown_holders.lock().unwrap_or_else(PoisonError::into_inner).entry(holder.log).or_insert(now);
+        match now >= since + BRANCH_TIME_MAX {
+            true if holder.cluster != self.store.cluster => Err(TierError::Held(holder.hold_name())),
+            is_old => Ok(is_old),
+        }
     }
 }
 

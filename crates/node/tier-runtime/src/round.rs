@@ -40,6 +40,8 @@ struct Round<'a> {
     leads: bool,
     /// The leader's manifest.
     stored: StoredManifest,
+    /// The offset from which this round has uploaded.
+    uploaded_from: Option<Offset>,
 }
 
 /// Returns whether clients or the replication wait until the replica has read the manifest.
@@ -56,8 +58,11 @@ impl Tiering {
             return;
         };
         tiered.work().due_at = self.store.clock.monotonic().saturating_add(self.store.settings().interval);
-        // A full disk must not prevent the uploads that make room.
-        let _ = tiered.write_note(partition.reader(), Offset(0));
+        // A new, empty log stays without the file until it leads, so that it is known as new after a restart too.
+        if partition.is_led_here() || partition.reader().end().offset > Offset(0) {
+            // A full disk must not prevent the uploads that make room.
+            let _ = tiered.write_note(partition.reader(), Offset(0));
+        }
         let result = Round::new(self, partition, &tiered).and_then(Round::run);
         let is_unfinished = result == Err(TierError::Interrupted) || is_urgent(partition, &tiered);
         let mut work = tiered.work();
@@ -83,14 +88,11 @@ impl<'a> Round<'a> {
         partition: &'a Arc<Partition>,
         tiered: &'a TieredReplica,
     ) -> Result<Round<'a>, TierError> {
-        // The node reports a store that is away once, and not for each partition.
-        if !tiering.store.works() {
-            return Err(TierError::Interrupted);
-        }
-        let objects = PartitionObjects { store: tiering.store.objects()?, place: tiered.place };
+        let store = tiering.store.objects().map_err(|_| TierError::Interrupted)?;
+        let objects = PartitionObjects { store, place: tiered.place };
         let (epoch, leads) = partition.elected(tiered);
         let (settings, stored) = (partition.tiering_settings(), StoredManifest::default());
-        Ok(Round { tiering, partition, tiered, objects, settings, epoch, leads, stored })
+        Ok(Round { tiering, partition, tiered, objects, settings, epoch, leads, stored, uploaded_from: None })
     }
 
     fn run(mut self) -> Step {
@@ -109,6 +111,7 @@ impl<'a> Round<'a> {
             return self.download();
         }
         if let Err(error) = self.read_manifest() {
+            self.make_room_after(&error)?;
             // The way out of tiered storage needs only the replica's own copy of the manifest.
             return self.download().and(Err(error));
         }
@@ -132,16 +135,20 @@ impl<'a> Round<'a> {
     }
 
     fn read_manifest(&mut self) -> Step {
+        // The node reports a store that is away once, and not for each partition.
+        if !self.tiering.store.works() {
+            return Err(TierError::Interrupted);
+        }
         self.tiering.store.checked_objects()?;
         self.stored = self.objects.read_manifest()?;
         if self.leads { self.own_manifest() } else { self.follow_manifest() }
     }
 
-    /// Reads the offset again at which a client has failed, until that works or the offset is gone.
+    /// Downloads the part again at which a client has failed, until that works or its records are gone.
     fn retry_unreadable(&self) -> Step {
-        let Some(offset) = self.tiered.work().unreadable else { return Ok(()) };
-        if offset >= self.partition.log_start_offset() {
-            self.objects.reader(&self.tiered.records().manifest).read(offset..self.partition.local_start(), 0)?;
+        let Some(part) = self.tiered.work().unreadable else { return Ok(()) };
+        if self.objects.reader(&self.tiered.records().manifest).needs(part, self.partition.log_start_offset())? {
+            part.download(self.objects.store, None)?;
         }
         self.tiered.work().unreadable = None;
         Ok(())
@@ -172,9 +179,14 @@ impl<'a> Round<'a> {
     }
 
     fn discard(&self, files: Vec<PathBuf>) {
-        // Responses on their way may still read the segments.
-        let due = self.monotonic().saturating_add(self.partition.file_delete_delay());
+        // Responses on their way may still read the segments, but a short disk needs its room more.
+        let is_low = self.partition.dir().is_low_on_space().unwrap_or(false);
+        let due =
+            self.monotonic().saturating_add(if is_low { Duration::ZERO } else { self.partition.file_delete_delay() });
         files.into_iter().for_each(|path| self.tiering.trash.add(path, due));
+        if is_low {
+            self.tiering.trash.remove_due(due);
+        }
     }
 
     fn monotonic(&self) -> Duration {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use metadata::decide::asks_for_tiering;
 use record::{Offset, PartitionIndex, Timestamp, Uuid};
 use replica_runtime::partition::{Partition, TieredReplica};
 use replica_runtime::remote_store::RemoteStore;
@@ -14,6 +15,8 @@ pub use crate::context::tiered_replicas;
 
 /// The time without a break in the uploads of a partition from which the store counts as too slow.
 const BEHIND_MAX: Duration = Duration::from_secs(15 * 60);
+/// The time after the download of a replica from which an operator may have forgotten it.
+const DOWNLOADED_MAX: Duration = Duration::from_secs(60);
 /// The largest number of partitions that the findings of a node name.
 const NAMED_MAX: usize = 3;
 
@@ -35,16 +38,34 @@ pub fn problems(view: &View, store: &RemoteStore) -> Vec<String> {
     all
 }
 
+/// Names a topic that asks for tiered storage and has no remote log, such as one that Apache Kafka has tiered.
+pub fn topic_without_remote_log(view: &View) -> Option<String> {
+    let mut asking = view.image().topics().iter().filter(|topic| asks_for_tiering(|key| topic.configs.value(key)));
+    let is_hosted = |id| view.topic_by_id(id).is_some_and(|hosted| hosted.has_replicas());
+    let topic = asking.find(|topic| view.image().remote_logs().of_topic(topic.id).is_none() && is_hosted(topic.id))?;
+    Some(format!("{} has remote.storage.enable, but only its local records; set or remove the config", topic.name))
+}
+
 /// Returns the fault of one replica. Does no I/O.
 pub fn problem_of(tiered: &TieredReplica) -> Option<String> {
     let work = tiered.work().clone();
-    let behind = work.behind_since.map(|since| tiered.store.clock.monotonic().saturating_sub(since));
-    let slow = |time: Duration| format!("the uploads have not caught up for {} minutes", time.as_secs() / 60);
+    let lasting = |since: Option<Duration>, least| {
+        Some(tiered.store.clock.monotonic().saturating_sub(since?)).filter(|time| *time >= least)
+    };
+    let slow = lasting(work.behind_since, BEHIND_MAX)
+        .map(|time| format!("the uploads have not caught up for {} minutes", time.as_secs() / 60));
+    let idle = lasting(work.downloaded_at, DOWNLOADED_MAX).map(|_| {
+        "nothing is uploaded until `ottla tier download` has ended, or the config ottla.tier.download is removed"
+            .to_owned()
+    });
+    let lost = work.lost.filter(|lost| lost.end > tiered.records().start);
+    let lost =
+        lost.map(|lost| format!("the offsets {} to {} are lost, and readers pass them", lost.start, lost.end + -1));
     match work.problem.map(|error| error.to_string()) {
         problem if work.is_deferred => problem.or_else(|| tiered.store.problem()).map(|cause| {
             format!("the leader may lack uploaded records, and serves nobody until it has read the manifest: {cause}")
         }),
-        problem => problem.or(behind.filter(|time| *time >= BEHIND_MAX).map(slow)),
+        problem => problem.or(slow).or(idle).or(lost),
     }
 }
 

@@ -105,7 +105,7 @@ fn errors_describe_the_valid_values() {
         ("process.roles=janitor", "String must be one of: broker, controller"),
         ("listeners=SASL_SSL://:1\nsasl.enabled.mechanisms=GSSAPI,PLAIN", "SCRAM-SHA-512 in its place"),
         ("max.connections.per.ip.overrides=localhost:5", "no IP address"),
-        ("remote.log.storage.manager.class.name=a.Plugin", "set ottla.tier.url"),
+        ("remote.log.storage.system.enable=true\nremote.log.storage.manager.class.name=a.B", "set ottla.tier.url"),
         ("log.retention.hours=0", "must be unlimited (-1) or, greater than or equal to 1"),
     ] {
         let message = refused(line);

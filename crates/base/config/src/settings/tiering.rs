@@ -29,6 +29,9 @@ pub struct TieringConfig {
     pub download_bytes_per_second: u64,
     /// `true` if a new replica copies only the records that are not uploaded (KIP-1023).
     pub followers_skip_uploaded: bool,
+    /// The two settings with which Kafka tiers by a plugin.
+    pub(crate) enables_plugin: bool,
+    pub(crate) names_plugin: bool,
 }
 
 impl Default for TieringConfig {
@@ -42,7 +45,19 @@ impl Default for TieringConfig {
             upload_bytes_per_second: i64::MAX as u64,
             download_bytes_per_second: i64::MAX as u64,
             followers_skip_uploaded: false,
+            enables_plugin: false,
+            names_plugin: false,
         }
+    }
+}
+
+impl TieringConfig {
+    /// Refuses the settings of a Kafka broker with tiered topics. In its place, Ottla would serve only their local
+    /// part.
+    pub(crate) fn check_plugin(&self) -> Result<(), InvalidConfigValue> {
+        let reason =
+            "Ottla can't read what a plugin for tiered storage has written; for new topics, set ottla.tier.url";
+        if self.enables_plugin && self.names_plugin { Err(InvalidConfigValue::new(reason)) } else { Ok(()) }
     }
 }
 

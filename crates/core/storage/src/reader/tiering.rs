@@ -1,4 +1,4 @@
-//! What tiered storage reads of a log besides its batches, and the file in which it keeps its own state.
+//! The reads of a log that tiered storage needs besides its batches, and the file in which it keeps its own state.
 
 use std::io;
 use std::ops::Range;
@@ -48,8 +48,9 @@ impl LogReader {
     pub fn bytes_in(&self, offsets: Range<Offset>) -> Result<u64, ReadError> {
         let position = |offset: Offset| self.position_of(offset.max(self.log_start_offset()), ReadMode::MayBlock);
         let (start, end, list) = (position(offsets.start)?, position(offsets.end)?, self.segment_list());
-        let segments = list.from(start.segment).iter().take_while(|segment| segment.base_offset <= end.segment);
-        Ok(segments.map(|one| u64::from(one.bytes_before(end).saturating_sub(one.bytes_before(start)))).sum())
+        let whole = list.from(start.segment).iter().take_while(|segment| segment.base_offset < end.segment);
+        let bytes = whole.map(|segment| u64::from(segment.bytes_before(end))).sum::<u64>() + u64::from(end.position);
+        Ok(bytes.saturating_sub(start.position.into()))
     }
 
     /// Returns the state of the producers before the batch with `offset`.

@@ -101,7 +101,8 @@ fn respond_with_status(
     let cluster = ListenerClusterView::new(call.view, node, call.connection.listener);
     let unlisted = call.view.image().brokers().filter(|broker| !broker.fenced && cluster.alive(broker.id).is_none());
     let failed = node.partitions.log_dirs.failed_paths();
-    let of_tiering = tier_runtime::status::problems(call.view, &node.partitions.remote_store);
+    let mut of_tiering = tier_runtime::status::problems(call.view, &node.partitions.remote_store);
+    of_tiering.extend(tier_runtime::status::topic_without_remote_log(call.view));
     let may_read = |topic: &&str| call.authorization().may(Operation::Read, Resource::topic(topic));
     let (readable, hidden): (Vec<_>, Vec<_>) = node_status::topics_in_transactions(call.view).partition(may_read);
     let status = NodeStatus {

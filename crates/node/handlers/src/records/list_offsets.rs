@@ -209,7 +209,7 @@ fn look_up(
     let none = || Ok(OffsetLookupState::Done(None));
     let state = match requested.timestamp {
         LATEST => found(partition.latest_offset(end)?, partition.leader_epoch()),
-        EARLIEST if end != ReadUpperBound::LogEnd && remote.is_some_and(|remote| !remote.is_known) => {
+        EARLIEST if end != ReadUpperBound::LogEnd && remote.as_ref().is_some_and(|remote| !remote.is_known) => {
             Err(ErrorCode::OFFSET_NOT_AVAILABLE)
         }
         EARLIEST => at(start),
@@ -217,7 +217,7 @@ fn look_up(
         EARLIEST_LOCAL if version >= 8 => at(partition.local_start()),
         LATEST_TIERED if version >= 9 => uploaded_end.map_or_else(none, |end| at(end + -1)),
         EARLIEST_PENDING_UPLOAD if version >= 11 => {
-            partition.tiered().map_or_else(none, |_| at(uploaded_end.unwrap_or(start)))
+            remote.filter(|remote| remote.is_known).map_or_else(none, |_| at(uploaded_end.unwrap_or(start)))
         }
         0.. => Ok(OffsetLookupState::Timestamp(Arc::clone(partition), end, Timestamp(requested.timestamp))),
         // Apache Kafka's error for a special timestamp that the request's version doesn't have.

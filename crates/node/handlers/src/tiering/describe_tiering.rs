@@ -8,6 +8,7 @@ use api::node::Node;
 use metadata::Image;
 use net::Outbox;
 use replica_runtime::partition::{self, Partition};
+use tier::TierError;
 use tier_runtime::status::{self, StoredLog};
 use wire::messages::describe_tiering::{DescribeTieringRequest, DescribeTieringResponse, StoredTopic, TieredReplica};
 use wire::{ErrorCode, KafkaError};
@@ -32,6 +33,7 @@ pub fn handle(call: &Call<'_>, request: DescribeTieringRequest<'_>, _outbox: &mu
         move |outbox: &mut Outbox| {
             let (view, store) = (node.view(), &node.partitions.remote_store);
             let (image, location, problem) = (view.image(), store.location.to_string_lossy(), store.problem());
+            let problem = problem.or_else(|| store.cleanup_problem.load().as_deref().cloned());
             let unused = image.remote_logs().iter().filter(|log| image.topic_by_id(log.topic_id).is_none());
             let error = replicas.as_ref().err().or(stored.as_ref().err());
             let response = DescribeTieringResponse {
@@ -64,6 +66,10 @@ impl DescribedReplica {
         let (manifest, start, work) = (tiered.records().manifest, partition.log_start_offset(), tiered.work().clone());
         let (pending_bytes, pending_timestamp) = status::pending(partition, manifest.end);
         let borrowed = manifest.from(start).iter().filter(|extent| extent.start < manifest.borrowed_below);
+        // Otherwise the store may have records that no replica knows.
+        let agrees = !matches!(work.problem, Some(TierError::Diverged(_) | TierError::Fenced(_)))
+            && !work.is_deferred
+            && (!partition.is_led_here() || work.owned_in == Some(partition.leader_epoch()));
         let figures = TieredReplica {
             topic: "",
             partition_index: partition.index().0,
@@ -78,7 +84,8 @@ impl DescribedReplica {
             pending_bytes: pending_bytes as i64,
             pending_timestamp: pending_timestamp.0,
             borrowed_bytes: borrowed.map(|extent| extent.bytes).sum(),
-            is_downloaded: work.is_downloaded
+            is_downloaded: agrees
+                && work.downloaded_at.is_some()
                 && work.leaders_local_start.is_none()
                 && partition.tiering_settings().is_downloading,
             problem: None,
@@ -96,13 +103,14 @@ async fn stored_logs(node: &Node) -> Result<Vec<StoredLog>, KafkaError> {
     Ok(store_calls::for_each(node, ids.concat(), StoredLog::read).await?.into_iter().flatten().collect())
 }
 
-fn stored_topic<'a>(node: &Node, image: &Image, log: &'a StoredLog) -> StoredTopic<'a> {
+fn stored_topic<'a>(node: &Node, image: &'a Image, log: &'a StoredLog) -> StoredTopic<'a> {
     let state = match image.remote_logs().by_id(log.log) {
         _ if log.cluster != node.cluster.id => "other cluster",
         Some(known) if image.topic_by_id(known.topic_id).is_some() => "in use",
         Some(_) => "deleted",
         None => "unknown",
     };
+    let name = image.remote_logs().by_id(log.log).map_or(&*log.name, |known| &*known.topic_name);
     let StoredLog { cluster: cluster_id, log: remote_log_id, partitions, bytes, newest, .. } = *log;
-    StoredTopic { cluster_id, remote_log_id, name: &log.name, partitions, bytes, newest_timestamp: newest.0, state }
+    StoredTopic { cluster_id, remote_log_id, name, partitions, bytes, newest_timestamp: newest.0, state }
 }

@@ -160,7 +160,8 @@ fn response(node: &Node, copy: &CheckedCopy, cuts: &[ChosenCut], remote: &Remote
                 remote_bytes: remote.cuts.get(at).map_or(0, |remote| remote.bytes),
                 log_end_offset: cut.end_after_markers().0,
                 bytes: i64::try_from(log.bytes).unwrap_or(i64::MAX),
-                is_past_retention: cut.start < cut.end && is_past_retention(&config, log.newest, now_ms),
+                is_past_retention: remote.cuts.get(at).map_or(cut.start, |remote| remote.start) < cut.end
+                    && is_past_retention(&config, log.newest, now_ms),
                 aborted_transactions: cut.transactions.iter().filter(|one| !one.is_committed).count() as i32,
                 replicas: partition.replicas.iter().map(|broker| broker.0).collect(),
                 missing_replicas: i32::try_from(partition.missing_replicas).unwrap_or(i32::MAX),

@@ -461,6 +461,7 @@ impl PartitionRead {
 
     /// Returns the result for a follower whose records only tiered storage has. It learns where the local log begins.
     fn moved(partition: &Partition) -> PartitionRead {
+        partition.tiered().inspect(|tiered| tiered.keep_start_for_follower());
         PartitionRead {
             log_start_offset: partition.local_start(),
             ..PartitionRead::failed(ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE)

@@ -10,7 +10,7 @@ use std::time::Duration;
 use host::FileSlice;
 use record::{Offset, Timestamp};
 use storage::{AbortedTransaction, BatchListing, LogReader, ReadError, ReadOptions};
-use tier::{Manifest, RemoteBatches, RemoteReader, TierError};
+use tier::{Manifest, Part, RemoteBatches, RemoteReader, TierError};
 use tokio::time::{Instant, sleep};
 
 use super::Partition;
@@ -96,7 +96,8 @@ impl Partition {
         )
     }
 
-    /// Returns the record that `remote` finds, which gets the timestamp of the one that `local` has found, or else that.
+    /// Returns the record that `remote` finds, which gets the timestamp of the one that `local` has found, or else
+    /// that.
     fn look_up(
         &self,
         local: impl FnOnce(&LogReader) -> FoundRecord,
@@ -148,23 +149,29 @@ fn awaiting_manifest(tiered: &TieredReplica) -> ReadError {
 impl RemotePart<'_> {
     fn reader(&self, demand: Demand) -> RemoteReader<'_> {
         let TieredReplica { store, waker, place, .. } = &*self.tiered;
-        let load = Box::new(move |part| store.load(part, demand, &self.partition.dir, waker));
+        let load = Box::new(move |part| {
+            let loaded = store.load(part, demand, &self.partition.dir, waker);
+            if demand == Demand::Now { loaded.map_err(|error| self.for_client(part, error)) } else { loaded }
+        });
         RemoteReader { place: *place, manifest: &self.manifest, load }
     }
 
     fn read(&self, from: Offset, max_bytes: u32) -> Result<Option<RemoteBatches>, ReadError> {
-        self.reader(Demand::Now).read(from..self.offsets.end, max_bytes).map_err(|error| {
-            if error == TierError::Pending {
-                return self.tiered.store.problem().map_or(ReadError::Downloading, ReadError::StoreUnavailable);
-            }
-            let is_first = self.tiered.work().unreadable.replace(from).is_none();
-            if is_first {
-                self.tiered.hurry();
-            }
-            // Clients give up on a lost object. So a round must first confirm the loss with the newest manifest.
-            let is_confirmed = self.tiered.work().problem.as_ref().is_some_and(TierError::is_loss);
-            if is_confirmed { error.into() } else { ReadError::StoreUnavailable(error.to_string()) }
-        })
+        Ok(self.reader(Demand::Now).read(from..self.offsets.end, max_bytes)?)
+    }
+
+    /// Returns the error for a client that has not got `part`, and has a round look into a failure.
+    fn for_client(&self, part: Part, error: TierError) -> TierError {
+        if error == TierError::Pending {
+            return self.tiered.store.problem().map_or(error, TierError::Local);
+        }
+        let is_first = self.tiered.work().unreadable.replace(part).is_none();
+        if is_first {
+            self.tiered.hurry();
+        }
+        // Clients give up on a lost object. So a round must first confirm the loss with the newest manifest.
+        let is_confirmed = self.tiered.work().problem.as_ref().is_some_and(TierError::is_loss);
+        if is_confirmed { error } else { TierError::local(error) }
     }
 
     /// Notes that a client gets `batches`, and downloads the next chunks if it reads one after the other.

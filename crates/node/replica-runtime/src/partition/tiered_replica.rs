@@ -1,6 +1,7 @@
-//! What the replica of a tiered partition knows of the store, and what it still has to do there.
+//! The state of a tiered replica: the records that it knows to be in the store, and its work there.
 
 use std::io;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 use std::time::Duration;
@@ -8,9 +9,12 @@ use std::time::Duration;
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 use storage::LogReader;
-use tier::{Manifest, Place, ReplicaNote, TierError};
+use tier::{Manifest, ObjectName, Part, Place, ReplicaNote, TierError};
 
 use crate::remote_store::RemoteStore;
+
+/// The time that a follower gets to read the manifest and to fetch again.
+const SKIP_TIME: Duration = Duration::from_secs(5);
 
 /// The part of a replica that only a tiered partition has.
 pub struct TieredReplica {
@@ -48,8 +52,12 @@ pub struct TierWork {
     pub is_deferred: bool,
     /// The first offset on the disk of a leader that has refused a fetch below it.
     pub leaders_local_start: Option<Offset>,
+    /// The time until which the leader keeps its local start for a follower that is skipping to it.
+    pub start_kept_until: Duration,
     /// The leader epoch in which this process has entered itself in the manifest.
     pub owned_in: Option<LeaderEpoch>,
+    /// The leader epoch in which the manifest had a later owner, and the time at which that was first seen.
+    pub fenced: Option<(LeaderEpoch, Duration)>,
     /// The time since which sealed segments have been waiting for their upload without a break.
     pub behind_since: Option<Duration>,
     /// The offset below which the objects are removed.
@@ -60,9 +68,14 @@ pub struct TierWork {
     pub reconcile_at: Duration,
     /// The end of a failed upload whose objects the latest comparison had to leave.
     pub unlisted_end: Option<Offset>,
-    /// An offset that a reader has failed to get from the store.
-    pub unreadable: Option<Offset>,
-    pub is_downloaded: bool,
+    /// The name of an upload that has failed. The next attempt takes it again, so that a full store gets no fuller.
+    pub unfinished: Option<ObjectName>,
+    /// A part that a reader has failed to get from the store.
+    pub unreadable: Option<Part>,
+    /// The offsets that this leader has found neither in the store nor on its disk.
+    pub lost: Option<Range<Offset>>,
+    /// The time since which the topic has `ottla.tier.download`, and the replica has all records.
+    pub downloaded_at: Option<Duration>,
     /// The reason why the latest round has failed.
     pub problem: Option<TierError>,
 }
@@ -103,6 +116,16 @@ impl TieredReplica {
     /// Locks the state of the background work. Nobody holds the lock during I/O.
     pub fn work(&self) -> MutexGuard<'_, TierWork> {
         self.work.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes that a follower was sent to the local start. One that never arrives must not keep the disk from being
+    /// freed.
+    pub fn keep_start_for_follower(&self) {
+        let (now, mut work) = (self.store.clock.monotonic(), self.work());
+        if work.start_kept_until.is_zero() || now >= work.start_kept_until + SKIP_TIME + self.store.settings().interval
+        {
+            work.start_kept_until = now + SKIP_TIME;
+        }
     }
 
     /// Has the next round of the replica begin soon.

@@ -202,7 +202,7 @@ impl Partition {
         };
         // Whoever has written records or the manifest after a doubtful election has compared them before.
         let is_doubtful = assignment.doubtful_election().leader_epoch > latest.max(manifest.owner);
-        let is_new_log = end == Offset(0) && !manifest.exists();
+        let is_new_log = end == Offset(0) && !matches!(self.reader.remote_log_file(), Ok(Some(_)));
         let may_be_lost = is_new_log && assignment.replicas.len() == 1 && assignment.leader_epoch > LeaderEpoch(0);
         (end < manifest.end.max(inherited_end) || is_doubtful || may_be_lost)
             && !planted::is(Bug::ElectionsIgnoreTheStore)

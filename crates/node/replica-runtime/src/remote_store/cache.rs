@@ -16,8 +16,10 @@ use super::lazy_pool::LazyPool;
 
 /// The time for which a downloaded part waits for its reader although others need its room.
 const GRACE: Duration = Duration::from_secs(5);
-/// The time after its last use at which a part goes. The kernel writes files back after 30 s, so most never reach a disk.
+/// The time after its last use at which a consumed part goes. The kernel writes files to the disk only after 30 s.
 const IDLE: Duration = Duration::from_secs(20);
+/// The time for which any other part waits for its reader, who may poll once in `max.poll.interval.ms`.
+const UNREAD_IDLE: Duration = Duration::from_secs(10 * 60);
 /// The pause after a failed download.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const ROOM_POLL: Duration = Duration::from_millis(50);
@@ -34,6 +36,7 @@ pub enum Demand {
     Ahead,
 }
 
+/// The result of asking for a part.
 #[derive(PartialEq, Eq)]
 pub enum Request {
     /// The caller must download the part.
@@ -41,6 +44,7 @@ pub enum Request {
     Noted,
 }
 
+/// The parts of one kind, within a capacity, and the threads that download them.
 pub struct Cache {
     pub pool: LazyPool,
     capacity: u64,
@@ -93,8 +97,15 @@ impl Cache {
     }
 
     fn admits(&self, state: &State, part: Part, demand: Demand) -> bool {
-        let unread =
-            || state.entries.values().filter(|entry| !entry.is_consumed).map(|entry| entry.weight).sum::<u64>();
+        let now = self.clock.monotonic();
+        let unread = || {
+            state
+                .entries
+                .values()
+                .filter(|entry| !entry.is_consumed && now < entry.used_at + IDLE)
+                .map(|entry| entry.weight)
+                .sum::<u64>()
+        };
         let has_room = || unread() + state.queued as u64 * part.bytes() < self.capacity / 2;
         match demand {
             Demand::Now => state.queued < QUEUED_MAX,
@@ -108,8 +119,8 @@ impl Cache {
         result.map_or(Err(TierError::Pending), |(result, _)| result.clone())
     }
 
-    /// Blocks until `part` has room for its `weight`. Returns `false`, and ends the download, if its readers have left.
-    pub fn await_room(&self, part: Part, weight: u64) -> bool {
+    /// Blocks until `part` has room for its `weight`.
+    pub fn await_room(&self, part: Part, weight: u64) {
         // Declared first, so that their files are closed after the lock is released.
         let mut evicted = Vec::new();
         let mut state = self.lock();
@@ -126,15 +137,8 @@ impl Cache {
                 None => state = self.freed.wait_timeout(state, ROOM_POLL).unwrap_or_else(PoisonError::into_inner).0,
             }
         }
-        if self.clock.monotonic() >= state.queued_entry(part).used_at + IDLE {
-            let wakers = state.remove(part).wakers;
-            drop(state);
-            wakers.into_iter().for_each(Waker::wake);
-            return false;
-        }
         state.queued_entry(part).weight = weight;
         state.weight += weight;
-        true
     }
 
     pub fn finish(&self, part: Part, result: Result<Loaded, TierError>) {
@@ -161,7 +165,9 @@ impl Cache {
     /// Frees the idle parts.
     pub fn trim(&self) {
         let (now, mut state) = (self.clock.monotonic(), self.lock());
-        let idle: Vec<_> = state.entries.extract_if(|_, one| !one.is_queued && now >= one.used_at + IDLE).collect();
+        let patience = |one: &Entry| if one.is_consumed || one.weight == 0 { IDLE } else { UNREAD_IDLE };
+        let idle: Vec<_> =
+            state.entries.extract_if(|_, one| !one.is_queued && now >= one.used_at + patience(one)).collect();
         state.weight -= idle.iter().map(|(_, entry)| entry.weight).sum::<u64>();
         // Before the files are closed.
         drop(state);
@@ -178,13 +184,12 @@ impl Cache {
 
 impl State {
     fn queued_entry(&mut self, part: Part) -> &mut Entry {
-        self.entries.get_mut(&part).expect("only its download removes a queued part")
+        self.entries.get_mut(&part).expect("a queued part is never removed")
     }
 
     fn remove(&mut self, part: Part) -> Entry {
         let entry = self.entries.remove(&part).expect("the part was just found");
         self.weight -= entry.weight;
-        self.queued -= usize::from(entry.is_queued);
         entry
     }
 }

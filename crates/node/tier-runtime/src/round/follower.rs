@@ -34,7 +34,7 @@ impl Round<'_> {
         };
         self.tiered.write_note(self.partition.reader(), Offset(0))?;
         self.check_role()?;
-        self.tiered.work().is_downloaded = false;
+        self.tiered.work().downloaded_at = None;
         self.discard(self.partition.restart_after_remote(self.epoch, start, keeps_own).map_err(TierError::local)?);
         Ok(())
     }

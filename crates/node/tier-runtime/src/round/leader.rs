@@ -1,10 +1,16 @@
 //! The leader takes over the manifest, after a check that its log continues the uploaded records.
 
+use std::time::Duration;
+
 use record::Offset;
+use storage::{ListedBatch, ReadError, ReadOptions};
 use store::StoreError;
-use tier::{Manifest, StoredConfig, TierError};
+use tier::{Extent, Manifest, StoredConfig, TierError};
 
 use super::{Round, Step};
+
+/// The time within which a node with current metadata hears of a new leader.
+const SUCCESSION_TIME: Duration = Duration::from_secs(5);
 
 impl Round<'_> {
     /// Makes the manifest that was just read this leader's, with the present log start offset.
@@ -12,12 +18,15 @@ impl Round<'_> {
         let mut next = self.newest_manifest()?;
         if next.owner > self.epoch {
             // Usually this node is about to hear of its successor.
-            let is_lasting = self.tiered.work().owned_in.take().is_none() && self.tiering.has_current_metadata();
+            let (now, mut work) = (self.monotonic(), self.tiered.work());
+            let since = work.fenced.filter(|(epoch, _)| *epoch == self.epoch).map_or(now, |(_, since)| since);
+            (work.owned_in, work.fenced) = (None, Some((self.epoch, since)));
+            let is_lasting = now >= since + SUCCESSION_TIME && self.tiering.has_current_metadata();
             return Err(if is_lasting { TierError::Fenced(next.owner) } else { TierError::Interrupted });
         }
         let is_deferred = self.tiered.work().is_deferred;
         let shared_end = next.end.min(self.partition.reader().end().offset);
-        let differs = !self.agrees(&next, shared_end);
+        let differs = !self.agrees(&next, shared_end)?;
         let must_restart = differs || shared_end < next.end;
         if must_restart && !is_deferred {
             return Err(TierError::Diverged(next.end));
@@ -29,7 +38,7 @@ impl Round<'_> {
         self.commit(Manifest { owner: self.epoch, ..next })?;
         if must_restart {
             let (log, offset) = (self.partition.reader().log_name(), self.stored.manifest.end.0);
-            tracing::warn!(log, offset, "the new leader lacks uploaded records, and continues after them");
+            tracing::info!(log, offset, "the new leader continues after the uploaded records");
             self.restart_at(&self.stored.manifest, self.stored.manifest.end, differs)?;
         }
         self.partition.assume_deferred(self.tiered, self.epoch);
@@ -51,7 +60,12 @@ impl Round<'_> {
         }
         let (mut newest, log) = (Manifest::clone(if is_lost { &own } else { stored }), self.partition.reader());
         if is_lost && own.exists() {
-            tracing::warn!(log = log.log_name(), "the manifest in the store is lost or outdated, and is written again");
+            // Other objects may have gone with it.
+            let mut work = self.tiered.work();
+            work.reconcile_at = self.monotonic();
+            if work.problem.is_none() {
+                tracing::warn!(log = log.log_name(), "the manifest in the store is lost or outdated");
+            }
         }
         let (start, local_start) = (self.partition.log_start_offset(), self.partition.local_start());
         if is_lost || newest.end.max(start) < local_start {
@@ -61,6 +75,7 @@ impl Round<'_> {
         if !newest.exists() {
             newest.raise_start(newest.extents.first().map_or(local_start, |first| first.start.min(local_start)));
         } else if newest.end.max(start) < local_start {
+            self.tiered.work().lost = Some(newest.end..local_start);
             tracing::error!(
                 log = log.log_name(),
                 from = newest.end.0,
@@ -74,10 +89,27 @@ impl Round<'_> {
 
     /// Returns whether the local records below `end` are those of `manifest`. The same epoch at one offset means the
     /// same records up to there (KIP-101).
-    pub(super) fn agrees(&self, manifest: &Manifest, end: Offset) -> bool {
+    pub(super) fn agrees(&self, manifest: &Manifest, end: Offset) -> Result<bool, TierError> {
         let end = end.min(manifest.extents.last().map_or(Offset(0), |last| last.end));
-        end <= self.partition.local_start().max(manifest.start)
-            || self.partition.epoch_at(end + -1) == manifest.epoch_at(end + -1)
+        if end <= self.partition.local_start().max(manifest.start) {
+            return Ok(true);
+        }
+        let last = manifest.extents.iter().rfind(|extent| extent.end <= end);
+        let has_same_epoch = self.partition.epoch_at(end + -1) == manifest.epoch_at(end + -1);
+        Ok(has_same_epoch && last.map_or(Ok(true), |last| self.has_last_batch_of(last))?)
+    }
+
+    /// Compares one batch if the local log has its offset. A node from a disk snapshot gives old epochs to new records.
+    pub(super) fn has_last_batch_of(&self, extent: &Extent) -> Result<bool, TierError> {
+        let (log, end) = (self.partition.reader(), extent.last_batch_end);
+        let is_it = |batch: &ListedBatch| batch.offsets.end == end && batch.header.crc as i32 == extent.last_batch_crc;
+        match log.list_batches(end + -1..end, ReadOptions::up_to(log.end()), false) {
+            Ok(listing) if end <= extent.end => {
+                Ok(listing.batches.first().is_none_or(|one| one.offsets.start >= end || is_it(one)))
+            }
+            Ok(_) | Err(ReadError::Corrupt { .. } | ReadError::OffsetOutOfRange { .. }) => Ok(true),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Returns `manifest` with the present log start offset and the present metadata of the topic.
@@ -88,7 +120,7 @@ impl Round<'_> {
             let configs =
                 topic.configs.iter().map(|(name, value)| StoredConfig { name: name.clone(), value: value.clone() });
             (next.topic, next.partitions) = (topic.name.clone(), topic.partitions.len() as i32);
-            next.configs = configs.collect();
+            (next.topic_id, next.configs) = (topic.id, configs.collect());
         }
         next
     }

@@ -7,8 +7,7 @@ use std::io;
 
 use record::Offset;
 use record::planted::{self, Bug};
-use storage::ReadOptions;
-use tier::{Extent, Manifest, SegmentIndex, TierError};
+use tier::{Extent, Manifest, TierError};
 
 use super::{Round, Step};
 
@@ -19,7 +18,7 @@ impl Round<'_> {
         if settings.is_downloading {
             return Ok(Offset(0));
         }
-        self.tiered.work().is_downloaded = false;
+        self.tiered.work().downloaded_at = None;
         let mut end =
             log.end_of_old_segments(self.now(), settings.local_retention_ms, settings.local_retention_bytes)?;
         if end > log.end().segment && !settings.is_copy_disabled {
@@ -34,6 +33,9 @@ impl Round<'_> {
 
     /// Removes the local segments below `limit` that the store has.
     pub(super) fn release(&mut self, limit: Offset) -> Step {
+        if self.monotonic() < self.tiered.work().start_kept_until {
+            return Ok(());
+        }
         let manifest = self.tiered.records().manifest;
         let mut verified = self.partition.local_start().max(manifest.start);
         self.repeat(|round| {
@@ -43,15 +45,16 @@ impl Round<'_> {
             if !planted::is(Bug::SegmentsGoBeforeUpload) {
                 verified = round.verify_up_to(&manifest, verified, end)?;
             }
+            let bytes = round.partition.reader().bytes_in(Offset(0)..end)?;
             round.check_role()?;
             round.discard(round.partition.release_local(round.tiered, end).map_err(TierError::local)?);
-            Ok(Some(0))
+            Ok(Some(bytes as i64))
         })
     }
 
     /// Checks that the store has the local records from `verified` up to `end`. Returns the end of the checked ones.
     fn verify_up_to(&self, manifest: &Manifest, mut verified: Offset, end: Offset) -> Result<Offset, TierError> {
-        if !self.agrees(manifest, end) {
+        if !self.agrees(manifest, end)? {
             return Err(TierError::Diverged(end));
         }
         while verified < end {
@@ -71,29 +74,24 @@ impl Round<'_> {
         // A leader that has lost a segment's file uploads less than its followers have.
         let local_bytes = if is_committed { log.bytes_in(segment.start..segment.end)? as i64 } else { 0 };
         let can_repair =
-            local_bytes == segment.bytes && home.place == self.objects.place && self.agrees(manifest, segment.end);
-        match reader.index(segment).and_then(|index| home.check_presence(&index).map(|()| index)) {
-            Ok(index) if local_bytes == 0 || local_bytes <= segment.bytes && self.has_last_batch_of(&index)? => Ok(()),
-            Ok(_) => Err(TierError::Diverged(segment.end)),
+            local_bytes == segment.bytes && home.place == self.objects.place && self.agrees(manifest, segment.end)?;
+        if local_bytes > segment.bytes || !self.has_last_batch_of(segment)? {
+            return Err(TierError::Diverged(segment.end));
+        }
+        // One replica reads all bytes that have lain in the store for a while. Others would only multiply the traffic.
+        let checked = match self.leads && self.uploaded_from.is_none_or(|from| segment.start < from) {
+            true => reader.index(segment).and_then(|index| {
+                index.chunks.iter().try_for_each(|entry| self.check_role().and(reader.chunk(segment, entry).map(drop)))
+            }),
+            false => home.check_presence(segment),
+        };
+        match checked {
             Err(error) if error.is_loss() && can_repair && self.tiering.has_current_metadata() => {
                 self.tiering.store.checked_objects()?;
                 tracing::warn!(log = log.log_name(), %error, "the store has lost an object, which is uploaded again");
                 self.write_segment(segment.name).map(drop)
             }
-            Err(error) => Err(error),
-        }
-    }
-
-    /// Compares one batch, because a copy of the cluster gives the same epochs to other records.
-    fn has_last_batch_of(&self, index: &SegmentIndex) -> Result<bool, TierError> {
-        let (log, end) = (self.partition.reader(), index.chunks.last().map_or(Offset(0), |last| last.end));
-        match log.list_batches(end + -1..end, ReadOptions::up_to(log.end()), false) {
-            Ok(listing) => Ok(listing
-                .batches
-                .first()
-                .is_none_or(|batch| batch.offsets.start >= end || batch.header.crc as i32 == index.last_batch_crc)),
-            Err(storage::ReadError::Corrupt { .. } | storage::ReadError::OffsetOutOfRange { .. }) => Ok(true),
-            Err(error) => Err(error.into()),
+            checked => checked,
         }
     }
 
@@ -108,7 +106,8 @@ impl Round<'_> {
             (self.partition.log_start_offset(), self.partition.local_start(), self.objects.reader(&manifest));
         let segment =
             if start < end { reader.segment_before(end)?.filter(|segment| segment.end > start) } else { None };
-        self.tiered.work().is_downloaded = segment.is_none() && end <= manifest.end.max(start);
+        let since = self.tiered.work().downloaded_at.unwrap_or(self.monotonic());
+        self.tiered.work().downloaded_at = (segment.is_none() && end <= manifest.end.max(start)).then_some(since);
         let Some(segment) = segment else { return Ok(None) };
         if self.partition.dir().is_low_on_space()? {
             return Err(TierError::local("the download waits, because the disk is low on space"));

@@ -26,6 +26,7 @@ impl Round<'_> {
     pub(super) fn upload(&mut self, end: Offset) -> Step {
         // After a power failure, the log must not end before the uploaded records.
         self.partition.await_rolled();
+        self.uploaded_from = Some(self.stored.manifest.end);
         let uploaded = self.repeat(|round| round.upload_next(end));
         if uploaded.is_err() {
             self.tiered.work().reconcile_at = self.monotonic();
@@ -40,7 +41,11 @@ impl Round<'_> {
             self.tiered.work().behind_since.take_if(|_| start >= limit);
             return Ok(None);
         };
-        let index = self.write_segment(ObjectName::new(start..end, self.epoch, &self.tiering.rng))?;
+        let unfinished =
+            self.tiered.work().unfinished.filter(|name| (name.start, name.end, name.epoch) == (start, end, self.epoch));
+        let name = unfinished.unwrap_or_else(|| ObjectName::new(start..end, self.epoch, &self.tiering.rng));
+        self.tiered.work().unfinished = Some(name);
+        let index = self.write_segment(name)?;
         let mut next = self.stored.manifest.clone();
         next.push(index.extent, &index.epochs);
         self.commit(next)?;
@@ -72,6 +77,10 @@ impl Round<'_> {
             }
             let mut next = round.stored.manifest.clone();
             let bytes = round.objects.copy_borrowed(&mut next)?;
+            if !next.has_source() {
+                // The source may have lacked objects.
+                round.tiered.work().reconcile_at = round.monotonic();
+            }
             round.commit(next).map(|()| Some(bytes))
         })
     }

@@ -67,7 +67,7 @@ pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
 
 fn of_tiering(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let remedy =
-        "records that are not uploaded stay on the disks; see `ottla tier status` and `ottla doctor --store URL`";
+        "see `ottla tier status`; docs/reference/tiered-storage.md has the effect and the remedy of each fault";
     status.tiering_problems.iter().map(move |problem| {
         Finding::warning(Node(status.node), format!("tiered storage on node {}: {problem}", status.node), remedy)
     })

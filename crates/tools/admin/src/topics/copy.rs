@@ -75,7 +75,13 @@ impl CopySource {
 /// Returns the number of partitions and the size of a copy, such as `3 partitions (1.5 MiB)`.
 pub fn contents(copied: &CopiedTopic) -> String {
     let bytes = copied.partitions.iter().map(|partition| partition.bytes).sum();
-    format!("{} ({})", plural(copied.partitions.len() as u64, "partition"), size(bytes))
+    let has_no_local = bytes == 0 && copied.partitions.iter().any(|one| one.earliest < one.latest);
+    let sizes = match copied.partitions.iter().map(|partition| partition.remote_bytes).sum() {
+        0 if has_no_local => "nothing on the disks".to_owned(),
+        0 => size(bytes),
+        remote => format!("{} on the disks, {} in the store", size(bytes), size(remote)),
+    };
+    format!("{} ({})", plural(copied.partitions.len() as u64, "partition"), sizes)
 }
 
 /// Returns a warning if retention would remove all records of some partitions of a copy.

@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::{Admin, BrokerId, Partition, PartitionIndex, RequestError, TieredReplica, Topic};
 use tokio::task::JoinSet;
 
-/// What the brokers have reported of their tiered replicas.
+/// The reports of the brokers about their tiered replicas.
 #[derive(Debug, Default)]
 pub struct TieringSurvey {
     /// The replicas by the name of their topic, and then by partition and broker.
     pub topics: BTreeMap<String, BTreeMap<(PartitionIndex, BrokerId), TieredReplica>>,
     /// The faults of brokers and replicas as sentences, also that a broker has not responded.
     pub problems: Vec<String>,
+    /// The reason why a broker can't use the store.
+    pub store_problems: BTreeMap<BrokerId, String>,
     /// The names of the deleted or no longer tiered topics whose objects are still in the store.
     pub pending_removals: BTreeSet<String>,
 }
@@ -37,6 +39,7 @@ impl TieringSurvey {
             let Ok(status) = answer.inspect_err(|error| survey.problems.push(format!("node {id}: {error}"))) else {
                 continue;
             };
+            survey.store_problems.extend(status.store_problem.clone().map(|problem| (id, problem)));
             survey.problems.extend(status.store_problem.map(|problem| format!("node {id}: {problem}")));
             survey.pending_removals.extend(status.pending_removals);
             for replica in status.replicas {

@@ -2,7 +2,7 @@
 
 mod attach;
 mod download;
-mod status;
+pub(super) mod status;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;

@@ -151,7 +151,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The number of threads that read from remote storage."),
     text("remote.log.storage.manager.class.name")
         .valid(ConfigValueValidator::NotEmpty)
-        .only_default("Ottla loads no plugins, and can't read the objects that they wrote; set ottla.tier.url")
+        .obeyed(|c: &mut Config, v| put(&mut c.tiering.names_plugin, Ok(!v.is_empty())).and(c.tiering.check_plugin()))
         .doc("The Java class that copies segments to remote storage."),
     text("remote.log.storage.manager.class.path")
         .no_effect(BUILT_IN)
@@ -163,6 +163,6 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The prefix of the keys that are passed to the class in remote.log.storage.manager.class.name."),
     flag("remote.log.storage.system.enable")
         .default("false")
-        .no_effect("tiered storage needs only ottla.tier.url")
-        .doc("Turns tiered storage on for this broker."),
+        .obeyed(|c: &mut Config, v| put(&mut c.tiering.enables_plugin, boolean(v)).and(c.tiering.check_plugin()))
+        .doc("Turns Kafka's plugin on, and is refused together with one. Ottla needs only ottla.tier.url."),
 ];

@@ -44,11 +44,18 @@ impl RepairReplicas<'_> {
     ///
     /// # Errors
     /// `Interrupted` if the node stops. Any other error is the reason why the broker can't help.
-    pub fn read(
+    pub fn read(&self, broker: BrokerId, key: PartitionKey, from: Offset) -> io::Result<RepairSourceRecords> {
+        let records = self.fetch(broker, key, from, 1)?;
+        // Only a fetch that waits for no bytes tells a gap from records that tiered storage has not sent yet.
+        if records.batches.is_empty() { self.fetch(broker, key, from, 0) } else { Ok(records) }
+    }
+
+    fn fetch(
         &self,
         broker: BrokerId,
         (topic_id, index): PartitionKey,
         from: Offset,
+        min_bytes: i32,
     ) -> io::Result<RepairSourceRecords> {
         let partition = FetchPartition {
             partition: index.0,
@@ -58,8 +65,7 @@ impl RepairReplicas<'_> {
         };
         let request = FetchRequest {
             max_wait_ms: WAIT_MS,
-            // With any other value, an empty response could mean that tiered storage is slow.
-            min_bytes: 0,
+            min_bytes,
             max_bytes: READ_BYTES,
             isolation_level: READ_COMMITTED,
             topics: vec![FetchTopic { topic: "", topic_id, partitions: vec![partition].into() }].into(),

@@ -1,5 +1,6 @@
 //! `ottla tier list` and `ottla tier attach`: the topics in the store, and a new topic with the records of one.
 
+use std::io::{self, Write};
 use std::time::Duration;
 
 use admin::formatting::{or_dash, plural, size, time};
@@ -41,7 +42,7 @@ pub struct TierAttachArgs {
     name: Option<String>,
     /// Number of replicas of each partition [default: the cluster's]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
-    replicas: Option<i16>,
+    replication_factor: Option<i16>,
     /// Give the new topic another value of a config, by Kafka's key
     #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = key_value)]
     config: Vec<(String, String)>,
@@ -79,10 +80,19 @@ fn prefix(topic: &StoredTopic) -> String {
 pub async fn run(args: TierAttachArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let source = find(admin, args.source.trim_end_matches('/')).await?;
     let name = args.name.unwrap_or(source.name);
-    let attachment =
-        Attachment { source: source.ids, name: name.clone(), replication_factor: args.replicas, configs: args.config };
+    let attachment = Attachment {
+        source: source.ids,
+        name: name.clone(),
+        replication_factor: args.replication_factor,
+        configs: args.config,
+    };
     let partitions = admin.attach_topic(&attachment).await?;
     await_leaders(admin, &name, partitions.len()).await?;
+    let empty: Vec<_> =
+        (0..partitions.len()).filter(|at| partitions[*at].end.0 == 0).map(|at| at.to_string()).collect();
+    if !empty.is_empty() {
+        writeln!(io::stderr(), "warning: the store has no records of these partitions: {}", empty.join(", "))?;
+    }
     let offsets = partitions
         .iter()
         .enumerate()

@@ -66,13 +66,18 @@ async fn await_replicas(admin: &Admin, name: &str) -> Result<(), CommandError> {
         let (survey, topic) = (TieringSurvey::take(admin, Some(name)).await?, describe(admin, name).await?);
         let progress = Progress::of(&survey, &topic);
         confirmations = if progress.is_done { confirmations + 1 } else { 0 };
-        match progress.obstacle.filter(|_| progress.offsets == left && !progress.is_done) {
+        match progress.obstacle.clone().filter(|_| progress.offsets == left && !progress.is_done) {
             Some(obstacle) if progressed_at.elapsed() >= PATIENCE => return Err(CommandError::failed(obstacle)),
             Some(_) => {}
             None => (left, progressed_at) = (progress.offsets, Instant::now()),
         }
         if reported_at.elapsed() >= REPORT_INTERVAL {
-            writeln!(io::stderr(), "the replicas still lack {}", plural(left, "record"))?;
+            let lack = || format!("the replicas still lack {}", plural(left, "record"));
+            writeln!(
+                io::stderr(),
+                "waiting: {}",
+                progress.obstacle.unwrap_or_else(lack).replace(char::is_control, " ")
+            )?;
             reported_at = Instant::now();
         }
     }
@@ -88,13 +93,19 @@ struct Progress {
 
 impl Progress {
     fn of(survey: &TieringSurvey, topic: &Topic) -> Progress {
-        let mut progress = Progress { is_done: true, offsets: 0, obstacle: survey.problems.first().cloned() };
+        let mut progress = Progress { is_done: true, offsets: 0, obstacle: None };
         for (partition, broker) in topic.partitions.iter().flat_map(|one| one.replicas.iter().map(move |id| (one, *id)))
         {
             let replica = survey.replica(topic, partition, broker).filter(|_| partition.isr.contains(&broker));
             progress.is_done &= replica.is_some_and(|replica| replica.is_downloaded);
             match replica {
-                Some(replica) => progress.offsets += replica.earliest_local.0.abs_diff(replica.earliest.0),
+                Some(replica) if replica.is_downloaded => {}
+                Some(replica) => {
+                    progress.offsets += replica.earliest_local.0.abs_diff(replica.earliest.0);
+                    let problem = survey.store_problems.get(&broker).or(replica.problem.as_ref());
+                    progress.obstacle =
+                        progress.obstacle.or(problem.map(|problem| format!("node {broker}: {problem}")));
+                }
                 None => {
                     let text =
                         format!("the replica of partition {} on node {broker} is down or not in sync", partition.index);

@@ -1,14 +1,19 @@
 //! `ottla tier status`: where the records of tiered partitions are.
 
+use std::time::Duration;
+
 use admin::formatting::{size, time};
 use admin::topics::tiering_survey::TieringSurvey;
 use client::{Admin, ConfigResource, RequestError, TieredReplica, Topic};
 use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
 
 use crate::command_error::CommandError;
 use crate::output::{OutputFormat, table};
 
 pub const ENABLE: &str = "remote.storage.enable";
+const PATIENCE: Duration = Duration::from_secs(10);
+const PAUSE: Duration = Duration::from_millis(200);
 const HEAD: [&str; 10] = [
     "TOPIC",
     "PARTITION",
@@ -35,9 +40,9 @@ pub struct TierStatusArgs {
 }
 
 pub async fn run(args: &TierStatusArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let survey = TieringSurvey::take(admin, args.topic.as_deref()).await?;
+    let (survey, topics) = settled(args, admin).await?;
     let (mut table, mut notes) = (table(&HEAD, &[1, 2, 3, 4, 5, 6, 7, 8]), Vec::new());
-    for topic in tiered_topics(args, admin, &survey).await? {
+    for topic in topics {
         for partition in &topic.partitions {
             let leader = survey.leader(&topic, partition);
             if output.json {
@@ -63,6 +68,26 @@ pub async fn run(args: &TierStatusArgs, admin: &Admin, output: OutputFormat) -> 
         notes.iter().try_for_each(|note| output.line(note, &Value::Null))?;
     }
     CommandError::of_all(survey.problems.into_iter().map(CommandError::failed).collect::<Vec<_>>())
+}
+
+/// Returns the survey with its topics, once new leaders have read their manifests. What stays unknown is a fault.
+async fn settled(args: &TierStatusArgs, admin: &Admin) -> Result<(TieringSurvey, Vec<Topic>), CommandError> {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let mut survey = TieringSurvey::take(admin, args.topic.as_deref()).await?;
+        let topics = tiered_topics(args, admin, &survey).await?;
+        let unknown =
+            topics.iter().find(|topic| topic.partitions.iter().any(|one| survey.leader(topic, one).is_none()));
+        if let Some(topic) = unknown.filter(|_| Instant::now() >= deadline) {
+            survey
+                .problems
+                .push(format!("`{}` has partitions without a leader that has read the manifest", topic.name));
+        }
+        if unknown.is_none() || !survey.problems.is_empty() {
+            return Ok((survey, topics));
+        }
+        sleep(PAUSE).await;
+    }
 }
 
 async fn tiered_topics(

@@ -1,6 +1,7 @@
 //! `ottla topic adopt` and `ottla topic list --strays`: brings back logs that the cluster metadata has lost.
 
 use std::collections::BTreeSet;
+use std::io::{self, Write};
 use std::time::Duration;
 
 use admin::cluster::data_risks::clear_waiting_leaders;
@@ -111,6 +112,7 @@ pub async fn run(args: &TopicAdoptArgs, client: &Client, output: OutputFormat) -
         let has_known_configs = await_leaders(plan, client).await?.is_internal || registry.as_ref() == Some(&plan.name);
         report(plan, topics.iter().all(|topic| topic.id != plan.id), has_known_configs, output)?;
     }
+    warn_of_tiered(&plans, &survey.admin).await?;
     for StrayTopic { name, id, .. } in &deleted {
         let text = format!("left out the deleted topic `{name}` with the id {id}");
         output.line(&text, &json!({"name": name, "id": id.to_string(), "left_out": "deleted"}))?;
@@ -119,6 +121,18 @@ pub async fn run(args: &TopicAdoptArgs, client: &Client, output: OutputFormat) -
         output.line("no node has reported a stray log", &json!({}))?;
     }
     CommandError::of_all(failures)
+}
+
+/// Names the adopted topics that were tiered. Their strays have only the local records.
+async fn warn_of_tiered(plans: &[Adoption], admin: &Admin) -> io::Result<()> {
+    // Most clusters have no store.
+    let stored = admin.list_stored_topics().await.unwrap_or_default();
+    let unused = stored.iter().filter(|topic| matches!(&*topic.state, "unknown" | "deleted"));
+    for Adoption { name, .. } in unused.filter_map(|topic| plans.iter().find(|plan| plan.name == topic.name)) {
+        let hint = "`ottla tier attach` brings them back as another topic";
+        writeln!(io::stderr(), "warning: `{name}` lacks its older records, which are in tiered storage; {hint}")?;
+    }
+    Ok(())
 }
 
 impl TopicAdoptArgs {

@@ -16,6 +16,7 @@ use client::{
 };
 use serde_json::{Value, json};
 
+use crate::administration::tier::status::{ENABLE, is_tiered};
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::confirmation::confirm;
 use crate::input::schema_loss::SchemaLossArgs;
@@ -92,8 +93,16 @@ pub async fn undelete(args: &TopicUndeleteArgs, admin: &Admin, output: OutputFor
 pub async fn fork(args: &TopicForkArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let source = CopySource::Existing { name: args.source.clone(), until: args.until.map(Timestamp) };
     warn(source.compaction_warning(admin).await)?;
+    let is_off =
+        args.options.config.iter().any(|(key, value)| key == ENABLE && value.trim().eq_ignore_ascii_case("false"));
+    if is_off && !args.local && is_tiered(admin, &args.source).await.unwrap_or(false) {
+        let hint = "use --local for that; for all records, fork the topic and run `ottla tier download` on the fork";
+        return Err(
+            CommandError::failed("a fork without tiered storage gets only the local records").with_hint(Some(hint))
+        );
+    }
     let mut options = args.options.clone();
-    options.config.extend(args.local.then(|| ("remote.storage.enable".to_owned(), "false".to_owned())));
+    options.config.extend(args.local.then(|| (ENABLE.to_owned(), "false".to_owned())));
     run(&source, &args.copy, &options, admin, output).await
 }
 

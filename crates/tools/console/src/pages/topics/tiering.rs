@@ -1,4 +1,4 @@
-//! Where the records of a tiered topic are, and the faults of tiered storage that concern the topic.
+//! Shows where the records of a tiered topic are, and the faults of tiered storage that concern the topic.
 
 use admin::formatting::plural;
 use admin::topics::configs::TopicConfigs;
