@@ -264,6 +264,14 @@ pub(crate) fn total_bytes(path: &Path) -> io::Result<u64> {
     Ok(stat.f_blocks.saturating_mul(stat.f_frsize))
 }
 
+pub(crate) fn unnamed_file(dir: Option<&Path>) -> io::Result<File> {
+    let descriptor = match dir {
+        Some(dir) => rustix::fs::open(dir, OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR)?,
+        None => rustix::fs::memfd_create("ottla", MemfdFlags::CLOEXEC)?,
+    };
+    Ok(File(descriptor.into()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -273,12 +281,4 @@ mod tests {
         let table = ["4.18.0-553.el8", "5.4.0-216-generic", "5.8.0", "5.10.0-35-amd64", "6.1.0", "", "odd"];
         assert_eq!(table.map(is_at_least_5_8), [false, false, true, true, true, false, false]);
     }
-}
-
-pub(crate) fn unnamed_file(dir: Option<&Path>) -> io::Result<File> {
-    let descriptor = match dir {
-        Some(dir) => rustix::fs::open(dir, OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR)?,
-        None => rustix::fs::memfd_create("ottla", MemfdFlags::CLOEXEC)?,
-    };
-    Ok(File(descriptor.into()))
 }
