@@ -9,7 +9,7 @@ fn wrong_and_unsupported_values_of_topics_are_refused() {
     let defaults = TopicConfig::default();
     assert!(defaults.with([("cleanup.policy", Some("delete")), ("min.insync.replicas", Some("2"))]).is_ok());
     for (key, value, hint) in [
-        ("remote.storage.enable", Some("true"), "not supported yet"),
+        ("local.retention.ms", Some("-3"), "Value must be at least -2"),
         ("preallocate", Some("yes"), "Expected value to be either true or false"),
         ("compression.type", Some("foo"), "String must be one of: uncompressed, zstd, lz4, snappy, gzip, producer"),
         ("compression.gzip.level", Some("0"), "Value must be between 1 and 9 or equal to -1"),
