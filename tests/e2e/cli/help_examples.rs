@@ -33,6 +33,8 @@ const PLACEHOLDERS: &[(&str, &str)] = &[
     ("127.0.0.1:9404", "$FREE_2"),
     ("10.0.0.7:9404", "$OTTLA_METRICS"),
     ("orders@3", "orders@1"),
+    // The tests `in_a_bucket` run these commands with a server.
+    ("s3://backups/kafka", "/backups/kafka"),
     (" /", " ./"),
     (",/", ",./"),
     ("3kT1n0ZbQ9ueYxM5xJb2Vw", "$TOPIC_ID"),
@@ -116,7 +118,7 @@ fn confined(example: &str) -> String {
         |word: &str| word.rsplit_once(':').is_some_and(|(_, port)| port.parse().is_ok_and(|port: u16| port >= 80));
     let is_address = |word: &str| has_port(word) || (word.contains("://") && !word.contains('$'));
     assert!(!line.split(' ').any(is_address), "PLACEHOLDERS lacks an address of `{example}`");
-    if !line.contains("--listen") && !line.contains("--temporary") {
+    if !["--listen", "--temporary", "--store"].iter().any(|option| line.contains(option)) {
         for command in ["ottla serve", "ottla console", "ottla doctor"] {
             line = line.replace(command, &format!("{command} --listen $FREE_1"));
         }

@@ -25,7 +25,13 @@ impl ProxiedRequest {
     pub fn forward(&self) -> Vec<u8> {
         let (mut server, mut response) = (TcpStream::connect(("127.0.0.1", self.port)).unwrap(), Vec::new());
         server.write_all(&[self.head.as_bytes(), b"connection: close\r\n\r\n", &self.body].concat()).unwrap();
-        server.read_to_end(&mut response).unwrap();
+        let mut server = BufReader::new(server);
+        while !response.ends_with(b"\r\n\r\n") && server.read_until(b'\n', &mut response).unwrap() > 0 {}
+        // SeaweedFS sometimes leaves the connection open after a whole response.
+        let head = String::from_utf8_lossy(&response).to_ascii_lowercase();
+        let len = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+        let len = if head.starts_with("http/1.1 204") { 0 } else { len.unwrap_or(u64::MAX) };
+        server.take(len).read_to_end(&mut response).unwrap();
         response
     }
 

@@ -665,6 +665,7 @@ impl HostedLogs {
                 let closing = &mut closing[dirs.index_of(partition.dir())];
                 // Before the partition retires, because only a log in use notes its high watermark.
                 partition.note_high_watermark();
+                partition.note_remote_records();
                 match partition.retire() {
                     OutOfServiceLog::Log(log) => closing.logs.push(log),
                     OutOfServiceLog::Already => {}

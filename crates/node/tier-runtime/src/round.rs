@@ -58,11 +58,7 @@ impl Tiering {
             return;
         };
         tiered.work().due_at = self.store.clock.monotonic().saturating_add(self.store.settings().interval);
-        // A new, empty log stays without the file until it leads, so that it is known as new after a restart too.
-        if partition.is_led_here() || partition.reader().end().offset > Offset(0) {
-            // A full disk must not prevent the uploads that make room.
-            let _ = tiered.write_note(partition.reader(), Offset(0));
-        }
+        partition.note_remote_records();
         let result = Round::new(self, partition, &tiered).and_then(Round::run);
         let is_unfinished = result == Err(TierError::Interrupted) || is_urgent(partition, &tiered);
         let mut work = tiered.work();

@@ -65,6 +65,11 @@ impl SharedLeadership {
         LeadershipTenure(self.0.load(Ordering::Acquire) as u32)
     }
 
+    /// Returns whether this node has led the partition since it opened the log.
+    pub fn has_led(&self) -> bool {
+        self.tenure() != LeadershipTenure(0)
+    }
+
     /// Replaces the leadership of the partition. Calls must not overlap.
     ///
     /// Each election raises the leader epoch by one. So if the epoch rises by more, another broker may have led in

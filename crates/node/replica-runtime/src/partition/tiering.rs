@@ -96,6 +96,17 @@ impl Partition {
         tiered.write_note(&self.reader, Offset(0))
     }
 
+    /// Brings the file `remote-log` of a tiered partition up to date, if the disk has room. A new, empty log stays
+    /// without the file until it leads, so that it is known as new after a restart too.
+    pub fn note_remote_records(&self) {
+        if let Some(tiered) =
+            self.tiered().filter(|_| self.leadership.has_led() || self.reader.end().offset > Offset(0))
+        {
+            // The steps that need the file write it themselves, and fail without it.
+            let _ = tiered.write_note(&self.reader, Offset(0));
+        }
+    }
+
     /// Raises the log start offset among the records in the store.
     pub(super) fn raise_remote_start(&self, start: Offset) {
         self.tiered().inspect(|tiered| self.change_remote(tiered, |known| known.start = known.start.max(start)));
