@@ -142,6 +142,7 @@ prepare() {
     *'cluster remove'*)
       kill $!
       until [[ $(ottla cluster) == *down* ]]; do sleep 0.1; done ;;
+    *'ottla doctor --store'*) ;;
     # The broker of the test has the default directory.
     *'ottla serve'* | *'ottla doctor'*)
       mkdir empty
