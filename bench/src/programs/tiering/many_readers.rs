@@ -17,10 +17,11 @@ use crate::servers::broker_process::Setup;
 
 const READERS: u64 = 100;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
-/// The limits in docs/reference/tiered-storage.md: the cache's files, the memory for each, and that for indexes and
-/// downloads.
+/// The largest number of files in the chunk cache. All three limits are from docs/reference/tiered-storage.md.
 const FILES_MAX: u64 = 512;
+/// The memory that a broker may use for each cached chunk.
 const MEMORY_PER_FILE: u64 = 300 << 10;
+/// The memory that a broker may use for segment indexes and running downloads.
 pub const READERS_MEMORY: u64 = (32 + 10 * 4) << 20;
 
 pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {

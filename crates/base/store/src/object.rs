@@ -15,7 +15,7 @@ pub struct Version(pub(crate) String);
 /// The state that an object must have for a write to succeed.
 #[derive(Clone, Copy, Debug)]
 pub enum Condition<'a> {
-    /// Any state.
+    /// The write is unconditional: it creates the object or replaces it.
     Always,
     /// The object doesn't exist.
     Absent,

@@ -112,8 +112,8 @@ impl Store {
         }
     }
 
-    /// Returns the names of the folders directly below `prefix`, which is empty or ends with a slash. Some may be
-    /// empty.
+    /// Returns the names of the folders directly below `prefix`, which is empty or ends with a slash.
+    /// The result may include folders without objects.
     pub fn folders(&self, prefix: &str) -> Result<Vec<String>, StoreError> {
         match &self.backend {
             Backend::Directory(directory) => Ok(directory

@@ -59,8 +59,8 @@ impl Chunk {
         Ok(bytes)
     }
 
-    /// Returns the first record in `offsets`, which lie in one batch, for whose timestamp `is_wanted` returns `true`.
-    /// As in a local log, a batch that can't be decoded counts as one record with the timestamp in its header.
+    /// Returns the first record in `offsets` whose timestamp satisfies `is_wanted`. The offsets must lie in one batch.
+    /// Treats a batch that can't be decoded as one record with the header's timestamp, as a local lookup does.
     pub(crate) fn find_record(
         &self,
         offsets: &Range<Offset>,

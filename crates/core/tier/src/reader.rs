@@ -136,8 +136,8 @@ impl RemoteReader<'_> {
         }
     }
 
-    /// Returns the producers at `offset` in `segment`: all at the end of its objects, and otherwise those with an open
-    /// transaction.
+    /// Returns the producer state at `offset` in `segment`.
+    /// The state is complete at the end of the uploaded segment. At other offsets it covers only open transactions.
     pub fn producers_at(&self, segment: &Extent, offset: Offset) -> Result<ProducerReplay, TierError> {
         let index = self.index(segment)?;
         let damaged = || TierError::Damaged { object: self.home(segment).key(&segment.name.index()) };

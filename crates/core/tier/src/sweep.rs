@@ -1,7 +1,7 @@
 //! Removes objects: those below the log start offset, those of failed uploads, and all of a deleted topic.
 //!
-//! That the manifest doesn't list an object is never enough, because the manifest may be an old one from a backup of
-//! the bucket. The object must have expired, or listed objects must have all its offsets.
+//! A sweep removes an unlisted object only if it has expired, or if listed objects have all its offsets.
+//! This rule protects newer objects when an old manifest was restored from a backup of the bucket.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

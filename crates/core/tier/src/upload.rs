@@ -1,6 +1,6 @@
 //! Writes the objects of one segment: its batches, then its index. Only the manifest makes them count.
 //!
-//! The same batches always give the same objects, so any replica can write a lost one again.
+//! An upload splits batches into objects deterministically, so any replica with the segment can replace a lost object.
 
 use record::{Batch, ReplicatedBatches, Timestamp, crc32c};
 use storage::{AbortedTransaction, LogReader, ProducerReplay, ReadError, ReadOptions};

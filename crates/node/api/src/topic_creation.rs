@@ -14,6 +14,10 @@ use wire::{ErrorCode, KafkaError};
 
 use crate::node::Node;
 
+/// The configs of an adopted or attached topic. The cluster's defaults or an old retention could delete its records.
+pub const KEEP_ALL: [(&str, &str); 3] =
+    [("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1")];
+
 /// A topic that was not created.
 pub struct TopicCreationFailure {
     pub name: String,

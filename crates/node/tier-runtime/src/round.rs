@@ -126,8 +126,8 @@ impl<'a> Round<'a> {
 
     fn needs_manifest(&self) -> bool {
         let (manifest, work) = (self.tiered.records().manifest, self.tiered.work().clone());
-        let is_outdated = work.owned_in != Some(self.epoch) || self.leads && self.updated(&manifest) != *manifest;
-        self.leads && is_outdated || !manifest.exists() || manifest.has_source() || work.unreadable.is_some()
+        let is_outdated = self.leads && (work.owned_in != Some(self.epoch) || self.updated(&manifest) != *manifest);
+        is_outdated || !manifest.exists() || manifest.has_source() || work.unreadable.is_some()
     }
 
     fn read_manifest(&mut self) -> Step {

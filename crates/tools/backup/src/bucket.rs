@@ -46,8 +46,8 @@ pub struct BackupBucket {
 }
 
 impl BackupBucket {
-    /// Takes the lease, and reads the manifest. With `is_read_only`, a bucket that refuses writes is used without the
-    /// lease.
+    /// Opens the backup in `store`: takes its lease and reads its manifest.
+    /// Continues without the lease if `is_read_only` is set and the bucket refuses writes.
     pub fn open(store: Store, is_read_only: bool) -> Result<(BackupBucket, Manifest), BackupError> {
         // Before the lease, whose object must not appear under a prefix that has no backup.
         match store.get(MANIFEST, 0) {

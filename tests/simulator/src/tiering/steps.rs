@@ -1,7 +1,7 @@
 //! Runs the background work of tiered storage between the ticks of the cluster.
 //!
-//! That work blocks. While one of its requests hangs, the simulation continues within the call, so that everything can
-//! happen between two requests of a round without a second thread.
+//! Requests to the store are blocking calls, so a slow request advances the simulation from within the call.
+//! Any cluster event can therefore happen between two requests of a round, without a second thread.
 
 use std::cell::{Cell, RefCell, RefMut};
 use std::rc::Rc;

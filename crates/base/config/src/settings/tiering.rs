@@ -52,8 +52,7 @@ impl Default for TieringConfig {
 }
 
 impl TieringConfig {
-    /// Refuses the settings of a Kafka broker with tiered topics. In its place, Ottla would serve only their local
-    /// part.
+    /// Refuses the settings of a Kafka tiered storage plugin, because Ottla can't read the plugin's remote segments.
     pub(crate) fn check_plugin(&self) -> Result<(), InvalidConfigValue> {
         let reason =
             "Ottla can't read what a plugin for tiered storage has written; for new topics, set ottla.tier.url";

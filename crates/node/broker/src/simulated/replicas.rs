@@ -79,8 +79,8 @@ impl SimulatedReplicas {
         }
     }
 
-    /// Gives the broker a store for tiered topics, before it opens its logs. Returns the background work, which the
-    /// caller runs.
+    /// Sets the broker's store for tiered topics. Must be called before the broker opens its logs.
+    /// Returns the `Tiering` with which the simulator runs uploads and the other background work.
     pub fn use_store(&mut self, store: RemoteStore, rng: Rng) -> Tiering {
         Tiering {
             store: Arc::clone(self.store.insert(Arc::new(store))),

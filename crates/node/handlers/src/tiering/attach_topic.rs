@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use api::call::{Call, HandlerResult};
 use api::node::{Node, random_id};
+use api::topic_creation::KEEP_ALL;
 use controller_runtime::control::present_user;
 use net::Outbox;
 use security::audit::AuditedChange;
@@ -19,9 +20,6 @@ use wire::{ErrorCode, KafkaError};
 
 use super::alter_remote_logs::commit;
 use super::store_calls::{self, Branches, may_be_committed};
-
-/// The configs that replace stored ones. The records may have passed their retention since their cluster was lost.
-const KEEP_ALL: [(&str, &str); 3] = [("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1")];
 
 struct Attach {
     branches: Branches,

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use api::call::{Call, HandlerResult};
-use api::topic_creation::internal_topic;
+use api::topic_creation::{KEEP_ALL, internal_topic};
 use controller_runtime::default_replication_factor::decided_here;
 use metadata::MetadataOp;
 use metadata::decide::{AdoptStrays, AdoptedPartition, CreateTopics, NewTopic};
@@ -12,9 +12,6 @@ use net::Outbox;
 use record::{BrokerId, LeaderEpoch, PartitionIndex};
 use wire::ErrorCode;
 use wire::messages::adopt_strays::{AdoptStraysRequest, AdoptStraysResponse, AdoptedReplicas};
-
-/// The configs of a topic whose own ones are lost. The cluster's defaults could delete records that it was to keep.
-const KEEP_ALL: [(&str, &str); 3] = [("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1")];
 
 /// Responds when the replicas are in the cluster metadata.
 pub fn handle(call: &Call<'_>, request: AdoptStraysRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {

@@ -96,8 +96,8 @@ impl Partition {
         )
     }
 
-    /// Returns the record that `remote` finds, which gets the timestamp of the one that `local` has found, or else
-    /// that.
+    /// Searches the local log with `local`, then the remote log with `remote`, and prefers the remote match.
+    /// Passes the timestamp of the local match to `remote`, or `Timestamp::NONE` if there is no local match.
     fn look_up(
         &self,
         local: impl FnOnce(&LogReader) -> FoundRecord,

@@ -118,8 +118,8 @@ impl TieredReplica {
         self.work.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that a follower was sent to the local start. One that never arrives must not keep the disk from being
-    /// freed.
+    /// Pauses the removal of local segments for `SKIP_TIME`, so that a follower can fetch from the local start offset.
+    /// Repeated calls don't extend the pause, because a stuck follower must not fill the leader's disk.
     pub fn keep_start_for_follower(&self) {
         let (now, mut work) = (self.store.clock.monotonic(), self.work());
         if work.start_kept_until.is_zero() || now >= work.start_kept_until + SKIP_TIME + self.store.settings().interval

@@ -27,8 +27,8 @@ impl Round<'_> {
         due.or((now >= work.reconcile_at).then_some(work.swept_below))
     }
 
-    /// Removes expired objects although the manifest lists them, if `error` says that the store is too full for a new
-    /// one.
+    /// Removes expired objects if `error` says that the store is full.
+    /// The stored manifest still lists these objects, because a full store refuses the updated manifest.
     pub(super) fn make_room_after(&self, error: &TierError) -> Step {
         if !matches!(error, TierError::Store { error: StoreError::Full, .. }) || !self.leads || !self.may_remove()? {
             return Ok(());
