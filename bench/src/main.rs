@@ -20,7 +20,8 @@ use clap::{Parser, Subcommand};
 
 use programs::{
     backup, balance_plan, cluster, compaction, compare, connections, console, durable_writes, everyday, fork, headline,
-    idle, lag_scrape, memory_limit, queue, rebalances, recovery, registry, shortcuts, slow_disk, tiering, transactions,
+    idle, lag_scrape, link, memory_limit, queue, rebalances, recovery, registry, shortcuts, slow_disk, tiering,
+    transactions,
 };
 use results::{Recorder, run_conditions, table};
 use servers::broker_process::Setup;
@@ -74,6 +75,8 @@ enum Program {
     Backup(backup::Options),
     /// Measures tiered storage with SeaweedFS: readers, their neighbours, the replacement of a node, and memory.
     Tiering(tiering::Options),
+    /// Measures a link between two clusters, beside MirrorMaker 2.
+    Link(link::Options),
     /// Measures the time from a start after `kill -9` or a graceful shutdown to the first responses.
     Recovery(recovery::Options),
     /// Measures the memory and descriptors of idle partitions.
@@ -143,6 +146,7 @@ fn run(program: &Program, setup: &Setup, recorder: &mut Recorder) -> Result<()> 
         Program::Registry(options) => registry::run(setup, options, recorder),
         Program::Backup(options) => backup::run(setup, options, recorder),
         Program::Tiering(options) => tiering::run(setup, options, recorder),
+        Program::Link(options) => link::run(setup, options, recorder),
         Program::Recovery(options) => recovery::run(setup, options, recorder),
         Program::Idle(options) => idle::run(setup, options, recorder),
         Program::Durable(options) => durable_writes::run(setup, options, recorder),

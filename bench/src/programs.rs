@@ -13,6 +13,7 @@ pub mod fork;
 pub mod headline;
 pub mod idle;
 pub mod lag_scrape;
+pub mod link;
 pub mod memory_limit;
 pub mod queue;
 pub mod rebalances;

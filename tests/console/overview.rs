@@ -20,6 +20,8 @@ pub fn tour(site: &Site, browser: &mut Browser) {
     browser.sees("Changed settings");
     browser.open("/ui/cluster");
     browser.sees("metadata.version");
+    browser.click("Links");
+    browser.sees("This cluster has no links");
     browser.click("Events");
     browser.sees("node 1 has registered");
     browser.open(&format!("/ui/events?topic={topic}&since=1h"));
@@ -253,6 +255,28 @@ fn check_elections(site: &Site, http: &Http) {
     let refused = http.act("drain-node", json!({"node": 2}));
     assert!(refused.status == 409 && refused.text.contains("can't keep all its replicas"), "{}", refused.text);
     site.block_on(admin.delete_topics(&["led"])).unwrap();
+}
+
+#[test(needs_tools)]
+fn the_page_of_links_shows_lag_and_accidents() {
+    let (source, profiles) = (Site::single(), tempfile::tempdir().unwrap());
+    let profile = format!("bootstrap.servers={}", source.nodes[0].bootstrap());
+    std::fs::write(profiles.path().join("old.properties"), profile).unwrap();
+    let site = Site::single_with(&["--set", &format!("ottla.link.profiles.dir={}", profiles.path().display())]);
+    ["orders", "payments"].into_iter().for_each(|topic| fill(&source, topic, 3));
+    site.json(&["link", "create", "old", "--topics", ".*", "--checkpoint-interval", "200ms"]);
+    site.json(&["link", "wait", "old"]);
+    let link = || site.http().json("/links")["links"][0].clone();
+    assert_eq!(link()["lag_records"], 0);
+    source.json(&["topic", "delete", "payments"]);
+    wait_until("the mirror stops", || link()["mirrors"][1]["stopped"] == "deleted");
+    assert_eq!(link()["lag_records"], Value::Null);
+    let mut browser = Browser::at(&site);
+    browser.open("/ui/links");
+    browser.sees("the source no longer has the topic");
+    browser.look("links");
+    browser.click("orders");
+    assert_eq!(browser.path(), "/ui/topics/orders");
 }
 
 /// Runs the command that the preview of an action shows.

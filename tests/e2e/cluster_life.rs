@@ -8,6 +8,7 @@
 //! | `cluster_life/clients.rs` | the applications |
 //! | `cluster_life/operators.rs` | commands on topics and groups, each with what it promises |
 //! | `cluster_life/backups.rs` | backups, and their restores into a second cluster |
+//! | `cluster_life/links.rs` | links from a standby cluster, and its failovers |
 //! | `cluster_life/site.rs` | the machines, and the operations on nodes |
 //! | `cluster_life/faults.rs` | the faults, and what `ottla cluster --check` must say of them |
 //! | `cluster_life/archive.rs` | the store of the tiered topics, and its faults |
@@ -21,6 +22,7 @@ mod backups;
 mod clients;
 mod faults;
 mod life;
+mod links;
 mod model;
 mod operators;
 mod site;

@@ -9,6 +9,7 @@ mod deployments;
 mod doctor;
 mod events;
 pub mod http;
+pub mod links;
 mod logging;
 mod metrics;
 mod monitoring;

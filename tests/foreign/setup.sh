@@ -17,7 +17,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 venv=target/foreign/python
 kafka=target/foreign/kafka
-releases=(3.9.1 4.4.0 ${OTTLA_KAFKA:+"$OTTLA_KAFKA"})
+releases=(2.8.2 3.9.1 4.4.0 ${OTTLA_KAFKA:+"$OTTLA_KAFKA"})
 flink=target/foreign/flink-jars
 junit=target/foreign/junit
 avro=target/foreign/avro-jars

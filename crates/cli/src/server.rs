@@ -6,6 +6,7 @@ pub mod health;
 pub mod log_dump;
 mod node_console;
 mod node_errors;
+mod node_links;
 pub mod recover_quorum;
 pub mod run;
 pub mod serve;

@@ -42,6 +42,7 @@ const PLACEHOLDERS: &[(&str, &str)] = &[
     ("--trend 70s", "--trend 2s"),
     ("--trend 12s", "--trend 2s"),
     ("--interval 10s", "--interval 1s"),
+    ("--quiet-time 10s", "--quiet-time 0s"),
 ];
 
 /// Parts of the examples that run until Ctrl-C. Their first line on stdout counts as success.

@@ -69,6 +69,12 @@ start_other_with_acls() {
   ottla acl add --user mallory --deny --do all --topic '*'
 }
 
+# Starts another cluster, which knows the prepared one as `old`.
+start_standby() {
+  echo "bootstrap.servers=$OTTLA_BOOTSTRAP" > old.properties
+  start_other --set "ottla.link.profiles.dir=$PWD" --set offsets.topic.num.partitions=1
+}
+
 start_two_more_nodes() {
   start ottla serve --data second --listen "$FREE_2" --join "$OTTLA_BOOTSTRAP"
   start ottla serve --data third --listen "$FREE_4" --join "$OTTLA_BOOTSTRAP"
@@ -78,6 +84,12 @@ start_two_more_nodes() {
 prepare() {
   case $1 in
     *'ottla acl'*) start_other_with_acls ;;
+    *'ottla link create'*) start_standby ;;
+    *'ottla link'*)
+      start_standby
+      if [[ $1 == *resync* ]]; then ottla topic create orders; fi
+      ottla link create old --topics orders --checkpoint-interval 200ms
+      if [[ $1 == *delete* ]]; then ottla link failover old; fi ;;
     *'ottla apply'*'--check'*) ottla export > cluster.yaml ;;
     *'ottla apply'*) echo 'topics: [{name: invoices, partitions: 6}]' > cluster.yaml ;;
     *'--unset log.retention.ms'*) ottla config alter --broker-defaults --set log.retention.ms=86400000 ;;

@@ -63,13 +63,18 @@ async fn offset_of_readers(client: &Client) -> Result<Option<Offset>, String> {
 }
 
 async fn check_cut(life: &Life, client: &Client, acknowledged: &BTreeMap<u64, model::Place>) -> Result<(), String> {
+    check_orders(client, acknowledged).await?;
+    let (used, mut schemas) = (numbers(&read(client, "typed").await?), life.model().schemas.clone());
+    schemas.retain(|id, _| used.contains(id));
+    has_schemas(client, &schemas).await
+}
+
+/// Checks that a copy of the cluster has the `acknowledged` orders, and the invoice of each order that its group skips.
+pub async fn check_orders(client: &Client, acknowledged: &BTreeMap<u64, model::Place>) -> Result<(), String> {
     let (orders, invoices) = (read(client, "orders").await?, numbers(&read(client, "invoices").await?));
     has_orders(&orders, acknowledged)?;
     let offsets = eventually(async || client.admin().group_offsets("copiers", None).await.map_err(text)).await?;
     let offsets: BTreeMap<_, _> = offsets.into_iter().map(|(of, at)| (of.partition, at.unwrap().offset)).collect();
     let copied = orders.iter().filter(|order| offsets.get(&order.partition).is_some_and(|next| order.offset < *next));
-    none("skipped without an invoice", copied.map(number).filter(|order| !invoices.contains(order)))?;
-    let (used, mut schemas) = (numbers(&read(client, "typed").await?), life.model().schemas.clone());
-    schemas.retain(|id, _| used.contains(id));
-    has_schemas(client, &schemas).await
+    none("skipped without an invoice", copied.map(number).filter(|order| !invoices.contains(order)))
 }

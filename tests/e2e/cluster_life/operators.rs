@@ -14,6 +14,7 @@ use testkit::Random;
 use super::backups::back_up_and_restore;
 use super::clients::{POLL, member};
 use super::life::{Life, bootstrap, connect};
+use super::links::link_and_fail_over;
 use super::model::{eventually, has_orders, none, number, read, text};
 use crate::client_library::block_on;
 
@@ -58,6 +59,7 @@ pub fn start<'s>(scope: &'s Scope<'s, '_>, life: &'s Life, random: &mut Random) 
         _ => grow(life, client, ["orders", "jobs"][random.below(2) as usize]).await,
     });
     start_one(scope, life, random, 20, async move |_, random, _| delete_and_undelete(life, random));
+    start_one(scope, life, random, 15, async move |_, random, _| link_and_fail_over(life, random).await);
     let backup = tempfile::tempdir().unwrap();
     start_one(scope, life, random, 25, async move |_, random, _| {
         back_up_and_restore(life, backup.path(), random).await

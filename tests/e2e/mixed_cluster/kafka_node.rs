@@ -99,6 +99,28 @@ impl KafkaNode {
         node
     }
 
+    /// Starts a broker of Kafka 2.8 with the settings `more`. Returns it, and its ZooKeeper.
+    pub fn with_zookeeper(more: &[&str]) -> [KafkaNode; 2] {
+        let start = |class, settings: &dyn Fn(&KafkaNode) -> String| {
+            let (release, home) = (KafkaRelease::of("2.8.2"), tempfile::tempdir().unwrap());
+            let mut node = KafkaNode { release, bootstrap: unused_address(), process: None, home };
+            fs::write(node.settings_file(), settings(&node)).unwrap();
+            node.run(class);
+            node.await_port();
+            node
+        };
+        let zookeeper = start("org.apache.zookeeper.server.ZooKeeperServerMain", &|node| {
+            let (address, data) = (node.bootstrap.replace(':', "\nclientPort="), node.data_dir());
+            format!("clientPortAddress={address}\ndataDir={}\nadmin.enableServer=false\n", data.display())
+        });
+        let kafka = start("kafka.Kafka", &|node| {
+            let common = properties(&node.home).replace("controller.listener.names=CONTROLLER\n", "");
+            let (own, keeper) = (&node.bootstrap, &zookeeper.bootstrap);
+            format!("{common}listeners=PLAINTEXT://{own}\nzookeeper.connect={keeper}\n{}", more.join("\n"))
+        });
+        [kafka, zookeeper]
+    }
+
     /// Formats a directory and starts a node with `settings`. Clients and tools connect to it at `bootstrap`.
     fn start(
         release: &KafkaRelease,
@@ -126,9 +148,13 @@ impl KafkaNode {
 
     /// Starts the node's process again, on its directory and its port. Doesn't wait until it is ready.
     pub fn start_again(&mut self) {
+        self.run("kafka.Kafka");
+    }
+
+    fn run(&mut self, class: &str) {
         assert!(self.process.is_none(), "the node was started while it still runs");
         let log = File::options().create(true).append(true).open(self.home.path().join("log")).unwrap();
-        let mut command = self.release.command("kafka.Kafka");
+        let mut command = self.release.command(class);
         command.arg(self.settings_file());
         command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
         self.process = Some(command.spawn().unwrap());

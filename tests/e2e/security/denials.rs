@@ -359,7 +359,7 @@ fn an_unauthorized_client_sees_nothing_and_changes_nothing() {
     broker.set_options(options(&[AUTHORIZER]));
     broker.start_again();
     let requests: Vec<DeniedRequest> =
-        [of_topics(), of_groups(), of_share_and_streams_groups(), of_share_state(), of_the_cluster()]
+        [of_topics(), of_groups(), of_share_and_streams_groups(), of_share_state(), of_the_cluster(), of_links()]
             .into_iter()
             .flatten()
             .collect();
@@ -386,4 +386,13 @@ fn an_unauthorized_client_sees_nothing_and_changes_nothing() {
     let mut connection = Connection::open(&broker);
     assert_eq!((connection.topics(), connection.latest_offset(SECRET, 0)), (topics, Ok(1)));
     assert_eq!(connection.earliest_offset(SECRET, 0), Ok(0));
+}
+
+fn of_links() -> Vec<DeniedRequest> {
+    vec![
+        denied!(CLUSTER: alter_link::AlterLinkRequest -> AlterLinkResponse, 0),
+        denied!(CLUSTER: commit_link::CommitLinkRequest -> CommitLinkResponse, 0),
+        denied!(CLUSTER: describe_links::DescribeLinksRequest -> DescribeLinksResponse, 0),
+        denied!(CLUSTER: sync_link::SyncLinkRequest -> SyncLinkResponse, 0),
+    ]
 }

@@ -11,6 +11,7 @@ use super::librdkafka;
 use crate::cli::ottla;
 use crate::foreign_clients::clients::require_java;
 use crate::foreign_clients::session::java;
+use crate::operations::links::{self, on};
 use crate::replication::Nodes;
 use crate::streams_groups::streams_groups;
 
@@ -136,5 +137,23 @@ fn streams_count_exactly_once_while_each_node_is_killed() {
             nodes.until_in_sync(topic);
         }
     }
+    counting.assert_exact();
+}
+
+#[test(needs_tools)]
+fn streams_count_exactly_once_across_the_promotion_of_a_link() {
+    let (source, target, _profiles) = links::pair();
+    on(&target, links::CREATE);
+    let mut counting = StreamsCounter::start(source.bootstrap().to_owned(), &source, "classic");
+    (0..10).for_each(|_| counting.write(&source));
+    let mut connection = Connection::open(&source);
+    assert_eventually!(connection.last_stable_offset("counts", 0) > 0, "the application counts nothing");
+    counting.application.kill().unwrap();
+    counting.write(&source);
+    // The killed application stays a member for its session. Its open transaction ends after ten seconds.
+    on(&target, "link promote old --ignore-members --quiet-time 500ms");
+    counting.bootstrap = target.bootstrap().to_owned();
+    counting.restart();
+    counting.write(&target);
     counting.assert_exact();
 }

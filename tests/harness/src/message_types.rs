@@ -292,6 +292,14 @@ pub static MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     describe_tiering::DescribeTieringResponse
     check_links::CheckLinksRequest
     check_links::CheckLinksResponse
+    alter_link::AlterLinkRequest
+    alter_link::AlterLinkResponse
+    commit_link::CommitLinkRequest
+    commit_link::CommitLinkResponse
+    describe_links::DescribeLinksRequest
+    describe_links::DescribeLinksResponse
+    sync_link::SyncLinkRequest
+    sync_link::SyncLinkResponse
     console_session::ConsoleSessionRequest
     console_session::ConsoleSessionResponse
     report_stall::ReportStallRequest

@@ -84,7 +84,7 @@ pub use settings::quotas::{QuotaWindow, QuotaWindows};
 pub use settings::registry::RegistryConfig;
 pub use settings::replication::{ReplicationConfig, ThrottledRates, ThrottledReplicas};
 pub use settings::tiering::{TieringConfig, TopicTiering};
-pub use settings::topic::TopicConfig;
+pub use settings::topic::{MirrorPhase, TopicConfig};
 pub use settings::transaction_coordinator::TransactionCoordinatorConfig;
 pub use settings::{Config, LogTaskIntervals};
 pub use sources::StartupConfigSources;

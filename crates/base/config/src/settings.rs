@@ -127,6 +127,8 @@ pub struct Config {
     pub console: ConsoleConfig,
     /// The settings of the schema registry.
     pub registry: RegistryConfig,
+    /// The directory with the profiles of the clusters that links may copy (`ottla.link.profiles.dir`).
+    pub link_profiles_dir: Option<PathBuf>,
     /// The windows over which the quotas of clients are measured.
     pub quotas: QuotaWindows,
     /// The use of ACLs (`authorizer.class.name`).
@@ -196,6 +198,7 @@ impl Default for Config {
             audit: AuditLogConfig::default(),
             console: ConsoleConfig::default(),
             registry: RegistryConfig::default(),
+            link_profiles_dir: None,
             quotas: QuotaWindows::default(),
             authorization: AuthorizerMode::default(),
             login_file: None,

@@ -51,6 +51,8 @@ pub enum Reason {
 
     /// The log of the leader with this id starts after the records.
     LeaderDeleted(BrokerId),
+    /// The source of the link with this name no longer has the records.
+    SourceDeleted(String),
     /// The leader with this id lacks the records.
     LeaderLacks(BrokerId),
     /// The replica copies the records from this leader again, because of damage or a compaction that it has missed.
@@ -86,6 +88,7 @@ impl fmt::Display for Reason {
             Reason::Compaction => f.write_str("a compacted or repaired segment replaces them"),
             Reason::Snapshot => f.write_str("later snapshots replace them"),
             Reason::LeaderDeleted(leader) => write!(f, "the leader, broker {leader}, has deleted them"),
+            Reason::SourceDeleted(link) => write!(f, "the source of the link `{link}` has deleted them"),
             Reason::LeaderLacks(leader) => write!(f, "the leader, broker {leader}, lacks them"),
             Reason::CopyAgain(leader) => write!(f, "they are copied again from the leader, broker {leader}"),
             Reason::Unfinished => f.write_str("a crash or an error has left them unfinished"),

@@ -142,6 +142,10 @@ api_keys! { OWN_DEFINITIONS:
     20030 DESCRIBE_TIERING "DescribeTiering" 0..=0 0;
     20031 ATTACH_TOPIC "AttachTopic" 0..=0 0;
     20032 ALTER_REMOTE_LOGS "AlterRemoteLogs" 0..=0 0;
+    20033 ALTER_LINK "AlterLink" 0..=0 0;
+    20034 DESCRIBE_LINKS "DescribeLinks" 0..=0 0;
+    20035 COMMIT_LINK "CommitLink" 0..=0 0;
+    20036 SYNC_LINK "SyncLink" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

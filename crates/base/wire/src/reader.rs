@@ -310,6 +310,9 @@ pub enum DecodeErrorKind {
     /// A string is longer than 32,767 bytes.
     #[error("a string is longer than 32767 bytes")]
     LongString,
+    /// A request that owns its fields is larger than its API allows.
+    #[error("the request is too large for its API")]
+    TooLarge,
     /// A variable-length integer is longer than 5 bytes or wider than 32 bits.
     #[error("a varint is too long")]
     LongVarint,

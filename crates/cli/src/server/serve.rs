@@ -188,6 +188,7 @@ impl BrokerArgs {
             durable: self.durable,
             tls,
             authenticate: self.login,
+            links: super::node_links::START,
             login: connect.login.of_node()?.map(|(user, password)| InterNodeCredentials { user, password }),
             add_scram: self.add_scram.iter().map(|text| first_user(text)).collect::<Result<_, _>>()?,
             metrics: self.metrics.or_else(|| self.container.then(|| CONTAINER_METRICS.to_owned())),

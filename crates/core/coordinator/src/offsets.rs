@@ -9,6 +9,7 @@ mod delete;
 mod expiry;
 mod fetch;
 mod group_state_checks;
+mod linked;
 mod list_groups;
 mod transactional;
 mod undelete;

@@ -9,6 +9,7 @@ mod broker_epoch;
 mod cluster;
 mod decision;
 mod leadership;
+mod links;
 mod security;
 mod tiering;
 mod topics;
@@ -35,6 +36,7 @@ pub use leadership::suspected_brokers::ReplaceSuspectedBrokers;
 pub use leadership::unclean_recovery::{
     RecoverPartitions, RefutedElection, ReplicaLogs, has_unknown_epoch, refuted_elections,
 };
+pub use links::CommitLink;
 pub use security::acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
 pub use security::delegation_tokens::{AlterDelegationToken, DelegationTokenChange};
 pub use security::quotas::{
@@ -144,6 +146,8 @@ pub enum MetadataOp {
     CreateAcls(CreateAcls),
     /// Removes ACLs, all or none.
     DeleteAcls(DeleteAcls),
+    /// Changes a link to another cluster.
+    CommitLink(Box<CommitLink>),
 }
 
 /// The controller's reply to an [`MetadataOp`], in the variant with the same name.
@@ -216,6 +220,8 @@ pub enum Reply {
     CreateAcls,
     /// For each filter, the ACLs that it matched and that are removed, in the order of the request.
     DeleteAcls(Vec<Vec<Arc<Acl>>>),
+    /// The new epoch of the link, and the mirrors that were refused.
+    CommitLink(wire::messages::commit_link::CommitLinkResponse),
 }
 
 /// Returns the records and the reply that result from `intent` for the cluster metadata in `image`. `defaults` are the
@@ -279,6 +285,7 @@ pub fn decide(
         MetadataOp::ReportLogDirs(i) => {
             log_dirs::report(image, defaults, i).map(|decision| decision.map(|()| Reply::ReportLogDirs))
         }
+        MetadataOp::CommitLink(i) => Ok(links::decide(image, i)?.map(Reply::CommitLink)),
         MetadataOp::CreateAcls(i) => acls::create(image, i).map(|decision| decision.map(|()| Reply::CreateAcls)),
         MetadataOp::DeleteAcls(i) => acls::delete(image, i).map(|decision| decision.map(Reply::DeleteAcls)),
     }

@@ -58,6 +58,9 @@ pub const ADOPTS_STRAYS: i16 = 5;
 /// The level of [`OTTLA_FEATURE`] from which a node has tiered storage.
 pub const TIERED_STORAGE: i16 = 6;
 
+/// The level of [`OTTLA_FEATURE`] from which a node takes part in links to other clusters.
+pub const LINKS: i16 = 7;
+
 /// The feature by which a broker announces that its settings have `ottla.tier.url`. It is never finalized.
 pub const HAS_STORE: &str = "ottla.has.store";
 

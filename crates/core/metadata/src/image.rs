@@ -9,6 +9,7 @@ mod broker;
 mod config;
 mod delegation_tokens;
 mod deleted_topics;
+mod links;
 mod quotas;
 mod remote_logs;
 mod scram;
@@ -27,6 +28,7 @@ pub use config::ConfigsByResourceName;
 pub use config_types::dynamic::Configs;
 pub use delegation_tokens::DelegationTokens;
 pub use deleted_topics::DeletedTopics;
+pub use links::Links;
 pub use quotas::{AppliedQuota, CLIENT_ID, ClientQuotas, IP, QuotaOwner, USER, owner as quota_owner};
 pub use remote_logs::RemoteLogs;
 pub use scram::{ScramIterationsAndSaltLen, ScramUsers};
@@ -63,6 +65,7 @@ pub struct Image {
     acls: Arc<Acls>,
     tokens: Arc<DelegationTokens>,
     quotas: Arc<ClientQuotas>,
+    links: Arc<Links>,
     /// Kafka's number for the state of a migration from ZooKeeper that is not finished.
     zk_migration: Option<i8>,
 }
@@ -115,6 +118,7 @@ impl Image {
             acls: Arc::default(),
             tokens: Arc::default(),
             quotas: Arc::default(),
+            links: Arc::default(),
             zk_migration: None,
         }
     }
@@ -330,6 +334,11 @@ impl Image {
         &self.quotas
     }
 
+    /// Returns the links to other clusters, with their mirrors.
+    pub fn links(&self) -> &Arc<Links> {
+        &self.links
+    }
+
     /// Returns the image after `batch`; `None` if the batch does not begin at the end of this image. It was then
     /// decided from another image, and does not count.
     pub fn after(&self, batch: &Batch) -> Result<Option<Image>, RecordApplyError> {
@@ -364,7 +373,11 @@ impl Image {
                 Arc::make_mut(&mut self.controllers).remove(&r.controller_id);
             }
             Record::Topic(r) => Arc::make_mut(&mut self.topics).insert(r)?,
-            Record::RemoveTopic(r) => Arc::make_mut(&mut self.topics).remove(r.topic_id)?,
+            Record::RemoveTopic(r) => {
+                Arc::make_mut(&mut self.topics).remove(r.topic_id)?;
+                Arc::make_mut(&mut self.links).apply(record);
+            }
+            Record::Link(_) | Record::Mirror(_) | Record::RemoveLink(_) => Arc::make_mut(&mut self.links).apply(record),
             Record::KeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).keep(r),
             Record::DiscardKeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).discard(r.topic_id),
             Record::RemoteLog(r) => Arc::make_mut(&mut self.remote_logs).insert(r),

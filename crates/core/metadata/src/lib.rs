@@ -31,6 +31,7 @@ pub mod features;
 pub mod image;
 pub mod legacy_format_v1;
 pub mod metadata_version;
+pub mod mirror_rules;
 pub mod records;
 pub mod reserved_directory_ids;
 pub mod rollback;

@@ -29,7 +29,7 @@ pub use broker::{
 };
 pub use cluster::{
     AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, FeatureLevelRecord, HighestSchemaIdRecord,
-    NoOpRecord, ProducerIdsRecord, RemovedLogDirsRecord, ZkMigrationStateRecord,
+    NoOpRecord, ProducerIdsRecord, RemoveLinkRecord, RemovedLogDirsRecord, ZkMigrationStateRecord,
 };
 pub use config::ConfigRecord;
 pub use config_types::dynamic::ConfigResource;
@@ -50,6 +50,7 @@ pub use topic_copy::{
     DiscardKeptTopicRecord, KeptConfig, KeptPartition, KeptTopicRecord, PartitionOrigin, TopicOriginRecord,
 };
 pub use wire::SecurityProtocol;
+pub use wire::messages::commit_link::{LinkRecord, MirrorRecord};
 
 use wire::{Message, Reader, Writer};
 
@@ -235,6 +236,12 @@ records! {
         20005 => RemoteLog(RemoteLogRecord);
         20006 => RemoveRemoteLog(RemoveRemoteLogRecord);
         20007 => RemoteStore(RemoteStoreRecord);
+        /// Creates or changes a link to another cluster.
+        20008 => Link(LinkRecord);
+        /// Makes a topic a mirror of a link, or changes the mirror.
+        20009 => Mirror(MirrorRecord);
+        /// Deletes a link. Its topics stay.
+        20010 => RemoveLink(RemoveLinkRecord);
     }
     control {
         /// Begins a leadership of the metadata log.

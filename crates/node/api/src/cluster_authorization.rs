@@ -39,6 +39,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         check_links::CheckLinksResponse
         describe_acls::DescribeAclsResponse
         describe_clients::DescribeClientsResponse
+        describe_links::DescribeLinksResponse
         describe_log_dirs::DescribeLogDirsResponse
         describe_quorum::DescribeQuorumResponse
         describe_refusals::DescribeRefusalsResponse
@@ -53,6 +54,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         add_raft_voter::AddRaftVoterResponse
         adopt_strays::AdoptStraysResponse
         attach_topic::AttachTopicResponse
+        alter_link::AlterLinkResponse
         import_scram_credentials::ImportScramCredentialsResponse
         remove_raft_voter::RemoveRaftVoterResponse
         unregister_broker::UnregisterBrokerResponse
@@ -66,6 +68,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         broker_heartbeat::BrokerHeartbeatResponse
         broker_registration::BrokerRegistrationResponse
         alter_remote_logs::AlterRemoteLogsResponse
+        commit_link::CommitLinkResponse
         commit_topic_copy::CommitTopicCopyResponse
         console_session::ConsoleSessionResponse
         controller_registration::ControllerRegistrationResponse
@@ -81,6 +84,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         report_sizes::ReportSizesResponse
         report_stall::ReportStallResponse
         stage_replicas::StageReplicasResponse
+        sync_link::SyncLinkResponse
         update_raft_voter::UpdateRaftVoterResponse
     }
 };

@@ -11,6 +11,8 @@ pub mod clients;
 pub mod cluster_authorization;
 pub mod data_path;
 mod lanes;
+pub mod link_commits;
+pub mod links;
 pub mod listener_view;
 pub mod log_levels;
 pub mod login;

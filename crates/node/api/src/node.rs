@@ -1,7 +1,7 @@
 //! Holds the parts of a node that its request handlers share.
 
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::Guard;
 use config::{Config, TopicConfig, effective_settings, topic};
@@ -23,6 +23,7 @@ use wire::KafkaError;
 use wire::messages::schema_registry::SchemaRegistryRequest;
 
 use crate::clients::Clients;
+use crate::links::LinkService;
 use crate::log_levels::LogLevels;
 use crate::thread_pools::ThreadPools;
 
@@ -44,6 +45,8 @@ pub struct Node {
     pub queues: Queues,
     /// The schema registry, which has schemas only while this node leads its topic.
     pub registry: Arc<dyn SchemaRegistry>,
+    /// The links to other clusters, from the moment at which the node is in service.
+    pub links: OnceLock<Arc<dyn LinkService>>,
     /// The controller, the quorum and the other nodes.
     pub cluster: Cluster,
     /// The logins, certificates, audit log and quotas.

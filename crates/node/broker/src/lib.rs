@@ -24,4 +24,4 @@ pub use running_node::RunningNode;
 pub use security::authentication::{InterNodeCredentials, LoginSecret, ScramUser};
 pub use security::encryption::{CertificateFiles, ServeCertificateOptions};
 pub use start::error::StartError;
-pub use start::{PARTITION_SERIES_MAX, ServeOptions, start};
+pub use start::{PARTITION_SERIES_MAX, ServeOptions, StartLinks, start};

@@ -5,6 +5,7 @@ mod balancer_metrics;
 pub mod history_sampler;
 pub mod http_endpoints;
 mod lag_metrics;
+mod link_metrics;
 mod long_ids;
 mod metrics_page;
 mod queue_metrics;

@@ -173,6 +173,7 @@ impl RunningNode {
         let cluster = &self.node.config.cluster;
         self.node.cluster.peers.leave(cluster.has_controlled_shutdown && cluster.roles.broker);
         self.watchdog.stop();
+        self.node.links.get().inspect(|links| links.stop());
         // Early, so that requests that wait for their group get a response before their connections close.
         self.coordinators.groups.stop();
         self.coordinators.transactions.stop();

@@ -26,6 +26,7 @@ use std::time::Duration;
 
 use access::Authorizer;
 use api::clients::Clients;
+use api::links::LinkService;
 use api::log_levels::LogLevels;
 use api::node::{Node, random_id};
 use api::thread_pools::ThreadPools;
@@ -86,6 +87,9 @@ const DIRECTORIES_MAX: Duration = Duration::from_secs(5);
 /// The time between two warnings of a starting node that hears no active controller.
 const UNHEARD_WARNING_EVERY: Duration = Duration::from_secs(15);
 
+/// A function that returns the links of a node. The receiver changes with each view of the cluster.
+pub type StartLinks = fn(&Arc<Node>, watch::Receiver<Arc<Image>>) -> Arc<dyn LinkService>;
+
 /// The options with which `ottla serve` starts a node. Without `Debug`, because they may have passwords.
 #[derive(Clone, Default)]
 pub struct ServeOptions {
@@ -142,6 +146,8 @@ pub struct ServeOptions {
     /// The handle through which clients change the log levels of the process at run time. With the default, such
     /// changes have no effect.
     pub log_levels: LogLevels,
+    /// The function that gives the node its links to other clusters; `None` for a node that runs none.
+    pub links: Option<StartLinks>,
 }
 
 /// The default of `--metrics-partitions`: the number of partitions on the node up to which each partition has metrics
@@ -206,7 +212,7 @@ fn start_once(options: &ServeOptions) -> Result<RunningNode, StartError> {
     insecure::warn(&node.config, &ListenerSecurityLevel::all(&node.config, &addresses, &protected));
     node.security.authentication.warn(node.partitions.published.load().image());
     log_metadata_warnings(&node);
-    let (events, watchdog) = begin_background_work(&node, &server, &images).map_err(StartError::Threads)?;
+    let (events, watchdog) = begin_background_work(&node, &server, &images, options).map_err(StartError::Threads)?;
     observed.serve(serving(&node, &server, &protected));
     Ok(RunningNode {
         server,
@@ -243,9 +249,13 @@ fn begin_background_work(
     node: &Arc<Node>,
     server: &net::Server,
     images: &watch::Receiver<Arc<Image>>,
+    options: &ServeOptions,
 ) -> io::Result<(EventFilesThread, WatchdogThread)> {
     history_sampler::start(node);
     api::schema_ids::begin_backfill(node, images.clone());
+    if let Some(start) = options.links {
+        node.links.get_or_init(|| start(node, images.clone()));
+    }
     let events = EventFilesThread::start(&node.cluster.events, &Disk::real(), &node.config.metadata_dir)?;
     Ok((events, WatchdogThread::start(node, server.disconnector())?))
 }
@@ -277,6 +287,7 @@ fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedL
         queues: Some(node.queues.clone()),
         registry: Some(Arc::clone(&node.registry)),
         remote_store: Some(Arc::clone(&node.partitions.remote_store)),
+        links: node.links.get().cloned(),
         encrypted: protected.iter().flatten().cloned().collect(),
         logins: node.security.authentication.listeners.iter().flatten().cloned().collect(),
     }
@@ -486,6 +497,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         coordinators: started.coordinators.handles,
         queues: started.coordinators.queues,
         registry: Arc::new(RegistryRuntime::default()),
+        links: Default::default(),
         cluster,
         security: NodeSecurityState { authentication, certificates, audit: audit.log.clone(), quotas },
         clients,

@@ -7,6 +7,7 @@ pub mod clients;
 pub mod cluster;
 pub mod configs;
 pub mod groups;
+pub mod links;
 pub mod quorum;
 pub mod records;
 pub mod replicas;

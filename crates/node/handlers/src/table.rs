@@ -19,6 +19,11 @@ macro_rules! api {
     (data_path::$name:ident::$request:ident) => {
         entry::<wire::messages::$name::$request>(ApiHandler::PerRequest($name::decode_and_handle))
     };
+    (links::$name:ident::$request:ident) => {
+        entry::<wire::messages::$name::$request>(ApiHandler::PerRequest(|call, body, outbox| {
+            Ok(crate::links::$name::handle(call, crate::links::decode(body, call.version())?, outbox))
+        }))
+    };
     ($subject:ident::$name:ident::$request:ident) => {
         entry::<wire::messages::$name::$request>(ApiHandler::PerRequest(|call, body, outbox| {
             let request: wire::messages::$name::$request = wire::decode_request(body, call.version())?;
@@ -177,6 +182,10 @@ pub const TABLE: &[Api] = &[
     api!(tiering::describe_tiering::DescribeTieringRequest),
     api!(tiering::attach_topic::AttachTopicRequest),
     api!(between nodes tiering::alter_remote_logs::AlterRemoteLogsRequest),
+    api!(links::alter_link::AlterLinkRequest),
+    api!(links::describe_links::DescribeLinksRequest),
+    api!(between nodes links::commit_link::CommitLinkRequest),
+    api!(links::sync_link::SyncLinkRequest),
 ];
 
 #[cfg(test)]

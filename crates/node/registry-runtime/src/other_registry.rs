@@ -23,6 +23,11 @@ pub struct OtherWriter {
 
 /// Returns the reason to assume that another registry writes to the topic; `None` if its group has no members.
 pub async fn find(node: &Node) -> Option<OtherWriter> {
+    let image = std::sync::Arc::clone(node.view().image());
+    if let Some(link) = image.topic(&node.config.registry.topic).and_then(|topic| image.links().filling(topic.id)) {
+        let reason = format!("the link `{}` copies the schemas from another cluster", link.name);
+        return Some(OtherWriter { reason, is_transient: link.state.is_ending() });
+    }
     let group = node.config.registry.other_group.as_deref()?;
     match has_members(node, group).await {
         Ok(false) => None,

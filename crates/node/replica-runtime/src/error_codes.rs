@@ -71,7 +71,10 @@ pub fn append_failure(error: &PartitionAppendError) -> KafkaError {
     match error {
         PartitionAppendError::Deleted => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into(),
         PartitionAppendError::Moved | PartitionAppendError::NotLeader => ErrorCode::NOT_LEADER_OR_FOLLOWER.into(),
-        PartitionAppendError::BeingRestored => KafkaError::new(ErrorCode::REPLICA_NOT_AVAILABLE, error.to_string()),
+        PartitionAppendError::Mirror => KafkaError::new(ErrorCode::POLICY_VIOLATION, error.to_string()),
+        PartitionAppendError::BeingRestored | PartitionAppendError::MirrorEnding => {
+            KafkaError::new(ErrorCode::REPLICA_NOT_AVAILABLE, error.to_string())
+        }
         PartitionAppendError::TimedOut => KafkaError::new(ErrorCode::REQUEST_TIMED_OUT, error.to_string()),
         PartitionAppendError::TooFewInSync => {
             KafkaError::new(ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND, error.to_string())
@@ -87,7 +90,9 @@ pub fn append_failure(error: &PartitionAppendError) -> KafkaError {
 pub fn restore_failure(error: &RestoreError) -> KafkaError {
     match error {
         RestoreError::Partition(error) => append_failure(error),
-        RestoreError::NotBeingRestored => KafkaError::new(ErrorCode::POLICY_VIOLATION, error.to_string()),
+        RestoreError::NotBeingRestored | RestoreError::NotMirroring => {
+            KafkaError::new(ErrorCode::POLICY_VIOLATION, error.to_string())
+        }
         RestoreError::Invalid(_) | RestoreError::Incomplete | RestoreError::Unfit(_) | RestoreError::BelowEnd(_) => {
             KafkaError::new(ErrorCode::INVALID_RECORD, error.to_string())
         }

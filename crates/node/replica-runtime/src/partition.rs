@@ -27,6 +27,7 @@ mod log_bounds;
 mod log_info_for_election;
 mod log_lock;
 mod maintenance_access;
+mod mirror;
 mod offset_waiters;
 mod reads;
 mod replication;
@@ -91,8 +92,10 @@ pub struct Partition {
     /// The queue of partitions whose ISR should change.
     alterations: IsrChangeQueue<Partition>,
     settings: ArcSwap<TopicSettings>,
-    /// A copy of the setting that each produce and fetch request checks. It changes only while `log` is locked.
+    /// A copy of the setting that each fetch request checks. It changes only while `log` is locked.
     is_being_restored: AtomicBool,
+    /// `true` while a restore or a link chooses the offsets of the log. It changes only while `log` is locked.
+    has_given_offsets: AtomicBool,
     log: LogLock,
     reader: LogReader,
     tiered: ArcSwapOption<TieredReplica>,
@@ -152,6 +155,10 @@ impl TopicSettings {
     pub fn log(&self) -> &Arc<LogConfig> {
         &self.log
     }
+
+    fn has_given_offsets(&self) -> bool {
+        self.topic.is_being_restored || self.topic.mirror.is_some()
+    }
 }
 
 impl Partition {
@@ -177,6 +184,7 @@ impl Partition {
             confirmed_until_ms: AtomicU64::new(0),
             alterations,
             is_being_restored: AtomicBool::new(settings.topic.is_being_restored),
+            has_given_offsets: AtomicBool::new(settings.has_given_offsets()),
             settings: ArcSwap::new(settings),
             reader: log.reader(),
             tiered: ArcSwapOption::empty(),
@@ -320,9 +328,7 @@ impl Partition {
             if !is_here {
                 return Err(PartitionAppendError::NotLeader);
             }
-            if self.is_being_restored() {
-                return Err(PartitionAppendError::BeingRestored);
-            }
+            self.check_writable()?;
             let appended = log.append(batches, epoch, now, outcomes);
             self.traffic.appended(batches, outcomes[decided..].iter().map(storage::AppendOutcome::is_appended));
             // Also under the lock: the tenure must be the one in which the batches were written.
@@ -447,6 +453,7 @@ impl Partition {
             }
             log.set_config(Arc::clone(&settings.log));
             self.is_being_restored.store(settings.topic.is_being_restored, Ordering::Release);
+            self.has_given_offsets.store(settings.has_given_offsets(), Ordering::Release);
             // Stored under the lock: no append may come between the flush and the new rule for acknowledgements.
             self.settings.store(settings);
         });

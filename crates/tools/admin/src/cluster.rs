@@ -13,6 +13,7 @@ pub mod finding;
 pub mod hanging_transactions;
 pub mod kept_logs;
 mod links;
+mod mirrors;
 pub mod move_progress;
 pub mod node_statuses;
 pub mod node_summary;

@@ -17,6 +17,7 @@ pub mod groups;
 pub mod invalid_input;
 pub mod json_layout;
 pub mod key_value;
+pub mod links;
 pub mod min_isr_warning;
 pub mod records;
 pub mod schemas;

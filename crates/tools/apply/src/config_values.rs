@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-/// The configs in which backups and restores store their progress.
-pub const MARKS: [&str; 2] = [client::UNFINISHED_RESTORE, client::LAST_COMPLETE_BACKUP];
+/// The configs in which backups, restores and links store their progress.
+pub const MARKS: [&str; 3] = [client::links::MIRROR, client::UNFINISHED_RESTORE, client::LAST_COMPLETE_BACKUP];
 
 /// Parses a whole number, also in the form `6.048e+08`, in which Helm writes large ones.
 pub fn whole_number(text: &str) -> Option<i64> {

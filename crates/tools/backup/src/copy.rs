@@ -6,7 +6,6 @@ mod cluster_state;
 mod continuation;
 mod file_writer;
 mod late_commits;
-mod lost_logs;
 mod merge;
 mod offsets;
 mod options;
@@ -24,6 +23,7 @@ use record::{Offset, PartitionIndex, Timestamp};
 
 use crate::cluster_reads::is_rolled_back;
 use crate::completion;
+use crate::cut::lost_logs;
 use crate::error::BackupError;
 use crate::manifest::{Manifest, TopicCopy};
 use crate::progress::Progress;

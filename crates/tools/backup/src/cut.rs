@@ -9,11 +9,13 @@
 //! 4. the high watermark of the schema registry's topic. The schema of each record of step 3 lies below it.
 //!
 //! The first two steps count only for a copy that has reached all high watermarks. [`decisions`] has that rule, and
-//! needs no cluster.
+//! needs no cluster. Links between clusters take their checkpoints from the same cuts.
 
+pub mod configs;
 pub mod decisions;
 mod groups;
-mod log_offsets;
+pub mod log_offsets;
+pub mod lost_logs;
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -70,12 +72,24 @@ impl Cut {
         with_groups: bool,
     ) -> Result<Cut, BackupError> {
         let schema_topic = schema_topic_name(admin).await?;
+        let all: &(dyn Fn(&str) -> bool + Sync) = &|_| true;
+        Cut::read_chosen(admin, schema_topic, is_wanted, with_groups.then_some(all)).await
+    }
+
+    /// Reads a cut like [`Cut::read`], with a known name of the schema registry's topic, and with the offsets of those
+    /// groups for which `groups` returns `true`.
+    pub async fn read_chosen(
+        admin: &Admin,
+        schema_topic: String,
+        is_wanted: impl Fn(&Topic) -> bool,
+        groups: Option<&(dyn Fn(&str) -> bool + Sync)>,
+    ) -> Result<Cut, BackupError> {
         let mut topics = admin.list_topics().await?;
         topics.retain(&is_wanted);
         let mut starts = log_offsets::list(admin, &topics, OffsetSpec::Earliest, Isolation::ReadUncommitted).await?;
         let mut offsets = OffsetsByTopic::new();
-        if with_groups && !topics.is_empty() {
-            offsets = read_offsets(admin).await.map_err(BackupError::of_part(Part::Offsets))?;
+        if let Some(groups) = groups.filter(|_| !topics.is_empty()) {
+            offsets = read_offsets(admin, groups).await.map_err(BackupError::of_part(Part::Offsets))?;
         }
         topics.retain(|topic| starts.get(&topic.id).is_some_and(Result::is_ok));
         let mut early = log_offsets::list(admin, &topics, OffsetSpec::Latest, Isolation::ReadUncommitted).await?;

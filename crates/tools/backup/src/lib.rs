@@ -33,7 +33,7 @@ mod bucket;
 mod cluster_reads;
 mod completion;
 mod copy;
-mod cut;
+pub mod cut;
 mod directory;
 mod error;
 mod lacks;

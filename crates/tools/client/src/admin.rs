@@ -31,6 +31,7 @@ use wire::messages::create_topics::{
 };
 
 pub use acls::{AccessDecision, AccessQuestion};
+pub use backup::links;
 pub use backup::{
     BACKUP_GROUP, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, HAS_OFFSETS, IdentifiedPartition,
     LAST_COMPLETE_BACKUP, ScramCredential, UNFINISHED_RESTORE,

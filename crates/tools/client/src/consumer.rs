@@ -12,6 +12,7 @@ pub(crate) mod decode;
 mod fetch;
 mod fetch_session;
 mod filter;
+mod log_fetcher;
 mod offset_lookup;
 mod partition_reader;
 mod record;
@@ -35,6 +36,7 @@ use partition_reader::PartitionReader;
 pub use batch_reader::{BatchReader, BatchReaderConfig, BatchRequest, BatchSpan, PartitionBatches};
 pub use config::{ConsumerConfig, Reset, Start};
 pub use filter::{DecodedParts, JsonField, JsonFieldError, RecordFilter, RecordParts};
+pub use log_fetcher::{FetchedLog, FetchedLogs, LogFetch, LogFetcher};
 pub use record::{ConsumerRecord, Damage, PollError};
 
 /// A consumer of the partitions that the caller assigns to it. The records of each partition come in order.

@@ -63,6 +63,7 @@ mod transactions;
 #[doc(inline)]
 pub use access::{Acl, AclFilter, Operation, Pattern, PatternFilter, Permission, ResourceType};
 pub use admin::Features;
+pub use admin::links;
 pub use admin::{
     AccessDecision, AccessQuestion, Admin, AnyGroup, CachedLog, Config, ConfigOrigin, ConfigResource, ConfigSource,
     CreatedTopic, DeleteBefore, Follower, GroupDescription, GroupHappening, GroupListing, GroupMember, LagTrend,
@@ -96,6 +97,7 @@ pub use config::ClientConfig;
 pub use consumer::{BatchReader, BatchReaderConfig, BatchRequest, BatchSpan, PartitionBatches};
 pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, RecordFilter, Reset, Start};
 pub use consumer::{DecodedParts, JsonField, JsonFieldError, RecordParts};
+pub use consumer::{FetchedLog, FetchedLogs, LogFetch, LogFetcher};
 pub use coordinator::CommittedOffset;
 pub use error::{Outcomes, Refusal, RequestError};
 pub use group::{Assignor, GroupConfig, GroupConsumer, GroupError, GroupEvent, GroupProtocol};

@@ -9,6 +9,7 @@ mod coordinators;
 pub mod events;
 pub mod export;
 pub mod group;
+pub mod link;
 pub mod quota;
 mod rollback_guards;
 pub mod schema;

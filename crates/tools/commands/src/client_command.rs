@@ -4,7 +4,7 @@ use std::pin::Pin;
 
 use crate::administration::cluster::recover_quorum::RecoverQuorum;
 use crate::administration::{
-    acl, apply, clients, cluster, config, events, export, group, quota, schema, tier, top, topic, txn, user,
+    acl, apply, clients, cluster, config, events, export, group, link, quota, schema, tier, top, topic, txn, user,
 };
 use crate::backup_and_restore::{backup_command, restore_command};
 use crate::command_error::CommandError;
@@ -46,6 +46,8 @@ pub enum ClientCommand {
     Profile(profile::ProfileCommand),
     Backup(backup_command::BackupArgs),
     Restore(restore_command::RestoreArgs),
+    #[command(subcommand)]
+    Link(link::LinkCommand),
 }
 
 impl ClientCommand {
@@ -79,6 +81,7 @@ impl ClientCommand {
                 ClientCommand::Profile(command) => profile::run(command, connect, output),
                 ClientCommand::Backup(args) => backup_command::run(args, connect, output).await,
                 ClientCommand::Restore(args) => restore_command::run(args, connect, output).await,
+                ClientCommand::Link(command) => link::run(command, connect, output).await,
             }
         })
     }

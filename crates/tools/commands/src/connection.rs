@@ -1,6 +1,7 @@
 //! The connection of a command to the cluster: addresses, TLS, the login, and the profiles that keep them.
 
 pub mod client_properties;
+pub mod link_source;
 pub mod login;
 pub mod options;
 pub mod password;

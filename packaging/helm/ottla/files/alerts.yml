@@ -282,6 +282,47 @@ groups:
             `ottla tier status` names each partition with its cause, such as a missing object or a full store. For slow
             uploads, check the network and remote.log.manager.copy.max.bytes.per.second before the disks fill.
 
+  - name: ottla-links
+    rules:
+      - alert: OttlaLinkIncomplete
+        expr: max by (job, link) (ottla_link_stopped_mirrors > 0 or ottla_link_skipped_topics > 0)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The link {{ $labels.link }} of {{ $labels.job }} doesn't copy all of its topics.
+          description: Run `ottla link status {{ $labels.link }}`, which names the topics and what to do.
+
+      - alert: OttlaLinkLagUnknown
+        expr: sum by (job, link) (ottla_link_unknown_partitions) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The lag of the link {{ $labels.link }} of {{ $labels.job }} is unknown.
+          description: The source may be down. Run `ottla link status {{ $labels.link }}` for the reason.
+
+      - alert: OttlaLinkBehind
+        expr: min by (job, link) (ottla_link_checkpoint_age_seconds) > 300
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The last checkpoint of the link {{ $labels.link }} of {{ $labels.job }} is {{ $value | humanizeDuration }}
+            old.
+          description: A failover would go back that far. Run `ottla link status {{ $labels.link }}` for the reason.
+
+      - alert: OttlaLinkSourceHasMore
+        expr: max by (job, link) (ottla_link_uncopied_records) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The link {{ $labels.link }} of {{ $labels.job }} has ended, but its source has further records.
+          description: >-
+            Stop the producers that still use the source, and recover their records. Then run
+            `ottla link delete {{ $labels.link }}`.
+
   - name: ottla-process
     rules:
       - alert: OttlaFileDescriptorsLow

@@ -20,6 +20,7 @@ use super::prometheus::{Prometheus, RANGE, packaged, program};
 use super::{HOUR_MS, commit, create_on, metrics_address, now_ms, produce_aged};
 use crate::client_library::{block_on, connect};
 use crate::operations::http::{get, scrape};
+use crate::operations::links::{self, Profiles, on};
 use crate::operations::small_batch;
 use crate::replication::Nodes;
 use crate::request_cost::strace::{Tracer, require_strace};
@@ -33,15 +34,22 @@ const DISKS: &str = "ottla-disks";
 const SINGLE: &str = "ottla-single";
 /// The job of a node whose tiered storage fails.
 const TIERED: &str = "ottla-tiered";
+/// The job of a node with a link to another cluster.
+const STANDBY: &str = "ottla-standby";
 
 #[test(needs_root, needs_tools)]
 fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
     require_strace();
     let disk = LoopFilesystem::mount(256 << 20).unwrap_or_else(|reason| testkit::cannot_run(reason));
     // A node keeps its address for metrics when it restarts.
-    let addresses: Vec<String> = (0..6).map(|_| unused_address()).collect();
-    let jobs =
-        [(CLUSTER, &addresses[..3]), (DISKS, &addresses[3..4]), (SINGLE, &addresses[4..5]), (TIERED, &addresses[5..])];
+    let addresses: Vec<String> = (0..7).map(|_| unused_address()).collect();
+    let jobs = [
+        (CLUSTER, &addresses[..3]),
+        (DISKS, &addresses[3..4]),
+        (SINGLE, &addresses[4..5]),
+        (TIERED, &addresses[5..6]),
+        (STANDBY, &addresses[6..]),
+    ];
     // Before the nodes, which start while Prometheus waits for its first scrape.
     let prometheus = Prometheus::start(&jobs.map(|(job, targets)| (job, targets.to_vec())));
     output_of(program("promtool").args(["check", "rules", "--lint-fatal"]).arg(packaged("alerts.yml")), b"");
@@ -51,6 +59,8 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
     let mut with_disks = start_with_disks(&disk, &addresses[3]);
     let mut single = Broker::own(&["--metrics", &addresses[4], "--set", "ottla.metrics.lag.max.series=1"]);
     let tiered = Broker::own(&["--metrics", &addresses[5], "--set", "remote.log.manager.task.interval.ms=200"]);
+    let profiles = Profiles::new();
+    let standby = profiles.broker(&["--metrics", &addresses[6]]);
     prometheus.await_targets(addresses.len());
     thread::scope(|scope| {
         scope.spawn(|| {
@@ -62,6 +72,7 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
             a_drain_cannot_end(&prometheus, &nodes);
         });
         scope.spawn(|| tiered_storage_fails(&prometheus, &tiered));
+        scope.spawn(|| a_link_fails(&prometheus, standby, &profiles));
         scope.spawn(|| disks_fail(&prometheus, &mut with_disks, &disk));
         scope.spawn(|| {
             data_is_at_risk(&prometheus, &mut single);
@@ -96,6 +107,27 @@ fn backups_stop(prometheus: &Prometheus, nodes: &Nodes) {
         let two_days_ago = format!("ottla.last.complete.backup.ms={}", now_ms() - 48 * HOUR_MS);
         nodes.ottla(&["config", "alter", "--group", "ottla-backup", "--set", &two_days_ago], "");
     });
+}
+
+fn a_link_fails(prometheus: &Prometheus, mut standby: Broker, profiles: &Profiles) {
+    let source = profiles.broker(&[]);
+    profiles.add("old", source.bootstrap());
+    on(&source, "topic create orders");
+    on(&source, "topic create deleted");
+    on(&standby, links::CREATE);
+    on(&standby, "link wait old");
+    prometheus.assert_fired_by(STANDBY, &["OttlaLinkIncomplete"], || on(&source, "topic delete deleted"));
+    on(&standby, "topic delete deleted");
+    prometheus.assert_fired_by(STANDBY, &["OttlaLinkLagUnknown", "OttlaLinkBehind"], || {
+        on(&standby, "link pause old");
+        standby.stop();
+        let clocks = Clocks::of(&mut standby);
+        standby.start_again();
+        clocks.pass(600);
+        clocks
+    });
+    on(&standby, "link failover old");
+    prometheus.assert_fired_by(STANDBY, &["OttlaLinkSourceHasMore"], || links::write(&source, "orders", "late"));
 }
 
 fn assert_panels_have_data(prometheus: &Prometheus, nodes: &Nodes) {

@@ -147,6 +147,7 @@ macro_rules! structs {
 // These modules use the macro, so they follow it.
 mod admin;
 mod groups;
+mod links;
 mod nodes;
 mod share_groups;
 mod streams_groups;

@@ -14,7 +14,7 @@ use crate::definition::value_parsers::{boolean, decimal, millis, number, put};
 use crate::error::InvalidConfigValue;
 use crate::settings::replication::ThrottledReplicas;
 pub use crate::settings::topic::CleanupPolicy;
-use crate::settings::topic::TopicConfig;
+use crate::settings::topic::{MirrorPhase, TopicConfig};
 
 /// All configuration keys that a topic has in Kafka 4.4.
 pub const KEYS: &[ConfigKey<TopicConfig>] = &[
@@ -291,6 +291,11 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .internal()
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.tiering.is_downloading, boolean(v)))
         .doc("Has all replicas of a tiered topic get their records back from the store. ottla tier download sets it."),
+    text("ottla.mirror")
+        .scope(ConfigUpdateMode::RunTime)
+        .internal()
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.mirror, Ok(Some(MirrorPhase::of(v)))))
+        .doc("The link that fills the topic, which is read-only meanwhile. Only links set and remove this config."),
     text("ottla.unfinished.restore")
         .scope(ConfigUpdateMode::RunTime)
         .internal()

@@ -10,6 +10,22 @@ use crate::settings::tiering::{AS_RETENTION, TopicTiering};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 
+/// The phase of a mirror. In neither does it take records from producers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MirrorPhase {
+    /// The link appends the records of the source.
+    Copying,
+    /// A promotion or failover has begun.
+    Ending,
+}
+
+impl MirrorPhase {
+    /// Returns the phase for a value of `ottla.mirror`.
+    pub(crate) fn of(mark: &str) -> MirrorPhase {
+        if mark.ends_with(wire::messages::commit_link::ENDING) { MirrorPhase::Ending } else { MirrorPhase::Copying }
+    }
+}
+
 /// The settings of one topic: its own configs, and the broker's defaults for the others.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TopicConfig {
@@ -83,6 +99,8 @@ pub struct TopicConfig {
     /// `true` while the topic is being restored from a backup (`ottla.unfinished.restore`).
     pub is_being_restored: bool,
     pub tiering: TopicTiering,
+    /// The phase of a topic that a link fills (`ottla.mirror`); `None` for other topics.
+    pub mirror: Option<MirrorPhase>,
 }
 
 impl Default for TopicConfig {
@@ -118,6 +136,7 @@ impl Default for TopicConfig {
             takes_dead_letters: false,
             is_being_restored: false,
             tiering: TopicTiering::default(),
+            mirror: None,
         }
     }
 }

@@ -101,7 +101,7 @@ impl Shard {
             topic_id,
             partition,
             offset: commit.map_or(-1, |commit| commit.offset),
-            leader_epoch: commit.map_or(-1, |commit| commit.leader_epoch),
+            leader_epoch: commit.map_or(-1, |commit| commit.leader_epoch.max(-1)),
             metadata: Arc::clone(metadata),
             error: ErrorCode::NONE,
         }

@@ -11,7 +11,7 @@ use super::leadership::eligible_leaders;
 use super::leadership::partition_change::MIN_IN_SYNC;
 use crate::decide::tiering;
 use crate::records::ConfigRecord;
-use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name, rollback};
+use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name, mirror_rules, rollback};
 
 /// The maximum number of configs that one request may change, which limits the size of its batch in the metadata log.
 pub const MAX_CONFIGS_PER_BATCH: usize = 10_000;
@@ -197,6 +197,7 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -
         next.insert(&change.key, value);
     }
     check_unfinished_restore(&wanted.resource, current, &next)?;
+    mirror_rules::check_configs(image, &wanted.resource, &next)?;
     // The result is checked as a whole, because one config can limit another.
     check_whole(intent, &wanted.resource, current, &next)?;
     check_existence(image, &wanted.resource)?;

@@ -73,6 +73,9 @@ pub fn cause(image: &Image, intent: &MetadataOp) -> String {
         }
         MetadataOp::CopyTopic(copy) => if copy.is_undelete { "an undelete" } else { "a fork" }.to_owned(),
         MetadataOp::AdoptStrays(_) => "an adoption of stray logs".to_owned(),
+        MetadataOp::CommitLink(commit) if commit.change.user.is_none() => {
+            format!("the link {}", short(&commit.change.link.name))
+        }
         MetadataOp::RaiseReplication(_) => "the cluster has grown".to_owned(),
         _ => "a request".to_owned(),
     }
@@ -127,6 +130,7 @@ impl Changes {
                     |one: &QuotaEntity| format!("{}={}", one.entity_type, one.entity_name.as_deref().unwrap_or("*"));
                 self.add_name(kind::CONFIG, "changed quotas", &Vec::from_iter(quota.entity.iter().map(name)).join(" "));
             }
+            Record::Link(_) | Record::Mirror(_) | Record::RemoveLink(_) => self.add_link(image, record),
             Record::FeatureLevel(feature) => {
                 self.event(kind::CONFIG, format!("set the feature {} to {}", feature.name, feature.feature_level));
             }
@@ -137,6 +141,25 @@ impl Changes {
     fn add_name(&mut self, kind: &str, text: &'static str, name: &str) {
         self.event(kind, text);
         self.names.entry(text).or_default().insert(short(name));
+    }
+
+    fn add_link(&mut self, image: &Image, record: &Record) {
+        let links = image.links();
+        let (name, what) = match record {
+            Record::Link(link) => match links.by_id(link.id) {
+                None => (&link.name, "is created".to_owned()),
+                Some(old) if old.state != link.state => (&link.name, format!("is {}", link.state.name())),
+                Some(old) if old.settings != link.settings => (&link.name, "has new settings".to_owned()),
+                Some(_) => return,
+            },
+            Record::RemoveLink(link) if let Some(link) = links.by_id(link.id) => (&link.name, "is deleted".to_owned()),
+            Record::Mirror(mirror) if links.mirror(mirror.topic_id).is_some_and(|old| old.stop != mirror.stop) => {
+                let stopped = mirror.stop.as_ref().map(|stop| format!("stopped mirrors ({})", short(&stop.kind)));
+                return self.event(kind::LINK, stopped.as_deref().unwrap_or("resumed mirrors")).add(&mirror.name, None);
+            }
+            _ => return,
+        };
+        self.event(kind::LINK, format!("link {} {what}", short(name)));
     }
 
     fn add_node(&mut self, id: BrokerId, what: &str) {

@@ -30,6 +30,8 @@ pub mod kind {
     pub const CONTROLLER: &str = "controller";
     /// A disk is slow, full or failed, or works again.
     pub const DISK: &str = "disk";
+    /// A link to another cluster or one of its mirrors has changed.
+    pub const LINK: &str = "link";
 }
 
 /// Something that has happened in a cluster. It displays as a sentence without the cause.

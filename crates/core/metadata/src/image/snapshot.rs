@@ -57,6 +57,7 @@ impl Image {
         records.extend(self.acls.records());
         records.extend(self.tokens.records());
         records.extend(self.quotas.records());
+        records.extend(self.links.records());
         records
     }
 }

@@ -78,3 +78,9 @@ pub struct RemovedLogDirsRecord {
     /// The `directory.id` of each directory. Those of earlier records stay removed.
     pub log_dirs: Vec<Uuid>,
 }
+
+/// The deletion of a link to another cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Message)]
+pub struct RemoveLinkRecord {
+    pub id: Uuid,
+}

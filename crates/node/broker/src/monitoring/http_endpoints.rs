@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use api::links::LinkService;
 use api::node::SchemaRegistry;
 use arc_swap::ArcSwap;
 use controller_runtime::control::MetadataControlHandle;
@@ -76,6 +77,8 @@ pub struct MonitoredServices {
     /// The schema registry, whose subjects `/metrics` counts.
     pub registry: Option<Arc<dyn SchemaRegistry>>,
     pub remote_store: Option<Arc<RemoteStore>>,
+    /// The links to other clusters.
+    pub links: Option<Arc<dyn LinkService>>,
     /// The encrypted listeners, whose certificates have metrics.
     pub encrypted: Vec<Arc<EncryptedListener>>,
     /// The listeners with SASL, whose logins are counted.
@@ -171,6 +174,7 @@ impl MonitoredNode {
             queues: &queues,
             registry: serving.and_then(|serving| serving.registry.as_ref()?.figures()),
             remote_store: serving.and_then(|serving| serving.remote_store.as_deref()),
+            links: serving.and_then(|serving| Some(serving.links.as_ref()?.figures())).unwrap_or_default(),
             encrypted: serving.map_or(&[], |serving| &serving.encrypted),
             logins: serving.map_or(&[], |serving| &serving.logins),
             quorum: serving.map(|serving| serving.peers.quorum_health(self.metrics.clock.monotonic())),
@@ -357,6 +361,7 @@ mod tests {
             queues: None,
             registry: None,
             remote_store: None,
+            links: None,
             encrypted,
             logins,
         });

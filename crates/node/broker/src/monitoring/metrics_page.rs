@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
+use api::links::LinkFigures;
 use api::node::RegistryFigures;
 use controller::BalancerSummary;
 use controller_runtime::peers::QuorumHealth;
@@ -35,8 +36,8 @@ use wire::ApiKey;
 
 use super::queue_metrics::{self, QueueFigures};
 use super::{
-    backup_metrics, balancer_metrics, lag_metrics, quorum_metrics, registry_metrics, replica_metrics, tiering_metrics,
-    transaction_metrics,
+    backup_metrics, balancer_metrics, lag_metrics, link_metrics, quorum_metrics, registry_metrics, replica_metrics,
+    tiering_metrics, transaction_metrics,
 };
 
 /// The longest time that one scrape spends on querying the page cache. The query that is running at its end is
@@ -64,6 +65,8 @@ pub struct MetricsScrapeSources<'s> {
     /// The figures of the schema registry; `None` unless the node serves it.
     pub registry: Option<RegistryFigures>,
     pub remote_store: Option<&'s RemoteStore>,
+    /// The figures of the links to other clusters.
+    pub links: Vec<LinkFigures>,
     /// The encrypted listeners, whose certificates have metrics.
     pub encrypted: &'s [Arc<EncryptedListener>],
     /// The listeners with SASL, whose logins are counted.
@@ -101,6 +104,7 @@ pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
     registry_metrics::write(&mut text, of.registry);
     of.remote_store.inspect(|store| tiering_metrics::write(&mut text, store, of.view));
     backup_metrics::write(&mut text, of.view.image(), metrics.clock.now_ms());
+    link_metrics::write(&mut text, &of.links, of.view.image(), metrics.clock.now_ms());
     text.finish()
 }
 

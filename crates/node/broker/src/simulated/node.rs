@@ -84,6 +84,7 @@ pub(super) fn assemble(id: BrokerId, dir: Arc<LogDir>, clock: Clock) -> Arc<Node
         coordinators: IDLE_COORDINATORS.handles.clone(),
         queues: IDLE_COORDINATORS.queues.clone(),
         registry: Arc::new(RegistryRuntime::default()),
+        links: Default::default(),
         log_levels: LogLevels::default(),
         config,
         clock,

@@ -261,6 +261,7 @@ impl Drop for LowWatermarkFuture<'_> {
 fn check_allowed(topic: &str, partition: &Partition) -> Result<(), ErrorCode> {
     match partition.cleanup() {
         _ if is_internal(topic) => Err(ErrorCode::INVALID_TOPIC_EXCEPTION),
+        _ if partition.mirror_phase().is_some() => Err(ErrorCode::POLICY_VIOLATION),
         CleanupPolicy { deletes: false, compacts: true } => Err(ErrorCode::POLICY_VIOLATION),
         _ => Ok(()),
     }

@@ -33,9 +33,7 @@ impl Partition {
             if !is_here || self.leadership.tenure() != tenure {
                 return Err(PartitionAppendError::NotLeader);
             }
-            if self.is_being_restored() {
-                return Err(PartitionAppendError::BeingRestored);
-            }
+            self.check_writable()?;
             if self.reader.end().offset != log_end {
                 return Ok(None);
             }

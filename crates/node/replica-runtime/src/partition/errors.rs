@@ -18,6 +18,12 @@ pub enum PartitionAppendError {
     /// The topic is being restored from a backup. Clients retry.
     #[error("the topic is being restored from a backup")]
     BeingRestored,
+    /// The topic takes records only from its link.
+    #[error("the topic is a read-only mirror; `ottla link promote` or `ottla link failover` makes it writable")]
+    Mirror,
+    /// The topic is a mirror that is about to become writable. Clients retry.
+    #[error("the topic is a mirror that is about to become writable")]
+    MirrorEnding,
     /// An earlier append panicked and may have left the partition's log half changed. The next start recovers the log.
     #[error("the partition's log is out of service")]
     Broken,

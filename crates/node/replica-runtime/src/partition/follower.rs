@@ -169,7 +169,12 @@ impl Partition {
             }
             let topic = &self.settings.load().topic;
             let rules = (fetched.epoch, &topic.compaction);
-            if topic.cleanup.compacts && truncated_records::may_miss_deletions(log, copy, &batches, rules, now) {
+            // A mirror gets gaps from its source. The leader's own cleaner makes none above the high watermark.
+            let has_sources_gaps = topic.mirror.is_some() && end >= leader.high_watermark;
+            if topic.cleanup.compacts
+                && truncated_records::may_miss_deletions(log, copy, &batches, rules, now)
+                && !has_sources_gaps
+            {
                 // Counted as a truncation, so that a move to another log directory gives up its copy.
                 self.truncations.fetch_add(1, Ordering::SeqCst);
                 let start = leader.log_start.max(self.log_start_offset()).min(end);

@@ -26,12 +26,15 @@ pub struct RestoredBatches {
     pub flush: bool,
 }
 
-/// The reason why a partition took no batches from a backup.
+/// The reason why a partition took no batches from a backup or a link.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
     /// The topic lacks the config that marks an unfinished restore.
     #[error("the topic is not being restored")]
     NotBeingRestored,
+    /// The promotion or failover of the mirror has begun.
+    #[error("the topic takes no more records from its link")]
+    NotMirroring,
     /// The batches are damaged or in the wrong order.
     #[error(transparent)]
     Invalid(#[from] ReplicatedBatchError),
@@ -66,17 +69,32 @@ impl Partition {
         now: Timestamp,
     ) -> Result<(Offset, AckCondition), RestoreError> {
         let RestoredBatches { log_end, mut bytes, flush } = batches;
+        let check = || self.is_being_restored().then_some(()).ok_or(RestoreError::NotBeingRestored);
+        let (end, mut point) = self.append_at_own_offsets(log_end, &mut bytes, now, &check)?;
+        if flush {
+            point.durable = end;
+            self.flush_queue.add(self);
+        }
+        Ok((end, point))
+    }
+
+    /// Appends the batches in `bytes` if the log ends at `log_end`, and if `check` passes under the lock of the log.
+    pub(super) fn append_at_own_offsets(
+        self: &Arc<Self>,
+        log_end: Offset,
+        bytes: &mut [u8],
+        now: Timestamp,
+        check: &dyn Fn() -> Result<(), RestoreError>,
+    ) -> Result<(Offset, AckCondition), RestoreError> {
         let epoch = self.leader_epoch();
         // Before the lock of the log is taken, because the check computes all checksums.
-        stamp_all(&mut bytes, epoch)?;
-        let batches = ReplicatedBatches::check(&bytes)?;
+        stamp_all(bytes, epoch)?;
+        let batches = ReplicatedBatches::check(bytes)?;
         let (appended, end, tenure) = self.log.with(|log| {
             if self.leadership.load() != (Leadership { epoch, is_here: true }) {
                 return Err(PartitionAppendError::NotLeader.into());
             }
-            if !self.is_being_restored() {
-                return Err(RestoreError::NotBeingRestored);
-            }
+            check()?;
             let appended = match batches.first() {
                 _ if self.reader.end().offset != log_end => Ok(()),
                 Some(first) if first.base_offset < log_end => return Err(RestoreError::BelowEnd(first.base_offset)),
@@ -87,12 +105,7 @@ impl Partition {
         // Before the error is returned: some batches may have been written.
         self.log_has_grown();
         appended.map_err(append_error)?;
-        let mut point = self.ack_point_in(tenure);
-        if flush {
-            point.durable = end;
-            self.flush_queue.add(self);
-        }
-        Ok((end, point))
+        Ok((end, self.ack_point_in(tenure)))
     }
 }
 

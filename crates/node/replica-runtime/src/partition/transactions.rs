@@ -31,8 +31,8 @@ impl Partition {
             if !is_here {
                 return Err(MarkerAppendError::Partition(PartitionAppendError::NotLeader));
             }
-            // A log that is being restored has no records of any transaction, and its next offset is not free.
-            if !self.is_being_restored() {
+            // A log that a restore or link fills has no records of any transaction, and its next offset is not free.
+            if self.check_writable().is_ok() {
                 log.end_transaction(end, epoch, now)?;
             }
             Ok(self.leadership.tenure())

@@ -15,7 +15,7 @@ use super::problems::{self, IneffectiveSetting};
 use super::replication_summary::ReplicationSummary;
 use super::status_poll::ClusterStatus;
 use super::unfinished_restores;
-use super::{data_risks, deleted_schemas, hanging_transactions};
+use super::{data_risks, deleted_schemas, hanging_transactions, mirrors};
 
 /// The nodes of a cluster with their partitions and roles, and everything that is wrong with them.
 #[derive(Debug)]
@@ -111,6 +111,9 @@ impl ClusterOverview {
                     let asked = nodes.iter().map(|node| &node.broker).filter(|one| with_disks.contains(&one.id));
                     problems.extend(links::findings(&asked.collect::<Vec<_>>(), admin).await);
                     problems.extend(deleted_schemas::finding(&topics, admin).await);
+                    if survey.denial().is_none() {
+                        mirrors::search(admin, &mut problems, &mut unknowns).await;
+                    }
                 }
                 problems.extend(disks.iter().flat_map(NodeDisks::findings));
                 problems.extend(problems::of_partitions(&nodes, &topics, replication.too_few_in_sync));

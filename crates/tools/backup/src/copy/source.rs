@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::time::Duration;
 
-use client::{Admin, ConfigOrigin, ConfigResource, ErrorCode, RequestError, Topic};
+use client::{Admin, ConfigResource, ErrorCode, RequestError, Topic};
 use host::Clock;
 use record::{Offset, Timestamp, TopicId};
 
 use super::cluster_state::read_cluster_state;
 use super::options::CopyOptions;
 use super::warning::CopyWarning;
+use crate::cut::configs::CopiedConfigs;
 use crate::cut::{Cut, OFFSETS_TOPIC, TopicCut, stable_ends};
 use crate::error::BackupError;
 use crate::manifest::{ClusterState, GroupOffset, Manifest};
@@ -18,12 +19,6 @@ use crate::part::Part;
 
 /// The longest time for which a run waits for open transactions.
 pub const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(10);
-/// The configs that decide when records are removed. A restore keeps their values where its cluster has other defaults.
-const REMOVAL_CONFIGS: [&str; 5] =
-    ["cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"];
-/// The configs of a reassignment or a download that is under way. They don't fit another cluster.
-const OF_OPERATIONS: [&str; 3] =
-    ["follower.replication.throttled.replicas", "leader.replication.throttled.replicas", "ottla.tier.download"];
 
 /// The state of the cluster at the start of a run.
 #[derive(Default)]
@@ -146,7 +141,7 @@ impl Source {
 }
 
 impl SourceTopic {
-    /// Returns the value of one of the [`REMOVAL_CONFIGS`].
+    /// Returns the value of a config that decides when records are removed.
     pub fn config(&self, key: &str) -> Option<&str> {
         self.configs.get(key).or_else(|| self.defaults.get(key)).map(String::as_str)
     }
@@ -155,15 +150,9 @@ impl SourceTopic {
     async fn read(admin: &Admin, cut: &TopicCut, options: &CopyOptions) -> Result<SourceTopic, BackupError> {
         // A new copy without an offset would replace the earlier one, which may have it.
         let offsets = cut.offsets.clone().map_err(|refusal| BackupError::of_part(Part::Offsets)(refusal.into()))?;
-        let (topic, mut configs, mut defaults) = (&cut.topic, BTreeMap::new(), BTreeMap::new());
-        for config in admin.describe_configs(&ConfigResource::Topic(topic.name.clone())).await? {
-            let (key, Some(value)) = (config.key, config.value) else { continue };
-            match config.origin {
-                ConfigOrigin::Topic if !OF_OPERATIONS.contains(&key.as_str()) => configs.insert(key, value),
-                _ if REMOVAL_CONFIGS.contains(&key.as_str()) => defaults.insert(key, value),
-                _ => None,
-            };
-        }
+        let topic = &cut.topic;
+        let described = admin.describe_configs(&ConfigResource::Topic(topic.name.clone())).await?;
+        let CopiedConfigs { configs, defaults } = CopiedConfigs::of(described);
         // A partition has more replicas while it moves.
         let replicas = topic.partitions.iter().map(|partition| partition.replicas.len()).min();
         Ok(SourceTopic {

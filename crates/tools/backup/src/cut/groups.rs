@@ -5,7 +5,10 @@
 
 use std::collections::HashMap;
 
-use client::{Admin, BrokerId, CommittedOffset, ErrorCode, GroupListing, Refusal, RequestError, Topic, TopicPartition};
+use client::{
+    Admin, BrokerId, CommittedOffset, ErrorCode, GroupListing, Outcomes, Refusal, RequestError, Topic, TopicPartition,
+};
+use futures_util::future::try_join_all;
 use record::LeaderEpoch;
 
 use crate::manifest::GroupOffset;
@@ -16,16 +19,23 @@ pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
 /// The maximum number of times that the offsets are read while coordinators move.
 const ATTEMPTS: usize = 3;
+/// The number of groups that are read at a time. Each takes two round trips, which are slow between regions.
+const GROUPS_AT_A_TIME: usize = 64;
 
 /// The offsets of groups by the name of the topic. A topic has an error if one of its offsets can't be read.
 pub type OffsetsByTopic = HashMap<String, Result<Vec<GroupOffset>, Refusal>>;
 
-/// Returns the offsets of all groups. Fails if a partition of the coordinators' internal topics has no leader, which
-/// only a user who may describe these topics can see.
-pub async fn read_offsets(admin: &Admin) -> Result<OffsetsByTopic, RequestError> {
+/// Returns the offsets of the wanted groups. Fails if a partition of the coordinators' internal topics has no leader,
+/// which only a user who may describe these topics can see.
+pub async fn read_offsets(
+    admin: &Admin,
+    is_wanted: &(dyn Fn(&str) -> bool + Sync),
+) -> Result<OffsetsByTopic, RequestError> {
     for _ in 0..ATTEMPTS {
         let before = coordinator_epochs(admin).await?;
-        let offsets = offsets_of(admin, &admin.list_groups(&[], &[]).await?).await?;
+        let mut groups = admin.list_groups(&[], &[]).await?;
+        groups.retain(|listed| is_wanted(&listed.group_id));
+        let offsets = offsets_of(admin, &groups).await?;
         // A group that moves between the requests to two brokers may be listed by neither.
         if coordinator_epochs(admin).await? == before {
             return Ok(offsets);
@@ -56,29 +66,35 @@ fn unavailable(reason: String) -> RequestError {
 
 async fn offsets_of(admin: &Admin, groups: &[GroupListing]) -> Result<OffsetsByTopic, RequestError> {
     let mut by_topic = OffsetsByTopic::new();
-    for listed in groups {
-        let is_share = listed.group_type.eq_ignore_ascii_case("share");
-        let mut add = |TopicPartition { topic, partition }, found: Result<CommittedOffset, Refusal>| match (
-            by_topic.entry(topic).or_insert(Ok(Vec::new())),
-            found,
-        ) {
-            (Ok(of_topic), Ok(CommittedOffset { offset, metadata, .. })) => {
-                of_topic.push(GroupOffset { group: listed.group_id.clone(), is_share, partition, offset, metadata });
-            }
-            (of_topic, Err(refusal)) => *of_topic = Err(refusal),
-            (Err(_), Ok(_)) => {}
-        };
-        if is_share {
-            for (partition, start) in admin.share_group_offsets(&listed.group_id).await? {
-                if let Some(start) = start.transpose() {
-                    add(partition, start.map(CommittedOffset::from));
+    for groups in groups.chunks(GROUPS_AT_A_TIME) {
+        let reads: Vec<_> = groups.iter().map(|listed| offsets_of_group(admin, listed)).collect();
+        for (listed, offsets) in groups.iter().zip(try_join_all(reads).await?) {
+            for (TopicPartition { topic, partition }, found) in offsets {
+                match (by_topic.entry(topic).or_insert(Ok(Vec::new())), found) {
+                    (Ok(of_topic), Ok(CommittedOffset { offset, metadata, .. })) => {
+                        let (group, is_share) = (listed.group_id.clone(), is_share(listed));
+                        of_topic.push(GroupOffset { group, is_share, partition, offset, metadata });
+                    }
+                    (of_topic, Err(refusal)) => *of_topic = Err(refusal),
+                    (Err(_), Ok(_)) => {}
                 }
-            }
-        } else {
-            for (partition, committed) in admin.last_committed_offsets(&listed.group_id).await? {
-                add(partition, committed);
             }
         }
     }
     Ok(by_topic)
+}
+
+async fn offsets_of_group(
+    admin: &Admin,
+    listed: &GroupListing,
+) -> Result<Outcomes<TopicPartition, CommittedOffset>, RequestError> {
+    if !is_share(listed) {
+        return admin.last_committed_offsets(&listed.group_id).await;
+    }
+    let starts = admin.share_group_offsets(&listed.group_id).await?.into_iter();
+    Ok(starts.filter_map(|(partition, start)| Some((partition, start.transpose()?.map(Into::into)))).collect())
+}
+
+fn is_share(listed: &GroupListing) -> bool {
+    listed.group_type.eq_ignore_ascii_case("share")
 }

@@ -1,7 +1,8 @@
-//! The requests with which backups are made and restored, beyond those of everyday administration.
+//! The requests for backups, restores and links, beyond those of everyday administration.
 
 mod batch_transfer;
 mod credentials;
+pub mod links;
 mod unfinished_restores;
 
 use std::collections::BTreeMap;

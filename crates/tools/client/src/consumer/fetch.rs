@@ -227,9 +227,16 @@ async fn exchange(
     wanted: &[PartitionFetchParams],
     plan: &FetchSessionRequest,
 ) -> Result<ResponseFrame, CallError> {
+    let request = fetch_request(config, plan);
+    let by_name = wanted.iter().any(|wanted| wanted.topic_id == TopicId::ZERO);
+    let ceiling = if by_name { LAST_BY_NAME } else { i16::MAX };
+    client.fetch_connection(leader).await?.call_up_to(ceiling, &request, config.max_wait).await
+}
+
+pub(super) fn fetch_request<'a>(config: &ConsumerConfig, plan: &'a FetchSessionRequest) -> FetchRequest<'a> {
     let FetchSessionRequest { id, epoch, named, forgotten } = plan;
     let same_topic = |a: &ForgottenPartition, b: &ForgottenPartition| (&a.topic, a.topic_id) == (&b.topic, b.topic_id);
-    let request = FetchRequest {
+    FetchRequest {
         max_wait_ms: i32::try_from(config.max_wait.as_millis()).unwrap_or(i32::MAX),
         min_bytes: config.min_bytes,
         max_bytes: config.max_bytes,
@@ -239,10 +246,7 @@ async fn exchange(
         topics: named.chunk_by(|a, b| a.topic == b.topic).map(|wanted| fetch_topic(config, wanted)).collect(),
         forgotten_topics_data: forgotten.chunk_by(same_topic).map(forgotten_topic).collect(),
         ..FetchRequest::default()
-    };
-    let by_name = wanted.iter().any(|wanted| wanted.topic_id == TopicId::ZERO);
-    let ceiling = if by_name { LAST_BY_NAME } else { i16::MAX };
-    client.fetch_connection(leader).await?.call_up_to(ceiling, &request, config.max_wait).await
+    }
 }
 
 fn fetch_topic<'a>(config: &ConsumerConfig, wanted: &'a [PartitionFetchParams]) -> FetchTopic<'a> {

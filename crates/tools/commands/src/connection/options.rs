@@ -157,6 +157,20 @@ impl ConnectionArgs {
 
     fn client_of_options(&self, properties: &ClientProperties) -> Result<Client, CommandError> {
         let config = ClientConfig { client_id: "ottla-cli".to_owned(), ..ClientConfig::default() };
+        self.client_with(properties, config)
+    }
+
+    /// Returns an unconnected client with nothing but the options in `profile`.
+    pub(super) fn client_of_profile(
+        name: &str,
+        profile: Profile,
+        config: ClientConfig,
+    ) -> Result<Client, CommandError> {
+        let options = ConnectionArgs::default().with_profile(&SourcedValue::explicit(name), profile);
+        options.client_with(&options.properties()?, config)
+    }
+
+    fn client_with(&self, properties: &ClientProperties, config: ClientConfig) -> Result<Client, CommandError> {
         let bootstrap = self.named_bootstrap(properties).unwrap_or(DEFAULT_BOOTSTRAP);
         let login = self.login.sasl(properties, properties.protocol()?.has_sasl)?;
         let tls = if self.is_encrypted(properties)? { Some(self.encryption(properties)?) } else { None };

@@ -27,7 +27,12 @@ impl ProfileStore {
         let config = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
         let config =
             config.ok_or_else(|| CommandError::failed("profiles need the variable HOME or XDG_CONFIG_HOME"))?;
-        Ok(ProfileStore { disk: Disk::real().private(), dir: config.join("ottla/profiles") })
+        Ok(ProfileStore::in_dir(&config.join("ottla/profiles")))
+    }
+
+    /// Returns the store with the profiles in `dir`.
+    pub fn in_dir(dir: &Path) -> ProfileStore {
+        ProfileStore { disk: Disk::real().private(), dir: dir.to_owned() }
     }
 
     /// Returns the path of the file of the profile `name`. Refuses a name that isn't a plain name of a file.

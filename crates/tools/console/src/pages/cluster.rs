@@ -11,6 +11,7 @@ mod events;
 mod features;
 mod health;
 mod history;
+mod mirrors;
 mod moves;
 mod node;
 mod nodes;
@@ -30,6 +31,7 @@ pub fn routes() -> Vec<Route> {
         Route::view::<summary::ClusterSummary>(),
         Route::view::<plan::BalanceView>(),
         Route::view::<events::EventsView>(),
+        Route::view::<mirrors::LinksView>(),
         Route::view::<node::NodeView>(),
         Route::action::<balancer::SetBalancerMode>(),
         Route::action::<balancer::PauseBalancer>(),

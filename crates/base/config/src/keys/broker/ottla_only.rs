@@ -219,6 +219,15 @@ pub const KEYS: &[ConfigKey<Config>] = &[
              many. It applies only to a producer that sends ahead and lingers at least twice as long. 0 turns this \
              off.",
         ),
+    text("ottla.link.profiles.dir")
+        .internal()
+        .obeyed(|c: &mut Config, v| {
+            put(&mut c.link_profiles_dir, Ok(Some(v.trim()).filter(|dir| !dir.is_empty()).map(Into::into)))
+        })
+        .doc(
+            "The directory with one file for each cluster that links may copy: NAME.properties with the properties of \
+             a Kafka client, or NAME.json from ottla profile add. Without it, the broker connects to no other cluster.",
+        ),
     long(REASSIGNMENT_RATE)
         .default("33554432")
         .at_least(0)

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
+use wire::messages::commit_link::MIRROR;
 use wire::messages::restore_batches::UNFINISHED_RESTORE;
 
 use super::create_topics::{ConfigCheck, TakenNames};
@@ -72,6 +73,8 @@ impl CopyTopic {
             let configs: BTreeMap<&str, &str> = source.configs.iter().map(|(key, value)| (&**key, &**value)).collect();
             (self.check_configs)(&configs)?;
         }
+        // No link fills the copy of a mirror.
+        source.configs.remove(MIRROR);
         replace_missing_replicas(image, &mut source);
         self.remote_log(image, &source)?;
         Ok(source)

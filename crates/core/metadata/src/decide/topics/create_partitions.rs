@@ -10,7 +10,7 @@ use super::replica_placement;
 use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assignment};
 use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::quorum_loss_recovery::may_have_moved;
-use crate::{Image, Record, Refusal, Topic};
+use crate::{Image, Record, Refusal, Topic, mirror_rules};
 
 /// A request to add partitions to topics.
 #[derive(Debug, Clone)]
@@ -58,7 +58,11 @@ pub(crate) fn decide(
         let result = match std::mem::replace(occurrences.entry(&topic.name).or_insert(0), 0) {
             // The name occurs several times in the request and already has its result.
             0 => continue,
-            1 => enlarge(image, &mut placement, topic).map(|more| records.extend(more)),
+            1 => image
+                .topic(&topic.name)
+                .map_or(Ok(()), |topic| mirror_rules::check_not_mirror(image, topic, "its partitions"))
+                .and_then(|()| enlarge(image, &mut placement, topic))
+                .map(|more| records.extend(more)),
             _ => Err(Refusal::InvalidRequest("Duplicate topic name.".into())),
         };
         reply.push(PartitionCreationResult { name: topic.name.clone(), result });
@@ -87,7 +91,7 @@ fn check_total(image: &Image, intent: &CreatePartitions) -> Result<(), Refusal> 
 }
 
 /// Returns the records that create the new partitions of a topic.
-fn enlarge(
+pub(crate) fn enlarge(
     image: &Image,
     placement: &mut ReplicaPlacer<'_>,
     wanted: &PartitionCountIncrease,

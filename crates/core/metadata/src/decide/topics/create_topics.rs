@@ -6,13 +6,14 @@ use std::sync::Arc;
 use config_types::dynamic::ConfigRefusal;
 use record::topic_name::collision_form;
 use record::{BrokerId, PartitionIndex, TopicId, Uuid};
+use wire::messages::commit_link::MIRROR;
 
 use super::replica_placement;
 use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assignment};
 use crate::decide::decision::ControllerDecision;
 use crate::decide::tiering;
 use crate::records::{ConfigRecord, ConfigResource, TopicRecord};
-use crate::{Image, Record, Refusal, check_topic_name};
+use crate::{Image, Record, Refusal, check_topic_name, mirror_rules};
 
 /// The maximum number of partitions that one request may create, which limits the size of its batch in the metadata
 /// log.
@@ -298,6 +299,7 @@ fn own_configs(topic: &NewTopic) -> BTreeMap<String, String> {
 
 fn check_configs(topic: &NewTopic, check: ConfigCheck) -> Result<(), Refusal> {
     let value = |(key, value): (_, Option<_>)| match value {
+        _ if key == MIRROR => Err(mirror_rules::reserved_mark()),
         Some(value) => Ok((key, value)),
         None => Err(Refusal::InvalidConfig(format!("Null value not supported for topic configs: {key}"))),
     };

@@ -7,7 +7,12 @@ use crate::web::Url;
 /// Returns the tabs. `current` is the label of the page that is shown.
 pub fn tabs(current: &str) -> Vec<Tab> {
     let tab = |label: &'static str, url: Url| Tab { label, url, is_current: label == current };
-    vec![tab("State", links::cluster()), tab("Balance", balance()), tab("Events", Url::page("/events"))]
+    vec![
+        tab("State", links::cluster()),
+        tab("Balance", balance()),
+        tab("Links", Url::page("/links")),
+        tab("Events", Url::page("/events")),
+    ]
 }
 
 /// Returns the address of the plan that balances the cluster.

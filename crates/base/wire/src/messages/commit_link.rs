@@ -1,0 +1,223 @@
+//! CommitLink: a broker has the active controller change a link to another cluster (ADR 45). The API is an extension of
+//! Ottla. The metadata log stores [`LinkRecord`] and [`MirrorRecord`] as they are here, so a new field needs a tag.
+
+use std::sync::Arc;
+
+use record::{Offset, TopicId, Uuid};
+
+use crate::{DecodeError, ErrorCode, Field, Message, Reader, Writer};
+
+/// The topic config that marks a mirror. Its value is the name of the link, and only links set or remove it.
+pub const MIRROR: &str = "ottla.mirror";
+/// The end of the value of [`MIRROR`] while the mirror takes no more records from its source, and is not writable yet.
+pub const ENDING: &str = "+ending";
+/// The size of the largest request about links, in bytes. These messages own their fields, because they share them with
+/// the metadata log and pass between threads. Unlike others they allocate while they are decoded.
+pub const REQUEST_BYTES_MAX: usize = 4 << 20;
+
+/// A request to create, change or delete one link. All changes take effect together.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(request, key = 20035, versions = 0..=0, flexible = 0..)]
+pub struct CommitLinkRequest {
+    /// The link as it shall be, with the epoch on which the change is based; 0 for a new link.
+    pub link: LinkRecord,
+    pub deletes: bool,
+    pub mirrors: Vec<MirrorChange>,
+    /// All ACLs that the link shall have; null leaves them as they are.
+    pub acls: Option<Vec<LinkedAcl>>,
+    /// The number of schema ids that the cluster never gives out, because the source may have.
+    pub skipped_schema_ids: i32,
+    /// The principal that has asked for the change; null if the link makes it by itself.
+    pub user: Option<Arc<str>>,
+}
+
+/// The result of a [`CommitLinkRequest`]. INVALID_UPDATE_VERSION means that the link has another epoch.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(response, key = 20035, versions = 0..=0, flexible = 0..)]
+pub struct CommitLinkResponse {
+    pub error_code: ErrorCode,
+    pub error_message: Option<Arc<str>>,
+    /// The epoch of the link after the change.
+    pub epoch: i64,
+    /// The mirrors that were not created or changed.
+    pub refused: Vec<TopicNote>,
+}
+
+/// A link, which copies topics of another cluster into mirrors.
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct LinkRecord {
+    pub name: Arc<str>,
+    pub id: Uuid,
+    /// The number of changes of the link and its mirrors so far.
+    pub epoch: i64,
+    /// The id of the cluster that the link copies.
+    pub source_cluster: Arc<str>,
+    pub state: LinkState,
+    pub settings: LinkSettings,
+    /// The time of the creation, in milliseconds since 1970.
+    pub created_ms: i64,
+    /// The time of a recent checkpoint, in milliseconds since 1970; -1 before the first one.
+    #[kafka(default = -1)]
+    pub checkpoint_ms: i64,
+    /// The number of offsets that a failover leaves unused in each partition.
+    pub gap: i64,
+}
+
+/// The choices of the operator for one link.
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct LinkSettings {
+    /// The name of the file on the brokers that has the source's address and login, without its extension.
+    pub profile: Arc<str>,
+    /// The regular expressions for the whole names of the copied topics.
+    pub topics: Vec<Arc<str>>,
+    /// The regular expressions for the topics that are left out.
+    pub excluded_topics: Vec<Arc<str>>,
+    /// The regular expressions for the groups whose offsets are copied.
+    pub groups: Vec<Arc<str>>,
+    pub copies_acls: bool,
+    pub copies_schemas: bool,
+    /// The bytes per second that each broker fetches at most; 0 for no limit.
+    pub rate: i64,
+    #[kafka(default = 5_000)]
+    pub checkpoint_interval_ms: i32,
+    /// The replication factor of new mirrors; -1 for the cluster's default.
+    #[kafka(default = -1)]
+    pub replication_factor: i16,
+    /// The timestamp at which new mirrors without compaction begin; -1 for all records.
+    #[kafka(default = -1)]
+    pub since_ms: i64,
+}
+
+/// The state of a link. No state leads back from a promotion or a failover.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum LinkState {
+    #[default]
+    Running = 0,
+    Paused = 1,
+    Promoting = 2,
+    FailingOver = 3,
+    Promoted = 4,
+    FailedOver = 5,
+}
+
+impl LinkState {
+    /// All states.
+    pub const ALL: [LinkState; 6] =
+        [Self::Running, Self::Paused, Self::Promoting, Self::FailingOver, Self::Promoted, Self::FailedOver];
+
+    /// Returns the name of the state in the output of commands and in metrics.
+    pub fn name(self) -> &'static str {
+        ["running", "paused", "promoting", "failing-over", "promoted", "failed-over"][self as usize]
+    }
+
+    /// Returns whether neither a promotion nor a failover has begun.
+    pub fn is_mirroring(self) -> bool {
+        matches!(self, LinkState::Running | LinkState::Paused)
+    }
+
+    /// Returns whether the mirrors take records neither from the source nor from producers.
+    pub fn is_ending(self) -> bool {
+        matches!(self, LinkState::Promoting | LinkState::FailingOver)
+    }
+
+    /// Returns whether the mirrors have become ordinary topics.
+    pub fn has_ended(self) -> bool {
+        matches!(self, LinkState::Promoted | LinkState::FailedOver)
+    }
+}
+
+impl Field<'_> for LinkState {
+    fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
+        let code = i8::read(r, version)?;
+        // A link in a state of a later release must copy nothing.
+        Ok(LinkState::ALL.into_iter().find(|state| *state as i8 == code).unwrap_or(LinkState::Paused))
+    }
+
+    fn write(&self, w: &mut Writer<'_>, version: i16) {
+        (*self as i8).write(w, version);
+    }
+}
+
+/// A topic that a link fills, or has filled.
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct MirrorRecord {
+    /// The name of the topic in both clusters.
+    pub name: Arc<str>,
+    pub topic_id: TopicId,
+    pub link_id: Uuid,
+    /// The id of the topic at the source.
+    pub source_id: TopicId,
+    /// The offset in each partition below which the mirror needs no records.
+    pub begins: Vec<Offset>,
+    /// The end of each partition at the promotion or failover, -1 if unknown; empty before.
+    pub ends: Vec<Offset>,
+    /// The reason why the mirror copies nothing; null while it runs.
+    pub stop: Option<MirrorStop>,
+    /// The time at which the mirror was created or resumed, in milliseconds since 1970. Later checkpoints include it.
+    pub running_since_ms: i64,
+    /// The time up to which the mirror has all tombstones that it needs, in milliseconds since 1970. It counts until a
+    /// checkpoint includes the mirror.
+    pub tombstones_ms: i64,
+}
+
+/// The accident at the source that a mirror doesn't follow.
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct MirrorStop {
+    /// One of the names in [`stop_kind`].
+    pub kind: Arc<str>,
+    pub reason: Arc<str>,
+}
+
+/// The kinds of accidents that stop a mirror. Programs rely on these names.
+pub mod stop_kind {
+    /// The source has lost or replaced records that the mirror has.
+    pub const DIVERGED: &str = "diverged";
+    /// The source no longer has the topic.
+    pub const DELETED: &str = "deleted";
+    /// The source has another topic of the same name.
+    pub const RECREATED: &str = "re-created";
+    /// The source has deleted records before they were copied.
+    pub const EXPIRED: &str = "expired";
+    /// A compaction at the source may have removed tombstones before they were copied.
+    pub const COMPACTED: &str = "compacted";
+    /// The source has messages from before Kafka 0.11.
+    pub const OLD_FORMAT: &str = "old-format";
+}
+
+/// A mirror as it shall be. The topic gets as many partitions as the mirror has `begins`.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct MirrorChange {
+    pub mirror: MirrorRecord,
+    /// `true` if the topic is to be created.
+    pub is_new: bool,
+    /// All configs that the mirror takes from its source; null leaves them as they are.
+    pub configs: Option<Vec<MirrorConfig>>,
+}
+
+/// One config of a mirror.
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct MirrorConfig {
+    pub name: Arc<str>,
+    pub value: Arc<str>,
+}
+
+/// An ACL of the source, with Kafka's numbers for its parts.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkedAcl {
+    /// Random bytes for the id of the ACL, if it is new.
+    pub id: Uuid,
+    pub resource_type: i8,
+    pub resource_name: Arc<str>,
+    pub pattern_type: i8,
+    pub principal: Arc<str>,
+    pub host: Arc<str>,
+    pub operation: i8,
+    pub permission_type: i8,
+}
+
+/// A sentence about one topic.
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct TopicNote {
+    pub topic: Arc<str>,
+    pub text: Arc<str>,
+}

@@ -1,0 +1,121 @@
+//! DescribeLinks: the state of the links to other clusters, which one broker collects from all. The API is an extension
+//! of Ottla. Ages are durations on one machine, so they don't depend on the agreement of clocks.
+
+use std::sync::Arc;
+
+use record::{BrokerId, Offset, PartitionIndex, TopicId};
+
+use super::commit_link::{LinkRecord, MirrorRecord, TopicNote};
+use crate::{ErrorCode, Message};
+
+/// A request for the state of links.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(request, key = 20034, versions = 0..=0, flexible = 0..)]
+pub struct DescribeLinksRequest {
+    /// The name of one link; null for all.
+    pub name: Option<Arc<str>>,
+}
+
+/// The result of a [`DescribeLinksRequest`].
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(response, key = 20034, versions = 0..=0, flexible = 0..)]
+pub struct DescribeLinksResponse {
+    pub throttle_time_ms: i32,
+    pub error_code: ErrorCode,
+    pub links: Vec<LinkStatus>,
+}
+
+/// The state of one link.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkStatus {
+    pub link: LinkRecord,
+    /// The time of the status on the broker's clock, in milliseconds since 1970.
+    pub now_ms: i64,
+    /// The broker that takes the checkpoints.
+    pub coordinator: BrokerId,
+    /// `true` if all brokers that have responded know the present state of the link.
+    pub is_known_to_all: bool,
+    pub report: LinkReport,
+    /// The mirrors, sorted by name.
+    pub mirrors: Vec<MirrorStatus>,
+}
+
+/// The part of a link's state that only its coordinator knows.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkReport {
+    /// `true` once the coordinator has compared the topics of both clusters.
+    pub has_listed_topics: bool,
+    /// The time since the last checkpoint was read from the source; -1 if this coordinator has applied none.
+    #[kafka(default = -1)]
+    pub checkpoint_age_ms: i64,
+    /// The time before that checkpoint in which no end and no group has moved at the source; -1 if one has moved since.
+    /// It is only measured while the link hurries.
+    #[kafka(default = -1)]
+    pub quiet_ms: i64,
+    /// The reason why the last attempt at a checkpoint has failed.
+    pub problem: Option<Arc<str>>,
+    /// The reason why ACLs or configs are out of date, which doesn't hold up checkpoints.
+    pub outdated: Option<Arc<str>>,
+    /// The chosen topics that have no mirror, with the reasons.
+    pub skipped: Vec<TopicNote>,
+    /// The keys of the configs that topics have at the source, and that mirrors don't take.
+    pub ignored_configs: Vec<Arc<str>>,
+    /// The groups with offsets in mirrored topics that have members at the source. Only known while the link hurries.
+    pub source_groups: Vec<Arc<str>>,
+    /// The groups that keep their own offsets, because they have consumed in this cluster.
+    pub local_groups: Vec<Arc<str>>,
+    /// The number of offsets that the source has beyond the ends of a link that has ended; -1 if unknown.
+    #[kafka(default = -1)]
+    pub uncopied_records: i64,
+}
+
+/// The state of one mirror.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct MirrorStatus {
+    pub mirror: MirrorRecord,
+    /// All partitions, in order.
+    pub partitions: Vec<MirrorPartition>,
+}
+
+/// The state of one partition of a mirror, as its leader knows it. -1 means unknown.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct MirrorPartition {
+    pub topic_id: TopicId,
+    #[kafka(default = PartitionIndex(0))]
+    pub index: PartitionIndex,
+    /// The log start offset.
+    #[kafka(default = Offset(-1))]
+    pub start: Offset,
+    /// The high watermark.
+    #[kafka(default = Offset(-1))]
+    pub end: Offset,
+    /// `true` if the partition takes no more records from the source, and all replicas in sync have its whole log.
+    pub is_final: bool,
+    /// The source's high watermark at the last contact.
+    #[kafka(default = Offset(-1))]
+    pub source_end: Offset,
+    /// `true` if the last fetch has succeeded and is recent, so that `source_end` gives the lag.
+    pub is_current: bool,
+    /// The time since the source has last shown that its log continues the mirror's.
+    #[kafka(default = -1)]
+    pub confirmed_age_ms: i64,
+    /// The time since the last moment of which the partition has all records.
+    #[kafka(default = -1)]
+    pub complete_age_ms: i64,
+    /// `true` if the next record at the source belongs to an open transaction.
+    pub awaits_transaction: bool,
+    /// The reason why the partition copies nothing at present.
+    pub problem: Option<Arc<str>>,
+}
+
+impl MirrorPartition {
+    /// Returns the number of offsets by which the source is ahead; `None` if unknown.
+    pub fn lag_records(&self) -> Option<u64> {
+        self.is_current.then(|| self.source_end.0.saturating_sub(self.end.0).max(0).unsigned_abs())
+    }
+
+    /// Returns the longest time in milliseconds for which a record may have waited for its copy; `None` if unknown.
+    pub fn lag_ms(&self) -> Option<u64> {
+        if self.lag_records()? == 0 { Some(0) } else { self.complete_age_ms.try_into().ok() }
+    }
+}

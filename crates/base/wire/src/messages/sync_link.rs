@@ -1,0 +1,62 @@
+//! SyncLink: a broker asks another one for its part of a link's state, and the link's coordinator has it apply a
+//! checkpoint. The API is an extension of Ottla.
+
+use std::sync::Arc;
+
+use record::{BrokerId, Offset, PartitionIndex, TopicId, Uuid};
+
+use super::describe_links::{LinkReport, MirrorPartition};
+use crate::{ErrorCode, Message};
+
+/// A request to one broker. Only the link's coordinator may send `groups`, `starts` and `leaves_gap`.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(request, key = 20036, versions = 0..=0, flexible = 0..)]
+pub struct SyncLinkRequest {
+    pub link_id: Uuid,
+    pub sender: BrokerId,
+    /// `true` if the coordinator shall take checkpoints without a pause for a few seconds.
+    pub hurries: bool,
+    /// The offsets of groups that the broker coordinates.
+    pub groups: Vec<LinkedGroup>,
+    /// The new log start offsets of partitions that the broker leads.
+    pub starts: Vec<LinkedOffset>,
+    /// `true` if the broker shall move the ends of its partitions past the gap of a failover.
+    pub leaves_gap: bool,
+}
+
+/// The offsets of one group in mirrors.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkedGroup {
+    pub group: Arc<str>,
+    pub is_share: bool,
+    /// `true` if the offsets count only for partitions in which the group has none.
+    pub only_missing: bool,
+    pub offsets: Vec<LinkedOffset>,
+}
+
+/// An offset in one partition of a mirror.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkedOffset {
+    pub topic_id: TopicId,
+    #[kafka(default = PartitionIndex(0))]
+    pub index: PartitionIndex,
+    pub offset: Offset,
+    /// The text that a consumer has committed with the offset.
+    pub metadata: Arc<str>,
+}
+
+/// The result of a [`SyncLinkRequest`].
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(response, key = 20036, versions = 0..=0, flexible = 0..)]
+pub struct SyncLinkResponse {
+    pub error_code: ErrorCode,
+    pub error_message: Option<Arc<str>>,
+    /// The epoch of the link in the broker's metadata.
+    pub epoch: i64,
+    /// The partitions of mirrors that the broker leads.
+    pub partitions: Vec<MirrorPartition>,
+    /// The coordinator's report; null from other brokers.
+    pub report: Option<LinkReport>,
+    /// The groups of the request that keep offsets of their own.
+    pub local_groups: Vec<Arc<str>>,
+}

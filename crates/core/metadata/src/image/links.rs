@@ -1,0 +1,71 @@
+//! The links to other clusters, and their mirrors (ADR 45).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use record::{TopicId, Uuid};
+
+use crate::Record;
+use crate::records::{LinkRecord, MirrorRecord};
+
+/// The links of a cluster. A link that has ended keeps the records of its former mirrors until it is deleted.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Links {
+    links: BTreeMap<Uuid, Arc<LinkRecord>>,
+    mirrors: BTreeMap<TopicId, Arc<MirrorRecord>>,
+}
+
+impl Links {
+    /// Returns all links, sorted by id.
+    pub fn iter(&self) -> impl Iterator<Item = &Arc<LinkRecord>> {
+        self.links.values()
+    }
+
+    /// Returns whether the cluster has no link.
+    pub fn is_empty(&self) -> bool {
+        self.links.is_empty()
+    }
+
+    /// Returns the link with this id.
+    pub fn by_id(&self, id: Uuid) -> Option<&Arc<LinkRecord>> {
+        self.links.get(&id)
+    }
+
+    /// Returns the link with this name.
+    pub fn named(&self, name: &str) -> Option<&Arc<LinkRecord>> {
+        self.iter().find(|link| *link.name == *name)
+    }
+
+    /// Returns the record of a topic that is or was a mirror.
+    pub fn mirror(&self, topic: TopicId) -> Option<&Arc<MirrorRecord>> {
+        self.mirrors.get(&topic)
+    }
+
+    /// Returns the mirrors of a link, sorted by topic id.
+    pub fn mirrors_of(&self, link: Uuid) -> impl Iterator<Item = &Arc<MirrorRecord>> {
+        self.mirrors.values().filter(move |mirror| mirror.link_id == link)
+    }
+
+    /// Returns the link of which a topic is a mirror now.
+    pub fn filling(&self, topic: TopicId) -> Option<&Arc<LinkRecord>> {
+        self.by_id(self.mirror(topic)?.link_id).filter(|link| !link.state.has_ended())
+    }
+
+    pub(super) fn apply(&mut self, record: &Record) {
+        match record {
+            Record::Link(link) => drop(self.links.insert(link.id, Arc::new(link.clone()))),
+            Record::Mirror(mirror) => drop(self.mirrors.insert(mirror.topic_id, Arc::new(mirror.clone()))),
+            Record::RemoveTopic(topic) => drop(self.mirrors.remove(&topic.topic_id)),
+            Record::RemoveLink(link) => {
+                self.links.remove(&link.id);
+                self.mirrors.retain(|_, mirror| mirror.link_id != link.id);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn records(&self) -> impl Iterator<Item = Record> {
+        let mirrors = self.mirrors.values().map(|mirror| MirrorRecord::clone(mirror).into());
+        self.iter().map(|link| LinkRecord::clone(link).into()).chain(mirrors)
+    }
+}

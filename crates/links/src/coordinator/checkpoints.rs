@@ -1,0 +1,230 @@
+//! Reads consistent cuts of the source, and applies each once all mirrors have reached it.
+//!
+//! The offsets of groups are stored before the log start offsets rise. So a failure between the two leaves no group
+//! before the start of its log.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
+use std::rc::Rc;
+use std::sync::Arc;
+
+use api::topic_creation::create_internal_topic;
+use backup::cut::{Cut, OFFSETS_TOPIC, TopicCut, lost_logs};
+use client::{Admin, Topic, TopicPartition};
+use record::{Offset, PartitionIndex, TopicId};
+use tokio::time::Instant;
+use wire::ErrorCode;
+use wire::messages::commit_link::{REQUEST_BYTES_MAX, stop_kind};
+use wire::messages::sync_link::{LinkedGroup, LinkedOffset, SyncLinkRequest};
+
+use super::quiet;
+use crate::decide::checkpoint::{Mirrors, in_portions, is_unchanged};
+use crate::decide::selection::Selection;
+use crate::decide::topics::stop;
+use crate::error::LinkError;
+use crate::progress::{LinkProgress, age_ms, lock};
+use crate::source::Source;
+use crate::{brokers, commits};
+
+/// The largest number of cuts that wait for the mirrors. The oldest ones stay, so a link that lags still reaches some.
+const WAITING_MAX: usize = 8;
+/// The time between two checkpoints whose times the cluster metadata gets, in milliseconds.
+const STORE_EVERY_MS: u64 = 60_000;
+
+/// The checkpoints of one link, during one tenure of its coordinator.
+pub struct Checkpoints<'c> {
+    source: &'c Source,
+    selection: &'c Selection,
+    progress: Arc<LinkProgress>,
+    waiting: VecDeque<Rc<TimedCut>>,
+    /// The first cut since which nothing has moved at the source.
+    first_unchanged: Option<Rc<TimedCut>>,
+    /// The newest cut, until each of its groups has an offset in this cluster.
+    unannounced: Option<Rc<TimedCut>>,
+    /// The offsets of the last checkpoint; `None` for those that only exist since a later cut.
+    stored: HashMap<OffsetKey, Option<Offset>>,
+}
+
+type OffsetKey = (Arc<str>, TopicId, PartitionIndex);
+
+struct TimedCut {
+    topics: Vec<TopicCut>,
+    /// The time before the first read, in milliseconds since 1970.
+    time_ms: i64,
+    began: Instant,
+    ended: Instant,
+    /// `true` if no transaction can change the offsets of the groups.
+    has_final_offsets: bool,
+}
+
+impl<'c> Checkpoints<'c> {
+    /// Begins without a cut.
+    pub fn new(source: &'c Source, selection: &'c Selection) -> Checkpoints<'c> {
+        let (progress, waiting, stored) = (source.cx.progress.of(source.link.id), VecDeque::new(), HashMap::new());
+        Checkpoints { source, selection, progress, waiting, first_unchanged: None, unannounced: None, stored }
+    }
+
+    /// Returns whether a cut waits for the mirrors.
+    pub fn is_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Reads the next cut. If the link `is_hurried`, also checks what a promotion depends on.
+    pub async fn read_cut(&mut self, admin: &Admin, is_hurried: bool) -> Result<(), LinkError> {
+        let (time_ms, began) = (self.source.cx.node.clock.now_ms(), Instant::now());
+        let (topics, ended) = (self.read_topics(admin).await?, Instant::now());
+        if self.first_unchanged.take_if(|first| !is_unchanged(&first.topics, &topics)).is_some() {
+            lock(&self.progress.report).quiet_ms = -1;
+        }
+        let groups = if is_hurried { quiet::groups_with_members(admin, &topics).await? } else { Vec::new() };
+        lock(&self.progress.report).source_groups = groups;
+        let has_final_offsets =
+            is_hurried && self.first_unchanged.is_some() && quiet::has_final_offsets(admin, &topics).await?;
+        let cut = Rc::new(TimedCut { topics, time_ms, began, ended, has_final_offsets });
+        self.first_unchanged.get_or_insert_with(|| Rc::clone(&cut));
+        self.unannounced = Some(Rc::clone(&cut));
+        self.waiting.truncate(WAITING_MAX - 1);
+        self.waiting.push_back(cut);
+        Ok(())
+    }
+
+    async fn read_topics(&self, admin: &Admin) -> Result<Vec<TopicCut>, LinkError> {
+        let (image, selection) = (self.source.cx.image(), self.selection);
+        let mirrors: HashMap<&str, _> =
+            image.links().mirrors_of(self.source.link.id).map(|one| (&*one.name, one)).collect();
+        let skipped: HashSet<_> =
+            lock(&self.progress.report).skipped.iter().map(|note| Arc::clone(&note.topic)).collect();
+        // A topic that is too new for a mirror counts too, because a group may have written to it.
+        let is_wanted = |topic: &Topic| match mirrors.get(&*topic.name) {
+            Some(mirror) => mirror.stop.is_none(),
+            None => selection.has_topic(topic) && !skipped.contains(&*topic.name),
+        };
+        let has_group = |group: &str| selection.has_group(group);
+        let mut cut = Cut::read_chosen(admin, selection.schema_topic.clone(), is_wanted, Some(&has_group)).await?;
+        if let Some((_, refusal)) = cut.failures.pop() {
+            return Err(refusal.into());
+        }
+        for topic in &mut cut.topics {
+            let offsets = topic.offsets.as_mut().map_err(|refusal| refusal.clone())?;
+            offsets.sort_unstable_by(|a, b| (&a.group, a.partition).cmp(&(&b.group, b.partition)));
+        }
+        let read: HashSet<TopicId> = cut.topics.iter().map(|one| one.topic.id).collect();
+        match mirrors.values().find(|mirror| mirror.stop.is_none() && !read.contains(&mirror.source_id)) {
+            Some(hidden) => {
+                Err(LinkError::at_source(format_args!("the link can't describe the topic `{}`", hidden.name)))
+            }
+            None => Ok(cut.topics),
+        }
+    }
+
+    /// Applies the newest cut that the mirrors have reached.
+    pub async fn advance(&mut self) -> Result<(), LinkError> {
+        // Before the request, so that no confirmation seems later than it was.
+        let ages: Vec<i64> = self.waiting.iter().map(|cut| age_ms(Some(cut.ended))).collect();
+        let status = brokers::status(&self.source.cx, self.source.link.id).await?;
+        let mirrors = Mirrors::new(&status.mirrors, &status.report.skipped);
+        if let Some(cut) = self.unannounced.clone() {
+            self.store_offsets(mirrors.group_offsets(&cut.topics, false)).await?;
+            self.unannounced = None;
+        }
+        let reached = self.waiting.iter().zip(ages).rposition(|(cut, age)| mirrors.have_reached(&cut.topics, age));
+        // A leader with newer metadata may have skipped records.
+        let Some(reached) = reached.filter(|_| status.is_known_to_all) else { return Ok(()) };
+        // An older cut must not follow one that is applied in part.
+        self.waiting.drain(..reached);
+        let cut = Rc::clone(&self.waiting[0]);
+        let groups = mirrors.group_offsets(&cut.topics, true);
+        let present: HashSet<_> =
+            groups.iter().flat_map(|of| of.offsets.iter().map(|one| key(&of.group, one))).collect();
+        self.stored.retain(|key, _| present.contains(key));
+        let local_groups = self.store_offsets(groups).await?;
+        self.raise_starts(&mirrors, &cut.topics).await?;
+        self.waiting.pop_front();
+        self.report(&cut, local_groups);
+
+        let stored_ms = status.link.checkpoint_ms;
+        let is_first = |since_ms| stored_ms < since_ms && since_ms <= cut.time_ms;
+        if cut.time_ms.abs_diff(stored_ms) >= STORE_EVERY_MS
+            || status.mirrors.iter().any(|one| is_first(one.mirror.running_since_ms))
+        {
+            commits::change(&self.source.cx, status.link.id, &|_, request| {
+                request.link.checkpoint_ms = cut.time_ms;
+                Ok(())
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    fn report(&self, cut: &TimedCut, local_groups: Vec<Arc<str>>) {
+        let since = self.first_unchanged.as_ref().filter(|_| cut.has_final_offsets);
+        let quiet = since.and_then(|first| cut.began.checked_duration_since(first.ended));
+        *lock(&self.progress.checkpoint_at) = Some(cut.began);
+        let mut report = lock(&self.progress.report);
+        (report.quiet_ms, report.local_groups) = (quiet.map_or(-1, |quiet| quiet.as_millis() as i64), local_groups);
+    }
+
+    /// Sends `groups` to their coordinators. Returns the groups that keep offsets of their own.
+    async fn store_offsets(&mut self, mut groups: Vec<LinkedGroup>) -> Result<Vec<Arc<str>>, LinkError> {
+        for LinkedGroup { group, is_share, only_missing, offsets } in &mut groups {
+            // Each offset of a share group costs a write. Other coordinators skip unchanged offsets by themselves.
+            let is_new = |one: &LinkedOffset, stored: &Option<Offset>| {
+                !*only_missing && (!*is_share || *stored != Some(one.offset))
+            };
+            offsets.retain(|one| self.stored.get(&key(group, one)).is_none_or(|stored| is_new(one, stored)));
+        }
+        let mut local_groups = BTreeSet::new();
+        for portion in in_portions(groups, REQUEST_BYTES_MAX / 2) {
+            local_groups.extend(self.send_offsets(portion).await?);
+        }
+        Ok(local_groups.into_iter().collect())
+    }
+
+    async fn send_offsets(&mut self, groups: Vec<LinkedGroup>) -> Result<Vec<Arc<str>>, LinkError> {
+        let cx = &self.source.cx;
+        if cx.image().topic(OFFSETS_TOPIC).is_none() {
+            create_internal_topic(&cx.node, OFFSETS_TOPIC).await;
+        }
+        let (image, mut requests) = (cx.image(), BTreeMap::<_, SyncLinkRequest>::new());
+        for linked in &groups {
+            let index = cx.node.coordinators.groups.partition_of(&linked.group);
+            let coordinator = index.and_then(|index| image.topic(OFFSETS_TOPIC)?.partition(index)?.leader);
+            let missing = || LinkError::new(format!("the group `{}` has no coordinator in this cluster", linked.group));
+            requests.entry(coordinator.ok_or_else(missing)?).or_default().groups.push(linked.clone());
+        }
+        let responses = brokers::sync_all(cx, self.source.link.id, requests).await?;
+        for LinkedGroup { group, only_missing, offsets, .. } in &groups {
+            self.stored.extend(offsets.iter().map(|one| (key(group, one), (!only_missing).then_some(one.offset))));
+        }
+        Ok(responses.into_iter().flat_map(|response| response.local_groups).collect())
+    }
+
+    async fn raise_starts(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
+        let (cx, rising) = (&self.source.cx, mirrors.rising_starts(cut));
+        if rising.is_empty() {
+            return Ok(());
+        }
+        // A source that has lost a log continues at its old end, as if all records had expired.
+        let lost = lost_logs::read(&self.source.client().await?.admin()).await?;
+        let (image, mut requests, mut stops) = (cx.image(), BTreeMap::<_, SyncLinkRequest>::new(), Vec::new());
+        for (status, start) in rising {
+            let name = TopicPartition { topic: status.mirror.name.to_string(), partition: start.index };
+            if start.offset > status.mirror.begins[start.index.0 as usize] && lost.contains(&(name, start.offset)) {
+                let reason =
+                    format!("in partition {}, the source has lost its log below offset {}", start.index, start.offset);
+                stops.push((Arc::new(status.mirror.clone()), stop(stop_kind::DIVERGED, reason)));
+            }
+            let leader =
+                brokers::leader_of(&image, start.topic_id, start.index).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
+            requests.entry(leader).or_default().starts.push(start);
+        }
+        if stops.is_empty() {
+            brokers::sync_all(cx, self.source.link.id, requests).await.map(drop)
+        } else {
+            commits::stop(cx, self.source.link.id, stops).await
+        }
+    }
+}
+
+fn key(group: &Arc<str>, offset: &LinkedOffset) -> OffsetKey {
+    (Arc::clone(group), offset.topic_id, offset.index)
+}

@@ -1,0 +1,250 @@
+//! Makes the mirrors of a link match the source's topics: their existence, partitions, configs and ACLs.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use api::node::random_id;
+use backup::cut::configs::CopiedConfigs;
+use backup::cut::log_offsets;
+use client::{
+    Acl, AclFilter, Admin, Client, ConfigResource, Isolation, OffsetSpec, Topic, TopicPartition, UNFINISHED_RESTORE,
+};
+use metadata::Image;
+use metadata::decide::MAX_PARTITIONS_PER_BATCH;
+use metadata::records::MirrorRecord;
+use record::{Offset, Timestamp, TopicId};
+use replica_runtime::view::View;
+use wire::messages::commit_link::{LinkState, LinkedAcl, MirrorChange, MirrorConfig, TopicNote};
+
+use crate::commits::{self, Edit};
+use crate::decide::acls;
+use crate::decide::selection::Selection;
+use crate::decide::topics::{accident, is_repartition, mirror_configs, misses_topic};
+use crate::error::LinkError;
+use crate::progress::lock;
+use crate::source::{Source, SourceTopics};
+
+/// The number of partitions after which the next topic goes into another change of the cluster metadata.
+const PARTITIONS_PER_CHANGE: usize = 1_000;
+/// The largest number of mirrors of a link. One request must hold the ends of all, also with the longest names.
+const MIRRORS_MAX: usize = 8_000;
+
+/// The findings of one comparison of the clusters.
+#[derive(Default)]
+struct Findings {
+    skipped: Vec<TopicNote>,
+    outdated: Option<Arc<str>>,
+    ignored_configs: BTreeSet<Arc<str>>,
+}
+
+/// A topic of the source whose mirror is created or brought up to date, with that mirror if it exists.
+type Wanted<'t> = (&'t Topic, Option<Arc<MirrorRecord>>);
+
+/// Returns whether a topic of `earlier` is missing in `later`.
+pub fn has_lost_topic(earlier: &Image, later: &Image) -> bool {
+    earlier.topics().iter().any(|topic| later.topic_by_id(topic.id).is_none())
+}
+
+/// Compares the clusters once. With `refreshes`, also reads the configs of existing mirrors, and the ACLs.
+pub async fn follow(source: &Source, client: &Client, selection: &Selection, refreshes: bool) -> Result<(), LinkError> {
+    let listed = client.admin().list_topics().await?;
+    stop_after_accidents(source, client, &listed).await?;
+    let (view, mut findings) = (source.cx.view(), Findings::default());
+    let mut wanted: Vec<Wanted<'_>> = Vec::new();
+    let mut count = view.image().links().mirrors_of(source.link.id).count();
+    for topic in &listed {
+        let mirror = view.image().topic(&topic.name).and_then(|own| view.image().links().mirror(own.id));
+        match mirror.filter(|mirror| mirror.link_id == source.link.id) {
+            Some(mirror) if mirror.source_id == topic.id => {
+                let has_news = mirror.stop.is_none() && (refreshes || topic.partitions.len() > mirror.begins.len());
+                wanted.extend((has_news || misses_topic(mirror)).then(|| (topic, Some(Arc::clone(mirror)))));
+            }
+            None if selection.has_topic(topic) => match obstacle(&view, topic, count) {
+                Some(reason) => {
+                    findings.skipped.push(TopicNote { topic: topic.name.as_str().into(), text: reason.into() })
+                }
+                None => {
+                    wanted.push((topic, None));
+                    count += 1;
+                }
+            },
+            _ => {}
+        }
+    }
+    let mut rest = &wanted[..];
+    while !rest.is_empty() {
+        let totals = rest.iter().scan(0, |total, (topic, _)| {
+            *total += topic.partitions.len();
+            Some(*total)
+        });
+        let (some, others) = rest.split_at(totals.take_while(|total| *total <= PARTITIONS_PER_CHANGE).count().max(1));
+        update(source, client, some, &mut findings).await?;
+        rest = others;
+    }
+    if source.link.settings.copies_acls
+        && (refreshes || !wanted.is_empty())
+        && let Err(error) = copy_acls(source, &client.admin()).await
+    {
+        findings.outdated = Some(format!("the ACLs: {error}").into());
+    }
+    let progress = source.cx.progress.of(source.link.id);
+    let mut report = lock(&progress.report);
+    if !refreshes {
+        findings.outdated = findings.outdated.or(report.outdated.take());
+        findings.ignored_configs.extend(report.ignored_configs.drain(..));
+    }
+    (report.has_listed_topics, report.skipped) = (true, findings.skipped);
+    (report.outdated, report.ignored_configs) = (findings.outdated, findings.ignored_configs.into_iter().collect());
+    Ok(())
+}
+
+async fn stop_after_accidents(source: &Source, client: &Client, listed: &[Topic]) -> Result<(), LinkError> {
+    let (image, ids) = (source.cx.image(), listed.iter().map(|topic| topic.id).collect::<BTreeSet<_>>());
+    let watched = image.links().mirrors_of(source.link.id).filter(|one| one.stop.is_none() || misses_topic(one));
+    let unlisted: Vec<_> = watched.filter(|mirror| !ids.contains(&mirror.source_id)).collect();
+    // The list also lacks the topics that the link may no longer describe.
+    let described = SourceTopics::read(client, unlisted.iter().map(|mirror| &*mirror.name).collect()).await?;
+    let stops = unlisted.into_iter().filter_map(|mirror| {
+        let stop = accident(mirror, described.named(&mirror.name)?.as_ref())?;
+        (mirror.stop.as_ref() != Some(&stop)).then(|| (Arc::clone(mirror), stop))
+    });
+    commits::stop(&source.cx, source.link.id, stops.collect()).await
+}
+
+/// Returns the reason why `topic` can't get a mirror in a link with this number of `mirrors`.
+fn obstacle(view: &View, topic: &Topic, mirrors: usize) -> Option<String> {
+    Some(match view.image().topic(&topic.name).map(|own| view.image().links().filling(own.id)) {
+        Some(Some(other)) => format!("the link `{}` has a mirror of this name", other.name),
+        Some(None) => "this cluster has a topic of the same name".to_owned(),
+        None if view.is_rolled_back() || view.has_stray(&topic.name) => {
+            "this cluster's metadata has lost changes, and maybe a topic of this name".to_owned()
+        }
+        None if topic.id == TopicId::ZERO => {
+            "it has no topic id; the source needs inter.broker.protocol.version 2.8 or later".to_owned()
+        }
+        None if topic.partitions.len() > MAX_PARTITIONS_PER_BATCH => {
+            format!("it has more than {MAX_PARTITIONS_PER_BATCH} partitions")
+        }
+        None if mirrors >= MIRRORS_MAX => format!("a link has at most {MIRRORS_MAX} mirrors"),
+        None => return None,
+    })
+}
+
+/// Creates or changes the mirrors of `wanted`, in one change of the cluster metadata.
+async fn update(
+    source: &Source,
+    client: &Client,
+    wanted: &[Wanted<'_>],
+    findings: &mut Findings,
+) -> Result<(), LinkError> {
+    let (admin, names) = (client.admin(), wanted.iter().map(|(topic, _)| &*topic.name).collect::<Vec<_>>());
+    let mut configs: HashMap<_, _> =
+        admin.describe_configs_in_batch(ConfigResource::Topic, &names).await?.into_iter().collect();
+    let grown =
+        wanted.iter().filter(|(topic, old)| old.as_ref().is_none_or(|old| old.begins.len() < topic.partitions.len()));
+    let grown: Vec<Topic> = grown.map(|(topic, _)| Topic::clone(topic)).collect();
+    let mut starts = log_offsets::list(&admin, &grown, OffsetSpec::Earliest, Isolation::ReadUncommitted).await?;
+    let (mut changes, mut refused) = (Vec::new(), Vec::new());
+    for (topic, old) in wanted {
+        let (Some(configs), starts) = (configs.remove(&topic.name), starts.remove(&topic.id)) else { continue };
+        let mut refuse = |text| refused.push(TopicNote { topic: topic.name.as_str().into(), text });
+        match (configs.map(CopiedConfigs::of), starts.unwrap_or(Ok(Vec::new()))) {
+            (Ok(copied), _) if copied.configs.contains_key(UNFINISHED_RESTORE) => {
+                refuse("its restore is unfinished".into())
+            }
+            (Ok(copied), Ok(mut begins)) => {
+                let configs = mirror_configs(copied, &mut findings.ignored_configs);
+                let needs_all = is_compacted(&configs) || is_repartition(&topic.name);
+                if old.is_none() && source.link.settings.since_ms >= 0 && !needs_all {
+                    begins = offsets_since(&admin, topic, Timestamp(source.link.settings.since_ms)).await?;
+                }
+                let mirror = mirror_of(source, topic, old.as_deref(), &begins);
+                changes.push((old, MirrorChange { mirror, is_new: old.is_none(), configs: Some(configs) }));
+            }
+            // A new topic that is not skipped holds up the checkpoints, as it must if a group writes to it.
+            (Err(refusal), _) | (_, Err(refusal)) if refusal.code.is_retriable() => {}
+            (Err(refusal), _) | (_, Err(refusal)) => refuse(LinkError::from(refusal).text()),
+        }
+    }
+    // Configs were requested by name. Those of a re-created topic could delete the mirror's records.
+    let described = SourceTopics::read(client, names).await?;
+    changes.retain(|(_, change)| described.of(&change.mirror).is_ok());
+    let edit: Edit<'_> = &|links, request| {
+        let is_current = request.link.state == LinkState::Running && request.link.settings == source.link.settings;
+        let fitting =
+            changes.iter().filter(|(old, new)| is_current && links.mirror(new.mirror.topic_id) == old.as_ref());
+        request.mirrors = fitting.map(|(_, change)| change.clone()).collect();
+        Ok(())
+    };
+    refused.extend(commits::change(&source.cx, source.link.id, edit).await?);
+    let new: BTreeSet<&str> = wanted.iter().filter(|(_, old)| old.is_none()).map(|(topic, _)| &*topic.name).collect();
+    for note in refused {
+        if new.contains(&*note.topic) {
+            findings.skipped.push(note);
+        } else {
+            findings.outdated = Some(format!("the configs and partitions of `{}`: {}", note.topic, note.text).into());
+        }
+    }
+    Ok(())
+}
+
+fn is_compacted(configs: &[MirrorConfig]) -> bool {
+    configs.iter().any(|config| &*config.name == "cleanup.policy" && config.value.contains("compact"))
+}
+
+/// Returns the running mirror of `topic`. The partitions that `old` lacks begin at their offset in `begins`.
+fn mirror_of(source: &Source, topic: &Topic, old: Option<&MirrorRecord>, begins: &[Offset]) -> MirrorRecord {
+    let now_ms = source.cx.node.clock.now_ms();
+    let mut mirror = old.cloned().unwrap_or_else(|| MirrorRecord {
+        name: topic.name.as_str().into(),
+        topic_id: random_id(&source.cx.node.rng),
+        link_id: source.link.id,
+        source_id: topic.id,
+        running_since_ms: now_ms,
+        tombstones_ms: now_ms,
+        ..MirrorRecord::default()
+    });
+    mirror.begins.extend(begins.iter().skip(mirror.begins.len()));
+    if mirror.stop.take().is_some() {
+        mirror.running_since_ms = now_ms;
+    }
+    mirror
+}
+
+/// Returns for each partition the offset of its first record from `since` on, or its end.
+async fn offsets_since(admin: &Admin, topic: &Topic, since: Timestamp) -> Result<Vec<Offset>, LinkError> {
+    let mut offsets = vec![Offset(0); topic.partitions.len()];
+    // The ends come first, so that no record is skipped that arrives between the lookups.
+    for spec in [OffsetSpec::Latest, OffsetSpec::At(since)] {
+        let names =
+            topic.partitions.iter().map(|one| TopicPartition { topic: topic.name.clone(), partition: one.index });
+        let found = admin
+            .list_offsets_as(&names.map(|name| (name, spec)).collect::<Vec<_>>(), Isolation::ReadCommitted)
+            .await?;
+        for (offset, (_, found)) in offsets.iter_mut().zip(found) {
+            *offset = found?.offset.unwrap_or(*offset);
+        }
+    }
+    Ok(offsets)
+}
+
+async fn copy_acls(source: &Source, admin: &Admin) -> Result<(), LinkError> {
+    let all = admin.describe_acls(&AclFilter::default()).await?;
+    let linked = |acl: &Acl| LinkedAcl {
+        id: random_id(&source.cx.node.rng),
+        resource_type: acl.resource_type.code(),
+        resource_name: Arc::clone(&acl.resource_name),
+        pattern_type: acl.pattern.code(),
+        principal: Arc::clone(&acl.principal),
+        host: Arc::clone(&acl.host),
+        operation: acl.operation.code(),
+        permission_type: acl.permission.code(),
+    };
+    let edit: Edit<'_> = &|links, request| {
+        let mirrors = links.mirrors_of(source.link.id).map(|mirror| &*mirror.name).collect();
+        let is_wanted = request.link.state == LinkState::Running && request.link.settings.copies_acls;
+        request.acls = is_wanted.then(|| acls::needed(&all, &mirrors).into_iter().map(linked).collect());
+        Ok(())
+    };
+    commits::change(&source.cx, source.link.id, edit).await.map(drop)
+}

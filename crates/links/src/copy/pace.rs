@@ -1,0 +1,57 @@
+//! [`Pace`]: the sizes of a link's fetches, and the pauses that keep its rate limit.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep_until};
+
+/// The size of a stream's first fetch in bytes. It must arrive in time on a slow line.
+pub const FIRST_FETCH_BYTES: usize = 256 << 10;
+const FETCH_BYTES_MAX: usize = 16 << 20;
+/// The memory for the responses of all streams of a link, in bytes.
+const BUDGET_BYTES: usize = 128 << 20;
+/// The time for which a fetch may take. Fetches grow while they take less than half of it.
+const FETCH_TIME: Duration = Duration::from_secs(2);
+
+/// The limits that all streams of a link on one broker share.
+pub struct Pace {
+    /// The bytes per second; `None` for no limit.
+    rate: Option<usize>,
+    /// The time by which the rate allows all bytes so far.
+    paid_at: Cell<Instant>,
+    bytes_max: Cell<usize>,
+}
+
+impl Pace {
+    /// Returns the pace for `rate` bytes per second; 0 is no limit.
+    pub fn new(rate: i64) -> Pace {
+        let rate = usize::try_from(rate).ok().filter(|rate| *rate > 0);
+        Pace { rate, paid_at: Cell::new(Instant::now()), bytes_max: Cell::new(FIRST_FETCH_BYTES) }
+    }
+
+    /// Divides the memory, and the bytes of half a second, among `streams`.
+    pub fn share_among(&self, streams: usize) {
+        let total = host::memory_budget(BUDGET_BYTES).min(self.rate.map_or(usize::MAX, |rate| rate / 2));
+        self.bytes_max.set((total / streams.max(1)).clamp(1, FETCH_BYTES_MAX));
+    }
+
+    /// Waits until the rate allows a fetch, and returns its size in bytes, at most `wanted`.
+    pub async fn allow(&self, wanted: usize) -> usize {
+        if self.paid_at.get() > Instant::now() {
+            sleep_until(self.paid_at.get()).await;
+        }
+        wanted.min(self.bytes_max.get())
+    }
+
+    /// Counts the `bytes` of a fetch that was `sent` with the limit `allowed`. Returns the size for the next one.
+    pub fn count(&self, bytes: usize, allowed: usize, sent: Instant) -> usize {
+        if let Some(rate) = self.rate {
+            self.paid_at.set(self.paid_at.get().max(sent) + Duration::from_secs_f64(bytes as f64 / rate as f64));
+        }
+        match sent.elapsed() {
+            time if time > FETCH_TIME => (allowed / 2).max(FIRST_FETCH_BYTES),
+            time if time < FETCH_TIME / 2 && bytes >= allowed / 2 => allowed * 4,
+            _ => allowed,
+        }
+    }
+}

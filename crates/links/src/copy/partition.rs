@@ -1,0 +1,213 @@
+//! [`PartitionCopy`]: the state of one partition in a stream, and the append of its batches.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{FetchedLog, LogFetch, TopicPartition};
+use config::MirrorPhase;
+use metadata::Image;
+use metadata::records::{LinkRecord, MirrorRecord};
+use record::{LeaderEpoch, Offset, Timestamp};
+use replica_runtime::error_codes::restore_failure;
+use replica_runtime::partition::{AckCondition, LeadershipTenure, Partition, PartitionAppendError, RestoreError};
+use storage::AppendError;
+use tokio::time::{Instant, timeout_at};
+use wire::messages::commit_link::MirrorStop;
+
+use crate::decide::cursor::{Compaction, CopyError, Cursor};
+use crate::decide::topics::{is_repartition, stop, tombstones_ms};
+use crate::error::LinkError;
+use crate::progress::{LinkProgress, SharedProgress, SourceEnds, age_ms, lock};
+
+/// The pause after a first failure. It doubles with each further one, up to the second value.
+const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
+
+/// A partition of a running mirror, during one tenure of this broker as its leader.
+#[derive(Clone)]
+pub struct LedPartition {
+    pub mirror: Arc<MirrorRecord>,
+    pub log: Arc<Partition>,
+    pub tenure: LeadershipTenure,
+}
+
+impl PartialEq for LedPartition {
+    fn eq(&self, other: &LedPartition) -> bool {
+        Arc::ptr_eq(&self.mirror, &other.mirror) && Arc::ptr_eq(&self.log, &other.log) && self.tenure == other.tenure
+    }
+}
+
+/// The copy of one partition from one leader epoch of its source.
+pub struct PartitionCopy {
+    pub led: LedPartition,
+    pub source_epoch: LeaderEpoch,
+    /// The position at the source; `None` at first and after a failure.
+    pub cursor: Option<Cursor>,
+    /// The ends in the last response since the cursor was opened.
+    pub source_ends: Option<SourceEnds>,
+    progress: SharedProgress,
+    retry_at: Instant,
+    pause: Duration,
+    /// The last two appends, the older one first. The next fetch waits until the followers have the older one.
+    appends: [Option<AckCondition>; 2],
+}
+
+/// The work of a blocking thread for one partition of a response.
+pub struct Append {
+    log: Arc<Partition>,
+    cursor: Cursor,
+    compaction: Compaction,
+    fetched: FetchedLog,
+}
+
+/// The cursor after an [`Append`], and the state in which the new batches are safe.
+pub type Appended = (Cursor, Option<AckCondition>);
+
+impl PartitionCopy {
+    /// Begins without a cursor.
+    pub fn new(led: LedPartition, source_epoch: LeaderEpoch, progress: &LinkProgress) -> PartitionCopy {
+        PartitionCopy {
+            progress: progress.partition(led.mirror.topic_id, led.log.index()),
+            led,
+            source_epoch,
+            cursor: None,
+            source_ends: None,
+            retry_at: Instant::now(),
+            pause: RETRY_PAUSE.0,
+            appends: [None; 2],
+        }
+    }
+
+    /// Returns the name of the partition in both clusters.
+    pub fn name(&self) -> TopicPartition {
+        TopicPartition { topic: self.led.mirror.name.to_string(), partition: self.led.log.index() }
+    }
+
+    /// Returns the offset below which the partition needs no records.
+    pub fn begin(&self) -> Offset {
+        self.led.mirror.begins.get(self.led.log.index().0 as usize).copied().unwrap_or_default()
+    }
+
+    /// Returns whether the source deletes records of the partition only because they are processed.
+    pub fn may_skip(&self, image: &Image) -> bool {
+        let configs = image.topic_by_id(self.led.mirror.topic_id).map(|topic| &topic.configs);
+        let is_unlimited = |key| configs.is_some_and(|configs| configs.value(key) == Some("-1"));
+        is_repartition(&self.led.mirror.name) && is_unlimited("retention.ms") && is_unlimited("retention.bytes")
+    }
+
+    /// Returns whether it is time to open a cursor.
+    pub fn needs_cursor(&self, now: Instant) -> bool {
+        self.cursor.is_none() && self.retry_at <= now
+    }
+
+    /// Waits up to `deadline` for the followers. Without that, a fast source would push them out of the ISR.
+    pub async fn await_followers(&mut self, deadline: Instant) {
+        if let Some(older) = self.appends[0].filter(|_| self.cursor.is_some())
+            && self.led.log.acknowledgement(&older).is_none()
+        {
+            let _ = timeout_at(deadline, self.led.log.reached(older)).await;
+        }
+    }
+
+    /// Checks that the partition's replicas can take more records.
+    pub fn check_replicas(&self) -> Result<(), LinkError> {
+        self.led.log.check_in_sync().map_err(|_| LinkError::new("the mirror has too few in-sync replicas"))?;
+        if self.appends[0].is_some_and(|older| self.led.log.acknowledgement(&older).is_none()) {
+            return Err(LinkError::new("the mirror waits for its followers or its disk"));
+        }
+        Ok(())
+    }
+
+    /// Returns the partition's part of the next fetch; `None` without a cursor.
+    pub fn next_fetch(&self) -> Option<LogFetch> {
+        Some(LogFetch {
+            offset: self.cursor?.next,
+            topic: Arc::clone(&self.led.mirror.name),
+            topic_id: self.led.mirror.source_id,
+            partition: self.led.log.index(),
+            leader_epoch: self.source_epoch,
+        })
+    }
+
+    /// Takes a response. Returns the work for it; `None` if the log stays as it is.
+    pub fn take(&mut self, fetched: FetchedLog, link: &LinkRecord, now: Timestamp) -> Option<Append> {
+        let cursor = self.cursor?;
+        self.source_ends =
+            Some(SourceEnds { last_stable: fetched.last_stable, high_watermark: fetched.high_watermark });
+        let has_work = !fetched.batches.is_empty() || cursor.log_end < cursor.next;
+        has_work.then(|| Append {
+            log: Arc::clone(&self.led.log),
+            cursor,
+            compaction: self.compaction(link, now),
+            fetched,
+        })
+    }
+
+    fn compaction(&self, link: &LinkRecord, now: Timestamp) -> Compaction {
+        if !self.led.log.cleanup().compacts {
+            return Compaction::None;
+        }
+        let seen = lock(&self.progress).complete_at.map_or(i64::MAX, |at| age_ms(Some(at)));
+        let behind_ms = now.0.saturating_sub(tombstones_ms(link, &self.led.mirror)).min(seen);
+        if behind_ms < self.led.log.compaction_rules().delete_retention_ms {
+            Compaction::KeepsTombstones
+        } else {
+            Compaction::MayHaveRemovedTombstones
+        }
+    }
+
+    /// Takes the result of an [`Append`].
+    pub fn appended(&mut self, (cursor, safe_at): Appended) {
+        self.cursor = Some(cursor);
+        if safe_at.is_some() {
+            self.appends = [self.appends[1], safe_at];
+        }
+    }
+
+    /// Notes that a fetch which was `sent` at that time has had no error for the partition.
+    pub fn confirm(&mut self, sent: Instant) {
+        if let Some((cursor, ends)) = self.cursor.filter(Cursor::is_confirmed).zip(self.source_ends) {
+            lock(&self.progress).confirm(sent, cursor.log_end, ends);
+            self.pause = RETRY_PAUSE.0;
+        }
+    }
+
+    /// Drops the cursor until after a pause. Returns the stop of the mirror if `error` is an accident.
+    pub fn fail(&mut self, error: CopyError) -> Option<(Arc<MirrorRecord>, MirrorStop)> {
+        (self.cursor, self.source_ends, self.retry_at) = (None, None, Instant::now() + self.pause);
+        self.pause = (self.pause * 2).min(RETRY_PAUSE.1);
+        let (error, kind) = match error {
+            CopyError::Retry(error) => (error, None),
+            CopyError::Accident(accident) => (LinkError::new(&accident.reason), Some(accident.kind)),
+        };
+        tracing::debug!(partition = %self.name(), %error, "a mirror's partition copies nothing for now");
+        lock(&self.progress).fail(&error);
+        Some((Arc::clone(&self.led.mirror), stop(&kind?, format!("in partition {}, {error}", self.led.log.index()))))
+    }
+}
+
+impl Append {
+    /// Converts the batches in `buffer`, and appends them. Blocks.
+    pub fn run(self, buffer: &mut Vec<u8>, now: Timestamp) -> Result<Appended, CopyError> {
+        let Append { log, mut cursor, compaction, mut fetched } = self;
+        let (old_end, batches) = (cursor.log_end, fetched.batches.clone());
+        buffer.clear();
+        cursor.take(&batches, &mut |batch| fetched.is_aborted(batch), compaction, buffer)?;
+        // A partition without records must end where its source does (KAFKA-12635).
+        if cursor.next == fetched.last_stable {
+            cursor.fill(buffer);
+        }
+        if buffer.is_empty() {
+            return Ok((cursor, None));
+        }
+        match log.append_mirrored(MirrorPhase::Copying, old_end, buffer, now) {
+            Ok((end, safe_at)) if end == cursor.log_end => Ok((cursor, Some(safe_at))),
+            Ok(_) => Err(LinkError::new("the mirror's log has changed since the fetch").into()),
+            Err(error) => {
+                if let RestoreError::Partition(PartitionAppendError::Log(AppendError::StorageFull)) = error {
+                    log.needs_successor();
+                }
+                Err(restore_failure(&error).into())
+            }
+        }
+    }
+}

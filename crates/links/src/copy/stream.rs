@@ -1,0 +1,244 @@
+//! [`Stream`]: one connection to a broker of the source, and the loop that fetches and appends its partitions.
+
+use std::collections::HashMap;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use client::{ConsumerConfig, FetchedLogs, Isolation, LogFetcher, OffsetFound, OffsetSpec, Refusal};
+use metadata::records::MirrorRecord;
+use record::{BrokerId, LeaderEpoch, Offset, Timestamp};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep};
+use wire::messages::commit_link::MirrorStop;
+
+use super::pace::{FIRST_FETCH_BYTES, Pace};
+use super::partition::{Append, LedPartition, PartitionCopy};
+use super::tail;
+use crate::commits;
+use crate::context::blocking;
+use crate::decide::cursor::{CopyError, Cursor};
+use crate::error::LinkError;
+use crate::progress::LinkProgress;
+use crate::source::{Source, SourceTopics};
+
+/// The time for which the source may wait for records. A checkpoint waits for up to two fetches.
+const FETCH_WAIT: Duration = Duration::from_millis(400);
+/// The time after which a partition with slow followers no longer holds up the others of its stream.
+const FOLLOWERS_WAIT: Duration = Duration::from_secs(2);
+/// The pause of a stream that has nothing to fetch.
+const IDLE_PAUSE: Duration = Duration::from_millis(50);
+/// The time between two responses in which nobody can delete a topic, create it again, and fill it.
+const SAME_TOPIC_WITHIN: Duration = Duration::from_millis(600);
+
+/// The partitions of a stream, each with its leader epoch at the source.
+pub type Assignment = Vec<(LedPartition, LeaderEpoch)>;
+
+/// The parts that all streams of a link share.
+pub struct Copier {
+    pub source: Rc<Source>,
+    pub pace: Pace,
+    pub progress: Arc<LinkProgress>,
+    /// The signal that a partition may have another leader at the source.
+    pub leaders_changed: Notify,
+}
+
+/// The copy of some partitions from one broker of the source.
+pub struct Stream {
+    copier: Rc<Copier>,
+    leader: BrokerId,
+    fetcher: Option<LogFetcher>,
+    partitions: Vec<PartitionCopy>,
+    /// The accidents that the cluster metadata doesn't have yet.
+    stops: Vec<(Arc<MirrorRecord>, MirrorStop)>,
+    fetch_bytes: usize,
+    responded_at: Instant,
+}
+
+impl Stream {
+    /// Returns a stream from the broker `leader`, without partitions.
+    pub fn new(copier: Rc<Copier>, leader: BrokerId) -> Stream {
+        let (partitions, stops, responded_at) = (Vec::new(), Vec::new(), Instant::now());
+        Stream { copier, leader, fetcher: None, partitions, stops, fetch_bytes: FIRST_FETCH_BYTES, responded_at }
+    }
+
+    /// Copies the partitions of the latest assignment until its sender is dropped.
+    pub async fn run(mut self, mut assignments: watch::Receiver<Assignment>) {
+        while let Ok(has_changed) = assignments.has_changed() {
+            if has_changed {
+                self.assign(assignments.borrow_and_update().clone());
+            }
+            if let Err(error) = self.round().await {
+                // Another connection may lead to another process, so all logs are compared again.
+                (self.fetcher, self.fetch_bytes) = (None, FIRST_FETCH_BYTES);
+                (0..self.partitions.len()).for_each(|at| self.fail(at, error.clone().into()));
+                self.copier.source.reread_profile();
+            }
+            let source = &self.copier.source;
+            // After a failure the next cursor finds the same accident.
+            let _ = commits::stop(&source.cx, source.link.id, std::mem::take(&mut self.stops)).await;
+        }
+    }
+
+    fn assign(&mut self, assignment: Assignment) {
+        let key = |led: &LedPartition| (led.mirror.topic_id, led.log.index());
+        let mut wanted: HashMap<_, _> = assignment.iter().map(|(led, epoch)| (key(led), (led, *epoch))).collect();
+        self.partitions.retain(|one| wanted.get(&key(&one.led)) == Some(&(&one.led, one.source_epoch)));
+        self.partitions.iter().for_each(|one| _ = wanted.remove(&key(&one.led)));
+        let new = assignment.iter().filter(|(led, _)| wanted.contains_key(&key(led)));
+        self.partitions.extend(new.map(|(led, epoch)| PartitionCopy::new(led.clone(), *epoch, &self.copier.progress)));
+    }
+
+    fn fail(&mut self, at: usize, error: CopyError) {
+        self.stops.extend(self.partitions[at].fail(error));
+        self.copier.leaders_changed.notify_one();
+    }
+
+    /// Makes one fetch, and appends its batches.
+    async fn round(&mut self) -> Result<(), LinkError> {
+        let allowed = self.copier.pace.allow(self.fetch_bytes).await;
+        self.await_followers().await;
+        self.open_cursors().await?;
+        // Without a fetch session the first partitions would fill every response.
+        let first = self.partitions.len().min(1);
+        self.partitions.rotate_left(first);
+        let fetches = self.partitions.iter().enumerate().filter_map(|(at, one)| Some((at, one.next_fetch()?)));
+        let (places, wanted): (Vec<usize>, Vec<_>) = fetches.unzip();
+        let Some(fetcher) = self.fetcher.as_mut().filter(|_| !wanted.is_empty()) else {
+            sleep(IDLE_PAUSE).await;
+            return Ok(());
+        };
+        // A session leaves out what has not changed, but a new cursor needs the source's ends.
+        let has_new = places.iter().any(|at| self.partitions[*at].source_ends.is_none());
+        if has_new {
+            fetcher.end_session();
+        }
+        let config = ConsumerConfig {
+            max_wait: if has_new { Duration::ZERO } else { FETCH_WAIT },
+            min_bytes: 1,
+            max_bytes: allowed as i32,
+            // One busy partition may fill the response. The source and the rotation give the next one to the others.
+            max_partition_bytes: allowed as i32,
+            isolation: Isolation::ReadCommitted,
+            ..ConsumerConfig::default()
+        };
+        let sent = Instant::now();
+        let fetched = fetcher.fetch(&wanted, &config).await?;
+        let bytes = fetched.logs.iter().flatten().flatten().map(|log| log.batches.len()).sum();
+        self.fetch_bytes = self.copier.pace.count(bytes, allowed, sent);
+        self.copier.progress.fetched_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+        let pause = if fetched.logs.is_empty() { fetched.throttle.max(IDLE_PAUSE) } else { fetched.throttle };
+        if !fetched.logs.is_empty() {
+            let silence = std::mem::replace(&mut self.responded_at, Instant::now()).elapsed();
+            if silence > SAME_TOPIC_WITHIN && !fetcher.checks_topic_ids() {
+                self.check_topic_ids(&places).await?;
+            }
+            self.append(&places, fetched).await?;
+            places.iter().for_each(|at| self.partitions[*at].confirm(sent));
+        }
+        if !pause.is_zero() {
+            sleep(pause).await;
+        }
+        Ok(())
+    }
+
+    async fn await_followers(&mut self) {
+        let now = Instant::now();
+        for partition in self.partitions.iter_mut().filter(|one| one.cursor.is_some() || one.needs_cursor(now)) {
+            partition.await_followers(now + FOLLOWERS_WAIT).await;
+            if let Err(error) = partition.check_replicas() {
+                partition.fail(error.into());
+            }
+        }
+    }
+
+    async fn open_cursors(&mut self) -> Result<(), LinkError> {
+        let now = Instant::now();
+        let places: Vec<usize> =
+            (0..self.partitions.len()).filter(|at| self.partitions[*at].needs_cursor(now)).collect();
+        if places.is_empty() {
+            return Ok(());
+        }
+        let client = self.copier.source.client().await?;
+        if self.fetcher.is_none() {
+            self.fetcher = Some(client.log_fetcher(self.leader).await?);
+        }
+        // The mirror's ends come first. A last append of another stream could otherwise pass the source's ends.
+        let logs: Vec<_> = places.iter().map(|at| Arc::clone(&self.partitions[*at].led.log)).collect();
+        let tails = blocking(move || logs.iter().map(|log| tail::read(log.reader())).collect::<Vec<_>>()).await?;
+        let (admin, mut names) = (client.admin(), Vec::from_iter(places.iter().map(|at| self.partitions[*at].name())));
+        names.sort_unstable();
+        let look_up = |spec| admin.list_offsets_of_leader(self.leader, &names, spec);
+        let (mut starts, mut ends) = tokio::try_join!(look_up(OffsetSpec::Earliest), look_up(OffsetSpec::Latest))?;
+        // After the offsets, which were requested by name.
+        let topics = SourceTopics::read(&client, names.iter().map(|name| &*name.topic).collect()).await?;
+        let (source, mut skips) = (Rc::clone(&self.copier.source), Vec::new());
+        for (at, tail) in places.into_iter().zip(tails) {
+            let (partition, name) = (&self.partitions[at], self.partitions[at].name());
+            let opened = topics.of(&partition.led.mirror).map_err(CopyError::from).and_then(|_| {
+                let (tail, start) = (tail?, offset(starts.remove(&name))?);
+                if start > tail.offsets.end.max(partition.begin()) && partition.may_skip(&source.cx.image()) {
+                    // Through the metadata, so that the coordinator knows which cuts the mirror can't reach.
+                    skips.push((partition.led.mirror.topic_id, name.partition, start));
+                    return Err(LinkError::at_source("Kafka Streams has deleted processed records").into());
+                }
+                Cursor::open(tail, partition.begin(), start..offset(ends.remove(&name))?)
+            });
+            match opened {
+                Ok(cursor) => self.partitions[at].cursor = Some(cursor),
+                Err(error) => self.fail(at, error),
+            }
+        }
+        commits::skip(&source.cx, source.link.id, &skips).await
+    }
+
+    /// Drops the cursors whose topics were created again. Before Kafka 3.1 a fetch names a topic without its id.
+    async fn check_topic_ids(&mut self, places: &[usize]) -> Result<(), LinkError> {
+        let names = places.iter().map(|at| &*self.partitions[*at].led.mirror.name).collect();
+        let topics = SourceTopics::read(&self.copier.source.client().await?, names).await?;
+        self.responded_at = Instant::now();
+        for at in places {
+            if let Err(error) = topics.of(&self.partitions[*at].led.mirror) {
+                self.fail(*at, error.into());
+            }
+        }
+        Ok(())
+    }
+
+    async fn append(&mut self, places: &[usize], fetched: FetchedLogs) -> Result<(), LinkError> {
+        let Source { cx, link, .. } = &*self.copier.source;
+        let (link, now) = (cx.link(link.id)?, Timestamp(cx.node.clock.now_ms()));
+        let mut appends: Vec<(usize, Append)> = Vec::new();
+        for (at, log) in places.iter().copied().zip(fetched.logs) {
+            match log {
+                Some(Ok(log)) => appends.extend(self.partitions[at].take(log, &link, now).map(|append| (at, append))),
+                Some(Err(code)) => {
+                    self.fail(at, LinkError::at_source(format_args!("{} ({code})", code.message())).into())
+                }
+                None => {}
+            }
+        }
+        if appends.is_empty() {
+            return Ok(());
+        }
+        let results = blocking(move || {
+            let mut buffer = Vec::new();
+            appends.into_iter().map(|(at, append)| (at, append.run(&mut buffer, now))).collect::<Vec<_>>()
+        });
+        for (at, result) in results.await? {
+            match result {
+                Ok(appended) => self.partitions[at].appended(appended),
+                Err(error) => self.fail(at, error),
+            }
+        }
+        Ok(())
+    }
+}
+
+fn offset(found: Option<Result<OffsetFound, Refusal>>) -> Result<Offset, LinkError> {
+    found
+        .transpose()?
+        .and_then(|found| found.offset)
+        .ok_or_else(|| LinkError::at_source("the partition has no offsets"))
+}

@@ -1,0 +1,132 @@
+//! Decides when a cut of the source becomes a checkpoint, and what it then changes in this cluster.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+use backup::GroupOffset;
+use backup::cut::TopicCut;
+use backup::cut::decisions::{has_reached, held_offsets};
+use record::Offset;
+use wire::messages::commit_link::TopicNote;
+use wire::messages::describe_links::MirrorStatus;
+use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
+
+use super::topics::is_repartition;
+
+/// The mirrors of a link at one moment, by the names of their topics.
+pub struct Mirrors<'s> {
+    running: HashMap<&'s str, &'s MirrorStatus>,
+    /// The topics that hold up no checkpoint, because they have a stopped mirror or none.
+    left_out: HashSet<&'s str>,
+}
+
+impl<'s> Mirrors<'s> {
+    /// Sorts `mirrors`, and the topics that the link has `skipped`.
+    pub fn new(mirrors: &'s [MirrorStatus], skipped: &'s [TopicNote]) -> Mirrors<'s> {
+        let named = mirrors.iter().map(|status| (&*status.mirror.name, status));
+        let (running, stopped): (HashMap<_, _>, _) = named.partition(|(_, status)| status.mirror.stop.is_none());
+        Mirrors { running, left_out: stopped.into_keys().chain(skipped.iter().map(|note| &*note.topic)).collect() }
+    }
+
+    /// Returns the running mirror of a topic in a cut.
+    pub fn of(&self, cut: &TopicCut) -> Option<&'s MirrorStatus> {
+        self.running.get(&*cut.topic.name).copied().filter(|status| status.mirror.source_id == cut.topic.id)
+    }
+
+    /// Returns whether the mirrors have all records of `cut`, whose last read was `age_ms` before their state.
+    pub fn have_reached(&self, cut: &[TopicCut], age_ms: i64) -> bool {
+        cut.iter().all(|topic| {
+            let Some(MirrorStatus { mirror, partitions }) = self.of(topic) else {
+                return self.left_out.contains(&*topic.topic.name);
+            };
+            // The mirror has skipped records that this cut still needs.
+            if is_repartition(&mirror.name) && !has_reached(&topic.starts, &mirror.begins) {
+                return false;
+            }
+            // A cut from a log that has diverged has low ends too. Only a later fetch shows that the log is the same.
+            let is_confirmed = partitions.iter().all(|one| (0..age_ms).contains(&one.confirmed_age_ms));
+            let ends: Vec<Offset> = partitions.iter().map(|one| one.end).collect();
+            is_confirmed && ends.len() >= topic.high_watermarks.len() && has_reached(&ends, &topic.high_watermarks)
+        })
+    }
+
+    /// Returns the offsets of groups for `cut`. Until it `is_reached`, they are the starts of the mirrors, and only for
+    /// groups without an offset: these would otherwise begin at the end after a failover.
+    pub fn group_offsets(&self, cut: &[TopicCut], is_reached: bool) -> Vec<LinkedGroup> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for (topic, status) in cut.iter().filter_map(|topic| Some((topic, self.of(topic)?))) {
+            let (latest, mirror) = (topic.offsets.as_deref().unwrap_or_default(), &status.mirror);
+            let starts: Vec<Offset> = status.partitions.iter().map(|one| one.start).collect();
+            let offsets = if is_reached { latest.to_vec() } else { held_offsets(latest, &[], &starts) };
+            for GroupOffset { group, is_share, partition: index, offset, metadata } in offsets {
+                let at = index.0 as usize;
+                let (Some(begin), Some(end)) = (mirror.begins.get(at), topic.high_watermarks.get(at)) else { continue };
+                // A consumer with an offset outside the log would reset it, by default to the end.
+                if offset.0 >= 0 {
+                    let (offset, metadata) = (offset.min(*end).max(*begin), metadata.into());
+                    let linked = LinkedOffset { topic_id: mirror.topic_id, index, offset, metadata };
+                    groups.entry((group, is_share)).or_default().push(linked);
+                }
+            }
+        }
+        let only_missing = !is_reached;
+        let linked =
+            |((group, is_share), offsets)| LinkedGroup { group: Arc::from(group), is_share, only_missing, offsets };
+        groups.into_iter().map(linked).collect()
+    }
+
+    /// Returns the log start offsets that rise with `cut`, which is reached.
+    pub fn rising_starts(&self, cut: &[TopicCut]) -> Vec<(&'s MirrorStatus, LinkedOffset)> {
+        let mut rising = Vec::new();
+        for (topic, status) in cut.iter().filter_map(|topic| Some((topic, self.of(topic)?))) {
+            for ((start, begin), own) in topic.starts.iter().zip(&status.mirror.begins).zip(&status.partitions) {
+                let offset = *start.max(begin).min(&own.end);
+                let linked = || LinkedOffset { topic_id: own.topic_id, index: own.index, offset, ..Default::default() };
+                rising.extend((offset > own.start).then(|| (status, linked())));
+            }
+        }
+        rising
+    }
+}
+
+/// Returns whether no end and no group has moved between two cuts.
+pub fn is_unchanged(earlier: &[TopicCut], later: &[TopicCut]) -> bool {
+    let is_same = |(a, b): (&TopicCut, &TopicCut)| {
+        a.topic.id == b.topic.id && a.high_watermarks == b.high_watermarks && a.offsets == b.offsets
+    };
+    earlier.len() == later.len() && earlier.iter().zip(later).all(is_same)
+}
+
+/// Divides the offsets of `groups` into portions that take little more than `bytes_max` in a request.
+pub fn in_portions(groups: Vec<LinkedGroup>, bytes_max: usize) -> Vec<Vec<LinkedGroup>> {
+    const OFFSET_BYTES: usize = 48;
+    let (mut portions, mut portion, mut bytes) = (Vec::new(), Vec::new(), 0);
+    for mut part in groups {
+        for offset in std::mem::take(&mut part.offsets) {
+            bytes += OFFSET_BYTES + part.group.len() + offset.metadata.len();
+            part.offsets.push(offset);
+            if bytes >= bytes_max {
+                portion.push(LinkedGroup { offsets: std::mem::take(&mut part.offsets), ..part.clone() });
+                portions.push(std::mem::take(&mut portion));
+                bytes = 0;
+            }
+        }
+        portion.extend(Some(part).filter(|part| !part.offsets.is_empty()));
+    }
+    portions.extend(Some(portion).filter(|portion| !portion.is_empty()));
+    portions
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn portions_have_each_offset_once_and_no_empty_group() {
+        let offset = LinkedOffset { metadata: "x".repeat(1000).into(), ..Default::default() };
+        let groups =
+            [3, 0, 1, 1].map(|count| LinkedGroup { offsets: vec![offset.clone(); count], ..Default::default() });
+        let sizes = |portion: &Vec<LinkedGroup>| portion.iter().map(|part| part.offsets.len()).collect::<Vec<_>>();
+        assert_eq!(Vec::from_iter(in_portions(groups.into(), 2000).iter().map(sizes)), [vec![2], vec![1, 1], vec![1]]);
+    }
+}

@@ -1,0 +1,76 @@
+//! The cursor on logs that a running source shows only by chance.
+
+use record::{BatchBuilder, Compression, Timestamp};
+
+use super::*;
+
+/// Returns a log with one offset for each character: `.` is a gap, `|` a marker, and any other one a record's value.
+fn log(offsets: &str) -> Vec<u8> {
+    let batch = |(offset, value): (i64, u8)| match value {
+        b'.' => Vec::new(),
+        b'|' => placeholder_marker(Offset(offset)),
+        _ => {
+            let mut builder = BatchBuilder::new(Compression::None);
+            builder.append(Timestamp(value.into()), None, Some(&[value]), &[]);
+            let mut batch = builder.build();
+            batch[..8].copy_from_slice(&offset.to_be_bytes());
+            detach_from_cluster(&mut batch);
+            batch
+        }
+    };
+    (0..).zip(offsets.bytes()).flat_map(batch).collect()
+}
+
+/// Returns the batches that `mirror` gets from `source`, in which `x` is an aborted record.
+fn continued(mirror: &str, source: &[u8], compaction: Compaction) -> Result<Vec<u8>, CopyError> {
+    let own = log(mirror);
+    let headers = record::batches(&own).map(|batch| *batch.unwrap().header());
+    let last_batch = headers.filter(|header| !header.attributes.is_control()).last();
+    let tail = LogTail { offsets: Offset(0)..Offset(mirror.len() as i64), last_batch };
+    let (mut cursor, mut out) = (Cursor::open(tail, Offset(0), Offset(0)..Offset(100))?, Vec::new());
+    cursor.take(source, &mut |batch| batch.header().max_timestamp.0 == i64::from(b'x'), compaction, &mut out)?;
+    Ok(out)
+}
+
+fn kind(error: CopyError) -> String {
+    match error {
+        CopyError::Accident(stop) => stop.kind.to_string(),
+        CopyError::Retry(_) => "retry".to_owned(),
+    }
+}
+
+#[test]
+fn a_mirror_continues_only_the_log_that_it_has_copied() {
+    use Compaction::{KeepsTombstones as Recent, MayHaveRemovedTombstones as Late, None as Plain};
+    for (mirror, source, compaction, expected) in [
+        ("", "ab|xx|c", Plain, Ok("ab|..|c")),
+        ("a", "axx", Plain, Ok("..|")),
+        ("a.|", "axx|b", Plain, Ok("...|b")),
+        ("ab", "aBc", Plain, Err("diverged")),
+        ("ab", "a|c", Plain, Err("diverged")),
+        ("ab", "a.c", Plain, Err("diverged")),
+        ("ab|", "aB|c", Plain, Err("diverged")),
+        ("a|", "abc", Plain, Err("diverged")),
+        ("ab", "a.c", Recent, Ok("..c")),
+        ("ab", "aBc", Recent, Err("diverged")),
+        ("a.|", "ab|c", Recent, Ok("...c")),
+        ("a|", "abc", Recent, Err("diverged")),
+        ("a", "a.c", Recent, Ok("..c")),
+        ("a", "a.c", Late, Err("compacted")),
+        ("a", "ax|c", Late, Ok("..|c")),
+        ("ab", "..c", Late, Ok("..c")),
+        ("", "a.c", Late, Ok("a.c")),
+    ] {
+        let found = continued(mirror, &log(source), compaction).map_err(kind);
+        assert_eq!(found, expected.map(log).map_err(str::to_owned), "{mirror} from {source} with {compaction:?}");
+    }
+}
+
+#[test]
+fn damaged_and_old_batches_are_not_copied() {
+    for (position, expected) in [(16, "old-format"), (30, "retry")] {
+        let mut source = log("a");
+        source[position] = 1;
+        assert_eq!(kind(continued("", &source, Compaction::None).unwrap_err()), expected);
+    }
+}

@@ -1,0 +1,135 @@
+//! One broker's part of a link: the state of the partitions that it leads, and the work that the coordinator sends.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use api::links::LinkFigures;
+use api::node::Node;
+use config::MirrorPhase;
+use deletion::Reason;
+use futures_util::future::join_all;
+use metadata::records::{LinkRecord, MirrorRecord};
+use record::{Offset, Timestamp, Uuid};
+use replica_runtime::partition::Partition;
+use replica_runtime::view::View;
+use wire::ErrorCode;
+use wire::messages::commit_link::LinkState;
+use wire::messages::describe_links::MirrorPartition;
+use wire::messages::sync_link::{LinkedGroup, LinkedOffset, SyncLinkRequest, SyncLinkResponse};
+
+use crate::context::{Context, blocking};
+use crate::decide::coordinator_of;
+use crate::error::LinkError;
+use crate::progress::{AllProgress, lock};
+
+/// Returns the partitions of a link's mirrors that this broker leads.
+pub fn led_partitions(view: &View, link: Uuid) -> impl Iterator<Item = (&Arc<MirrorRecord>, &Arc<Partition>)> {
+    view.image().links().mirrors_of(link).flat_map(|mirror| {
+        let hosted = view.topic_by_id(mirror.topic_id).into_iter().flat_map(|topic| topic.open_partitions());
+        hosted.filter(|log| log.is_served()).map(move |log| (mirror, log))
+    })
+}
+
+/// Returns the state of `link` as far as this broker knows it. Takes no lock of a log.
+pub fn figures(node: &Node, view: &View, link: &Arc<LinkRecord>, progress: &AllProgress) -> LinkFigures {
+    let progress = progress.of(link.id);
+    let status = |(mirror, log): (&Arc<MirrorRecord>, &Arc<Partition>)| {
+        let (topic_id, index) = (mirror.topic_id, log.index());
+        let is_running = link.state == LinkState::Running && mirror.stop.is_none();
+        let of_source = lock(&progress.partition(topic_id, index)).status(is_running);
+        // The phase is read before the ends, which can't grow once it has changed.
+        let (is_ending, end) = (log.mirror_phase() == Some(MirrorPhase::Ending), log.high_watermark().offset);
+        let is_final = is_ending && end == log.reader().end().offset;
+        MirrorPartition { topic_id, index, start: log.log_start_offset(), end, is_final, ..of_source }
+    };
+    LinkFigures {
+        link: Arc::clone(link),
+        partitions: led_partitions(view, link.id).map(status).collect(),
+        report: (coordinator_of(view.image(), link.id) == node.config.node_id).then(|| progress.present_report()),
+        fetched_bytes: progress.fetched_bytes.load(Ordering::Relaxed),
+    }
+}
+
+/// Does the work in `request`, and returns the state afterwards.
+pub async fn sync(cx: &Context, request: SyncLinkRequest) -> Result<SyncLinkResponse, LinkError> {
+    let SyncLinkRequest { link_id, sender, hurries, groups, starts, leaves_gap } = request;
+    let view = cx.view();
+    let link = view.image().links().by_id(link_id).ok_or_else(LinkError::no_link)?;
+    if hurries {
+        cx.progress.of(link_id).hurry();
+    }
+    // A former coordinator may have an old checkpoint.
+    let has_checkpoint = !groups.is_empty() || !starts.is_empty();
+    if has_checkpoint && (link.state != LinkState::Running || sender != coordinator_of(view.image(), link_id)) {
+        return Err(ErrorCode::NOT_COORDINATOR.into());
+    }
+    let mut local_groups = Vec::new();
+    for (linked, stored) in groups.iter().zip(join_all(groups.iter().map(|one| store_offsets(&cx.node, one))).await) {
+        let keeps_own = stored.map_err(|error| LinkError::new(format!("group `{}`: {error}", linked.group)))?;
+        local_groups.extend(keeps_own.then(|| Arc::clone(&linked.group)));
+    }
+    if !starts.is_empty() || leaves_gap {
+        let (node, view, link) = (Arc::clone(&cx.node), Arc::clone(&view), Arc::clone(link));
+        let work = move || {
+            if leaves_gap { leave_gap(&node, &view, &link) } else { raise_starts(&node, &view, &link, &starts) }
+        };
+        blocking(work).await??;
+    }
+    let LinkFigures { partitions, report, .. } = figures(&cx.node, &view, link, &cx.progress);
+    Ok(SyncLinkResponse { epoch: link.epoch, partitions, report, local_groups, ..Default::default() })
+}
+
+/// Stores the offsets of a group that this broker coordinates. Returns whether the group keeps its own ones instead.
+async fn store_offsets(node: &Node, linked: &LinkedGroup) -> Result<bool, LinkError> {
+    let shard = node.coordinators.groups.shard_of_group(&linked.group)?;
+    shard.check_writable()?;
+    if !linked.is_share {
+        return Ok(shard.run(Uuid::ZERO, |state, step| state.commit_linked(step, linked))?.committed().await??);
+    }
+    let known = shard.read(|state| state.initialized_share_partitions(&linked.group))?.value;
+    let is_known = |one: &LinkedOffset| known.get(&one.topic_id).is_some_and(|indexes| indexes.contains(&one.index.0));
+    let wanted = linked.offsets.iter().filter(|one| !linked.only_missing || !is_known(one));
+    let starts = wanted.map(|one| ((one.topic_id, one.index.0), Some(one.offset))).collect();
+    match node.coordinators.share_groups.alter_offsets(&linked.group, starts).await {
+        Ok(errors) => errors.into_values().next().map_or(Ok(false), |error| Err(error.into())),
+        Err(error) if [ErrorCode::NON_EMPTY_GROUP, ErrorCode::GROUP_ID_NOT_FOUND].contains(&error.code) => Ok(true),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Deletes the records below `starts`, in the two steps of DeleteRecords. Blocks.
+fn raise_starts(node: &Node, view: &View, link: &LinkRecord, starts: &[LinkedOffset]) -> Result<(), LinkError> {
+    let mut marked = Vec::new();
+    for LinkedOffset { topic_id, index, offset, .. } in starts {
+        let mirror = view.image().links().mirror(*topic_id).filter(|one| one.link_id == link.id && one.stop.is_none());
+        let log = mirror.and(view.topic_by_id(*topic_id)).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?.partition(*index)?;
+        log.mark_deleted(*offset).map_err(LinkError::new)?;
+        marked.push((log, *offset));
+    }
+    for dir in node.partitions.log_dirs.all() {
+        if marked.iter().any(|(log, _)| Arc::ptr_eq(log.dir(), dir)) {
+            dir.write_checkpoints().map_err(LinkError::new)?;
+        }
+    }
+    let reason = Reason::SourceDeleted(link.name.to_string());
+    for (log, start) in marked {
+        let due = node.clock.monotonic().saturating_add(log.file_delete_delay());
+        let files = log.advance_start(start, &reason).map_err(LinkError::new)?;
+        files.into_iter().for_each(|file| node.partitions.trash.add(file, due));
+    }
+    Ok(())
+}
+
+/// Makes each log end after the gap of a failover. The gap counts from the stored end, so a repetition adds none.
+/// Blocks.
+fn leave_gap(node: &Node, view: &View, link: &LinkRecord) -> Result<(), LinkError> {
+    for (mirror, log) in led_partitions(view, link.id) {
+        let Some(stored) = mirror.ends.get(log.index().0 as usize) else { continue };
+        let (end, wanted) = (log.reader().end().offset, stored.0.saturating_add(link.gap));
+        if end.0 < wanted {
+            let (mut marker, now) = (record::placeholder_marker(Offset(wanted - 1)), Timestamp(node.clock.now_ms()));
+            log.append_mirrored(MirrorPhase::Ending, end, &mut marker, now).map_err(LinkError::new)?;
+        }
+    }
+    Ok(())
+}

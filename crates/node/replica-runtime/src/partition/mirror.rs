@@ -1,0 +1,46 @@
+//! A partition of a mirror, which takes records only from its link (ADR 45).
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use config::MirrorPhase;
+use record::{Offset, Timestamp};
+
+use super::restore::RestoreError;
+use super::{AckCondition, Partition, PartitionAppendError};
+
+impl Partition {
+    /// Returns the phase of the mirror; `None` if the topic is no mirror.
+    pub fn mirror_phase(&self) -> Option<MirrorPhase> {
+        self.settings.load().topic.mirror
+    }
+
+    /// Checks that the next offset of the log is free for producers. The caller holds the lock of the log.
+    #[inline]
+    pub(super) fn check_writable(&self) -> Result<(), PartitionAppendError> {
+        if !self.has_given_offsets.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        Err(match self.mirror_phase() {
+            Some(MirrorPhase::Copying) => PartitionAppendError::Mirror,
+            Some(MirrorPhase::Ending) => PartitionAppendError::MirrorEnding,
+            None => PartitionAppendError::BeingRestored,
+        })
+    }
+
+    /// Appends `batches` like [`Partition::append_restored`], if the mirror is in `phase` and its log ends at
+    /// `log_end`. Blocks.
+    ///
+    /// # Errors
+    /// The log is unchanged, except after an error of the disk.
+    pub fn append_mirrored(
+        self: &Arc<Self>,
+        phase: MirrorPhase,
+        log_end: Offset,
+        batches: &mut [u8],
+        now: Timestamp,
+    ) -> Result<(Offset, AckCondition), RestoreError> {
+        let check = || (self.mirror_phase() == Some(phase)).then_some(()).ok_or(RestoreError::NotMirroring);
+        self.append_at_own_offsets(log_end, batches, now, &check)
+    }
+}

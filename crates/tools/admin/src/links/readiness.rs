@@ -1,0 +1,35 @@
+//! Decides whether a link has caught up, and whether a promotion would lose or repeat anything.
+
+use std::time::Duration;
+
+use client::links::LinkStatus;
+
+use super::problems::{listed, open_transactions, passing};
+
+/// The conditions that an operator sets for a promotion.
+#[derive(Clone, Copy, Debug)]
+pub struct PromotionRules {
+    /// The time for which no end and no group may have moved at the source.
+    pub quiet: Duration,
+    /// `true` if groups may still have members at the source.
+    pub ignores_members: bool,
+}
+
+/// Returns why the link doesn't have everything that the source had `waited` before the request for `status`.
+pub fn behind_because(status: &LinkStatus, waited: Duration) -> Option<String> {
+    let is_recent = u128::try_from(status.report.checkpoint_age_ms).is_ok_and(|age_ms| age_ms < waited.as_millis());
+    let held = open_transactions(status).filter(|_| !is_recent);
+    let behind = (!is_recent || !status.is_known_to_all).then(|| "the mirrors have not caught up".to_owned());
+    held.or_else(|| passing(status).into_iter().next().map(|problem| problem.text)).or(behind)
+}
+
+/// Returns why a promotion that has `waited` for that long must wait further.
+pub fn unpromotable_because(status: &LinkStatus, waited: Duration, rules: PromotionRules) -> Option<String> {
+    let (report, mut partitions) = (&status.report, status.mirrors.iter().flat_map(|mirror| &mirror.partitions));
+    if !rules.ignores_members && !report.source_groups.is_empty() {
+        return Some(format!("groups have members at the source: {}", listed(&report.source_groups)));
+    }
+    let is_quiet = u128::try_from(report.quiet_ms).is_ok_and(|quiet_ms| quiet_ms >= rules.quiet.as_millis());
+    let is_still = is_quiet && partitions.all(|one| one.lag_records() == Some(0));
+    behind_because(status, waited).or((!is_still).then(|| "clients may still write or commit at the source".to_owned()))
+}

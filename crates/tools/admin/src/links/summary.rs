@@ -1,0 +1,177 @@
+//! [`LinkSummary`]: the figures of a link, for people and for JSON. A figure that is unknown is `None`, never zero.
+
+use std::sync::Arc;
+
+use client::links::{LinkState, LinkStatus, MirrorPartition, MirrorStatus};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::problems::{self, LinkProblem, listed};
+
+/// A link to another cluster.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct LinkSummary {
+    /// The name of the link.
+    pub link: String,
+    /// One of `running`, `paused`, `promoting`, `failing-over`, `promoted` and `failed-over`.
+    pub state: &'static str,
+    /// The name of the source's profile on the brokers.
+    pub source: String,
+    /// The id of the source cluster.
+    pub source_cluster: String,
+    /// The node that takes the checkpoints.
+    pub coordinator: i32,
+    /// The patterns of the copied topics.
+    pub topics: Vec<String>,
+    /// The patterns of the topics that are left out.
+    pub exclude: Vec<String>,
+    /// The patterns of the groups whose offsets are copied.
+    pub groups: Vec<String>,
+    /// `true` if the link copies ACLs.
+    pub acls: bool,
+    /// `true` if the link copies the schema registry's topic.
+    pub schemas: bool,
+    /// The bytes per second that each broker fetches at most; null for no limit.
+    pub rate: Option<i64>,
+    /// The number of offsets by which the source is ahead; null if unknown.
+    pub lag_records: Option<u64>,
+    /// The longest time for which a record may have waited for its copy; null if unknown.
+    pub lag_ms: Option<u64>,
+    /// The age of the group offsets from the source; null before the first checkpoint.
+    pub checkpoint_age_ms: Option<u64>,
+    /// The time since the last moment of which all mirrors have all records; null if no such moment is known.
+    pub complete_age_ms: Option<u64>,
+    /// The number of offsets that the mirrors lacked at their last contact with the source; null if unknown.
+    pub missing_records: Option<u64>,
+    /// The number of offsets that the source has beyond the ends of a link that has ended; null if unknown.
+    pub uncopied_records: Option<u64>,
+    /// The mirrors, sorted by name.
+    pub mirrors: Vec<MirrorSummary>,
+    /// Everything that is wrong.
+    pub problems: Vec<LinkProblem>,
+    /// A sentence for each thing that the link leaves as it is, or waits for.
+    pub notes: Vec<String>,
+}
+
+/// A topic that a link fills, or has filled.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct MirrorSummary {
+    /// The name of the topic.
+    pub topic: String,
+    /// One of `copying`, `unknown`, `stopped`, `paused`, `ending` and `writable`.
+    pub state: &'static str,
+    /// The number of partitions.
+    pub partitions: usize,
+    /// The number of offsets by which the source is ahead; null if unknown.
+    pub lag_records: Option<u64>,
+    /// The longest time for which a record may have waited for its copy; null if unknown.
+    pub lag_ms: Option<u64>,
+    /// The kind of accident that has stopped the mirror, such as `diverged`.
+    pub stopped: Option<String>,
+    /// The reason why the mirror copies nothing.
+    pub reason: Option<String>,
+    /// The end of each partition at the promotion or failover, null if unknown; empty before.
+    pub ends: Vec<Option<u64>>,
+}
+
+impl LinkSummary {
+    /// Sums up `status`.
+    pub fn of(status: &LinkStatus) -> LinkSummary {
+        let LinkStatus { link, report, .. } = status;
+        let mirrors: Vec<_> = status.mirrors.iter().map(|mirror| MirrorSummary::of(mirror, link.state)).collect();
+        // The source may have topics that the link hasn't seen.
+        let knows_topics = report.has_listed_topics && (report.problem.is_none() || !mirrors.is_empty());
+        let texts = |patterns: &[Arc<str>]| patterns.iter().map(ToString::to_string).collect();
+        LinkSummary {
+            link: link.name.to_string(),
+            state: link.state.name(),
+            source: link.settings.profile.to_string(),
+            source_cluster: link.source_cluster.to_string(),
+            coordinator: status.coordinator.0,
+            topics: texts(&link.settings.topics),
+            exclude: texts(&link.settings.excluded_topics),
+            groups: texts(&link.settings.groups),
+            acls: link.settings.copies_acls,
+            schemas: link.settings.copies_schemas,
+            rate: Some(link.settings.rate).filter(|rate| *rate > 0),
+            lag_records: sum(mirrors.iter().map(|one| one.lag_records)).filter(|_| knows_topics),
+            lag_ms: max(mirrors.iter().map(|one| one.lag_ms)).filter(|_| knows_topics),
+            checkpoint_age_ms: problems::checkpoint_age_ms(status),
+            complete_age_ms: max(status.mirrors.iter().map(|one| complete_age_ms(status, one)))
+                .filter(|_| !mirrors.is_empty()),
+            missing_records: sum(status.mirrors.iter().map(missing_records)).filter(|_| !mirrors.is_empty()),
+            uncopied_records: report.uncopied_records.try_into().ok(),
+            mirrors,
+            problems: problems::all(status),
+            notes: notes(status),
+        }
+    }
+}
+
+impl MirrorSummary {
+    fn of(MirrorStatus { mirror, partitions }: &MirrorStatus, link: LinkState) -> MirrorSummary {
+        // A leader may not know of a pause or stop yet.
+        let is_running = link == LinkState::Running && mirror.stop.is_none();
+        let lag_records = sum(partitions.iter().map(MirrorPartition::lag_records)).filter(|_| is_running);
+        let problem = partitions.iter().find_map(|one| one.problem.as_ref()).filter(|_| is_running);
+        MirrorSummary {
+            topic: mirror.name.to_string(),
+            state: match link {
+                LinkState::Promoted | LinkState::FailedOver => "writable",
+                LinkState::Promoting | LinkState::FailingOver => "ending",
+                _ if mirror.stop.is_some() => "stopped",
+                LinkState::Paused => "paused",
+                LinkState::Running => lag_records.map_or("unknown", |_| "copying"),
+            },
+            partitions: partitions.len(),
+            lag_records,
+            lag_ms: max(partitions.iter().map(MirrorPartition::lag_ms)).filter(|_| is_running),
+            stopped: mirror.stop.as_ref().map(|stop| stop.kind.to_string()),
+            reason: mirror.stop.as_ref().map(|stop| &stop.reason).or(problem).map(ToString::to_string),
+            ends: mirror.ends.iter().map(|end| end.0.try_into().ok()).collect(),
+        }
+    }
+}
+
+/// Returns the time since `of` had all records. A leader that has restarted doesn't know it, but a checkpoint shows it.
+fn complete_age_ms(status: &LinkStatus, of: &MirrorStatus) -> Option<u64> {
+    let is_in_checkpoint = of.mirror.stop.is_none() && status.link.checkpoint_ms >= of.mirror.running_since_ms;
+    let checkpoint = problems::checkpoint_age_ms(status).filter(|_| is_in_checkpoint);
+    max(of.partitions.iter().map(|one| u64::try_from(one.complete_age_ms).ok().into_iter().chain(checkpoint).min()))
+}
+
+fn missing_records(MirrorStatus { mirror, partitions }: &MirrorStatus) -> Option<u64> {
+    let missing = |(index, one): (usize, &MirrorPartition)| {
+        let end = mirror.ends.get(index).unwrap_or(&one.end).0;
+        Some(u64::try_from(one.source_end.0).ok()?.saturating_sub(end.try_into().ok()?))
+    };
+    sum(partitions.iter().enumerate().map(missing)).filter(|_| mirror.stop.is_none())
+}
+
+fn notes(status: &LinkStatus) -> Vec<String> {
+    let report = &status.report;
+    let named = |text: &str, names: &[Arc<str>]| (!names.is_empty()).then(|| format!("{text}: {}", listed(names)));
+    let is_unwatched = status.link.state.has_ended() && report.uncopied_records < 0;
+    let notes = [
+        (report.has_listed_topics && status.mirrors.is_empty() && report.skipped.is_empty())
+            .then(|| "no topic that the link may describe matches its patterns".to_owned()),
+        named("these groups have consumed in this cluster, and keep their own offsets", &report.local_groups),
+        named("these configs of the source are not copied", &report.ignored_configs),
+        problems::open_transactions(status),
+        is_unwatched.then(|| {
+            format!(
+                "it is unknown whether the source has more records ({})",
+                report.problem.as_deref().unwrap_or("no response yet")
+            )
+        }),
+    ];
+    notes.into_iter().flatten().collect()
+}
+
+fn sum(mut figures: impl Iterator<Item = Option<u64>>) -> Option<u64> {
+    figures.try_fold(0_u64, |sum, figure| Some(sum.saturating_add(figure?)))
+}
+
+fn max(mut figures: impl Iterator<Item = Option<u64>>) -> Option<u64> {
+    figures.try_fold(0, |max, figure| Some(figure?.max(max)))
+}

@@ -1,0 +1,134 @@
+//! `ottla link`: copies topics of another cluster at the same offsets, and switches over to the copies.
+
+mod requests;
+mod resync;
+mod settings;
+mod status;
+mod switch;
+
+use client::links::{AlterLinkRequest, action};
+use serde_json::json;
+
+use crate::command_error::CommandError;
+use crate::connection::options::ConnectionArgs;
+use crate::output::OutputFormat;
+use requests::Link;
+
+/// Copy topics of another cluster continuously, at the same offsets
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = "\
+Examples:
+  ottla link create old --source old --topics 'orders.*'
+  ottla link status old
+  # planned: loses nothing
+  ottla link promote old
+  # the source is gone
+  ottla link failover old")]
+pub enum LinkCommand {
+    /// Create a link, which makes read-only mirrors of the source's topics
+    #[command(mut_arg("topics", |topics| topics.required(true)), after_help = "\
+Examples:
+  # the brokers read old.properties or old.json in their ottla.link.profiles.dir
+  ottla link create old --topics 'orders.*'
+  ottla link create standby --source old --topics '.*' --exclude 'orders.*' --rate 50000000")]
+    Create(settings::LinkSettingsArgs),
+    /// Change the settings of a link; existing mirrors stay
+    #[command(
+        after_help = "Examples:\n  ottla link alter old --rate 0\n  ottla link alter old --topics 'orders.*' --topics payments"
+    )]
+    Alter(settings::LinkSettingsArgs),
+    /// List the links with their lag
+    #[command(after_help = "Examples:\n  ottla link list")]
+    List,
+    /// Show the mirrors of a link, their lag, and what is wrong
+    #[command(after_help = "Examples:\n  ottla link status old")]
+    Status(LinkNameArgs),
+    Wait(switch::LinkWaitArgs),
+    /// Stop copying until `ottla link resume`
+    #[command(after_help = "Examples:\n  ottla link pause old")]
+    Pause(LinkNameArgs),
+    Resume(LinkResumeArgs),
+    Resync(resync::LinkResyncArgs),
+    Promote(switch::LinkPromoteArgs),
+    Failover(switch::LinkFailoverArgs),
+    /// Delete a link that has no mirrors left; its former mirrors and its ACLs stay
+    #[command(after_help = "Examples:\n  ottla link delete old")]
+    Delete(LinkNameArgs),
+}
+
+/// The arguments of a command that only names a link.
+#[derive(Debug, clap::Args)]
+pub struct LinkNameArgs {
+    /// Name of the link
+    name: String,
+}
+
+/// Continue a paused link, and let stopped mirrors try again
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  ottla link resume old\n  ottla link resume old orders --accept-gap")]
+pub struct LinkResumeArgs {
+    /// Name of the link
+    name: String,
+    /// Stopped mirrors; by default all
+    #[arg(value_name = "TOPIC")]
+    topics: Vec<String>,
+    /// Continue without the records and tombstones that the source has deleted before their copy
+    #[arg(long)]
+    accept_gap: bool,
+}
+
+/// Runs one of the commands for links.
+pub async fn run(command: LinkCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
+    let admin = &connect.client().await?.admin();
+    match &command {
+        LinkCommand::Create(args) => settings::create(args, admin, output).await,
+        LinkCommand::Alter(args) => settings::alter(args, admin, output).await,
+        LinkCommand::List => status::list(admin, output).await,
+        LinkCommand::Status(args) => status::show(&Link::new(admin, &args.name)?.status().await?, output),
+        LinkCommand::Wait(args) => switch::wait(args, admin, output).await,
+        LinkCommand::Pause(args) => {
+            let link = Link::new(admin, &args.name)?;
+            link.alter(action::PAUSE, AlterLinkRequest::default()).await?;
+            link.soon(|_| true).await?;
+            done("paused", link, output)
+        }
+        LinkCommand::Resume(args) => resume(args, Link::new(admin, &args.name)?, output).await,
+        LinkCommand::Resync(args) => resync::run(args, admin, output).await,
+        LinkCommand::Promote(args) => switch::promote(args, admin, output).await,
+        LinkCommand::Failover(args) => switch::fail_over(args, admin, output).await,
+        LinkCommand::Delete(args) => {
+            let link = Link::new(admin, &args.name)?;
+            link.alter(action::DELETE, AlterLinkRequest::default()).await?;
+            done("deleted", link, output)
+        }
+    }
+}
+
+/// Resumes the link, and fails if a mirror that was stopped stops again or can't reach the source.
+async fn resume(args: &LinkResumeArgs, link: Link<'_>, output: OutputFormat) -> Result<(), CommandError> {
+    let topics = requests::texts(&args.topics)?;
+    let mirrors = link.status().await?.mirrors.into_iter().map(|one| one.mirror);
+    let stopped = mirrors.filter(|one| one.stop.is_some() && (topics.is_empty() || topics.contains(&one.name)));
+    let stopped: std::collections::HashSet<_> = stopped.map(|one| one.topic_id).collect();
+    let action = if args.accept_gap { action::ACCEPT_GAP } else { action::RESUME };
+    link.alter(action, AlterLinkRequest { topics, ..Default::default() }).await?;
+    let is_failing = |of: &&client::links::MirrorStatus| {
+        stopped.contains(&of.mirror.topic_id)
+            && (of.mirror.stop.is_some() || of.partitions.iter().any(|one| !one.is_current))
+    };
+    let status =
+        link.soon(|status| status.mirrors.iter().filter(is_failing).all(|of| of.mirror.stop.is_some())).await?;
+    CommandError::of_all(status.mirrors.iter().filter(is_failing).map(|of| {
+        let again = of.mirror.stop.as_ref().map(|stop| format!("has stopped again: {}", stop.reason));
+        CommandError::failed(format!(
+            "the mirror `{}` {}",
+            of.mirror.name,
+            again.as_deref().unwrap_or("copies nothing yet")
+        ))
+    }))?;
+    done("resumed", link, output)
+}
+
+fn done(verb: &str, link: Link<'_>, output: OutputFormat) -> Result<(), CommandError> {
+    Ok(output.line(&format!("{verb} link `{}`", link.name), &json!({ "link": link.name, verb: true }))?)
+}

@@ -1,0 +1,112 @@
+//! `ottla link create` and `ottla link alter`.
+
+use admin::datetime;
+use admin::formatting::plural;
+use admin::links::problems;
+use admin::links::summary::LinkSummary;
+use client::Admin;
+use client::links::{AlterLinkRequest, LinkSettings, LinkState, action};
+use serde_json::json;
+
+use super::requests::{Link, text, texts};
+use crate::command_error::CommandError;
+use crate::output::OutputFormat;
+
+/// The name and the settings of a link. An option that is left out keeps its value.
+#[derive(Debug, clap::Args)]
+pub struct LinkSettingsArgs {
+    /// Name of the link
+    name: String,
+    /// Profile of the source in the brokers' ottla.link.profiles.dir; at first the name of the link
+    #[arg(long, value_name = "PROFILE")]
+    source: Option<String>,
+    /// Regular expression for the whole names of the topics to copy; may be repeated
+    #[arg(long, value_name = "PATTERN")]
+    topics: Vec<String>,
+    /// Regular expression for topics to leave out; may be repeated, and '' leaves out none
+    #[arg(long, value_name = "PATTERN")]
+    exclude: Vec<String>,
+    /// Regular expression for the groups whose offsets are copied; at first all, and '' copies none
+    #[arg(long, value_name = "PATTERN")]
+    groups: Vec<String>,
+    /// Copy the ACLs of the mirrored topics and their clients; needs Describe on the source cluster
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    acls: Option<bool>,
+    /// Mirror the schema registry's topic, which makes this cluster's registry read-only; at first true
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    schemas: Option<bool>,
+    /// Bytes per second that each broker fetches at most; 0 for no limit
+    #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(i64).range(0..))]
+    rate: Option<i64>,
+    /// Time between two checkpoints, which copy the offsets of groups; at first 5s
+    #[arg(long, value_name = "DURATION", value_parser = datetime::parse_duration)]
+    checkpoint_interval: Option<i64>,
+    /// Number of replicas of new mirrors; at first that of other new topics
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(i16).range(1..))]
+    replication_factor: Option<i16>,
+    /// Begin new mirrors without compaction at this time, or that long ago, instead of at the first record
+    #[arg(long, value_name = "TIME", value_parser = datetime::parse_or_ago)]
+    since: Option<i64>,
+}
+
+impl LinkSettingsArgs {
+    fn applied_to(&self, old: LinkSettings) -> Result<AlterLinkRequest, CommandError> {
+        let patterns = |given: &[String], old| match given {
+            [] => Ok(old),
+            _ => texts(given).map(|all| all.into_iter().filter(|pattern| !pattern.is_empty()).collect()),
+        };
+        let interval_ms = self.checkpoint_interval.map(|ms| i32::try_from(ms).unwrap_or(i32::MAX));
+        let settings = LinkSettings {
+            profile: self.source.as_deref().map_or(Ok(old.profile), text)?,
+            topics: patterns(&self.topics, old.topics)?,
+            excluded_topics: patterns(&self.exclude, old.excluded_topics)?,
+            groups: patterns(&self.groups, old.groups)?,
+            copies_acls: self.acls.unwrap_or(old.copies_acls),
+            copies_schemas: self.schemas.unwrap_or(old.copies_schemas),
+            rate: self.rate.unwrap_or(old.rate),
+            checkpoint_interval_ms: interval_ms.unwrap_or(old.checkpoint_interval_ms),
+            replication_factor: self.replication_factor.unwrap_or(old.replication_factor),
+            since_ms: self.since.unwrap_or(old.since_ms),
+        };
+        Ok(AlterLinkRequest { settings, ..Default::default() })
+    }
+}
+
+/// Creates a link, and waits for its first mirrors.
+pub async fn create(args: &LinkSettingsArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let link = Link::new(admin, &args.name)?;
+    let defaults = LinkSettings {
+        profile: link.name.into(),
+        groups: vec![".*".into()],
+        copies_schemas: true,
+        ..Default::default()
+    };
+    link.alter(action::CREATE, args.applied_to(defaults)?).await?;
+    report("created", link, output).await
+}
+
+/// Changes the settings that `args` name.
+pub async fn alter(args: &LinkSettingsArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let link = Link::new(admin, &args.name)?;
+    link.alter(action::CONFIGURE, args.applied_to(link.status().await?.link.settings)?).await?;
+    report("changed", link, output).await
+}
+
+async fn report(verb: &str, link: Link<'_>, output: OutputFormat) -> Result<(), CommandError> {
+    let status = link
+        .soon(|of| of.link.state != LinkState::Running || of.report.has_listed_topics || of.report.problem.is_some())
+        .await?;
+    let summary = LinkSummary::of(&status);
+    let mut text = format!("{verb} link `{}` with {}", link.name, plural(summary.mirrors.len() as u64, "mirror"));
+    text.extend(
+        status
+            .report
+            .problem
+            .iter()
+            .filter(|_| !status.report.has_listed_topics)
+            .map(|reason| format!("\nproblem: {reason}")),
+    );
+    text.extend(problems::lasting(&status).iter().map(|one| format!("\nproblem: {}: {}", one.text, one.remedy)));
+    text.extend(summary.notes.iter().map(|note| format!("\nnote: {note}")));
+    Ok(output.line(&text, &json!(summary))?)
+}

@@ -1,0 +1,204 @@
+//! `ottla link wait`, `ottla link promote` and `ottla link failover`.
+//!
+//! A command only waits and decides. Its one change makes the brokers finish by themselves, so an interrupted command
+//! has either changed nothing or needs nothing more.
+
+use std::io::{self, IsTerminal, Write};
+use std::time::Duration;
+
+use admin::datetime;
+use admin::escape::on_one_line;
+use admin::formatting::{plural, time};
+use admin::links::problems::{self, listed};
+use admin::links::readiness::{PromotionRules, behind_because, unpromotable_because};
+use admin::links::summary::LinkSummary;
+use client::links::{AlterLinkRequest, LinkStatus, action};
+use client::{Admin, Timestamp};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::requests::{Link, POLL};
+use super::status::time_span;
+use crate::command_error::CommandError;
+use crate::input::confirmation::confirm;
+use crate::output::OutputFormat;
+
+/// The time between two requests that a link shall hurry.
+const HURRY_EVERY: Duration = Duration::from_secs(2);
+
+/// Wait until a link has all records and group offsets that its source has now
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  ottla link wait old --timeout 1h")]
+pub struct LinkWaitArgs {
+    /// Name of the link
+    name: String,
+    /// Time after which the command fails
+    #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = datetime::parse_duration)]
+    timeout: i64,
+}
+
+/// Make the mirrors writable once they have everything; stop the source's clients first
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  ottla link promote old\n  ottla link promote old --quiet-time 10s")]
+pub struct LinkPromoteArgs {
+    /// Name of the link
+    name: String,
+    /// Time for which no client may have written or committed at the source
+    #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = datetime::parse_duration)]
+    quiet_time: i64,
+    /// Promote although groups still have members at the source; they may repeat records here
+    #[arg(long)]
+    ignore_members: bool,
+    /// Time after which the command fails, and the link keeps running
+    #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = datetime::parse_duration)]
+    timeout: i64,
+}
+
+/// Make the mirrors writable now, without the source; what was not copied is missing
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  ottla link failover old --dry-run\n  ottla link failover old --gap 1000000 --yes")]
+pub struct LinkFailoverArgs {
+    /// Name of the link
+    name: String,
+    /// Offsets to leave unused in each partition, for applications that store their offsets outside of Kafka
+    #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = clap::value_parser!(i64).range(0..))]
+    gap: i64,
+    /// Only show what may be lost
+    #[arg(long)]
+    dry_run: bool,
+    /// Fail over without confirmation; implied if stdin is not a terminal
+    #[arg(short, long)]
+    yes: bool,
+}
+
+/// Waits for a checkpoint that is younger than the command.
+pub async fn wait(args: &LinkWaitArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let status = until_ready(Link::new(admin, &args.name)?, args.timeout, None).await?;
+    if !status.link.state.is_mirroring() {
+        return Err(CommandError::failed(format!("link `{}` is {}", args.name, status.link.state.name())));
+    }
+    Ok(output.line(&format!("link `{}` has caught up", args.name), &json!(LinkSummary::of(&status)))?)
+}
+
+/// Waits until the source is quiet and copied, ends the link, and checks that the source has stayed quiet.
+pub async fn promote(args: &LinkPromoteArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let link = Link::new(admin, &args.name)?;
+    let quiet = Duration::from_millis(args.quiet_time.unsigned_abs());
+    let before =
+        until_ready(link, args.timeout, Some(PromotionRules { quiet, ignores_members: args.ignore_members })).await?;
+    link.alter(action::PROMOTE, AlterLinkRequest::default()).await?;
+    until_ended(link).await?;
+    let status = link.soon(|status| status.report.uncopied_records >= 0 || status.report.problem.is_some()).await?;
+    let mut summary = LinkSummary::of(&status);
+    if before.link.state.is_mirroring() {
+        summary.notes.extend(LinkSummary::of(&before).notes);
+    }
+    let mut text = format!("promoted link `{}`: {}", link.name, writable(&status));
+    text.extend(summary.notes.iter().map(|note| format!("\nnote: {}", on_one_line(note))));
+    output.line(&text, &json!(summary))?;
+    CommandError::of_all(
+        summary.problems.iter().map(|one| CommandError::failed(format!("{}: {}", one.text, one.remedy))),
+    )
+}
+
+/// Ends the link at once, and prints what may be lost.
+pub async fn fail_over(args: &LinkFailoverArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let link = Link::new(admin, &args.name)?;
+    let before = link.status().await?;
+    if args.dry_run {
+        let text =
+            format!("a failover of link `{}` would give this; nothing was changed\n{}", link.name, losses(&before));
+        return Ok(output.line(&text, &json!(LinkSummary::of(&before)))?);
+    }
+    let question = format!("{}\nfail over, and end the link permanently?", losses(&before));
+    confirm(args.yes || !before.link.state.is_mirroring(), &question, "the link is unchanged")?;
+    link.alter(action::FAIL_OVER, AlterLinkRequest { gap: args.gap, ..Default::default() }).await?;
+    let mut status = until_ended(link).await?;
+    status.report.skipped = before.report.skipped;
+    let text =
+        format!("link `{}` is {}: {}\n{}", link.name, status.link.state.name(), writable(&status), losses(&status));
+    Ok(output.line(&text, &json!(LinkSummary::of(&status)))?)
+}
+
+fn writable(status: &LinkStatus) -> String {
+    format!("clients can write to {}", plural(status.mirrors.len() as u64, "topic"))
+}
+
+/// Returns the lines that say how much the mirrors may lack.
+fn losses(status: &LinkStatus) -> String {
+    let of = LinkSummary::of(status);
+    let moment = |age_ms: u64| {
+        format!("{} ({} ago)", time(Timestamp(status.now_ms.saturating_sub_unsigned(age_ms))), time_span(age_ms))
+    };
+    let records = of.complete_age_ms.map(|ms| format!("complete up to {}; later ones may be lost", moment(ms)));
+    let missing =
+        of.missing_records.map(|count| format!("{} at the last contact with the source", plural(count, "offset")));
+    let groups = of.checkpoint_age_ms.map(|ms| format!("offsets of {}; groups repeat their work since", moment(ms)));
+    let stopped: Vec<_> = of.mirrors.iter().filter(|one| one.stopped.is_some()).map(|one| &*one.topic).collect();
+    let left_out = [stopped, status.report.skipped.iter().map(|note| &*note.topic).collect()].concat();
+    let mut lines = vec![
+        format!("records: {}", records.as_deref().unwrap_or("not known to be complete at any time; any may be lost")),
+        format!("missing: {}", missing.as_deref().unwrap_or("unknown")),
+        format!(
+            "groups:  {}",
+            groups.as_deref().unwrap_or("no checkpoint; the groups that the link has seen start over")
+        ),
+    ];
+    if !left_out.is_empty() {
+        lines.push(format!(
+            "stopped or without a mirror: {}; groups may skip their writes to these",
+            on_one_line(&listed(&left_out))
+        ));
+    }
+    lines.join("\n")
+}
+
+/// Waits until the link has caught up, meets the rules of a `promotion`, or has ended. Fails at once if only an
+/// operator can get it there.
+async fn until_ready(
+    link: Link<'_>,
+    timeout_ms: i64,
+    promotion: Option<PromotionRules>,
+) -> Result<LinkStatus, CommandError> {
+    let (began, mut hurry_at, mut shown) = (Instant::now(), Instant::now(), String::new());
+    let refuse = |reason: String| {
+        let outcome = if promotion.is_some() { "is not promoted" } else { "is not complete" };
+        CommandError::failed(format!("link `{}` {outcome}: {reason}", link.name))
+    };
+    loop {
+        let (waited, status) = (began.elapsed(), link.status().await?);
+        if !status.link.state.is_mirroring() {
+            return Ok(status);
+        }
+        if let Some(problem) = problems::lasting(&status).first() {
+            return Err(refuse(format!("{}: {}", problem.text, problem.remedy)));
+        }
+        let reason = match promotion {
+            Some(rules) => unpromotable_because(&status, waited, rules),
+            None => behind_because(&status, waited),
+        };
+        let Some(reason) = reason else { return Ok(status) };
+        if waited >= Duration::from_millis(timeout_ms.unsigned_abs()) {
+            return Err(refuse(reason));
+        }
+        if promotion.is_some() && Instant::now() >= hurry_at {
+            link.alter(action::HURRY, AlterLinkRequest::default()).await?;
+            hurry_at = Instant::now() + HURRY_EVERY;
+        }
+        if reason != shown && io::stderr().is_terminal() {
+            writeln!(io::stderr(), "waiting: {}", on_one_line(&reason))?;
+            shown = reason;
+        }
+        sleep(POLL).await;
+    }
+}
+
+async fn until_ended(link: Link<'_>) -> Result<LinkStatus, CommandError> {
+    let status = link.soon(|status| status.link.state.has_ended()).await?;
+    match problems::all(&status).first().filter(|_| !status.link.state.has_ended()) {
+        Some(problem) => {
+            Err(CommandError::failed(format!("link `{}`: {}: {}", link.name, problem.text, problem.remedy)))
+        }
+        None => Ok(status),
+    }
+}

@@ -1,0 +1,332 @@
+//! Tests of links between clusters. Sources get only commands and requests that Kafka 2.8 knows too.
+
+mod access;
+mod accidents;
+mod apache_kafka;
+mod failover;
+mod replicas;
+
+use std::fs;
+use std::path::PathBuf;
+
+use harness::Broker;
+use harness::batch::Record;
+use harness::connection::Connection;
+use harness::share_calls::start_offset;
+use harness::tools::{output_of, run};
+use ottla_client::{Isolation, Offset, OffsetSpec, PartitionIndex, ProducerRecord, TopicPartition};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::cli::{json_lines, ottla};
+use crate::client_library::{block_on, connect};
+use crate::groups::member::Member;
+use crate::transactions::writer::Writer;
+
+/// The settings with which the first group and the first transaction of a broker cost little.
+const SMALL: [&str; 5] = [
+    "offsets.topic.num.partitions=1",
+    "transaction.state.log.num.partitions=1",
+    "share.coordinator.state.topic.num.partitions=1",
+    "group.initial.rebalance.delay.ms=0",
+    "auto.create.topics.enable=false",
+];
+/// The command that creates the link `old` for all topics.
+pub const CREATE: &str = "link create old --topics .* --checkpoint-interval 200ms";
+const PROMOTE: &str = "link promote old --quiet-time 200ms";
+
+/// The directory in which the brokers of a test find their sources.
+pub struct Profiles(TempDir);
+
+impl Profiles {
+    pub fn new() -> Profiles {
+        Profiles(tempfile::tempdir().unwrap())
+    }
+
+    /// Returns the profiles in which `old` leads to `bootstrap`.
+    pub fn with_old(bootstrap: &str) -> Profiles {
+        let profiles = Profiles::new();
+        profiles.add("old", bootstrap);
+        profiles
+    }
+
+    pub fn add(&self, name: &str, bootstrap: &str) {
+        fs::write(self.path(&format!("{name}.properties")), format!("bootstrap.servers={bootstrap}\n")).unwrap();
+    }
+
+    fn path(&self, file: &str) -> PathBuf {
+        self.0.path().join(file)
+    }
+
+    /// Returns the setting that gives a broker these profiles.
+    pub fn setting(&self) -> String {
+        format!("ottla.link.profiles.dir={}", self.0.path().display())
+    }
+
+    /// Starts a broker with these profiles.
+    pub fn broker(&self, options: &[&str]) -> Broker {
+        let setting = self.setting();
+        let settings = SMALL.into_iter().chain([setting.as_str()]).flat_map(|setting| ["--set", setting]);
+        Broker::own(&settings.chain(options.iter().copied()).collect::<Vec<_>>())
+    }
+}
+
+/// Starts a source and a target, which know each other as `old` and `new`.
+pub fn pair() -> (Broker, Broker, Profiles) {
+    let profiles = Profiles::new();
+    let (source, target) = (profiles.broker(&[]), profiles.broker(&[]));
+    profiles.add("old", source.bootstrap());
+    profiles.add("new", target.bootstrap());
+    (source, target, profiles)
+}
+
+/// Runs `ottla` with the words of `line`, and returns the printed objects.
+#[track_caller]
+pub fn on(broker: &Broker, line: &str) -> Vec<Value> {
+    json_lines(&output_of(ottla(broker, &["--json"]).args(line.split(' ')), b""))
+}
+
+/// Checks that the command `line` fails, and names `reason`. Returns its stderr.
+#[track_caller]
+fn assert_refused(broker: &Broker, line: &str, reason: &str) -> String {
+    let ended = run(ottla(broker, &[]).args(line.split(' ')), b"a:record\n");
+    let said = String::from_utf8(ended.stderr).unwrap();
+    assert!(!ended.status.success() && said.contains(reason), "`{line}` ended with {}: {said}", ended.status);
+    said
+}
+
+/// Produces one record for each word of `values`. `place` has the topic and further options.
+pub fn write(broker: &Broker, place: &str, values: &str) {
+    output_of(ottla(broker, &["produce"]).args(place.split(' ')), (values.replace(' ', "\n") + "\n").as_bytes());
+}
+
+/// Returns the records that a `read_committed` consumer gets from `topic`, with their offsets and timestamps.
+fn records(broker: &Broker, topic: &str) -> Vec<Value> {
+    let mut records = on(broker, &format!("consume {topic} --read-committed"));
+    records.sort_by_key(|record| (record["partition"].as_i64(), record["offset"].as_i64()));
+    records
+}
+
+fn values(broker: &Broker, topic: &str) -> String {
+    records(broker, topic).iter().map(|record| record["value"].as_str().unwrap()).collect::<Vec<_>>().join(" ")
+}
+
+fn partition(topic: &str, index: i32) -> TopicPartition {
+    TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(index) }
+}
+
+/// Returns the log start offset and the high watermark of a partition.
+fn bounds(broker: &Broker, topic: &str, index: i32) -> [i64; 2] {
+    let wanted = [OffsetSpec::Earliest, OffsetSpec::Latest].map(|spec| (partition(topic, index), spec));
+    let found = block_on(async { connect(broker.bootstrap()).await.admin().list_offsets(&wanted).await.unwrap() });
+    [0, 1].map(|at| found[at].1.as_ref().unwrap().offset.unwrap().0)
+}
+
+fn commit(broker: &Broker, group: &str, topic: &str, offset: i64) {
+    let offsets = [(partition(topic, 0), Offset(offset).into())].into();
+    let stored =
+        block_on(async { connect(broker.bootstrap()).await.admin().alter_group_offsets(group, &offsets).await });
+    stored.unwrap().remove(0).1.unwrap();
+}
+
+/// Returns the offset of `group` in partition 0 of `topic`.
+fn committed(broker: &Broker, group: &str, topic: &str) -> Option<i64> {
+    let wanted = [partition(topic, 0)];
+    let found = block_on(async { connect(broker.bootstrap()).await.admin().group_offsets(group, Some(&wanted)).await });
+    found.unwrap().pop().map(|(_, found)| found.unwrap().offset.0)
+}
+
+fn status(target: &Broker) -> Value {
+    on(target, "link status old").remove(0)
+}
+
+/// Waits until the status of the link `old` has `text`, and returns it.
+#[track_caller]
+fn until_shown(target: &Broker, text: &str) -> Value {
+    testkit::wait_for_ok(|| {
+        Some(status(target)).filter(|it| it.to_string().contains(text)).ok_or_else(|| status(target))
+    })
+}
+
+#[track_caller]
+fn catch_up(target: &Broker) {
+    on(target, "link wait old --timeout 50s");
+}
+
+/// Writes one transaction for each of `values` to partition 0 of `topic`, and aborts that of the value `aborted`.
+fn transact(broker: &Broker, topic: &str, values: &[&str]) {
+    block_on(async {
+        let client = connect(broker.bootstrap()).await;
+        let mut producer = client.transactional_producer("writer", Default::default()).await.unwrap();
+        let mut last = None;
+        for value in values {
+            let transaction = producer.begin().await.unwrap();
+            let record = ProducerRecord::to(topic).partition(PartitionIndex(0)).key(b"key").value(value.as_bytes());
+            last = transaction.send(record).await.unwrap().await.unwrap().offset;
+            if *value == "aborted" { transaction.abort().await } else { transaction.commit().await }.unwrap();
+        }
+        // The coordinator responds before it writes the marker.
+        let (admin, end) = (client.admin(), [(partition(topic, 0), OffsetSpec::Latest)]);
+        let is_stable = async || {
+            admin.list_offsets_as(&end, Isolation::ReadCommitted).await.unwrap().remove(0).1.unwrap().offset > last
+        };
+        tokio::time::timeout(harness::PATIENCE, async { while !is_stable().await {} }).await.unwrap();
+    });
+}
+
+/// Links `target` to `source`, changes the source in all ways that a mirror follows, and promotes the link.
+fn assert_migrates(source: &Broker, target: &Broker) {
+    on(source, "topic create orders -p 3 -c max.message.bytes=2000000 -c min.insync.replicas=1");
+    write(source, "orders --partition 0", "deleted first second");
+    write(source, "orders --partition 1 --compression zstd", "packed");
+    // KAFKA-12635: a partition without records keeps its offsets.
+    write(source, "orders --partition 2", "all deleted");
+    on(source, "topic delete-records orders -p 2 --before end");
+    on(source, "topic delete-records orders -p 0 --before 1");
+    transact(source, "orders", &["aborted", "committed"]);
+    commit(source, "readers", "orders", 2);
+    commit(source, "ahead", "orders", 1000);
+    assert!(on(target, CREATE)[0]["notes"].to_string().contains("min.insync.replicas"));
+    catch_up(target);
+    assert_eq!(values(target, "orders"), "first second committed packed");
+    assert_eq!([&status(target)["lag_records"], &status(target)["problems"]], [&json!(0), &json!([])]);
+
+    on(source, "topic alter orders -p 4 --set retention.ms=999999999 --unset max.message.bytes");
+    on(source, "topic create later");
+    write(source, "orders --partition 3", "added");
+    write(source, "later", "new");
+    on(source, "topic delete-records orders -p 1 --before end");
+    transact(source, "orders", &["last", "aborted"]);
+    assert_refused(target, "produce orders", "read-only mirror");
+    on(target, PROMOTE);
+    on(target, PROMOTE);
+
+    for topic in ["orders", "later"] {
+        assert_eq!(records(target, topic), records(source, topic));
+    }
+    (0..4).for_each(|index| assert_eq!(bounds(target, "orders", index), bounds(source, "orders", index)));
+    assert_eq!(committed(target, "readers", "orders"), Some(2));
+    // KAFKA-12468: no group is ahead of its log.
+    assert_eq!(committed(target, "ahead", "orders"), Some(bounds(source, "orders", 0)[1]));
+    let configs = json!(on(target, "config describe --topic orders")).to_string();
+    assert!(configs.contains("999999999") && !configs.contains("2000000") && !configs.contains("mirror"), "{configs}");
+    // The first producers of the target have the ids and sequence numbers of mirrored batches.
+    write(target, "orders --partition 0", "own");
+    transact(target, "orders", &["too"]);
+    assert_eq!(values(target, "orders"), "first second committed last own too added");
+
+    write(source, "later", "forgotten");
+    until_shown(target, "lacks 1 offset");
+    on(target, "link delete old");
+    assert_eq!(on(target, "link list"), [""; 0]);
+}
+
+#[test]
+fn a_promoted_cluster_equals_its_source() {
+    let (source, mut target, _profiles) = pair();
+    on(&target, "cluster");
+    assert!(target.threads().iter().all(|thread| !thread.name.starts_with("link")));
+    assert_migrates(&source, &target);
+    let events = json!(on(&target, "events")).to_string();
+    assert!(["created", "promoted", "deleted"].iter().all(|state| events.contains(&format!("link old is {state}"))));
+    assert!(target.stop().success());
+}
+
+#[test]
+fn a_promotion_waits_for_transactions_and_groups() {
+    let (source, target, _profiles) = pair();
+    on(&source, "topic create orders");
+    write(&source, "orders", "a b");
+    on(&source, "consume orders --queue workers");
+    commit(&source, "readers", "orders", 1);
+    let (mut writer, mut member) = (Writer::start(&source, "slow", 600_000), Member::open(&source, "readers"));
+    writer.write("orders", 0, &[Record::of("open")]);
+    on(&target, CREATE);
+    // KAFKA-20716: a transaction that hangs shows as lag.
+    assert_eq!(until_shown(&target, "a transaction is open")["lag_records"], 1);
+    assert_refused(&target, &format!("{PROMOTE} --timeout 1s"), "is not promoted");
+    writer.commit();
+    member.join();
+    member.sync(&[]).unwrap();
+    testkit::wait_until("the promotion names the group", || {
+        member.heartbeat();
+        assert_refused(&target, &format!("{PROMOTE} --timeout 2s"), "is not promoted").contains("`readers`")
+    });
+    member.leave();
+    on(&target, PROMOTE);
+    assert_eq!(values(&target, "orders"), "a b open");
+    assert_eq!(start_offset(&mut Connection::open(&target), "workers", "orders", 0), Ok(2));
+}
+
+/// KAFKA-19794: consumers may move before their topics do.
+#[test]
+fn a_group_follows_a_reset_at_the_source_until_it_has_consumed_here() {
+    let (source, mut target, _profiles) = pair();
+    on(&source, "topic create orders");
+    write(&source, "orders", "a b c");
+    ["reset", "moved", "other"].into_iter().for_each(|group| commit(&source, group, "orders", 2));
+    on(&target, &format!("{CREATE} --groups reset|moved"));
+    catch_up(&target);
+    assert_eq!(on(&target, "consume orders --group moved").len(), 1);
+    target.kill();
+    commit(&source, "reset", "orders", 1);
+    target.start_again_there();
+    catch_up(&target);
+    assert_eq!(["reset", "moved", "other"].map(|group| committed(&target, group, "orders")), [Some(1), Some(3), None]);
+    until_shown(&target, "keep their own offsets: `moved`");
+}
+
+#[test]
+fn only_its_link_changes_a_mirror_and_its_copies_are_ordinary_topics() {
+    let (source, target, profiles) = pair();
+    on(&source, "topic create orders");
+    write(&source, "orders", "a");
+    on(&target, CREATE);
+    catch_up(&target);
+    on(&target, "topic fork orders fork");
+    for (line, reason) in [
+        ("topic alter orders -p 2", "from its source"),
+        ("topic alter orders --set retention.ms=999999999999", "from its source"),
+        ("topic alter orders --unset ottla.mirror", "only links"),
+        ("topic alter fork --set ottla.mirror=old", "only links"),
+        ("topic create other -c ottla.mirror=old", "only links"),
+        ("topic delete-records orders -p 0 --before end", "POLICY_VIOLATION"),
+        ("link delete old", "still has mirrors"),
+        ("link resume old typo", "no mirror `typo`"),
+        ("link resync old orders", "neither a stopped mirror"),
+        ("link status typo", "no link `typo`"),
+        (CREATE, "exists"),
+    ] {
+        assert_refused(&target, line, reason);
+    }
+    on(&target, "topic alter orders --set flush.messages=1");
+    // A transaction without records still gets a marker in each of its partitions.
+    let mut writer = Writer::start(&target, "stray", 60_000);
+    writer.add("orders", 0);
+    writer.abort();
+    write(&source, "orders", "b");
+    catch_up(&target);
+    let backup = profiles.path("backup").display().to_string();
+    on(&target, &format!("backup {backup}"));
+    on(&target, &format!("restore {backup} --topic orders --to restored"));
+    ["fork", "restored"].into_iter().for_each(|copy| write(&target, copy, "own"));
+    assert_eq!(["orders", "fork", "restored"].map(|topic| values(&target, topic)), ["a b", "a own", "a b own"]);
+}
+
+#[test]
+fn a_link_obeys_its_patterns_its_start_time_and_its_rate() {
+    let (source, target, _profiles) = pair();
+    for topic in ["orders", "secret", "_service", "table -c cleanup.policy=compact"] {
+        on(&source, &format!("topic create {topic}"));
+    }
+    ["orders", "table -K"].into_iter().for_each(|place| write(&source, place, "key:old"));
+    on(&target, &format!("{CREATE} --exclude sec.* --exclude order --since 2100-01-01T00:00 --rate 100000"));
+    catch_up(&target);
+    assert_eq!(status(&target)["mirrors"].as_array().unwrap().len(), 2);
+    assert_eq!((bounds(&target, "orders", 0), values(&target, "table")), ([1, 1], "old".to_owned()));
+
+    let began = std::time::Instant::now();
+    (0..4).for_each(|_| write(&source, "orders", &"x".repeat(100_000)));
+    assert_eventually!(bounds(&target, "orders", 0)[1] == 5, "the records were not copied");
+    assert!(began.elapsed().as_secs() >= 2, "{:?}", began.elapsed());
+}

@@ -1,0 +1,104 @@
+//! The login and the permissions of a link, its ACLs, and the files that a request can make a broker read.
+
+use std::fs;
+
+use harness::tools::output_of;
+use harness::{Broker, unused_address};
+use ottla_client::RequestError;
+use ottla_client::links::AlterLinkRequest;
+use serde_json::json;
+
+use super::{CREATE, Profiles, assert_refused, catch_up, committed, on, pair, status, until_shown, values, write};
+use crate::cli::ottla;
+use crate::client_library::{block_on, connect};
+
+const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+const SECRET: &str = "a-secret-of-the-source";
+
+#[test]
+fn a_link_needs_only_a_readers_permissions_and_removes_only_its_own_acls() {
+    let profiles = Profiles::new();
+    let password = profiles.path("password").display().to_string();
+    fs::write(&password, SECRET).unwrap();
+    let login = ["--tls", "--login", "--as", "admin", "--password-file", &password];
+    let source = profiles.broker(&[&login[..], &["--set", AUTHORIZER, "--set", "super.users=User:admin"]].concat());
+    let target = profiles.broker(&["--set", AUTHORIZER, "--set", "super.users=User:ANONYMOUS"]);
+    let as_user =
+        |user| format!("--ca {}/tls/ca.pem --as {user} --password-file {password}", source.data_dir().display());
+    let on_source = |line: &str| on(&source, &format!("{line} {}", as_user("admin")));
+    on_source(&format!("user add link --new-password-file {password}"));
+    on_source("topic create orders");
+    on_source("acl add --user link --do read,describe-configs --topic orders");
+    on_source("acl add --user link --do describe --group *");
+    write(&source, &format!("orders {}", as_user("admin")), "a");
+    on_source("consume orders --group readers");
+    let mut add = ottla(&source, &["profile", "add", "old"]);
+    output_of(add.args(as_user("link").split(' ')).env("XDG_CONFIG_HOME", profiles.path("")), b"");
+    fs::rename(profiles.path("ottla/profiles/old.json"), profiles.path("old.json")).unwrap();
+    on(&target, CREATE);
+    catch_up(&target);
+    assert_eq!((values(&target, "orders"), committed(&target, "readers", "orders")), ("a".to_owned(), Some(1)));
+    on_source("topic delete-records orders -p 0 --before end");
+    catch_up(&target);
+    assert_eq!(values(&target, "orders"), "");
+
+    assert_refused(&target, "link alter old --acls", "CLUSTER_AUTHORIZATION_FAILED");
+    on_source("acl add --user link --do describe --cluster");
+    on_source("acl add --user alice --do read --topic orders --group readers");
+    on_source("acl add --user bob --do write --topic ord --prefix");
+    on_source("acl add --user carol --do read --topic other --group others");
+    on(&target, "acl add --user bob --do write --topic ord --prefix");
+    on(&target, "link alter old --acls");
+    let has = |word: &str| json!(on(&target, "acl list")).to_string().contains(word);
+    assert_eq!(["alice", "readers", "bob", "carol", "kafka-cluster"].map(has), [true, true, true, false, false]);
+    on_source("acl remove --user bob");
+    on_source("acl remove --user alice");
+    assert_eventually!(!has("alice"), "the ACL is still there");
+    assert!(has("bob"));
+
+    // A denial is neither an empty list of ACLs nor a deleted topic.
+    on_source("acl remove --user link");
+    until_shown(&target, "can't update the ACLs");
+    assert!(until_shown(&target, "can't describe the topic")["mirrors"][0]["stopped"].is_null() && has("User:link"));
+    assert!(!format!("{}{}", status(&target), target.stderr()).contains(SECRET));
+}
+
+#[test]
+fn a_request_reaches_only_the_profiles_of_the_operator_and_learns_no_secret() {
+    let (source, target, profiles) = pair();
+    let (address, login) = (source.bootstrap(), "security.protocol=SASL_PLAINTEXT\nsasl.jaas.config");
+    profiles.add("absent", &unused_address());
+    for (file, text) in [
+        ("empty.properties", String::new()),
+        ("jaas.properties", format!("bootstrap.servers={address}\n{login}=x required username=a {SECRET}")),
+        ("flag.properties", format!("bootstrap.servers={address}\n{login}=x {SECRET};")),
+        ("broken.json", format!(r#"{{"password": {SECRET}}}"#)),
+        ("user.json", json!({"bootstrap": address, "user": "admin"}).to_string()),
+    ] {
+        fs::write(profiles.path(file), text).unwrap();
+    }
+    for (options, reason) in [
+        ("--source ./old", "no name for a profile"),
+        (&format!("--source {}", profiles.path("old").display()), "no name for a profile"),
+        (&format!("--source {address}"), "no name for a profile"),
+        ("--source typo", "neither typo.properties nor typo.json"),
+        ("--source empty", "lacks bootstrap.servers"),
+        ("--source jaas", "jaas.properties"),
+        ("--source flag", "flag.properties"),
+        ("--source broken", "broken.json"),
+        ("--source user", "without a password"),
+        ("--source absent", "at the source"),
+        ("--source new", "this cluster itself"),
+        ("--topics *", "no regular expression"),
+        ("--replication-factor 2", "number of brokers"),
+        ("--acls", "no authorizer"),
+    ] {
+        let said = assert_refused(&target, &format!("{CREATE} {options}"), reason);
+        assert!(!said.contains(SECRET), "{said}");
+    }
+    let huge = AlterLinkRequest { topics: vec!["x".repeat(30_000).into(); 150], ..Default::default() };
+    let refused = block_on(async { connect(target.bootstrap()).await.admin().alter_link(&huge).await.unwrap_err() });
+    assert!(matches!(refused, RequestError::Call(_)), "a request above the limit was decoded: {refused}");
+    assert!(on(&target, "link list").is_empty() && !target.stderr().contains(SECRET));
+    assert_refused(&Broker::own(&[]), CREATE, "ottla.link.profiles.dir");
+}

@@ -1,0 +1,74 @@
+//! Random values for the messages about links to other clusters, which own their strings and arrays.
+
+use std::sync::Arc;
+
+use record::{BrokerId, Offset, PartitionIndex};
+use wire::messages::alter_link::*;
+use wire::messages::commit_link::*;
+use wire::messages::describe_links::*;
+use wire::messages::sync_link::*;
+
+use super::{Generate, ValueSource};
+
+macro_rules! wrappers {
+    ($($name:ty = $wrap:expr, $inner:ty;)*) => {$(
+        impl Generate for $name {
+            fn generate(source: &mut ValueSource<'_>, version: i16) -> Self {
+                $wrap(<$inner>::generate(source, version))
+            }
+        }
+    )*};
+}
+
+wrappers! {
+    Arc<str> = Arc::from, &str;
+    BrokerId = BrokerId, i32;
+    Offset = Offset, i64;
+    PartitionIndex = PartitionIndex, i32;
+}
+
+impl Generate for LinkState {
+    fn generate(source: &mut ValueSource<'_>, _version: i16) -> Self {
+        source.random.pick(&LinkState::ALL)
+    }
+}
+
+impl<T: Generate> Generate for Vec<T> {
+    fn generate(source: &mut ValueSource<'_>, version: i16) -> Self {
+        (0..source.random.index(3)).map(|_| T::generate(source, version)).collect()
+    }
+}
+
+structs! {
+    AlterLinkRequest { name, action, settings, topics, gap }
+    AlterLinkResponse { throttle_time_ms, error_code, error_message }
+    CommitLinkRequest { link, deletes, mirrors, acls, skipped_schema_ids, user }
+    CommitLinkResponse { error_code, error_message, epoch, refused }
+    LinkRecord { name, id, epoch, source_cluster, state, settings, created_ms, checkpoint_ms, gap }
+    LinkSettings {
+        profile, topics, excluded_topics, groups, copies_acls, copies_schemas, rate, checkpoint_interval_ms,
+        replication_factor, since_ms,
+    }
+    MirrorRecord { name, topic_id, link_id, source_id, begins, ends, stop, running_since_ms, tombstones_ms }
+    MirrorStop { kind, reason }
+    MirrorChange { mirror, is_new, configs }
+    MirrorConfig { name, value }
+    LinkedAcl { id, resource_type, resource_name, pattern_type, principal, host, operation, permission_type }
+    TopicNote { topic, text }
+    DescribeLinksRequest { name }
+    DescribeLinksResponse { throttle_time_ms, error_code, links }
+    LinkStatus { link, now_ms, coordinator, is_known_to_all, report, mirrors }
+    LinkReport {
+        has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
+        local_groups, uncopied_records,
+    }
+    MirrorStatus { mirror, partitions }
+    MirrorPartition {
+        topic_id, index, start, end, is_final, source_end, is_current, confirmed_age_ms, complete_age_ms,
+        awaits_transaction, problem,
+    }
+    SyncLinkRequest { link_id, sender, hurries, groups, starts, leaves_gap }
+    LinkedGroup { group, is_share, only_missing, offsets }
+    LinkedOffset { topic_id, index, offset, metadata }
+    SyncLinkResponse { error_code, error_message, epoch, partitions, report, local_groups }
+}
