@@ -4,10 +4,6 @@
 use harness::message_types::{MESSAGE_TYPES, MessageType, ValuePool};
 use testkit::fuzz::{Run, mutate};
 use testkit::{CountingAllocator, Random, counted};
-use wire::ApiKey;
-
-/// The APIs whose messages own their fields. Brokers limit the size of their requests instead.
-const OWNING: [ApiKey; 4] = [ApiKey::ALTER_LINK, ApiKey::DESCRIBE_LINKS, ApiKey::COMMIT_LINK, ApiKey::SYNC_LINK];
 
 #[global_allocator]
 static ALLOCATOR: CountingAllocator = CountingAllocator;
@@ -52,11 +48,7 @@ fn decode_messages(cases: usize) {
 /// the message must be equal after it was encoded and decoded again.
 fn judge(subject: &MessageType, version: i16, bytes: &[u8]) -> bool {
     let (accepted, allocations) = counted(|| (subject.accepts)(bytes, version));
-    assert!(
-        allocations == 0 || OWNING.contains(&subject.key),
-        "{} v{version}: a reader allocates nothing",
-        subject.name
-    );
+    assert_eq!(allocations, 0, "{} v{version}: a reader allocates nothing", subject.name);
     if accepted {
         let read = (subject.decode)(bytes, version).unwrap();
         let again = (subject.decode)(&read.bytes, version).unwrap();

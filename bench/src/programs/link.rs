@@ -4,8 +4,8 @@ mod clusters;
 mod delay_line;
 
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 use anyhow::{Result, anyhow};
 use harness::connection::Connection;
@@ -30,6 +30,9 @@ pub struct Options {
     /// An unpacked Apache Kafka, whose MirrorMaker 2 is measured too.
     #[arg(long)]
     kafka: Option<PathBuf>,
+    /// The binary of a release without links, for a comparison of the data paths.
+    #[arg(long)]
+    earlier: Option<PathBuf>,
     /// The size of one round of copying, in MB. The disk needs space for four times as much.
     #[arg(long, default_value_t = 2_000)]
     megabytes: u64,
@@ -41,7 +44,7 @@ pub struct Options {
     seconds: u32,
 }
 
-/// Measures the cost and the latency of copying, the rate over a long line, and a failover.
+/// Measures the cost and the latency of copying, the rate over a long line, a failover, and unused links.
 pub fn run(setup: &Setup, options: &Options, recorder: &mut Recorder) -> Result<()> {
     allow_descriptors()?;
     let _warm = WarmMemory::for_runs_of(options.megabytes as f64 / 500.0)?;
@@ -50,7 +53,10 @@ pub fn run(setup: &Setup, options: &Options, recorder: &mut Recorder) -> Result<
         copy(setup, options, Some(kafka), recorder)?;
     }
     catch_up(setup, options, recorder)?;
-    fail_over(setup, recorder)
+    fail_over(setup, recorder)?;
+    unused(setup, options, OTTLA, recorder)?;
+    let earlier = options.earlier.clone().map(|ottla| Setup { ottla, ..setup.clone() });
+    earlier.map_or(Ok(()), |earlier| unused(&earlier, options, "earlier release", recorder))
 }
 
 /// Measures a link, or the MirrorMaker of `kafka`. A first round of each case warms the JVM up, and doesn't count.
@@ -136,6 +142,24 @@ fn fail_over(setup: &Setup, recorder: &mut Recorder) -> Result<()> {
     write(&target.broker)?;
     let figures = Figures::of([("duration", "s", begin.elapsed().as_secs_f64())]);
     recorder.record(&format!("failover of {} partitions", WIDE.1), OTTLA, figures)
+}
+
+/// Measures a broker without links: the CPU time of produce requests in the best of three rounds, and its link threads.
+fn unused(setup: &Setup, options: &Options, subject: &str, recorder: &mut Recorder) -> Result<()> {
+    let (broker, mut least) = (source_with(setup, &[BULK], &[])?, f64::MAX);
+    let pid = broker.pid()?;
+    for _ in 0..3 {
+        let (before, bytes) = (cpu_seconds(&[pid])?, fill(&broker, options.megabytes)?);
+        least = least.min((cpu_seconds(&[pid])? - before) * 1e9 / bytes);
+    }
+    let names = fs::read_dir(format!("/proc/{pid}/task"))?
+        .filter_map(|task| fs::read_to_string(task.ok()?.path().join("comm")).ok());
+    let threads = names.filter(|name| name.starts_with("link")).count();
+    recorder.record(
+        "links unused",
+        subject,
+        Figures::of([("CPU", "s/GB", least), ("link threads", "", threads as f64)]),
+    )
 }
 
 fn source_with(setup: &Setup, topics: &[(&str, i32)], options: &[&str]) -> Result<Broker> {

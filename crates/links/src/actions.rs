@@ -12,9 +12,9 @@ use metadata::features::LINKS;
 use metadata::image::Links;
 use metadata::records::{LinkRecord, MirrorRecord};
 use tokio::time::timeout;
-use wire::messages::alter_link::{AlterLinkRequest, action};
-use wire::messages::commit_link::{CommitLinkRequest, LinkSettings, LinkState, stop_kind};
-use wire::messages::sync_link::SyncLinkRequest;
+use wire::messages::alter_link::{LinkAlteration, action};
+use wire::messages::commit_link::{LinkChange, LinkSettings, LinkState, stop_kind};
+use wire::messages::sync_link::LinkWork;
 
 use crate::context::Context;
 use crate::decide::coordinator_of;
@@ -32,7 +32,7 @@ const GAPS: RangeInclusive<i64> = 0..=1_000_000_000_000;
 const SOURCE_WITHIN: Duration = Duration::from_secs(20);
 
 /// Carries out `request` for the principal `user`.
-pub async fn alter(cx: &Rc<Context>, request: AlterLinkRequest, user: Arc<str>) -> Result<(), LinkError> {
+pub async fn alter(cx: &Rc<Context>, request: LinkAlteration, user: Arc<str>) -> Result<(), LinkError> {
     let image = cx.image();
     let link = match (image.links().named(&request.name), request.action) {
         (None, action::CREATE) => return commits::create(cx, new_link(cx, request).await?, user).await,
@@ -41,8 +41,9 @@ pub async fn alter(cx: &Rc<Context>, request: AlterLinkRequest, user: Arc<str>) 
     };
     let mut starts = LogOffsets::new();
     match request.action {
-        action::HURRY => {
-            let hurry = SyncLinkRequest { hurries: true, ..Default::default() };
+        action::HURRY | action::CHECKPOINT => {
+            let hurries = request.action == action::HURRY;
+            let hurry = LinkWork { hurries, wakes: !hurries, ..Default::default() };
             // The status reports a coordinator that doesn't respond.
             let _ = brokers::sync(cx, link.id, coordinator_of(&image, link.id), hurry).await;
             return Ok(());
@@ -51,7 +52,7 @@ pub async fn alter(cx: &Rc<Context>, request: AlterLinkRequest, user: Arc<str>) 
         action::ACCEPT_GAP => starts = in_time(starts_of_expired(&Source::new(cx, Arc::clone(link)))).await?,
         _ => {}
     }
-    let edit = |links: &Links, change: &mut CommitLinkRequest| {
+    let edit = |links: &Links, change: &mut LinkChange| {
         change.user = Some(Arc::clone(&user));
         change_link(&request, change)?;
         if [action::RESUME, action::ACCEPT_GAP].contains(&request.action) {
@@ -62,14 +63,14 @@ pub async fn alter(cx: &Rc<Context>, request: AlterLinkRequest, user: Arc<str>) 
     commits::change(cx, link.id, &edit).await.map(drop)
 }
 
-fn change_link(request: &AlterLinkRequest, change: &mut CommitLinkRequest) -> Result<(), LinkError> {
+fn change_link(request: &LinkAlteration, change: &mut LinkChange) -> Result<(), LinkError> {
     let link = &mut change.link;
     match (request.action, link.state) {
         (action::DELETE, _) => change.deletes = true,
         (action::FAIL_OVER, _) if !GAPS.contains(&request.gap) => {
             return Err(LinkError::new(format!("a gap has at most {} offsets", GAPS.end())));
         }
-        (action::FAIL_OVER, state) if state.is_mirroring() => {
+        (action::FAIL_OVER, LinkState::Running | LinkState::Paused | LinkState::Promoting) => {
             (link.state, link.gap) = (LinkState::FailingOver, request.gap)
         }
         (action::FAIL_OVER, _) if ![0, link.gap].contains(&request.gap) => {
@@ -91,11 +92,11 @@ fn change_link(request: &AlterLinkRequest, change: &mut CommitLinkRequest) -> Re
 
 /// Adds the stopped mirrors that `request` names to `change`. One whose accident remains stops again.
 fn resume_mirrors(
-    request: &AlterLinkRequest,
+    request: &LinkAlteration,
     links: &Links,
     starts: &LogOffsets,
     now_ms: i64,
-    change: &mut CommitLinkRequest,
+    change: &mut LinkChange,
 ) -> Result<(), LinkError> {
     let mut unknown: std::collections::BTreeSet<_> = request.topics.iter().collect();
     for old in links.mirrors_of(change.link.id).filter(|one| unknown.remove(&one.name) || request.topics.is_empty()) {
@@ -125,7 +126,7 @@ async fn starts_of_expired(source: &Source) -> Result<LogOffsets, LinkError> {
 
 async fn new_link(
     cx: &Rc<Context>,
-    AlterLinkRequest { name, settings, .. }: AlterLinkRequest,
+    LinkAlteration { name, settings, .. }: LinkAlteration,
 ) -> Result<LinkRecord, LinkError> {
     let image = cx.image();
     let is_name = name.starts_with(|first: char| first.is_ascii_alphanumeric()) && name.len() <= NAME_BYTES_MAX;

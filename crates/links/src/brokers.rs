@@ -9,7 +9,7 @@ use metadata::records::{LinkRecord, MirrorRecord};
 use record::{BrokerId, PartitionIndex, TopicId, Uuid};
 use tokio::time::timeout;
 use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorPartition, MirrorStatus};
-use wire::messages::sync_link::{SyncLinkRequest, SyncLinkResponse};
+use wire::messages::sync_link::{LinkPart, LinkWork, SyncLinkRequest, SyncLinkResponse};
 
 use crate::context::Context;
 use crate::decide::coordinator_of;
@@ -20,27 +20,24 @@ use crate::local_part;
 const STATUS_WITHIN: Duration = Duration::from_secs(3);
 
 /// Sends `request` for `link` to `broker`, which may be this one.
-pub async fn sync(
-    cx: &Context,
-    link: Uuid,
-    broker: BrokerId,
-    request: SyncLinkRequest,
-) -> Result<SyncLinkResponse, LinkError> {
-    let request = SyncLinkRequest { link_id: link, sender: cx.node.config.node_id, ..request };
+pub async fn sync(cx: &Context, link: Uuid, broker: BrokerId, request: LinkWork) -> Result<LinkPart, LinkError> {
+    let request = LinkWork { link_id: link, sender: cx.node.config.node_id, ..request };
     if broker == request.sender {
         return local_part::sync(cx, request).await;
     }
-    let frame = if request.groups.is_empty() && request.starts.is_empty() && !request.leaves_gap {
+    let is_for_status = request.groups.is_empty() && request.starts.is_empty() && !request.leaves_gap;
+    let request = SyncLinkRequest { work: request.into() };
+    let frame = if is_for_status {
         timeout(STATUS_WITHIN, cx.for_status.call_unlisted(broker, &request)).await.ok().flatten()
     } else {
         cx.for_work.call_unlisted(broker, &request).await
     };
     let frame = frame.ok_or_else(|| LinkError::new(format!("node {broker} doesn't respond")))?;
-    let response: SyncLinkResponse = frame.read().map_err(LinkError::new)?;
+    let response: SyncLinkResponse<'_> = frame.read().map_err(LinkError::new)?;
     if response.error_code.is_none() {
-        return Ok(response);
+        return Ok(response.part.into_value());
     }
-    let reason = response.error_message.as_deref().unwrap_or(response.error_code.message());
+    let reason = response.error_message.unwrap_or(response.error_code.message());
     Err(LinkError::new(format!("on node {broker}: {reason}")))
 }
 
@@ -48,8 +45,8 @@ pub async fn sync(
 pub async fn sync_all(
     cx: &Context,
     link: Uuid,
-    requests: BTreeMap<BrokerId, SyncLinkRequest>,
-) -> Result<Vec<SyncLinkResponse>, LinkError> {
+    requests: BTreeMap<BrokerId, LinkWork>,
+) -> Result<Vec<LinkPart>, LinkError> {
     join_all(requests.into_iter().map(|(broker, request)| sync(cx, link, broker, request))).await.into_iter().collect()
 }
 
@@ -70,7 +67,7 @@ pub async fn status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
     let (link, coordinator) = (image.links().by_id(id).ok_or_else(LinkError::no_link)?, coordinator_of(&image, id));
     let mut asked = leaders(&image, id);
     asked.insert(coordinator);
-    let responses = join_all(asked.iter().map(|broker| sync(cx, id, *broker, SyncLinkRequest::default()))).await;
+    let responses = join_all(asked.iter().map(|broker| sync(cx, id, *broker, LinkWork::default()))).await;
     let responses: BTreeMap<_, _> = asked.into_iter().zip(responses).collect();
     let mut reported = HashMap::new();
     for (broker, response) in &responses {
@@ -99,6 +96,7 @@ pub async fn status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
         now_ms: cx.node.clock.now_ms(),
         coordinator,
         is_known_to_all: responses.values().flatten().all(|response| response.epoch == link.epoch),
+        schema_topic: cx.node.config.registry.topic.as_str().into(),
         report: report.unwrap_or_else(|| LinkReport { problem: silence(coordinator), ..Default::default() }),
         mirrors,
     })

@@ -9,7 +9,7 @@ use metadata::records::{LinkRecord, MirrorRecord};
 use record::{Offset, PartitionIndex, TopicId, Uuid};
 use replica_runtime::view::View;
 use tokio::time::timeout;
-use wire::messages::commit_link::{CommitLinkRequest, MirrorChange, MirrorStop, TopicNote};
+use wire::messages::commit_link::{LinkChange, MirrorChange, MirrorStop, TopicNote};
 use wire::{ErrorCode, KafkaError};
 
 use crate::context::Context;
@@ -20,7 +20,7 @@ use crate::error::LinkError;
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A function that fills in a request, which begins with the present record of the link.
-pub type Edit<'e> = &'e dyn Fn(&Links, &mut CommitLinkRequest) -> Result<(), LinkError>;
+pub type Edit<'e> = &'e dyn Fn(&Links, &mut LinkChange) -> Result<(), LinkError>;
 
 /// Commits the result of `edit`, and waits until this broker knows it. Calls `edit` again if another change comes
 /// first, which may be its own one after a lost response. Returns the mirrors that the controller has refused.
@@ -29,7 +29,7 @@ pub async fn change(cx: &Context, id: Uuid, edit: Edit<'_>) -> Result<Vec<TopicN
         loop {
             let links = Arc::clone(cx.image().links());
             let link = links.by_id(id).ok_or_else(LinkError::no_link)?;
-            let mut request = CommitLinkRequest { link: LinkRecord::clone(link), ..Default::default() };
+            let mut request = LinkChange { link: LinkRecord::clone(link), ..Default::default() };
             edit(&links, &mut request)?;
             let (epoch, refused) = match api::link_commits::commit(&cx.node, request).await {
                 Ok(response) => (response.epoch, Some(response.refused)),
@@ -50,9 +50,7 @@ pub async fn create(cx: &Context, link: LinkRecord, user: Arc<str>) -> Result<()
     let (id, name) = (link.id, Arc::clone(&link.name));
     let stored = |view: &View| view.image().links().named(&name).map(|link| link.id);
     let attempt = async {
-        match api::link_commits::commit(&cx.node, CommitLinkRequest { link, user: Some(user), ..Default::default() })
-            .await
-        {
+        match api::link_commits::commit(&cx.node, LinkChange { link, user: Some(user), ..Default::default() }).await {
             Err(error) if error.code != ErrorCode::INVALID_UPDATE_VERSION => return Err(error.into()),
             _ => cx.until(|view| stored(view).is_some()).await,
         }

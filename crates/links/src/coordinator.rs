@@ -1,8 +1,11 @@
 //! The work that one broker does for a whole link. It keeps nothing that another broker would need to take over.
 
 mod checkpoints;
+mod deleted_offsets;
 mod ending;
+mod groups;
 mod quiet;
+mod share_progress;
 mod topics;
 
 use std::rc::Rc;
@@ -22,6 +25,8 @@ use checkpoints::Checkpoints;
 const STEP: Duration = Duration::from_millis(200);
 /// The number of checkpoint intervals between two reads of all configs and ACLs, which are large.
 const INTERVALS_PER_REFRESH: u32 = 6;
+/// The time between two such reads while an operator waits to promote the link.
+const HURRIED_REFRESH: Duration = Duration::from_secs(1);
 
 /// Does the work that the state of the link demands, until the future is dropped.
 pub async fn run(source: Rc<Source>) {
@@ -38,10 +43,8 @@ pub async fn run(source: Rc<Source>) {
             sleep(STEP).await;
         },
         LinkState::Promoted | LinkState::FailedOver => loop {
-            let counted = ending::uncopied_records(&source).await;
-            let (uncopied_records, problem) =
-                counted.map_or_else(|error| (-1, Some(error.text())), |count| (count, None));
-            let report = LinkReport { uncopied_records, problem, ..Default::default() };
+            let unknown = |error: LinkError| LinkReport { problem: Some(error.text()), ..Default::default() };
+            let report = ending::uncopied_records(&source).await.unwrap_or_else(unknown);
             *lock(&source.cx.progress.of(source.link.id).report) = report;
             sleep(interval).await;
         },
@@ -59,7 +62,7 @@ async fn follow(source: &Source, selection: &Selection, interval: Duration) {
             let client = source.client().await?;
             topics::follow(source, &client, selection, refreshes).await?;
             if refreshes {
-                refresh_at = began + interval * INTERVALS_PER_REFRESH;
+                refresh_at = began + if is_hurried { HURRIED_REFRESH } else { interval * INTERVALS_PER_REFRESH };
             }
             was_hurried = is_hurried;
             checkpoints.read_cut(&client.admin(), is_hurried).await

@@ -15,7 +15,7 @@ use replica_runtime::view::View;
 use wire::ErrorCode;
 use wire::messages::commit_link::LinkState;
 use wire::messages::describe_links::MirrorPartition;
-use wire::messages::sync_link::{LinkedGroup, LinkedOffset, SyncLinkRequest, SyncLinkResponse};
+use wire::messages::sync_link::{LinkPart, LinkWork, LinkedGroup, LinkedOffset};
 
 use crate::context::{Context, blocking};
 use crate::decide::coordinator_of;
@@ -39,7 +39,7 @@ pub fn figures(node: &Node, view: &View, link: &Arc<LinkRecord>, progress: &AllP
         let of_source = lock(&progress.partition(topic_id, index)).status(is_running);
         // The phase is read before the ends, which can't grow once it has changed.
         let (is_ending, end) = (log.mirror_phase() == Some(MirrorPhase::Ending), log.high_watermark().offset);
-        let is_final = is_ending && end == log.reader().end().offset;
+        let is_final = is_ending && end == log.reader().end().offset && end <= log.reader().durable_end().offset;
         MirrorPartition { topic_id, index, start: log.log_start_offset(), end, is_final, ..of_source }
     };
     LinkFigures {
@@ -51,16 +51,27 @@ pub fn figures(node: &Node, view: &View, link: &Arc<LinkRecord>, progress: &AllP
 }
 
 /// Does the work in `request`, and returns the state afterwards.
-pub async fn sync(cx: &Context, request: SyncLinkRequest) -> Result<SyncLinkResponse, LinkError> {
-    let SyncLinkRequest { link_id, sender, hurries, groups, starts, leaves_gap } = request;
+pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError> {
+    let LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap } = request;
     let view = cx.view();
-    let link = view.image().links().by_id(link_id).ok_or_else(LinkError::no_link)?;
+    let has_checkpoint = !groups.is_empty() || !starts.is_empty();
+    let Some(link) = view.image().links().by_id(link_id) else {
+        // The epoch 0 shows that this broker doesn't know a new link yet.
+        return if has_checkpoint || leaves_gap || lists_groups {
+            Err(LinkError::no_link())
+        } else {
+            Ok(LinkPart::default())
+        };
+    };
     if hurries {
         cx.progress.of(link_id).hurry();
     }
+    if wakes {
+        cx.progress.of(link_id).wake.notify_one();
+    }
     // A former coordinator may have an old checkpoint.
-    let has_checkpoint = !groups.is_empty() || !starts.is_empty();
-    if has_checkpoint && (link.state != LinkState::Running || sender != coordinator_of(view.image(), link_id)) {
+    let is_expected = link.state == LinkState::Running || link.state == LinkState::FailingOver && starts.is_empty();
+    if has_checkpoint && (!is_expected || sender != coordinator_of(view.image(), link_id)) {
         return Err(ErrorCode::NOT_COORDINATOR.into());
     }
     let mut local_groups = Vec::new();
@@ -75,8 +86,16 @@ pub async fn sync(cx: &Context, request: SyncLinkRequest) -> Result<SyncLinkResp
         };
         blocking(work).await??;
     }
+    let mut linked_groups = Vec::new();
+    for shard in if lists_groups { cx.node.coordinators.groups.shards() } else { Vec::new() } {
+        linked_groups.extend(shard.read(|state| state.linked_groups(view.image().links(), link_id))?.value);
+    }
+    if link.state.is_ending() {
+        // After a power failure, nobody could copy the lost records again, and new ones would get their offsets.
+        led_partitions(&view, link_id).for_each(|(_, log)| log.request_mirror_sync());
+    }
     let LinkFigures { partitions, report, .. } = figures(&cx.node, &view, link, &cx.progress);
-    Ok(SyncLinkResponse { epoch: link.epoch, partitions, report, local_groups, ..Default::default() })
+    Ok(LinkPart { epoch: link.epoch, partitions, report, local_groups, linked_groups })
 }
 
 /// Stores the offsets of a group that this broker coordinates. Returns whether the group keeps its own ones instead.
@@ -90,8 +109,8 @@ async fn store_offsets(node: &Node, linked: &LinkedGroup) -> Result<bool, LinkEr
     let is_known = |one: &LinkedOffset| known.get(&one.topic_id).is_some_and(|indexes| indexes.contains(&one.index.0));
     let wanted = linked.offsets.iter().filter(|one| !linked.only_missing || !is_known(one));
     let starts = wanted.map(|one| ((one.topic_id, one.index.0), Some(one.offset))).collect();
-    match node.coordinators.share_groups.alter_offsets(&linked.group, starts).await {
-        Ok(errors) => errors.into_values().next().map_or(Ok(false), |error| Err(error.into())),
+    match node.coordinators.share_groups.follow_link(&linked.group, starts).await {
+        Ok(is_ahead) => Ok(is_ahead),
         Err(error) if [ErrorCode::NON_EMPTY_GROUP, ErrorCode::GROUP_ID_NOT_FOUND].contains(&error.code) => Ok(true),
         Err(error) => Err(error.into()),
     }

@@ -16,10 +16,10 @@ use replica_runtime::broker_connections::BrokerConnections;
 use tokio::runtime::Builder;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{JoinSet, LocalSet, spawn_local};
-use wire::messages::alter_link::AlterLinkRequest;
+use wire::messages::alter_link::LinkAlteration;
 use wire::messages::commit_link::LinkState;
 use wire::messages::describe_links::{LinkReport, LinkStatus};
-use wire::messages::sync_link::{SyncLinkRequest, SyncLinkResponse};
+use wire::messages::sync_link::{LinkPart, LinkWork};
 use wire::{ErrorCode, KafkaError};
 
 use crate::context::{Context, ReadProfile};
@@ -121,7 +121,7 @@ fn unavailable() -> KafkaError {
 }
 
 impl LinkService for Service {
-    fn alter(&self, request: AlterLinkRequest, user: String) -> LinkReply<()> {
+    fn alter(&self, request: LinkAlteration, user: String) -> LinkReply<()> {
         self.run(async move |cx| actions::alter(&cx, request, user.into()).await)
     }
 
@@ -132,7 +132,7 @@ impl LinkService for Service {
         })
     }
 
-    fn sync(&self, request: SyncLinkRequest) -> LinkReply<SyncLinkResponse> {
+    fn sync(&self, request: LinkWork) -> LinkReply<LinkPart> {
         self.run(async move |cx| local_part::sync(&cx, request).await)
     }
 

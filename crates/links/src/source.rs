@@ -59,8 +59,12 @@ impl Source {
                 self.client.borrow_mut().get_or_insert((read, Instant::now())).0.clone()
             }
         };
-        let cluster = client.admin().describe_cluster().await?.id;
-        Ok((client, cluster))
+        let cluster = client.admin().describe_cluster().await?;
+        // A broker with ZooKeeper responds before it has any metadata, as if all topics were deleted.
+        if cluster.brokers.is_empty() {
+            return Err(LinkError::at_source("the broker is starting"));
+        }
+        Ok((client, cluster.id))
     }
 
     /// Has the next request read the profile again, which may have a new address, password or certificate.

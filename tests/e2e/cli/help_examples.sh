@@ -120,6 +120,10 @@ prepare() {
     *'register orders-value order.'[pj]*) ottla schema compatibility orders-value --set NONE ;;
     *'schema compatibility'*--unset) ottla schema compatibility orders-value --set FULL ;;
     *'schema mode'*--unset) ottla schema mode orders-value --set READONLY ;;
+    *'schema import'*)
+      REGISTRY=$FREE_4
+      start_other --console "$REGISTRY"
+      ottla schema mode --set IMPORT ;;
     *registry.example*)
       REGISTRY=$FREE_4
       start_other --console "$REGISTRY"

@@ -4,7 +4,10 @@ mod access;
 mod accidents;
 mod apache_kafka;
 mod failover;
+mod outages;
 mod replicas;
+mod schema_import;
+mod tiering;
 
 use std::fs;
 use std::path::PathBuf;
@@ -21,6 +24,8 @@ use tempfile::TempDir;
 use crate::cli::{json_lines, ottla};
 use crate::client_library::{block_on, connect};
 use crate::groups::member::Member;
+use crate::mixed_cluster::MANY_CHECKPOINTS;
+use crate::operations::http::scrape;
 use crate::transactions::writer::Writer;
 
 /// The settings with which the first group and the first transaction of a broker cost little.
@@ -51,7 +56,8 @@ impl Profiles {
     }
 
     pub fn add(&self, name: &str, bootstrap: &str) {
-        fs::write(self.path(&format!("{name}.properties")), format!("bootstrap.servers={bootstrap}\n")).unwrap();
+        fs::write(self.path(&format!("{name}.properties")), format!("bootstrap.servers=PLAINTEXT://{bootstrap}\n"))
+            .unwrap();
     }
 
     fn path(&self, file: &str) -> PathBuf {
@@ -198,7 +204,11 @@ fn assert_migrates(source: &Broker, target: &Broker) {
     on(source, "topic delete-records orders -p 1 --before end");
     transact(source, "orders", &["last", "aborted"]);
     assert_refused(target, "produce orders", "read-only mirror");
-    on(target, PROMOTE);
+    let notes = on(target, PROMOTE)[0]["notes"].to_string();
+    assert!(
+        notes.contains("not copied: users, quotas") && notes.contains("schemas (no") && notes.contains("not fenced"),
+        "{notes}"
+    );
     on(target, PROMOTE);
 
     for topic in ["orders", "later"] {
@@ -277,6 +287,85 @@ fn a_group_follows_a_reset_at_the_source_until_it_has_consumed_here() {
 }
 
 #[test]
+fn a_group_whose_members_read_other_topics_here_gets_its_offsets_and_a_deleted_one_loses_them() {
+    let (source, target, _profiles) = pair();
+    on(&source, "topic create orders");
+    write(&source, "orders", "a b c");
+    ["staged", "deleted"].into_iter().for_each(|group| commit(&source, group, "orders", 2));
+    on(&target, "topic create moved");
+    write(&target, "moved", "x");
+    let mut member = ottla(&target, &["consume", "moved", "--group", "staged", "--follow"]);
+    let _member =
+        harness::broker_process::BrokerProcess::spawn_foreign(&mut member, &target.home().join("member.log")).unwrap();
+    assert_eventually!(json!(on(&target, "group list")).to_string().contains("Stable"), "the member has not joined");
+    on(&target, CREATE);
+    catch_up(&target);
+    on(&source, "group delete deleted");
+    catch_up(&target);
+    let offsets = || ["staged", "deleted"].map(|group| committed(&target, group, "orders"));
+    assert_eq!(offsets(), [Some(2); 2]);
+    on(&target, PROMOTE);
+    assert_eq!(offsets(), [Some(2), None]);
+}
+
+#[test]
+fn a_share_group_that_has_consumed_here_only_moves_forward() {
+    let (source, mut target, _profiles) = pair();
+    let starts = |at: &Broker| {
+        ["reset", "moved"].map(|group| start_offset(&mut Connection::open(at), group, "jobs", 0).unwrap())
+    };
+    on(&source, "topic create jobs");
+    write(&source, "jobs", "a");
+    ["reset", "moved"].into_iter().for_each(|group| drop(on(&source, &format!("consume jobs --queue {group}"))));
+    write(&source, "jobs", "b");
+    on(&target, CREATE);
+    catch_up(&target);
+    assert_eq!(on(&target, "consume jobs --queue moved").len(), 1);
+    target.kill();
+    on(&source, "group reset reset --topic jobs --to-earliest --execute");
+    target.start_again_there();
+    catch_up(&target);
+    assert_eq!(starts(&target), [0, 2]);
+    until_shown(&target, "keep their own offsets: `moved`");
+    write(&source, "jobs", "c");
+    on(&source, "consume jobs --queue moved");
+    catch_up(&target);
+    assert_eq!(starts(&target), [0, 3]);
+}
+
+#[test]
+fn a_link_continues_from_a_metadata_snapshot_and_syncs_its_logs_at_the_end() {
+    let (profiles, metrics) = (Profiles::new(), harness::unused_address());
+    let (source, mut target) =
+        (profiles.broker(&[]), profiles.broker(&["--set", MANY_CHECKPOINTS, "--metrics", &metrics]));
+    profiles.add("old", source.bootstrap());
+    ["orders", "gone"].into_iter().for_each(|topic| drop(on(&source, &format!("topic create {topic}"))));
+    on(&target, CREATE);
+    on(&source, "topic delete gone");
+    until_shown(&target, "no longer has the topic");
+    testkit::wait_until("a snapshot has the stopped mirror", || {
+        on(&target, "link pause old");
+        on(&target, "link resume old orders");
+        let files =
+            fs::read_dir(target.data_dir().join("__cluster_metadata-0")).unwrap().map(|file| file.unwrap().path());
+        let mut snapshots =
+            files.filter(|file| file.extension().is_some_and(|end| end == "checkpoint")).flat_map(fs::read);
+        snapshots.any(|bytes| String::from_utf8_lossy(&bytes).contains("no longer has the topic"))
+    });
+    target.kill();
+    target.start_again_there();
+    assert_eq!(status(&target)["mirrors"][0]["stopped"], "deleted");
+    write(&source, "orders", "a");
+    assert_eventually!(values(&target, "orders") == "a", "{}", status(&target));
+    assert_refused(&target, "produce orders", "read-only mirror");
+
+    let syncs = || scrape(&metrics).value("ottla_log_flush_seconds_count", &[]).unwrap_or(0.0);
+    let before = syncs();
+    on(&target, "link failover old");
+    assert_eventually!(syncs() > before, "the mirror was not synced");
+}
+
+#[test]
 fn only_its_link_changes_a_mirror_and_its_copies_are_ordinary_topics() {
     let (source, target, profiles) = pair();
     on(&source, "topic create orders");
@@ -296,6 +385,7 @@ fn only_its_link_changes_a_mirror_and_its_copies_are_ordinary_topics() {
         ("link resync old orders", "neither a stopped mirror"),
         ("link status typo", "no link `typo`"),
         (CREATE, "exists"),
+        ("link create old --profile old --topics orders.*", "ottla link create old --source old --topics 'orders.*'"),
     ] {
         assert_refused(&target, line, reason);
     }
@@ -324,6 +414,13 @@ fn a_link_obeys_its_patterns_its_start_time_and_its_rate() {
     catch_up(&target);
     assert_eq!(status(&target)["mirrors"].as_array().unwrap().len(), 2);
     assert_eq!((bounds(&target, "orders", 0), values(&target, "table")), ([1, 1], "old".to_owned()));
+
+    on(&target, "link pause old");
+    on(&source, "topic create later");
+    write(&source, "later", "whole");
+    on(&target, "link resume old");
+    catch_up(&target);
+    assert_eq!(values(&target, "later"), "whole");
 
     let began = std::time::Instant::now();
     (0..4).for_each(|_| write(&source, "orders", &"x".repeat(100_000)));

@@ -14,6 +14,7 @@ extern crate self as wire;
 
 mod api_key;
 mod array;
+mod deferred;
 mod error_code;
 mod field;
 mod frame;
@@ -30,6 +31,7 @@ mod writer;
 
 pub use api_key::{ApiKey, Versions};
 pub use array::{Array, EncodedElements, IntoIter, Iter};
+pub use deferred::Deferred;
 pub use error_code::ErrorCode;
 pub use field::{Field, Nullable};
 pub use frame::{decode_body, decode_request, encode_raw_request, encode_request, encode_response};

@@ -1,5 +1,6 @@
 //! Field types that own their values, for messages that outlive the bytes from which they were decoded, such as the
-//! records of the metadata log. Messages between clients and brokers use the borrowed types, which allocate nothing.
+//! records of the metadata log. Messages between clients and brokers use the borrowed types, which allocate nothing,
+//! or put these types into a [`Deferred`](crate::Deferred).
 
 use std::sync::Arc;
 
@@ -19,7 +20,7 @@ impl Field<'_> for Arc<str> {
 
 impl Nullable<'_> for Arc<str> {
     fn read_nullable(r: &mut Reader<'_>, _version: i16) -> Result<Option<Self>, DecodeError> {
-        Ok(r.nullable_string()?.map(Arc::from))
+        Ok(r.nullable_string()?.map(|text| if r.only_checks() { Arc::default() } else { text.into() }))
     }
 
     fn write_nullable(this: Option<&Self>, w: &mut Writer<'_>, _version: i16) {
@@ -30,7 +31,8 @@ impl Nullable<'_> for Arc<str> {
 /// Encodes a byte string. For an array of other elements, see the implementation for [`Vec`].
 impl Field<'_> for Arc<[u8]> {
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
-        r.nullable_bytes()?.map(Arc::from).ok_or_else(|| r.error(DecodeErrorKind::Null))
+        let bytes = r.nullable_bytes()?.ok_or_else(|| r.error(DecodeErrorKind::Null))?;
+        Ok(if r.only_checks() { Arc::default() } else { bytes.into() })
     }
 
     fn write(&self, w: &mut Writer<'_>, _version: i16) {
@@ -53,6 +55,9 @@ impl<'a, T: Field<'a>> Field<'a> for Vec<T> {
 impl<'a, T: Field<'a>> Nullable<'a> for Vec<T> {
     fn read_nullable(r: &mut Reader<'a>, version: i16) -> Result<Option<Self>, DecodeError> {
         let Some(count) = r.count()? else { return Ok(None) };
+        if r.only_checks() {
+            return (0..count).try_for_each(|_| T::read(r, version).map(drop)).map(|()| Some(Vec::new()));
+        }
         (0..count).map(|_| T::read(r, version)).collect::<Result<_, _>>().map(Some)
     }
 

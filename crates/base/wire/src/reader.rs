@@ -13,13 +13,24 @@ pub struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,
     flexible: bool,
+    only_checks: bool,
 }
 
 impl<'a> Reader<'a> {
     /// Returns a reader at the start of `bytes`, which reads the non-flexible encoding until [`Reader::set_flexible`]
     /// is called.
     pub fn new(bytes: &'a [u8]) -> Reader<'a> {
-        Reader { bytes, at: 0, flexible: false }
+        Reader { bytes, at: 0, flexible: false, only_checks: false }
+    }
+
+    /// Returns a reader at the same position that checks owned strings and arrays, but leaves them empty.
+    pub(crate) fn checker(&self) -> Reader<'a> {
+        Reader { only_checks: true, ..*self }
+    }
+
+    /// Returns whether the reader comes from [`Reader::checker`], so that no field may allocate.
+    pub(crate) fn only_checks(&self) -> bool {
+        self.only_checks
     }
 
     /// Returns whether the message has the flexible encoding, in which lengths are compact and structs end with tagged
@@ -217,7 +228,7 @@ impl<'a> Reader<'a> {
         let at = self.at;
         self.take(len).map_err(|_| self.error(DecodeErrorKind::TagTruncated))?;
         // The earlier bytes stay in the slice, so that errors have positions in the whole frame.
-        Ok((tag, Reader { bytes: &self.bytes[..at + len], at, flexible: self.flexible }))
+        Ok((tag, Reader { bytes: &self.bytes[..at + len], at, ..*self }))
     }
 
     /// Skips the tagged fields at the end of a struct for which this crate declares none.
@@ -310,9 +321,6 @@ pub enum DecodeErrorKind {
     /// A string is longer than 32,767 bytes.
     #[error("a string is longer than 32767 bytes")]
     LongString,
-    /// A request that owns its fields is larger than its API allows.
-    #[error("the request is too large for its API")]
-    TooLarge,
     /// A variable-length integer is longer than 5 bytes or wider than 32 bits.
     #[error("a varint is too long")]
     LongVarint,

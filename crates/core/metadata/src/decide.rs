@@ -221,7 +221,7 @@ pub enum Reply {
     /// For each filter, the ACLs that it matched and that are removed, in the order of the request.
     DeleteAcls(Vec<Vec<Arc<Acl>>>),
     /// The new epoch of the link, and the mirrors that were refused.
-    CommitLink(wire::messages::commit_link::CommitLinkResponse),
+    CommitLink(wire::messages::commit_link::LinkChangeOutcome),
 }
 
 /// Returns the records and the reply that result from `intent` for the cluster metadata in `image`. `defaults` are the

@@ -3,21 +3,21 @@
 //! The offsets of groups are stored before the log start offsets rise. So a failure between the two leaves no group
 //! before the start of its log.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use api::topic_creation::create_internal_topic;
-use backup::cut::{Cut, OFFSETS_TOPIC, TopicCut, lost_logs};
+use backup::cut::{Cut, TopicCut, lost_logs};
 use client::{Admin, Topic, TopicPartition};
-use record::{Offset, PartitionIndex, TopicId};
+use record::{BrokerId, Offset, PartitionIndex, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
-use wire::messages::commit_link::{REQUEST_BYTES_MAX, stop_kind};
-use wire::messages::sync_link::{LinkedGroup, LinkedOffset, SyncLinkRequest};
+use wire::messages::commit_link::stop_kind;
+use wire::messages::sync_link::{LinkWork, LinkedGroup, LinkedOffset};
 
-use super::quiet;
-use crate::decide::checkpoint::{Mirrors, in_portions, is_unchanged};
+use super::share_progress::ShareProgress;
+use super::{deleted_offsets, groups, quiet};
+use crate::decide::checkpoint::{Mirrors, is_unchanged};
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
@@ -71,7 +71,10 @@ impl<'c> Checkpoints<'c> {
     /// Reads the next cut. If the link `is_hurried`, also checks what a promotion depends on.
     pub async fn read_cut(&mut self, admin: &Admin, is_hurried: bool) -> Result<(), LinkError> {
         let (time_ms, began) = (self.source.cx.node.clock.now_ms(), Instant::now());
-        let (topics, ended) = (self.read_topics(admin).await?, Instant::now());
+        let shares = ShareProgress::read(admin, self.first_unchanged.as_ref().map_or(&[], |cut| &cut.topics)).await;
+        let (mut topics, ended) = (self.read_topics(admin).await?, Instant::now());
+        shares.advance(&mut topics);
+        lock(&self.progress.report).repeating_groups = shares.repeating.into_iter().filter(|_| is_hurried).collect();
         if self.first_unchanged.take_if(|first| !is_unchanged(&first.topics, &topics)).is_some() {
             lock(&self.progress.report).quiet_ms = -1;
         }
@@ -100,6 +103,8 @@ impl<'c> Checkpoints<'c> {
         };
         let has_group = |group: &str| selection.has_group(group);
         let mut cut = Cut::read_chosen(admin, selection.schema_topic.clone(), is_wanted, Some(&has_group)).await?;
+        lock(&self.progress.report).denied_groups =
+            cut.denied_groups.into_iter().map(|(group, _)| group.into()).collect();
         if let Some((_, refusal)) = cut.failures.pop() {
             return Err(refusal.into());
         }
@@ -126,16 +131,27 @@ impl<'c> Checkpoints<'c> {
             self.store_offsets(mirrors.group_offsets(&cut.topics, false)).await?;
             self.unannounced = None;
         }
+        self.send_starts(mirrors.first_starts()).await?;
         let reached = self.waiting.iter().zip(ages).rposition(|(cut, age)| mirrors.have_reached(&cut.topics, age));
         // A leader with newer metadata may have skipped records.
         let Some(reached) = reached.filter(|_| status.is_known_to_all) else { return Ok(()) };
         // An older cut must not follow one that is applied in part.
         self.waiting.drain(..reached);
         let cut = Rc::clone(&self.waiting[0]);
-        let groups = mirrors.group_offsets(&cut.topics, true);
+        let mut groups = mirrors.group_offsets(&cut.topics, true);
         let present: HashSet<_> =
             groups.iter().flat_map(|of| of.offsets.iter().map(|one| key(&of.group, one))).collect();
         self.stored.retain(|key, _| present.contains(key));
+        if cut.has_final_offsets {
+            let running: HashSet<_> =
+                cut.topics.iter().filter_map(|topic| Some(mirrors.of(topic)?.mirror.topic_id)).collect();
+            let is_suspect = |of: &LinkedGroup, one: &LinkedOffset| {
+                running.contains(&one.topic_id)
+                    && !present.contains(&key(&of.group, one))
+                    && self.selection.has_group(&of.group)
+            };
+            groups.extend(deleted_offsets::find(self.source, is_suspect).await?);
+        }
         let local_groups = self.store_offsets(groups).await?;
         self.raise_starts(&mirrors, &cut.topics).await?;
         self.waiting.pop_front();
@@ -172,30 +188,13 @@ impl<'c> Checkpoints<'c> {
             };
             offsets.retain(|one| self.stored.get(&key(group, one)).is_none_or(|stored| is_new(one, stored)));
         }
-        let mut local_groups = BTreeSet::new();
-        for portion in in_portions(groups, REQUEST_BYTES_MAX / 2) {
-            local_groups.extend(self.send_offsets(portion).await?);
-        }
-        Ok(local_groups.into_iter().collect())
-    }
-
-    async fn send_offsets(&mut self, groups: Vec<LinkedGroup>) -> Result<Vec<Arc<str>>, LinkError> {
-        let cx = &self.source.cx;
-        if cx.image().topic(OFFSETS_TOPIC).is_none() {
-            create_internal_topic(&cx.node, OFFSETS_TOPIC).await;
-        }
-        let (image, mut requests) = (cx.image(), BTreeMap::<_, SyncLinkRequest>::new());
-        for linked in &groups {
-            let index = cx.node.coordinators.groups.partition_of(&linked.group);
-            let coordinator = index.and_then(|index| image.topic(OFFSETS_TOPIC)?.partition(index)?.leader);
-            let missing = || LinkError::new(format!("the group `{}` has no coordinator in this cluster", linked.group));
-            requests.entry(coordinator.ok_or_else(missing)?).or_default().groups.push(linked.clone());
-        }
-        let responses = brokers::sync_all(cx, self.source.link.id, requests).await?;
-        for LinkedGroup { group, only_missing, offsets, .. } in &groups {
+        let local = groups::store(&self.source.cx, self.source.link.id, groups.clone()).await?;
+        // A group that has refused its offsets gets them again, and so stays in the report.
+        for LinkedGroup { group, only_missing, offsets, .. } in groups.iter().filter(|one| !local.contains(&one.group))
+        {
             self.stored.extend(offsets.iter().map(|one| (key(group, one), (!only_missing).then_some(one.offset))));
         }
-        Ok(responses.into_iter().flat_map(|response| response.local_groups).collect())
+        Ok(local.into_iter().collect())
     }
 
     async fn raise_starts(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
@@ -204,24 +203,33 @@ impl<'c> Checkpoints<'c> {
             return Ok(());
         }
         // A source that has lost a log continues at its old end, as if all records had expired.
-        let lost = lost_logs::read(&self.source.client().await?.admin()).await?;
-        let (image, mut requests, mut stops) = (cx.image(), BTreeMap::<_, SyncLinkRequest>::new(), Vec::new());
-        for (status, start) in rising {
+        let leaders =
+            cut.iter().flat_map(|of| &of.topic.partitions).map(|one| one.leader).filter(|id| *id != BrokerId::NONE);
+        let lost = lost_logs::read(&self.source.client().await?.admin(), leaders.collect()).await?;
+        let mut stops = Vec::new();
+        for (status, start) in &rising {
             let name = TopicPartition { topic: status.mirror.name.to_string(), partition: start.index };
             if start.offset > status.mirror.begins[start.index.0 as usize] && lost.contains(&(name, start.offset)) {
                 let reason =
                     format!("in partition {}, the source has lost its log below offset {}", start.index, start.offset);
                 stops.push((Arc::new(status.mirror.clone()), stop(stop_kind::DIVERGED, reason)));
             }
+        }
+        if stops.is_empty() {
+            self.send_starts(rising.into_iter().map(|(_, start)| start).collect()).await
+        } else {
+            commits::stop(cx, self.source.link.id, stops).await
+        }
+    }
+
+    async fn send_starts(&self, starts: Vec<LinkedOffset>) -> Result<(), LinkError> {
+        let (image, mut requests) = (self.source.cx.image(), BTreeMap::<_, LinkWork>::new());
+        for start in starts {
             let leader =
                 brokers::leader_of(&image, start.topic_id, start.index).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
             requests.entry(leader).or_default().starts.push(start);
         }
-        if stops.is_empty() {
-            brokers::sync_all(cx, self.source.link.id, requests).await.map(drop)
-        } else {
-            commits::stop(cx, self.source.link.id, stops).await
-        }
+        brokers::sync_all(&self.source.cx, self.source.link.id, requests).await.map(drop)
     }
 }
 

@@ -1,27 +1,32 @@
 //! Finishes a promotion or failover, and watches the source afterwards.
 //!
-//! The operator's request has made the mirrors refuse the source's records. The coordinator stores their ends, leaves
-//! the gap, and makes all of them writable in one change. Any broker can repeat these steps, and none needs the source.
+//! The operator's request has made the mirrors refuse the source's records. Their leaders sync them. The coordinator
+//! stores their ends, leaves the gap, and makes all of them writable in one change. Any broker can repeat these steps,
+//! and none needs the source.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use backup::cut::log_offsets;
-use client::{Isolation, OffsetSpec};
+use client::{Isolation, OffsetSpec, Topic};
 use metadata::records::MirrorRecord;
 use record::{Offset, Uuid};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use wire::messages::commit_link::LinkState;
-use wire::messages::describe_links::{LinkStatus, MirrorStatus};
-use wire::messages::sync_link::SyncLinkRequest;
+use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorStatus};
+use wire::messages::sync_link::LinkWork;
 
+use super::groups;
 use crate::brokers;
 use crate::commits::{self, Edit, replaced};
 use crate::context::Context;
+use crate::decide::checkpoint::fit_to_ends;
+use crate::decide::selection::Selection;
 use crate::error::LinkError;
+use crate::progress::lock;
 use crate::source::Source;
 
-/// The time after which partitions without a leader or without their followers no longer hold up the others.
+/// The time without progress after which partitions without a leader, followers or disk no longer hold up a failover.
 const ENDS_WITHIN: Duration = Duration::from_secs(5);
 const POLL: Duration = Duration::from_millis(20);
 /// The number of schema ids that a failover skips. Mirrored records may have ids whose schemas were not copied.
@@ -46,6 +51,16 @@ pub async fn finish(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     if status.link.gap > 0 {
         leave_gap(cx, id).await?;
     }
+    if status.link.state == LinkState::FailingOver {
+        let attempts = async {
+            while fit_groups(cx, id).await.is_err() {
+                sleep(POLL).await;
+            }
+        };
+        if timeout(ENDS_WITHIN, attempts).await.is_err() {
+            tracing::warn!(link = &*status.link.name, "a failover continues without the coordinators of some groups");
+        }
+    }
     let release: Edit<'_> = &|links, request| {
         if request.link.state == LinkState::Promoting {
             request.link.state = LinkState::Promoted;
@@ -59,27 +74,45 @@ pub async fn finish(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     commits::change(cx, id, release).await.map(drop)
 }
 
-/// Waits until no end can change, and returns the state. Only a gap needs all partitions.
+/// Waits until all logs are replicated and synced, and returns the state. A failover without a gap may give up.
 async fn final_status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
-    let deadline = Instant::now() + ENDS_WITHIN;
+    let (mut fewest, mut progressed_at) = (usize::MAX, Instant::now());
     loop {
         let status = brokers::status(cx, id).await?;
-        match status.mirrors.iter().find(|mirror| mirror.partitions.iter().any(|one| !one.is_final)) {
-            Some(_) if Instant::now() < deadline => sleep(POLL).await,
-            Some(open) if status.link.gap > 0 => {
-                let name = &open.mirror.name;
-                return Err(LinkError::new(format!(
-                    "the gap waits for the replicas of `{name}`; a failover without a gap doesn't"
-                )));
-            }
-            _ => return Ok(status),
+        let mut open = status
+            .mirrors
+            .iter()
+            .flat_map(|of| of.partitions.iter().filter(|one| !one.is_final).map(|_| &of.mirror.name));
+        let (Some(name), others) = (open.next().cloned(), open.count()) else { return Ok(status) };
+        if others < fewest {
+            (fewest, progressed_at) = (others, Instant::now());
         }
+        if progressed_at.elapsed() >= ENDS_WITHIN {
+            let needs_all = status.link.state == LinkState::Promoting || status.link.gap > 0;
+            let reason = format!("it waits for the replicas or the disk of `{name}`; a failover without a gap doesn't");
+            return if needs_all { Err(LinkError::new(reason)) } else { Ok(status) };
+        }
+        sleep(POLL).await;
     }
+}
+
+/// Keeps the groups within their logs, and withdraws a checkpoint whose records this cluster has lost.
+async fn fit_groups(cx: &Context, id: Uuid) -> Result<(), LinkError> {
+    let mut linked = groups::list(cx, id).await?;
+    if fit_to_ends(&mut linked, cx.image().links(), cx.link(id)?.gap) {
+        *lock(&cx.progress.of(id).checkpoint_at) = None;
+        let withdraw: Edit<'_> = &|_, change| {
+            change.link.checkpoint_ms = -1;
+            Ok(())
+        };
+        commits::change(cx, id, withdraw).await?;
+    }
+    groups::store(cx, id, linked).await.map(drop)
 }
 
 async fn leave_gap(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     loop {
-        let request = SyncLinkRequest { leaves_gap: true, ..Default::default() };
+        let request = LinkWork { leaves_gap: true, ..Default::default() };
         let leaders = brokers::leaders(&cx.image(), id);
         brokers::sync_all(cx, id, leaders.into_iter().map(|leader| (leader, request.clone())).collect()).await?;
         let LinkStatus { link, mirrors, .. } = final_status(cx, id).await?;
@@ -92,21 +125,29 @@ async fn leave_gap(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     }
 }
 
-/// Returns the number of offsets that the source's topics have beyond the stored ends of their former mirrors.
-pub async fn uncopied_records(source: &Source) -> Result<i64, LinkError> {
+/// Reports the offsets that the source has beyond the stored ends of the former mirrors, or in chosen topics that have
+/// got no mirror.
+pub async fn uncopied_records(source: &Source) -> Result<LinkReport, LinkError> {
     let (admin, image) = (source.client().await?.admin(), source.cx.image());
-    let mirrors: HashMap<_, _> = image.links().mirrors_of(source.link.id).map(|one| (one.source_id, one)).collect();
+    let selection = Selection::new(&source.link.settings, &source.cx.node.config.registry.topic)?;
+    let all = image.links().iter().flat_map(|link| image.links().mirrors_of(link.id));
+    let mirrors: HashMap<_, _> = all.map(|one| (one.source_id, one)).collect();
     let mut topics = admin.list_topics().await?;
-    topics.retain(|topic| mirrors.contains_key(&topic.id));
-    let mut count = 0_i64;
-    for (id, marks) in log_offsets::list(&admin, &topics, OffsetSpec::Latest, Isolation::ReadUncommitted).await? {
-        let MirrorRecord { name, ends, .. } = &**mirrors[&id];
+    topics.retain(|topic| {
+        mirrors.get(&topic.id).map_or_else(|| selection.has_topic(topic), |one| one.link_id == source.link.id)
+    });
+    let look_up = |spec| log_offsets::list(&admin, &topics, spec, Isolation::ReadUncommitted);
+    let (starts, marks) = tokio::try_join!(look_up(OffsetSpec::Earliest), look_up(OffsetSpec::Latest))?;
+    let mut report = LinkReport { uncopied_records: 0, ..Default::default() };
+    for Topic { id, name, .. } in &topics {
+        let ends = mirrors.get(id).map_or_else(|| starts[id].clone(), |mirror| Ok(mirror.ends.clone()))?;
         if ends.contains(&Offset(-1)) {
             return Err(LinkError::new(format!("a partition of `{name}` had no leader when the link ended")));
         }
-        for (index, mark) in marks?.into_iter().enumerate() {
-            count = count.saturating_add((mark.0 - ends.get(index).map_or(0, |end| end.0)).max(0));
-        }
+        let beyond = |(index, mark): (usize, Offset)| (mark.0 - ends.get(index).map_or(0, |end| end.0)).max(0);
+        let count = marks[id].clone()?.into_iter().enumerate().map(beyond).fold(0, i64::saturating_add);
+        report.uncopied_records = report.uncopied_records.saturating_add(count);
+        report.uncopied_topics.extend((count > 0).then(|| name.as_str().into()));
     }
-    Ok(count)
+    Ok(report)
 }

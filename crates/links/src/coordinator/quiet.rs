@@ -10,7 +10,7 @@ use futures_util::future::try_join_all;
 use crate::error::LinkError;
 
 /// The number of groups whose offsets are read at a time.
-const GROUPS_AT_A_TIME: usize = 64;
+pub const GROUPS_AT_A_TIME: usize = 64;
 
 /// Returns the groups with offsets in `cut` that have members.
 pub async fn groups_with_members(admin: &Admin, cut: &[TopicCut]) -> Result<Vec<Arc<str>>, LinkError> {

@@ -4,10 +4,11 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use api::node::random_id;
-use backup::cut::configs::CopiedConfigs;
 use backup::cut::log_offsets;
+use client::links::{MIRROR, NAME_TAKEN};
 use client::{
-    Acl, AclFilter, Admin, Client, ConfigResource, Isolation, OffsetSpec, Topic, TopicPartition, UNFINISHED_RESTORE,
+    Acl, AclFilter, Admin, Client, ConfigOrigin, ConfigResource, Isolation, OffsetSpec, Topic, TopicPartition,
+    UNFINISHED_RESTORE,
 };
 use metadata::Image;
 use metadata::decide::MAX_PARTITIONS_PER_BATCH;
@@ -48,7 +49,7 @@ pub fn has_lost_topic(earlier: &Image, later: &Image) -> bool {
 /// Compares the clusters once. With `refreshes`, also reads the configs of existing mirrors, and the ACLs.
 pub async fn follow(source: &Source, client: &Client, selection: &Selection, refreshes: bool) -> Result<(), LinkError> {
     let listed = client.admin().list_topics().await?;
-    stop_after_accidents(source, client, &listed).await?;
+    stop_after_accidents(source, &listed).await?;
     let (view, mut findings) = (source.cx.view(), Findings::default());
     let mut wanted: Vec<Wanted<'_>> = Vec::new();
     let mut count = view.image().links().mirrors_of(source.link.id).count();
@@ -56,7 +57,10 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
         let mirror = view.image().topic(&topic.name).and_then(|own| view.image().links().mirror(own.id));
         match mirror.filter(|mirror| mirror.link_id == source.link.id) {
             Some(mirror) if mirror.source_id == topic.id => {
-                let has_news = mirror.stop.is_none() && (refreshes || topic.partitions.len() > mirror.begins.len());
+                // The cleaner must soon know if the source no longer compacts the topic.
+                let policy = view.image().topic(&topic.name).and_then(|own| own.configs.value("cleanup.policy"));
+                let needs_configs = refreshes || policy.is_some_and(|policy| policy.contains("compact"));
+                let has_news = mirror.stop.is_none() && (needs_configs || topic.partitions.len() > mirror.begins.len());
                 wanted.extend((has_news || misses_topic(mirror)).then(|| (topic, Some(Arc::clone(mirror)))));
             }
             None if selection.has_topic(topic) => match obstacle(&view, topic, count) {
@@ -71,6 +75,7 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
             _ => {}
         }
     }
+    check_replacements(&client.admin(), &mut findings.skipped).await?;
     let mut rest = &wanted[..];
     while !rest.is_empty() {
         let totals = rest.iter().scan(0, |total, (topic, _)| {
@@ -82,11 +87,12 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
         rest = others;
     }
     if source.link.settings.copies_acls
-        && (refreshes || !wanted.is_empty())
+        && (refreshes || wanted.iter().any(|(_, old)| old.is_none()))
         && let Err(error) = copy_acls(source, &client.admin()).await
     {
         findings.outdated = Some(format!("the ACLs: {error}").into());
     }
+    end_start_time(source, selection, &listed).await?;
     let progress = source.cx.progress.of(source.link.id);
     let mut report = lock(&progress.report);
     if !refreshes {
@@ -98,10 +104,33 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
     Ok(())
 }
 
-async fn stop_after_accidents(source: &Source, client: &Client, listed: &[Topic]) -> Result<(), LinkError> {
+/// Removes the link's start time once all chosen topics have running mirrors. A topic that is created later
+/// is copied whole, whatever timestamps its records have.
+async fn end_start_time(source: &Source, selection: &Selection, listed: &[Topic]) -> Result<(), LinkError> {
+    let image = source.cx.image();
+    let is_running = |topic: &Topic| {
+        image.topic(&topic.name).and_then(|own| image.links().mirror(own.id)).is_some_and(|one| one.stop.is_none())
+    };
+    if source.link.settings.since_ms < 0 || !listed.iter().filter(|topic| selection.has_topic(topic)).all(is_running) {
+        return Ok(());
+    }
+    let edit: Edit<'_> = &|_, request| {
+        if request.link.settings == source.link.settings {
+            request.link.settings.since_ms = -1;
+        }
+        Ok(())
+    };
+    commits::change(&source.cx, source.link.id, edit).await.map(drop)
+}
+
+async fn stop_after_accidents(source: &Source, listed: &[Topic]) -> Result<(), LinkError> {
     let (image, ids) = (source.cx.image(), listed.iter().map(|topic| topic.id).collect::<BTreeSet<_>>());
     let watched = image.links().mirrors_of(source.link.id).filter(|one| one.stop.is_none() || misses_topic(one));
     let unlisted: Vec<_> = watched.filter(|mirror| !ids.contains(&mirror.source_id)).collect();
+    if unlisted.is_empty() {
+        return Ok(());
+    }
+    let client = &source.client().await?;
     // The list also lacks the topics that the link may no longer describe.
     let described = SourceTopics::read(client, unlisted.iter().map(|mirror| &*mirror.name).collect()).await?;
     let stops = unlisted.into_iter().filter_map(|mirror| {
@@ -115,7 +144,7 @@ async fn stop_after_accidents(source: &Source, client: &Client, listed: &[Topic]
 fn obstacle(view: &View, topic: &Topic, mirrors: usize) -> Option<String> {
     Some(match view.image().topic(&topic.name).map(|own| view.image().links().filling(own.id)) {
         Some(Some(other)) => format!("the link `{}` has a mirror of this name", other.name),
-        Some(None) => "this cluster has a topic of the same name".to_owned(),
+        Some(None) => NAME_TAKEN.to_owned(),
         None if view.is_rolled_back() || view.has_stray(&topic.name) => {
             "this cluster's metadata has lost changes, and maybe a topic of this name".to_owned()
         }
@@ -130,6 +159,26 @@ fn obstacle(view: &View, topic: &Topic, mirrors: usize) -> Option<String> {
     })
 }
 
+/// Gives another reason to those `skipped` topics whose namesakes in this cluster a resync must not replace.
+async fn check_replacements(admin: &Admin, skipped: &mut [TopicNote]) -> Result<(), LinkError> {
+    let names: Vec<&str> = skipped.iter().filter(|note| &*note.text == NAME_TAKEN).map(|note| &*note.topic).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    let mut described: HashMap<_, _> =
+        admin.describe_configs_in_batch(ConfigResource::Topic, &names).await?.into_iter().collect();
+    for note in skipped {
+        match described.remove(&*note.topic) {
+            Some(Ok(configs)) if configs.iter().any(|one| one.key == MIRROR && one.origin == ConfigOrigin::Topic) => {
+                note.text = format!("{NAME_TAKEN}, and the source has only a mirror: end its link first").into();
+            }
+            Some(Err(refusal)) => note.text = LinkError::from(refusal).text(),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
 /// Creates or changes the mirrors of `wanted`, in one change of the cluster metadata.
 async fn update(
     source: &Source,
@@ -140,20 +189,22 @@ async fn update(
     let (admin, names) = (client.admin(), wanted.iter().map(|(topic, _)| &*topic.name).collect::<Vec<_>>());
     let mut configs: HashMap<_, _> =
         admin.describe_configs_in_batch(ConfigResource::Topic, &names).await?.into_iter().collect();
-    let grown =
-        wanted.iter().filter(|(topic, old)| old.as_ref().is_none_or(|old| old.begins.len() < topic.partitions.len()));
-    let grown: Vec<Topic> = grown.map(|(topic, _)| Topic::clone(topic)).collect();
-    let mut starts = log_offsets::list(&admin, &grown, OffsetSpec::Earliest, Isolation::ReadUncommitted).await?;
+    let new: Vec<Topic> =
+        wanted.iter().filter(|(_, old)| old.is_none()).map(|(topic, _)| Topic::clone(topic)).collect();
+    let mut starts = log_offsets::list(&admin, &new, OffsetSpec::Earliest, Isolation::ReadUncommitted).await?;
     let (mut changes, mut refused) = (Vec::new(), Vec::new());
     for (topic, old) in wanted {
         let (Some(configs), starts) = (configs.remove(&topic.name), starts.remove(&topic.id)) else { continue };
         let mut refuse = |text| refused.push(TopicNote { topic: topic.name.as_str().into(), text });
-        match (configs.map(CopiedConfigs::of), starts.unwrap_or(Ok(Vec::new()))) {
-            (Ok(copied), _) if copied.configs.contains_key(UNFINISHED_RESTORE) => {
+        match (configs, starts.unwrap_or(Ok(Vec::new()))) {
+            (Ok(configs), _)
+                if configs.iter().any(|one| one.key == UNFINISHED_RESTORE && one.origin == ConfigOrigin::Topic) =>
+            {
                 refuse("its restore is unfinished".into())
             }
-            (Ok(copied), Ok(mut begins)) => {
-                let configs = mirror_configs(copied, &mut findings.ignored_configs);
+            (Ok(configs), Ok(mut begins)) => {
+                let is_schema_topic = topic.name == source.cx.node.config.registry.topic;
+                let configs = mirror_configs(configs, is_schema_topic, &mut findings.ignored_configs);
                 let needs_all = is_compacted(&configs) || is_repartition(&topic.name);
                 if old.is_none() && source.link.settings.since_ms >= 0 && !needs_all {
                     begins = offsets_since(&admin, topic, Timestamp(source.link.settings.since_ms)).await?;
@@ -177,7 +228,7 @@ async fn update(
         Ok(())
     };
     refused.extend(commits::change(&source.cx, source.link.id, edit).await?);
-    let new: BTreeSet<&str> = wanted.iter().filter(|(_, old)| old.is_none()).map(|(topic, _)| &*topic.name).collect();
+    let new: BTreeSet<&str> = new.iter().map(|topic| &*topic.name).collect();
     for note in refused {
         if new.contains(&*note.topic) {
             findings.skipped.push(note);
@@ -192,7 +243,7 @@ fn is_compacted(configs: &[MirrorConfig]) -> bool {
     configs.iter().any(|config| &*config.name == "cleanup.policy" && config.value.contains("compact"))
 }
 
-/// Returns the running mirror of `topic`. The partitions that `old` lacks begin at their offset in `begins`.
+/// Returns the running mirror of `topic`. Without an `old` mirror, its partitions begin at `begins`.
 fn mirror_of(source: &Source, topic: &Topic, old: Option<&MirrorRecord>, begins: &[Offset]) -> MirrorRecord {
     let now_ms = source.cx.node.clock.now_ms();
     let mut mirror = old.cloned().unwrap_or_else(|| MirrorRecord {
@@ -200,11 +251,13 @@ fn mirror_of(source: &Source, topic: &Topic, old: Option<&MirrorRecord>, begins:
         topic_id: random_id(&source.cx.node.rng),
         link_id: source.link.id,
         source_id: topic.id,
+        begins: begins.to_vec(),
         running_since_ms: now_ms,
         tombstones_ms: now_ms,
         ..MirrorRecord::default()
     });
-    mirror.begins.extend(begins.iter().skip(mirror.begins.len()));
+    // An added partition needs all records, so the mirror stops if some have expired.
+    mirror.begins.resize(topic.partitions.len().max(mirror.begins.len()), Offset(0));
     if mirror.stop.take().is_some() {
         mirror.running_since_ms = now_ms;
     }
@@ -246,5 +299,11 @@ async fn copy_acls(source: &Source, admin: &Admin) -> Result<(), LinkError> {
         request.acls = is_wanted.then(|| acls::needed(&all, &mirrors).into_iter().map(linked).collect());
         Ok(())
     };
-    commits::change(&source.cx, source.link.id, edit).await.map(drop)
+    commits::change(&source.cx, source.link.id, edit).await?;
+    let image = source.cx.image();
+    let own: Vec<Acl> = image.acls().iter().map(|(_, acl)| Acl::clone(acl)).collect();
+    let mirrors = image.links().mirrors_of(source.link.id).map(|mirror| &*mirror.name).collect();
+    lock(&source.cx.progress.of(source.link.id).report).local_principals =
+        acls::principals_with_more(&own, &all, &mirrors);
+    Ok(())
 }

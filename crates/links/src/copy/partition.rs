@@ -1,5 +1,6 @@
 //! [`PartitionCopy`]: the state of one partition in a stream, and the append of its batches.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -189,25 +190,41 @@ impl Append {
     /// Converts the batches in `buffer`, and appends them. Blocks.
     pub fn run(self, buffer: &mut Vec<u8>, now: Timestamp) -> Result<Appended, CopyError> {
         let Append { log, mut cursor, compaction, mut fetched } = self;
-        let (old_end, batches) = (cursor.log_end, fetched.batches.clone());
-        buffer.clear();
-        cursor.take(&batches, &mut |batch| fetched.is_aborted(batch), compaction, buffer)?;
-        // A partition without records must end where its source does (KAFKA-12635).
-        if cursor.next == fetched.last_stable {
-            cursor.fill(buffer);
-        }
-        if buffer.is_empty() {
-            return Ok((cursor, None));
-        }
-        match log.append_mirrored(MirrorPhase::Copying, old_end, buffer, now) {
-            Ok((end, safe_at)) if end == cursor.log_end => Ok((cursor, Some(safe_at))),
-            Ok(_) => Err(LinkError::new("the mirror's log has changed since the fetch").into()),
-            Err(error) => {
-                if let RestoreError::Partition(PartitionAppendError::Log(AppendError::StorageFull)) = error {
-                    log.needs_successor();
-                }
-                Err(restore_failure(&error).into())
+        let batches = fetched.batches.clone();
+        let (mut rest, mut safe_at) = (&batches[..], None);
+        loop {
+            let old_end = cursor.log_end;
+            buffer.clear();
+            cursor.take(&mut rest, &mut |batch| fetched.is_aborted(batch), compaction, buffer)?;
+            // A partition without records must end where its source does (KAFKA-12635).
+            if cursor.next == fetched.last_stable {
+                cursor.fill(buffer);
             }
+            if !buffer.is_empty() {
+                safe_at = Some(append(&log, old_end..cursor.log_end, buffer, now)?);
+            }
+            if rest.is_empty() {
+                return Ok((cursor, safe_at));
+            }
+        }
+    }
+}
+
+/// Appends `batches`, which take the end of `log` from the start of `offsets` to their end. Blocks.
+fn append(
+    log: &Arc<Partition>,
+    offsets: Range<Offset>,
+    batches: &mut [u8],
+    now: Timestamp,
+) -> Result<AckCondition, LinkError> {
+    match log.append_mirrored(MirrorPhase::Copying, offsets.start, batches, now) {
+        Ok((end, safe_at)) if end == offsets.end => Ok(safe_at),
+        Ok(_) => Err(LinkError::new("the mirror's log has changed since the fetch")),
+        Err(error) => {
+            if let RestoreError::Partition(PartitionAppendError::Log(AppendError::StorageFull)) = error {
+                log.needs_successor();
+            }
+            Err(restore_failure(&error).into())
         }
     }
 }

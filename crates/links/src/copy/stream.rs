@@ -74,6 +74,8 @@ impl Stream {
                 (self.fetcher, self.fetch_bytes) = (None, FIRST_FETCH_BYTES);
                 (0..self.partitions.len()).for_each(|at| self.fail(at, error.clone().into()));
                 self.copier.source.reread_profile();
+                // The mirrors may have the last copy now, and a failover would have to wait for this sync.
+                self.partitions.iter().for_each(|one| one.led.log.request_mirror_sync());
             }
             let source = &self.copier.source;
             // After a failure the next cursor finds the same accident.
@@ -165,8 +167,9 @@ impl Stream {
             self.fetcher = Some(client.log_fetcher(self.leader).await?);
         }
         // The mirror's ends come first. A last append of another stream could otherwise pass the source's ends.
-        let logs: Vec<_> = places.iter().map(|at| Arc::clone(&self.partitions[*at].led.log)).collect();
-        let tails = blocking(move || logs.iter().map(|log| tail::read(log.reader())).collect::<Vec<_>>()).await?;
+        let logs: Vec<_> = places.iter().map(|at| self.partitions[*at].led.clone()).collect();
+        let tails =
+            blocking(move || logs.iter().map(|led| tail::read(&led.mirror.name, &led.log)).collect::<Vec<_>>()).await?;
         let (admin, mut names) = (client.admin(), Vec::from_iter(places.iter().map(|at| self.partitions[*at].name())));
         names.sort_unstable();
         let look_up = |spec| admin.list_offsets_of_leader(self.leader, &names, spec);

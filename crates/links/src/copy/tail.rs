@@ -1,7 +1,8 @@
 //! Reads the end of a mirror's log, for the comparison with its source.
 
 use record::{BatchHeader, Offset};
-use storage::{LogPosition, LogReader, ReadError, ReadOptions};
+use replica_runtime::partition::Partition;
+use storage::{LogPosition, ReadOptions};
 
 use crate::decide::cursor::LogTail;
 use crate::error::LinkError;
@@ -10,9 +11,9 @@ const READ_BYTES: u32 = 256 << 10;
 /// The search for the last records ends 2 to this power offsets before the end of the log.
 const DOUBLINGS_MAX: u32 = 20;
 
-/// Returns the end of `log`. Blocks.
-pub fn read(log: &LogReader) -> Result<LogTail, LinkError> {
-    let (start, end) = (log.log_start_offset(), log.end());
+/// Returns the end of a `log` of `topic`. Blocks, but fails instead of waiting for a download from tiered storage.
+pub fn read(topic: &str, log: &Partition) -> Result<LogTail, LinkError> {
+    let (start, end) = (log.log_start_offset(), log.reader().end());
     let mut last_batch = None;
     // A log can't be read backwards, and markers or a gap may follow its last records.
     for from in (0..=DOUBLINGS_MAX).map(|doublings| Offset(end.offset.0 - (1 << doublings)).max(start)) {
@@ -21,16 +22,20 @@ pub fn read(log: &LogReader) -> Result<LogTail, LinkError> {
             break;
         }
     }
-    Ok(LogTail { offsets: start..end.offset, last_batch })
+    let name = format!("{topic}-{}", log.index());
+    let starts_after_loss = log.dir().loss_notes().iter().any(|note| note.log == name && note.end == start);
+    Ok(LogTail { offsets: start..end.offset, last_batch, starts_after_loss })
 }
 
-fn last_with_records(log: &LogReader, mut from: Offset, end: LogPosition) -> Result<Option<BatchHeader>, LinkError> {
+fn last_with_records(log: &Partition, mut from: Offset, end: LogPosition) -> Result<Option<BatchHeader>, LinkError> {
     let (mut last, mut bytes) = (None, Vec::new());
     while from < end.offset {
-        let slice = match log.read(from, ReadOptions { max_bytes: READ_BYTES, ..ReadOptions::up_to(end) }) {
-            Ok(Some(slice)) => slice,
-            Ok(None) | Err(ReadError::OffsetOutOfRange { .. }) => break,
-            Err(error) => return Err(LinkError::new(error)),
+        let slice = match log.read(from, ReadOptions { max_bytes: READ_BYTES, ..ReadOptions::up_to(end) }, false) {
+            Ok(Some((slice, _))) => slice,
+            Ok(None) => break,
+            Err(error) => {
+                return Err(LinkError::new(format_args!("the mirror's last batch can't be read yet: {error}")));
+            }
         };
         bytes.clear();
         slice.read_into(&mut bytes).map_err(LinkError::new)?;

@@ -1,6 +1,7 @@
 //! Chooses the ACLs of the source that the clients of mirrors need.
 
 use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
 
 use client::{Acl, Operation, Pattern, Permission, ResourceType};
 
@@ -27,4 +28,12 @@ pub fn needed<'a>(all: &'a [Acl], mirrors: &BTreeSet<&str>) -> Vec<&'a Acl> {
         _ => covers_mirror(acl),
     };
     all.iter().filter(is_needed).collect()
+}
+
+/// Returns the principals that have ACLs for `mirrors` among this cluster's `own` ones which the source lacks. After a
+/// fail back, the source may have revoked those.
+pub fn principals_with_more(own: &[Acl], of_source: &[Acl], mirrors: &BTreeSet<&str>) -> Vec<Arc<str>> {
+    let of_source: BTreeSet<&Acl> = of_source.iter().collect();
+    let more = needed(own, mirrors).into_iter().filter(|acl| !of_source.contains(acl));
+    Vec::from_iter(more.map(|acl| Arc::clone(&acl.principal)).collect::<BTreeSet<_>>())
 }

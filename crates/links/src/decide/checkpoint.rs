@@ -6,12 +6,13 @@ use std::sync::Arc;
 use backup::GroupOffset;
 use backup::cut::TopicCut;
 use backup::cut::decisions::{has_reached, held_offsets};
+use metadata::image::Links;
 use record::Offset;
 use wire::messages::commit_link::TopicNote;
 use wire::messages::describe_links::MirrorStatus;
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
 
-use super::topics::is_repartition;
+use super::topics::{is_in_first_run, is_repartition};
 
 /// The mirrors of a link at one moment, by the names of their topics.
 pub struct Mirrors<'s> {
@@ -75,6 +76,23 @@ impl<'s> Mirrors<'s> {
         groups.into_iter().map(linked).collect()
     }
 
+    /// Returns the log start offsets of new mirrors, whose first batches may have records that the source had deleted.
+    pub fn first_starts(&self) -> Vec<LinkedOffset> {
+        // In other mirrors the begins may have risen, and groups may still have offsets below them.
+        let unmoved =
+            self.running.values().filter(|of| is_in_first_run(&of.mirror) && !is_repartition(&of.mirror.name));
+        let partitions = unmoved.flat_map(|of| of.partitions.iter().zip(&of.mirror.begins));
+        partitions
+            .filter(|(own, begin)| own.start < **begin && **begin <= own.end)
+            .map(|(own, begin)| LinkedOffset {
+                topic_id: own.topic_id,
+                index: own.index,
+                offset: *begin,
+                ..Default::default()
+            })
+            .collect()
+    }
+
     /// Returns the log start offsets that rise with `cut`, which is reached.
     pub fn rising_starts(&self, cut: &[TopicCut]) -> Vec<(&'s MirrorStatus, LinkedOffset)> {
         let mut rising = Vec::new();
@@ -95,6 +113,21 @@ pub fn is_unchanged(earlier: &[TopicCut], later: &[TopicCut]) -> bool {
         a.topic.id == b.topic.id && a.high_watermarks == b.high_watermarks && a.offsets == b.offsets
     };
     earlier.len() == later.len() && earlier.iter().zip(later).all(is_same)
+}
+
+/// Moves the offsets of `groups` at or beyond the stored ends of their mirrors to where new records begin after
+/// a failover. Returns whether one was beyond, which shows that this cluster has lost records since the checkpoint.
+pub fn fit_to_ends(groups: &mut [LinkedGroup], links: &Links, gap: i64) -> bool {
+    let mut has_lost = false;
+    for one in groups.iter_mut().flat_map(|group| &mut group.offsets) {
+        let end = links.mirror(one.topic_id).and_then(|mirror| mirror.ends.get(one.index.0 as usize));
+        if let Some(end) = end.filter(|end| (0..=one.offset.0).contains(&end.0)) {
+            let next = Offset(end.0.saturating_add(gap));
+            has_lost |= ![*end, next].contains(&one.offset);
+            one.offset = next;
+        }
+    }
+    has_lost
 }
 
 /// Divides the offsets of `groups` into portions that take little more than `bytes_max` in a request.

@@ -13,6 +13,11 @@ use wire::messages::commit_link::{MirrorStop, stop_kind};
 use super::topics::stop;
 use crate::error::LinkError;
 
+/// The size of one append in bytes. A portion stays in the CPU's cache from its first checksum until it is written.
+const PORTION_BYTES: usize = 256 << 10;
+/// The position of the magic byte in all of Kafka's formats.
+const MAGIC_AT: usize = 16;
+
 /// The position of a mirror partition in the log of its source.
 #[derive(Clone, Copy, Debug)]
 pub struct Cursor {
@@ -22,6 +27,9 @@ pub struct Cursor {
     pub log_end: Offset,
     /// The mirror's last batch with records, until the source has shown the same one.
     expected: Option<BatchHeader>,
+    /// The start of the mirror's log when the cursor was opened.
+    log_start: Offset,
+    /// `true` if the mirror had records before the present response.
     has_records: bool,
 }
 
@@ -32,6 +40,8 @@ pub struct LogTail {
     pub offsets: Range<Offset>,
     /// The last batch that is no marker.
     pub last_batch: Option<BatchHeader>,
+    /// `true` if the log starts where this broker has continued it after a loss.
+    pub starts_after_loss: bool,
 }
 
 /// The effect that the compaction of a topic may have had.
@@ -73,9 +83,13 @@ impl Cursor {
             return Err(CopyError::Accident(stop(stop_kind::EXPIRED, reason)));
         }
         let first = source.start.max(begin);
+        if tail.starts_after_loss && tail.offsets.start > first {
+            let reason = format!("this cluster has lost the records below offset {}", tail.offsets.start);
+            return Err(CopyError::Accident(stop(stop_kind::LOST, reason)));
+        }
         let expected = tail.last_batch.filter(|batch| batch.next_offset() > first);
         let next = expected.map_or(needed, |batch| batch.base_offset.max(first));
-        Ok(Cursor { next, log_end, expected, has_records: !tail.offsets.is_empty() })
+        Ok(Cursor { next, log_end, expected, log_start: tail.offsets.start, has_records: !tail.offsets.is_empty() })
     }
 
     /// Returns whether the source's log has been compared up to the mirror's end.
@@ -83,17 +97,23 @@ impl Cursor {
         self.next >= self.log_end
     }
 
-    /// Adds the mirror's batches for the response `fetched` to `out`. After an error the cursor is of no further use.
+    /// Adds the mirror's batches for one portion of the response `fetched` to `out`, and leaves the rest of the
+    /// response in `fetched`. After an error the cursor is of no further use.
     pub fn take(
         &mut self,
-        fetched: &[u8],
+        fetched: &mut &[u8],
         is_aborted: &mut dyn FnMut(&Batch<'_>) -> bool,
         compaction: Compaction,
         out: &mut Vec<u8>,
     ) -> Result<(), CopyError> {
-        let (from, old_end) = (self.next, self.log_end);
-        for batch in record::batches(fetched) {
+        let (from, mut rest) = (self.next, std::mem::take(fetched));
+        for batch in record::batches(rest) {
+            if out.len() >= PORTION_BYTES {
+                *fetched = rest;
+                break;
+            }
             let batch = self.checked(batch)?;
+            rest = &rest[batch.bytes().len()..];
             let header = batch.header();
             let has_records = !is_aborted(&batch) && !header.attributes.is_control() && header.record_count > 0;
             if header.next_offset() <= self.next {
@@ -106,6 +126,10 @@ impl Cursor {
             }
             self.next = header.next_offset();
         }
+        // An old message may be shorter than the header of a batch, and then looks like a batch that is cut off.
+        if let Some(magic @ (0 | 1)) = rest.get(MAGIC_AT).map(|byte| byte.cast_signed()).filter(|_| self.next == from) {
+            self.checked(Err(BatchError::Magic { magic }))?;
+        }
         if let Some(lost) = self.expected.take_if(|batch| batch.base_offset < self.next && from < self.next)
             && compaction == Compaction::None
         {
@@ -115,7 +139,7 @@ impl Cursor {
             self.fill(out);
         }
         // Only now: one response shows the source's log at one moment, so its own gaps hide nothing from it.
-        self.has_records |= self.log_end > old_end;
+        self.has_records |= fetched.is_empty() && self.log_end > self.log_start;
         Ok(())
     }
 

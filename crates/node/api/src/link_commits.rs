@@ -5,7 +5,7 @@ use controller_runtime::default_replication_factor::decided_here;
 use metadata::decide::{CommitLink, CreateTopics, NewTopic};
 use metadata::{MetadataOp, Reply};
 use net::outgoing::ResponseFrame;
-use wire::messages::commit_link::{CommitLinkRequest, CommitLinkResponse, MirrorChange};
+use wire::messages::commit_link::{CommitLinkRequest, CommitLinkResponse, LinkChange, LinkChangeOutcome, MirrorChange};
 use wire::{ErrorCode, KafkaError};
 
 use crate::node::Node;
@@ -14,24 +14,24 @@ use crate::node::Node;
 ///
 /// # Errors
 /// The controller has refused the change, or no controller has responded. In that case it may still take effect.
-pub async fn commit(node: &Node, change: CommitLinkRequest) -> Result<CommitLinkResponse, KafkaError> {
+pub async fn commit(node: &Node, change: LinkChange) -> Result<LinkChangeOutcome, KafkaError> {
     let is_active = node.cluster.quorum.state().is_active;
-    let response = if is_active {
-        decide_here(node, change).await
-    } else {
-        let decided = |frame: &ResponseFrame| {
-            frame.read::<CommitLinkResponse>().ok().filter(|response| response.error_code != ErrorCode::NOT_CONTROLLER)
-        };
-        node.cluster.peers.ask_active(&change, decided).await?
-    };
-    match response.error_code {
-        ErrorCode::NONE => Ok(response),
-        code => Err(KafkaError { code, message: response.error_message.map(|text| text.to_string().into()) }),
+    if is_active {
+        return decide_here(node, change).await;
     }
+    let decided = |frame: &ResponseFrame| {
+        let response = frame.read::<CommitLinkResponse<'_>>().ok()?;
+        match response.error_code {
+            ErrorCode::NOT_CONTROLLER => None,
+            ErrorCode::NONE => Some(Ok(response.outcome.into_value())),
+            code => Some(Err(KafkaError { code, message: response.error_message.map(|text| text.to_owned().into()) })),
+        }
+    };
+    node.cluster.peers.ask_active(&CommitLinkRequest { change: change.into() }, decided).await?
 }
 
 /// Has this node's controller decide on `change`.
-pub async fn decide_here(node: &Node, change: CommitLinkRequest) -> CommitLinkResponse {
+pub async fn decide_here(node: &Node, change: LinkChange) -> Result<LinkChangeOutcome, KafkaError> {
     let topic = |MirrorChange { mirror, configs, .. }: &MirrorChange| NewTopic {
         name: mirror.name.to_string(),
         id: mirror.topic_id,
@@ -46,12 +46,8 @@ pub async fn decide_here(node: &Node, change: CommitLinkRequest) -> CommitLinkRe
     let user = change.user.as_deref().map(str::to_owned);
     let intent = MetadataOp::CommitLink(Box::new(CommitLink { change, creation }));
     match on_behalf_of(user, node.cluster.control.ask(intent)).await {
-        Ok(Reply::CommitLink(response)) => response,
+        Ok(Reply::CommitLink(outcome)) => Ok(outcome),
         Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
-        Err(error) => CommitLinkResponse {
-            error_code: error.code(),
-            error_message: Some(error.to_string().into()),
-            ..Default::default()
-        },
+        Err(error) => Err(KafkaError::new(error.code(), error.to_string())),
     }
 }

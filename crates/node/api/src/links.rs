@@ -4,10 +4,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use wire::KafkaError;
-use wire::messages::alter_link::AlterLinkRequest;
+use wire::messages::alter_link::LinkAlteration;
 use wire::messages::commit_link::LinkRecord;
 use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorPartition};
-use wire::messages::sync_link::{SyncLinkRequest, SyncLinkResponse};
+use wire::messages::sync_link::{LinkPart, LinkWork};
 
 /// The future result of work on the thread `links`. The work continues if the future is dropped.
 pub type LinkReply<T> = Pin<Box<dyn Future<Output = Result<T, KafkaError>>>>;
@@ -15,13 +15,13 @@ pub type LinkReply<T> = Pin<Box<dyn Future<Output = Result<T, KafkaError>>>>;
 /// The part of a node that runs the links to other clusters.
 pub trait LinkService: Send + Sync {
     /// Changes a link for the principal `user`, whose permission the caller has checked.
-    fn alter(&self, request: AlterLinkRequest, user: String) -> LinkReply<()>;
+    fn alter(&self, request: LinkAlteration, user: String) -> LinkReply<()>;
 
     /// Collects the state of `links` from all brokers.
     fn describe(&self, links: Vec<Arc<LinkRecord>>) -> LinkReply<Vec<LinkStatus>>;
 
     /// Serves the request of another broker.
-    fn sync(&self, request: SyncLinkRequest) -> LinkReply<SyncLinkResponse>;
+    fn sync(&self, request: LinkWork) -> LinkReply<LinkPart>;
 
     /// Returns this broker's figures for each link.
     fn figures(&self) -> Vec<LinkFigures>;

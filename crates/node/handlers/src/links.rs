@@ -6,31 +6,35 @@ pub mod describe_links;
 pub mod sync_link;
 
 use api::call::{Call, HandlerResult};
-use api::links::{LinkReply, LinkService};
+use api::links::LinkService;
 use net::Outbox;
 use wire::messages::commit_link::REQUEST_BYTES_MAX;
-use wire::{DecodeError, DecodeErrorKind, ErrorCode, KafkaError, Message, Reader, Request, Response};
+use wire::{Deferred, ErrorCode, Field, KafkaError};
 
-/// Decodes a request about links, unless it is so large that its fields could exhaust the memory.
-pub(crate) fn decode<'b, Q: Request + Message<'b>>(body: Reader<'b>, version: i16) -> Result<Q, DecodeError> {
-    if body.remaining() > REQUEST_BYTES_MAX {
-        return Err(body.error(DecodeErrorKind::TooLarge));
+/// Copies the content of a request for another thread, unless the copy could take too much memory.
+fn owned<'r, T: Field<'r>>(content: Deferred<'r, T>) -> Result<T, KafkaError> {
+    if content.received_bytes() > REQUEST_BYTES_MAX {
+        let reason = format!("a request about a link has at most {REQUEST_BYTES_MAX} bytes");
+        return Err(KafkaError::new(ErrorCode::INVALID_REQUEST, reason));
     }
-    wire::decode_request(body, version)
+    Ok(content.into_value())
 }
 
-/// Has the node's links do `work`, and responds with the `response` for its result.
-fn respond_after<T: 'static, R: Response + Message<'static> + 'static>(
-    call: &Call<'_>,
-    work: impl FnOnce(&dyn LinkService) -> LinkReply<T>,
-    response: fn(Result<T, KafkaError>) -> R,
+fn service<'c>(call: &'c Call<'_>) -> Result<&'c dyn LinkService, KafkaError> {
+    let starting = || KafkaError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE, "the node is starting");
+    call.node.links.get().map(|links| &**links).ok_or_else(starting)
+}
+
+/// Waits for `work`, and calls `respond` with its value and NONE, or with a default value and its error.
+fn respond_after<T: Default + 'static>(
+    work: Result<impl Future<Output = Result<T, KafkaError>> + 'static, KafkaError>,
+    respond: impl FnOnce(T, ErrorCode, Option<&str>, &mut Outbox) + 'static,
 ) -> HandlerResult {
-    let (responder, reply) = (call.responder(), call.node.links.get().map(|links| work(&**links)));
     HandlerResult::later(async move {
-        let result = match reply {
-            Some(reply) => reply.await,
-            None => Err(KafkaError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE, "the node is starting")),
-        };
-        move |outbox: &mut Outbox| responder.respond(outbox, &response(result))
+        let result = async { work?.await }.await;
+        move |outbox: &mut Outbox| match result {
+            Ok(value) => respond(value, ErrorCode::NONE, None, outbox),
+            Err(error) => respond(T::default(), error.code, error.message.as_deref(), outbox),
+        }
     })
 }

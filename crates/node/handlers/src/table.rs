@@ -19,11 +19,6 @@ macro_rules! api {
     (data_path::$name:ident::$request:ident) => {
         entry::<wire::messages::$name::$request>(ApiHandler::PerRequest($name::decode_and_handle))
     };
-    (links::$name:ident::$request:ident) => {
-        entry::<wire::messages::$name::$request>(ApiHandler::PerRequest(|call, body, outbox| {
-            Ok(crate::links::$name::handle(call, crate::links::decode(body, call.version())?, outbox))
-        }))
-    };
     ($subject:ident::$name:ident::$request:ident) => {
         entry::<wire::messages::$name::$request>(ApiHandler::PerRequest(|call, body, outbox| {
             let request: wire::messages::$name::$request = wire::decode_request(body, call.version())?;

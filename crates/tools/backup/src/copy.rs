@@ -78,7 +78,8 @@ pub async fn copy(
         jobs.extend(partition_jobs(&run, topic, continued));
     }
     if jobs.iter().any(PartitionJob::finds_all_expired) {
-        let lost = lost_logs::read(&run.admin).await?;
+        // The only replicas of a broker that doesn't respond can't be copied either.
+        let lost = lost_logs::read(&run.admin, Default::default()).await?;
         jobs.iter_mut().for_each(|job| {
             job.is_log_lost = job.finds_all_expired() && lost.contains(&(job.partition.name.clone(), job.bounds.start))
         });

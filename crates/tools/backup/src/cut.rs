@@ -29,7 +29,7 @@ use crate::manifest::GroupOffset;
 use crate::part::Part;
 use decisions::has_reached;
 pub use groups::OFFSETS_TOPIC;
-use groups::{OffsetsByTopic, read_offsets};
+use groups::{DeniedGroups, OffsetsByTopic, read_offsets};
 use log_offsets::LogOffsets;
 
 /// The name of the schema registry's topic, unless the brokers have another one in [`SCHEMA_TOPIC_KEY`].
@@ -51,6 +51,8 @@ pub struct Cut {
     pub unfinished: Vec<String>,
     /// The name of the schema registry's topic, if the cluster has that topic.
     pub schema_topic: Option<String>,
+    /// The wanted groups whose offsets the client may not read. [`Cut::read`] fails instead.
+    pub denied_groups: DeniedGroups,
 }
 
 /// The positions in one topic. Each list of log offsets has one entry for each partition.
@@ -73,7 +75,11 @@ impl Cut {
     ) -> Result<Cut, BackupError> {
         let schema_topic = schema_topic_name(admin).await?;
         let all: &(dyn Fn(&str) -> bool + Sync) = &|_| true;
-        Cut::read_chosen(admin, schema_topic, is_wanted, with_groups.then_some(all)).await
+        let cut = Cut::read_chosen(admin, schema_topic, is_wanted, with_groups.then_some(all)).await?;
+        match cut.denied_groups.first() {
+            Some((_, refusal)) => Err(BackupError::of_part(Part::Offsets)(refusal.clone().into())),
+            None => Ok(cut),
+        }
     }
 
     /// Reads a cut like [`Cut::read`], with a known name of the schema registry's topic, and with the offsets of those
@@ -87,13 +93,13 @@ impl Cut {
         let mut topics = admin.list_topics().await?;
         topics.retain(&is_wanted);
         let mut starts = log_offsets::list(admin, &topics, OffsetSpec::Earliest, Isolation::ReadUncommitted).await?;
-        let mut offsets = OffsetsByTopic::new();
+        let (mut cut, mut offsets) = (Cut::default(), OffsetsByTopic::new());
         if let Some(groups) = groups.filter(|_| !topics.is_empty()) {
-            offsets = read_offsets(admin, groups).await.map_err(BackupError::of_part(Part::Offsets))?;
+            (offsets, cut.denied_groups) =
+                read_offsets(admin, groups).await.map_err(BackupError::of_part(Part::Offsets))?;
         }
         topics.retain(|topic| starts.get(&topic.id).is_some_and(Result::is_ok));
         let mut early = log_offsets::list(admin, &topics, OffsetSpec::Latest, Isolation::ReadUncommitted).await?;
-        let mut cut = Cut::default();
         // Each step lists the topics again, because a topic or partition may have been created for what came before.
         for of_schemas in [false, true] {
             let mut topics = admin.list_topics().await?;

@@ -4,8 +4,7 @@ use std::fs;
 
 use harness::tools::output_of;
 use harness::{Broker, unused_address};
-use ottla_client::RequestError;
-use ottla_client::links::AlterLinkRequest;
+use ottla_client::links::LinkAlteration;
 use serde_json::json;
 
 use super::{CREATE, Profiles, assert_refused, catch_up, committed, on, pair, status, until_shown, values, write};
@@ -29,9 +28,10 @@ fn a_link_needs_only_a_readers_permissions_and_removes_only_its_own_acls() {
     on_source(&format!("user add link --new-password-file {password}"));
     on_source("topic create orders");
     on_source("acl add --user link --do read,describe-configs --topic orders");
-    on_source("acl add --user link --do describe --group *");
+    on_source("acl add --user link --do describe --group readers");
     write(&source, &format!("orders {}", as_user("admin")), "a");
     on_source("consume orders --group readers");
+    on_source("consume orders --group foreign");
     let mut add = ottla(&source, &["profile", "add", "old"]);
     output_of(add.args(as_user("link").split(' ')).env("XDG_CONFIG_HOME", profiles.path("")), b"");
     fs::rename(profiles.path("ottla/profiles/old.json"), profiles.path("old.json")).unwrap();
@@ -49,18 +49,40 @@ fn a_link_needs_only_a_readers_permissions_and_removes_only_its_own_acls() {
     on_source("acl add --user carol --do read --topic other --group others");
     on(&target, "acl add --user bob --do write --topic ord --prefix");
     on(&target, "link alter old --acls");
+    catch_up(&target);
+    until_shown(&target, "none of their offsets: `foreign`");
     let has = |word: &str| json!(on(&target, "acl list")).to_string().contains(word);
     assert_eq!(["alice", "readers", "bob", "carol", "kafka-cluster"].map(has), [true, true, true, false, false]);
     on_source("acl remove --user bob");
     on_source("acl remove --user alice");
     assert_eventually!(!has("alice"), "the ACL is still there");
     assert!(has("bob"));
+    until_shown(&target, "has revoked: `User:bob`");
 
     // A denial is neither an empty list of ACLs nor a deleted topic.
     on_source("acl remove --user link");
     until_shown(&target, "can't update the ACLs");
     assert!(until_shown(&target, "can't describe the topic")["mirrors"][0]["stopped"].is_null() && has("User:link"));
     assert!(!format!("{}{}", status(&target), target.stderr()).contains(SECRET));
+}
+
+#[test]
+fn a_link_without_permissions_on_the_cluster_learns_of_a_lost_log() {
+    let profiles = Profiles::new();
+    let mut source = profiles.broker(&["--set", AUTHORIZER, "--set", "allow.everyone.if.no.acl.found=true"]);
+    let target = profiles.broker(&[]);
+    profiles.add("old", source.bootstrap());
+    on(&source, "topic create orders");
+    write(&source, "orders", "a b");
+    on(&source, "acl add --user admin --do describe --cluster");
+    assert_refused(&source, "acl list", "CLUSTER_AUTHORIZATION_FAILED");
+    on(&target, CREATE);
+    catch_up(&target);
+    source.stop();
+    fs::remove_dir_all(source.partition_dir("orders", 0)).unwrap();
+    source.start_again_there();
+    until_shown(&target, "has lost its log");
+    assert_eq!(values(&target, "orders"), "a b");
 }
 
 #[test]
@@ -96,9 +118,9 @@ fn a_request_reaches_only_the_profiles_of_the_operator_and_learns_no_secret() {
         let said = assert_refused(&target, &format!("{CREATE} {options}"), reason);
         assert!(!said.contains(SECRET), "{said}");
     }
-    let huge = AlterLinkRequest { topics: vec!["x".repeat(30_000).into(); 150], ..Default::default() };
+    let huge = LinkAlteration { topics: vec!["x".repeat(30_000).into(); 150], ..Default::default() };
     let refused = block_on(async { connect(target.bootstrap()).await.admin().alter_link(&huge).await.unwrap_err() });
-    assert!(matches!(refused, RequestError::Call(_)), "a request above the limit was decoded: {refused}");
+    assert!(refused.to_string().contains("at most 4194304 bytes"), "{refused}");
     assert!(on(&target, "link list").is_empty() && !target.stderr().contains(SECRET));
     assert_refused(&Broker::own(&[]), CREATE, "ottla.link.profiles.dir");
 }

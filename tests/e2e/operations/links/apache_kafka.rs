@@ -1,9 +1,11 @@
 //! Apache Kafka as the source of a link.
 
+use harness::connection::Connection;
+use harness::share_calls::start_offset;
 use harness::unused_address;
 
 use super::accidents::assert_follows_no_deletion;
-use super::{Profiles, SMALL, assert_migrates};
+use super::{PROMOTE, Profiles, SMALL, assert_migrates, on, write};
 use crate::cluster::ended;
 use crate::mixed_cluster::kafka_node::KafkaNode;
 
@@ -29,5 +31,22 @@ fn kafka_2_8_with_zookeeper_is_a_source() {
 fn the_present_kafka_is_a_source() {
     let controller = unused_address();
     let quorum = format!("controller.quorum.voters=1@{controller}");
-    assert_is_a_source(&KafkaNode::founder(&controller, &quorum, &[&SMALL[..], &[ONE_REPLICA]].concat()));
+    let one_replica =
+        [ONE_REPLICA, "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"];
+    let kafka = KafkaNode::founder(&controller, &quorum, &[&SMALL[..], &one_replica].concat());
+    assert_is_a_source(&kafka);
+
+    // Kafka's stored start offset trails the last acknowledgement of a share group.
+    let source = kafka.as_broker();
+    on(&source, "topic create jobs");
+    on(&source, "config alter --group workers --set share.auto.offset.reset=earliest");
+    for values in ["a b", "c"] {
+        write(&source, "jobs", values);
+        on(&source, &format!("consume jobs --queue workers --follow --max {}", values.split(' ').count()));
+    }
+    let profiles = Profiles::with_old(source.bootstrap());
+    let target = profiles.broker(&[]);
+    on(&target, "link create old --topics jobs");
+    on(&target, PROMOTE);
+    assert_eq!(start_offset(&mut Connection::open(&target), "workers", "jobs", 0), Ok(3));
 }

@@ -76,6 +76,31 @@ fn clusters_fail_over_and_back_twice_and_keep_what_was_not_copied() {
 }
 
 #[test]
+fn a_resync_replaces_no_original_by_its_mirror_and_loses_no_records_or_schemas() {
+    let (main, standby, profiles) = pair();
+    fs::write(profiles.path("a.avsc"), r#""int""#).unwrap();
+    on(&main, &format!("schema register a {}", profiles.path("a.avsc").display()));
+    on(&main, "topic create orders");
+    on(&standby, CREATE);
+    catch_up(&standby);
+    on(&main, &format!("{CREATE} --source new"));
+    assert_refused(&main, "link resync old --all", "has only a mirror");
+    on(&standby, "link failover old");
+    until_shown(&main, "`_schemas`, `orders` (this cluster has a topic of the same name)");
+    let mut writer = Writer::start(&main, "crashed", 600_000);
+    writer.write("orders", 0, &[Record::of("open")]);
+    write(&main, "orders", "acknowledged");
+    assert_refused(&main, "link resync old --all", "--replace-schemas");
+    assert_refused(&main, "link resync old --all --replace-schemas", "ottla txn abort");
+    writer.abort();
+    assert_eventually!(values(&main, "orders") == "acknowledged", "the transaction is still open");
+    on(&main, "link resync old --all --replace-schemas");
+    assert_eq!(values(&main, "orders.diverged"), "acknowledged");
+    catch_up(&main);
+    assert_eq!(on(&main, "schema list"), on(&standby, "schema list"));
+}
+
+#[test]
 fn schemas_pass_a_chain_of_clusters_and_a_failover_reuses_no_id() {
     let (source, middle, profiles) = pair();
     let last = profiles.broker(&[]);

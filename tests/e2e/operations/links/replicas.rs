@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_client::links::{AlterLinkRequest, action};
+use ottla_client::links::{LinkAlteration, action};
 
 use super::{CREATE, Profiles, bounds, catch_up, commit, committed, on, records, status, transact, until_shown, write};
 use crate::client_library::{block_on, connect};
@@ -41,7 +41,7 @@ fn a_link_outlives_each_node_of_both_clusters_and_its_failover_needs_no_command(
     target.assert_equal_logs(&topic);
 
     let coordinator = status(target.running())["coordinator"].as_i64().unwrap() as i32;
-    let request = AlterLinkRequest { name: Arc::from("old"), action: action::FAIL_OVER, gap: 7, ..Default::default() };
+    let request = LinkAlteration { name: Arc::from("old"), action: action::FAIL_OVER, gap: 7, ..Default::default() };
     block_on(async { connect(&target.addresses()).await.admin().alter_link(&request).await.unwrap() });
     target.node_mut(coordinator).kill();
     until_shown(target.running(), r#""state":"failed-over""#);

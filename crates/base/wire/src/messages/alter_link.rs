@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::commit_link::LinkSettings;
-use crate::{ErrorCode, Message};
+use crate::{Deferred, ErrorCode, Message};
 
-/// The values of [`AlterLinkRequest::action`].
+/// The values of [`LinkAlteration::action`].
 pub mod action {
     pub const CREATE: i8 = 1;
     /// Replaces the settings.
@@ -21,12 +21,20 @@ pub mod action {
     pub const PROMOTE: i8 = 7;
     pub const FAIL_OVER: i8 = 8;
     pub const DELETE: i8 = 9;
+    /// Has the link take its next checkpoint now.
+    pub const CHECKPOINT: i8 = 10;
 }
 
 /// A request to change one link.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20033, versions = 0..=0, flexible = 0..)]
-pub struct AlterLinkRequest {
+pub struct AlterLinkRequest<'a> {
+    pub alteration: Deferred<'a, LinkAlteration>,
+}
+
+/// The action that an operator requests for a link.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkAlteration {
     pub name: Arc<str>,
     /// One of the numbers in [`action`].
     pub action: i8,
@@ -41,8 +49,8 @@ pub struct AlterLinkRequest {
 /// The result of an [`AlterLinkRequest`]. A promotion or failover has only begun; the brokers finish it.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 20033, versions = 0..=0, flexible = 0..)]
-pub struct AlterLinkResponse {
+pub struct AlterLinkResponse<'a> {
     pub throttle_time_ms: i32,
     pub error_code: ErrorCode,
-    pub error_message: Option<Arc<str>>,
+    pub error_message: Option<&'a str>,
 }

@@ -5,20 +5,25 @@ use std::sync::Arc;
 
 use record::{Offset, TopicId, Uuid};
 
-use crate::{DecodeError, ErrorCode, Field, Message, Reader, Writer};
+use crate::{DecodeError, Deferred, ErrorCode, Field, Message, Reader, Writer};
 
 /// The topic config that marks a mirror. Its value is the name of the link, and only links set or remove it.
 pub const MIRROR: &str = "ottla.mirror";
 /// The end of the value of [`MIRROR`] while the mirror takes no more records from its source, and is not writable yet.
 pub const ENDING: &str = "+ending";
-/// The size of the largest request about links, in bytes. These messages own their fields, because they share them with
-/// the metadata log and pass between threads. Unlike others they allocate while they are decoded.
+/// The size of the largest request about links, in bytes.
 pub const REQUEST_BYTES_MAX: usize = 4 << 20;
 
 /// A request to create, change or delete one link. All changes take effect together.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20035, versions = 0..=0, flexible = 0..)]
-pub struct CommitLinkRequest {
+pub struct CommitLinkRequest<'a> {
+    pub change: Deferred<'a, LinkChange>,
+}
+
+/// A change of one link, its mirrors and its ACLs.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkChange {
     /// The link as it shall be, with the epoch on which the change is based; 0 for a new link.
     pub link: LinkRecord,
     pub deletes: bool,
@@ -34,9 +39,15 @@ pub struct CommitLinkRequest {
 /// The result of a [`CommitLinkRequest`]. INVALID_UPDATE_VERSION means that the link has another epoch.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 20035, versions = 0..=0, flexible = 0..)]
-pub struct CommitLinkResponse {
+pub struct CommitLinkResponse<'a> {
     pub error_code: ErrorCode,
-    pub error_message: Option<Arc<str>>,
+    pub error_message: Option<&'a str>,
+    pub outcome: Deferred<'a, LinkChangeOutcome>,
+}
+
+/// The effect of a [`LinkChange`] that the controller has accepted.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkChangeOutcome {
     /// The epoch of the link after the change.
     pub epoch: i64,
     /// The mirrors that were not created or changed.
@@ -180,6 +191,8 @@ pub mod stop_kind {
     pub const EXPIRED: &str = "expired";
     /// A compaction at the source may have removed tombstones before they were copied.
     pub const COMPACTED: &str = "compacted";
+    /// This cluster has lost records of the mirror that the source still has.
+    pub const LOST: &str = "lost";
     /// The source has messages from before Kafka 0.11.
     pub const OLD_FORMAT: &str = "old-format";
 }

@@ -6,23 +6,23 @@ use std::sync::Arc;
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
 
 use super::commit_link::{LinkRecord, MirrorRecord, TopicNote};
-use crate::{ErrorCode, Message};
+use crate::{Deferred, ErrorCode, Message};
 
 /// A request for the state of links.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20034, versions = 0..=0, flexible = 0..)]
-pub struct DescribeLinksRequest {
+pub struct DescribeLinksRequest<'a> {
     /// The name of one link; null for all.
-    pub name: Option<Arc<str>>,
+    pub name: Option<&'a str>,
 }
 
 /// The result of a [`DescribeLinksRequest`].
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 20034, versions = 0..=0, flexible = 0..)]
-pub struct DescribeLinksResponse {
+pub struct DescribeLinksResponse<'a> {
     pub throttle_time_ms: i32,
     pub error_code: ErrorCode,
-    pub links: Vec<LinkStatus>,
+    pub links: Deferred<'a, Vec<LinkStatus>>,
 }
 
 /// The state of one link.
@@ -35,6 +35,8 @@ pub struct LinkStatus {
     pub coordinator: BrokerId,
     /// `true` if all brokers that have responded know the present state of the link.
     pub is_known_to_all: bool,
+    /// The name of the schema registry's topic in this cluster.
+    pub schema_topic: Arc<str>,
     pub report: LinkReport,
     /// The mirrors, sorted by name.
     pub mirrors: Vec<MirrorStatus>,
@@ -64,6 +66,14 @@ pub struct LinkReport {
     pub source_groups: Vec<Arc<str>>,
     /// The groups that keep their own offsets, because they have consumed in this cluster.
     pub local_groups: Vec<Arc<str>>,
+    /// The chosen groups that the source lists, but whose offsets the link may not read.
+    pub denied_groups: Vec<Arc<str>>,
+    /// The share groups that have finished records beyond their start offsets, and would get those records again.
+    pub repeating_groups: Vec<Arc<str>>,
+    /// The principals with ACLs for mirrors that the source lacks, if the link copies ACLs.
+    pub local_principals: Vec<Arc<str>>,
+    /// The topics that have the offsets in `uncopied_records`.
+    pub uncopied_topics: Vec<Arc<str>>,
     /// The number of offsets that the source has beyond the ends of a link that has ended; -1 if unknown.
     #[kafka(default = -1)]
     pub uncopied_records: i64,
@@ -89,7 +99,7 @@ pub struct MirrorPartition {
     /// The high watermark.
     #[kafka(default = Offset(-1))]
     pub end: Offset,
-    /// `true` if the partition takes no more records from the source, and all replicas in sync have its whole log.
+    /// `true` if the partition takes no more records from the source, and the ISR and the leader's disk have its log.
     pub is_final: bool,
     /// The source's high watermark at the last contact.
     #[kafka(default = Offset(-1))]

@@ -6,17 +6,27 @@ use std::sync::Arc;
 use record::{BrokerId, Offset, PartitionIndex, TopicId, Uuid};
 
 use super::describe_links::{LinkReport, MirrorPartition};
-use crate::{ErrorCode, Message};
+use crate::{Deferred, ErrorCode, Message};
 
-/// A request to one broker. Only the link's coordinator may send `groups`, `starts` and `leaves_gap`.
+/// A request to one broker.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20036, versions = 0..=0, flexible = 0..)]
-pub struct SyncLinkRequest {
+pub struct SyncLinkRequest<'a> {
+    pub work: Deferred<'a, LinkWork>,
+}
+
+/// The work for one broker. Only the link's coordinator may send `groups`, `starts` and `leaves_gap`.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkWork {
     pub link_id: Uuid,
     pub sender: BrokerId,
     /// `true` if the coordinator shall take checkpoints without a pause for a few seconds.
     pub hurries: bool,
-    /// The offsets of groups that the broker coordinates.
+    /// `true` if the coordinator shall take its next checkpoint now.
+    pub wakes: bool,
+    /// `true` if the response shall have `linked_groups`.
+    pub lists_groups: bool,
+    /// The offsets of groups that the broker coordinates. The offset -1 deletes one that the link has stored.
     pub groups: Vec<LinkedGroup>,
     /// The new log start offsets of partitions that the broker leads.
     pub starts: Vec<LinkedOffset>,
@@ -48,9 +58,15 @@ pub struct LinkedOffset {
 /// The result of a [`SyncLinkRequest`].
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 20036, versions = 0..=0, flexible = 0..)]
-pub struct SyncLinkResponse {
+pub struct SyncLinkResponse<'a> {
     pub error_code: ErrorCode,
-    pub error_message: Option<Arc<str>>,
+    pub error_message: Option<&'a str>,
+    pub part: Deferred<'a, LinkPart>,
+}
+
+/// The part of a link's state that one broker knows.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct LinkPart {
     /// The epoch of the link in the broker's metadata.
     pub epoch: i64,
     /// The partitions of mirrors that the broker leads.
@@ -59,4 +75,6 @@ pub struct SyncLinkResponse {
     pub report: Option<LinkReport>,
     /// The groups of the request that keep offsets of their own.
     pub local_groups: Vec<Arc<str>>,
+    /// The offsets that the link has stored for the consumer groups which the broker coordinates.
+    pub linked_groups: Vec<LinkedGroup>,
 }

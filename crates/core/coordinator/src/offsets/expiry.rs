@@ -79,7 +79,7 @@ impl Shard {
         let group = self.groups.get(name)?;
         // A share group has no offsets here, and stays until somebody deletes it.
         let ends_without_offsets = group.is_empty() && !matches!(group, Group::Share(_));
-        let expired = self.expired(name, group, from, clock, room);
+        let expired = self.expired(step, name, group, from, clock, room);
         for (topic, partition) in &expired {
             self.delete_offset(step, name, topic, *partition);
         }
@@ -93,7 +93,15 @@ impl Shard {
         None
     }
 
-    fn expired(&self, name: &str, group: &Group, from: Option<&str>, clock: i64, room: usize) -> Vec<(Arc<str>, i32)> {
+    fn expired(
+        &self,
+        step: &CoordinatorStep<'_>,
+        name: &str,
+        group: &Group,
+        from: Option<&str>,
+        clock: i64,
+        room: usize,
+    ) -> Vec<(Arc<str>, i32)> {
         let emptied = match group.expiry() {
             _ if name.starts_with(REDRIVE_PREFIX) => return Vec::new(),
             OffsetExpiryRule::Never => return Vec::new(),
@@ -102,6 +110,8 @@ impl Shard {
         };
         let retention = i64::try_from(self.settings.offsets_retention.as_millis()).unwrap_or(i64::MAX);
         let is_expired = |commit: &OffsetCommit| match commit.expire_timestamp {
+            // The group runs at the link's source, which may be away for longer than the retention.
+            _ if step.image.links().filling(commit.topic_id).is_some() => false,
             Some(at) => clock >= at,
             None => clock.saturating_sub(emptied.unwrap_or(commit.commit_timestamp)) >= retention,
         };

@@ -24,6 +24,12 @@ impl Shard {
         self.share_group(group).is_ok()
     }
 
+    /// Returns the epoch of a share group's last assignment; `None` if the group has never had a member.
+    pub fn last_share_assignment(&self, group: &str) -> Option<i32> {
+        // A new group has the epoch 1, and only a group with members gets another assignment.
+        Some(self.share_group(group).ok()?.assignment.assignment_epoch).filter(|epoch| *epoch > 1)
+    }
+
     /// Returns the partitions for which the share coordinator has a state; none if `group` is no share group.
     pub fn initialized_share_partitions(&self, group: &str) -> Partitions {
         let topics = self.share_group(group).into_iter().flat_map(|group| &group.topics);

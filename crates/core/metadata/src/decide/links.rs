@@ -9,7 +9,7 @@ use std::sync::Arc;
 use access::Acl;
 use record::Uuid;
 use wire::messages::commit_link::{
-    CommitLinkRequest, CommitLinkResponse, ENDING, LinkedAcl, MIRROR, MirrorChange, MirrorConfig, TopicNote,
+    ENDING, LinkChange, LinkChangeOutcome, LinkedAcl, MIRROR, MirrorChange, MirrorConfig, TopicNote,
 };
 
 use super::decision::ControllerDecision;
@@ -30,7 +30,7 @@ const OWNER_BYTES: usize = 8;
 /// A change of one link.
 #[derive(Debug, Clone)]
 pub struct CommitLink {
-    pub change: CommitLinkRequest,
+    pub change: LinkChange,
     /// The topics of the new mirrors in `change`.
     pub creation: CreateTopics,
 }
@@ -42,11 +42,11 @@ impl CommitLink {
     }
 }
 
-pub(super) fn decide(image: &Image, intent: &CommitLink) -> Result<ControllerDecision<CommitLinkResponse>, Refusal> {
+pub(super) fn decide(image: &Image, intent: &CommitLink) -> Result<ControllerDecision<LinkChangeOutcome>, Refusal> {
     let (change, link) = (&intent.change, &intent.change.link);
     let stored = image.links().named(&link.name).map(Arc::as_ref);
     check(image, stored, change)?;
-    let mut decision = ControllerDecision { records: Vec::new(), reply: CommitLinkResponse::default() };
+    let mut decision = ControllerDecision { records: Vec::new(), reply: LinkChangeOutcome::default() };
     if change.deletes {
         decision.records.push(RemoveLinkRecord { id: link.id }.into());
         decision.reply.epoch = link.epoch + 1;
@@ -77,7 +77,7 @@ pub(super) fn decide(image: &Image, intent: &CommitLink) -> Result<ControllerDec
     Ok(decision)
 }
 
-fn check(image: &Image, stored: Option<&LinkRecord>, change: &CommitLinkRequest) -> Result<(), Refusal> {
+fn check(image: &Image, stored: Option<&LinkRecord>, change: &LinkChange) -> Result<(), Refusal> {
     let link = &change.link;
     let is_new = || link.epoch == 0 && image.links().by_id(link.id).is_none();
     if !stored.map_or_else(is_new, |stored| (stored.id, stored.epoch) == (link.id, link.epoch)) {
@@ -122,7 +122,7 @@ fn note(topic: &str, refusal: &Refusal) -> TopicNote {
 fn create_mirrors(
     image: &Image,
     intent: &CommitLink,
-    decision: &mut ControllerDecision<CommitLinkResponse>,
+    decision: &mut ControllerDecision<LinkChangeOutcome>,
 ) -> Result<(), Refusal> {
     let created = create_topics::decide(image, &intent.creation)?;
     let wanted: HashMap<_, _> = intent.change.mirrors.iter().map(|one| (one.mirror.topic_id, &one.mirror)).collect();

@@ -202,15 +202,18 @@ fn unexpired_in(
     end: u32,
 ) -> Result<Option<Offset>, BatchHeaderScanError> {
     let mut scan = segment.scan(start_at(segment, range.start, end)?, end);
+    // A gap stays with the batch after it. A group whose offset lies in the gap would otherwise be outside the log.
+    let mut expired_end = range.start.max(segment.base_offset);
     while let Some(batch) = next_in(&mut scan, range)? {
         if !cutoff.is_written_before(&batch.header) {
-            return Ok(Some(batch.header.base_offset.max(range.start)));
+            return Ok(Some(expired_end));
         }
         if batch.header.max_timestamp >= cutoff.time
             && let Some((offset, _)) = first_record(segment, &batch, cutoff.time, range)?
         {
-            return Ok(Some(offset));
+            return Ok(Some(if offset == batch.header.base_offset { expired_end } else { offset }));
         }
+        expired_end = batch.header.next_offset();
     }
     Ok(None)
 }

@@ -22,13 +22,23 @@ fn log(offsets: &str) -> Vec<u8> {
 }
 
 /// Returns the batches that `mirror` gets from `source`, in which `x` is an aborted record.
-fn continued(mirror: &str, source: &[u8], compaction: Compaction) -> Result<Vec<u8>, CopyError> {
+fn continued(mirror: &str, mut source: &[u8], compaction: Compaction) -> Result<Vec<u8>, CopyError> {
     let own = log(mirror);
     let headers = record::batches(&own).map(|batch| *batch.unwrap().header());
     let last_batch = headers.filter(|header| !header.attributes.is_control()).last();
-    let tail = LogTail { offsets: Offset(0)..Offset(mirror.len() as i64), last_batch };
+    let tail = LogTail { offsets: Offset(0)..Offset(mirror.len() as i64), last_batch, starts_after_loss: false };
     let (mut cursor, mut out) = (Cursor::open(tail, Offset(0), Offset(0)..Offset(100))?, Vec::new());
-    cursor.take(source, &mut |batch| batch.header().max_timestamp.0 == i64::from(b'x'), compaction, &mut out)?;
+    while !source.is_empty() {
+        let mut portion = Vec::new();
+        cursor.take(
+            &mut source,
+            &mut |batch| batch.header().max_timestamp.0 == i64::from(b'x'),
+            compaction,
+            &mut portion,
+        )?;
+        assert!(portion.len() < 2 * PORTION_BYTES);
+        out.extend(portion);
+    }
     Ok(out)
 }
 
@@ -68,9 +78,16 @@ fn a_mirror_continues_only_the_log_that_it_has_copied() {
 
 #[test]
 fn damaged_and_old_batches_are_not_copied() {
-    for (position, expected) in [(16, "old-format"), (30, "retry")] {
+    for (position, cut, expected) in [(16, 0, "old-format"), (16, 35, "old-format"), (30, 0, "retry")] {
         let mut source = log("a");
         source[position] = 1;
+        source.truncate(source.len() - cut);
         assert_eq!(kind(continued("", &source, Compaction::None).unwrap_err()), expected);
     }
+}
+
+#[test]
+fn the_portions_of_a_large_response_count_as_one_moment_of_the_source() {
+    let source = log(&"a.b|".repeat(PORTION_BYTES / 64));
+    assert!(continued("", &source, Compaction::MayHaveRemovedTombstones).unwrap() == source);
 }

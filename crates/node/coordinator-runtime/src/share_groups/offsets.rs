@@ -20,6 +20,9 @@ const EARLIER_WORK_TIMEOUT: Duration = Duration::from_secs(25);
 /// The result of deleting a group's offsets, for each topic in which the group had some.
 type DeletedTopics = BTreeMap<TopicId, Result<(), KafkaError>>;
 
+/// A function that returns whether no member has joined the group since its new offsets were chosen.
+type UnusedCheck<'c> = &'c (dyn Fn(&Shard) -> bool + Sync);
+
 impl ShareGroupOperations {
     /// Gives a share group without members new start offsets, and returns the partitions that have failed. Creates the
     /// group if it doesn't exist.
@@ -31,13 +34,32 @@ impl ShareGroupOperations {
         group: &str,
         starts: StartOffsets,
     ) -> Result<PartitionErrors, KafkaError> {
-        let alter = |this: Arc<Self>, shard, group| async move {
-            let errors = this.try_alter(&shard, &group, starts.clone()).await?;
-            // The first try has raised the group's epoch above those of the states that refused it.
-            let is_fenced = errors.values().any(|error| error.code == ErrorCode::FENCED_STATE_EPOCH);
-            if is_fenced { this.try_alter(&shard, &group, starts).await } else { Ok(errors) }
-        };
+        let alter = |this: Arc<Self>, shard, group| async move { this.alter(&shard, &group, starts, &|_| true).await };
         self.exclusively(group, alter).await
+    }
+
+    /// Gives a share group without members the start offsets that a link has read from its source. A group that has had
+    /// members in this cluster only moves forward. Returns whether the group is ahead of `starts` in some partition.
+    ///
+    /// # Errors
+    /// The error of the whole change, or that of one partition.
+    pub async fn follow_link(self: &Arc<Self>, group: &str, mut starts: StartOffsets) -> Result<bool, KafkaError> {
+        let follow = |this: Arc<Self>, shard: Arc<HostedShard>, group: Arc<str>| async move {
+            let (assignment, mut is_ahead) = (shard.read(|state| state.last_share_assignment(&group))?.value, false);
+            let compared = starts.keys().filter(|_| assignment.is_some());
+            let calls: Vec<_> = compared.map(|id| (*id, this.states.summary(&key_of(&group, *id)))).collect();
+            for (id, call) in calls {
+                let (own, linked) = (call.await?.start, starts[&id]);
+                is_ahead |= own > linked;
+                // An equal start would forget the acknowledgements of later records.
+                if own >= linked {
+                    starts.remove(&id);
+                }
+            }
+            let is_unused = |state: &Shard| state.last_share_assignment(&group) == assignment;
+            this.alter(&shard, &group, starts, &is_unused).await?.into_values().next().map_or(Ok(is_ahead), Err)
+        };
+        self.exclusively(group, follow).await
     }
 
     /// Deletes the offsets of a share group without members in `topics`. Returns a result for each of them in which the
@@ -90,14 +112,31 @@ impl ShareGroupOperations {
         task.await.unwrap_or(Err(ErrorCode::NOT_COORDINATOR.into()))
     }
 
+    async fn alter(
+        &self,
+        shard: &Arc<HostedShard>,
+        group: &Arc<str>,
+        starts: StartOffsets,
+        is_unused: UnusedCheck<'_>,
+    ) -> Result<PartitionErrors, KafkaError> {
+        let errors = self.try_alter(shard, group, starts.clone(), is_unused).await?;
+        // The first try has raised the group's epoch above those of the states that refused it.
+        let is_fenced = errors.values().any(|error| error.code == ErrorCode::FENCED_STATE_EPOCH);
+        if is_fenced { self.try_alter(shard, group, starts, is_unused).await } else { Ok(errors) }
+    }
+
     async fn try_alter(
         &self,
         shard: &Arc<HostedShard>,
         group: &Arc<str>,
         starts: StartOffsets,
+        is_unused: UnusedCheck<'_>,
     ) -> Result<PartitionErrors, KafkaError> {
-        let begun =
-            committed_step(shard, |state, step| state.begin_share_offsets_change(step, group, starts)).await??;
+        let begin = |state: &mut Shard, step: &mut CoordinatorStep<'_>| match is_unused(state) {
+            true => state.begin_share_offsets_change(step, group, starts),
+            false => Err(ErrorCode::NON_EMPTY_GROUP.into()),
+        };
+        let begun = committed_step(shard, begin).await??;
         let mut calls = InitializeCalls::begin(&self.states, group, &begun);
         while let Some(result) = calls.next().await {
             committed_step(shard, |state, step| state.finish_share_offsets_change(step, group, &result)).await?;

@@ -10,7 +10,7 @@ use net::Outbox;
 use quorum::QuorumStatus;
 use security::listeners::audience::ListenerAudience;
 use wire::messages::describe_cluster::{
-    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse, NodeStatus, StatusStall,
+    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse, NodeStatus, StatusLoss, StatusStall,
 };
 use wire::{ApiKey, Array, ErrorCode};
 
@@ -74,7 +74,8 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
 }
 
 /// Sends `response`, with the status of this node if the client has requested it.
-/// Without Describe or ClusterAction on the cluster, the client learns only whether the metadata is rolled back.
+/// Without Describe or ClusterAction on the cluster, the client learns only whether the metadata is rolled back, and
+/// the losses in the topics that it may read.
 fn respond_with_status(
     call: &Call<'_>,
     request: &DescribeClusterRequest,
@@ -83,9 +84,13 @@ fn respond_with_status(
 ) {
     let (node, may) = (call.node, |operation| call.authorization().may(operation, Resource::CLUSTER));
     if !request.include_status || !(may(Operation::Describe) || may(Operation::ClusterAction)) {
-        // A backup must know this, and needs no permission on the cluster.
+        // Backups and links must know this, and need no permission on the cluster.
         let is_metadata_rolled_back = request.include_status && call.view.is_rolled_back();
-        let status = NodeStatus { is_metadata_rolled_back, ..NodeStatus::default() };
+        let losses = if request.include_status { node_status::losses(node, call.view) } else { Vec::new() };
+        let losses = losses.iter().map(|loss| StatusLoss { note_path: "", ..loss.status() });
+        let losses =
+            losses.filter(|loss| call.authorization().may(Operation::Read, Resource::topic(loss.topic))).collect();
+        let status = NodeStatus { is_metadata_rolled_back, losses, ..NodeStatus::default() };
         call.respond(outbox, &DescribeClusterResponse { status, ..response });
         return;
     }

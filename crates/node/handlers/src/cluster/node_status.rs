@@ -48,6 +48,14 @@ pub struct Loss {
     note_path: String,
 }
 
+impl Loss {
+    /// Returns the loss as a part of a response.
+    pub fn status(&self) -> StatusLoss<'_> {
+        let Loss { ref topic, partition_index, kind, end, ref note_path } = *self;
+        StatusLoss { topic, partition_index, kind, end_offset: end.0, note_path }
+    }
+}
+
 /// Returns the losses of records on this node that nobody has dealt with. Does no I/O.
 pub fn losses(node: &Node, view: &View) -> Vec<Loss> {
     let dirs = &node.partitions.log_dirs;
@@ -79,13 +87,6 @@ pub fn status<'s>(
     overridden: &'s [OverriddenConfigValue],
     losses: &'s [Loss],
 ) -> NodeStatus<'s> {
-    let loss = |loss: &'s Loss| StatusLoss {
-        topic: &loss.topic,
-        partition_index: loss.partition_index,
-        kind: loss.kind,
-        end_offset: loss.end.0,
-        note_path: &loss.note_path,
-    };
     let (clock_jump_ms, clock_ahead_ms) = match node.clock.doubt() {
         Some(ClockDoubt::Jumped(ms)) => (ms, 0),
         Some(ClockDoubt::Differs(ms)) => (0, ms),
@@ -126,7 +127,7 @@ pub fn status<'s>(
             && view.image().brokers().all(|broker| broker.is_self_healing()),
         clock_jump_ms,
         clock_ahead_ms,
-        losses: losses.iter().map(loss).collect(),
+        losses: losses.iter().map(Loss::status).collect(),
         quorum_epoch: health.state.status.epoch.0,
         topic_count: i32::try_from(view.image().topics().len()).unwrap_or(i32::MAX),
         stray_logs: i32::try_from(view.strays().iter().filter(|stray| stray.is_missed(view.image())).count())

@@ -4,14 +4,12 @@
 use api::call::{Call, HandlerResult};
 use net::Outbox;
 use wire::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
-use wire::{ErrorCode, KafkaError};
 
 /// Responds when this broker's metadata has the change.
-pub fn handle(call: &Call<'_>, request: AlterLinkRequest, _outbox: &mut Outbox) -> HandlerResult {
-    super::respond_after(call, |links| links.alter(request, call.user()), response)
-}
-
-fn response(result: Result<(), KafkaError>) -> AlterLinkResponse {
-    let KafkaError { code, message } = result.err().unwrap_or(ErrorCode::NONE.into());
-    AlterLinkResponse { error_code: code, error_message: message.as_deref().map(Into::into), ..Default::default() }
+pub fn handle(call: &Call<'_>, request: AlterLinkRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
+    let responder = call.responder();
+    let work = super::service(call).and_then(|links| Ok(links.alter(super::owned(request.alteration)?, call.user())));
+    super::respond_after(work, move |(), error_code, error_message, outbox| {
+        responder.respond(outbox, &AlterLinkResponse { error_code, error_message, ..Default::default() });
+    })
 }

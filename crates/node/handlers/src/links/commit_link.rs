@@ -5,13 +5,13 @@ use std::sync::Arc;
 use api::call::{Call, HandlerResult};
 use api::link_commits::decide_here;
 use net::Outbox;
-use wire::messages::commit_link::CommitLinkRequest;
+use wire::messages::commit_link::{CommitLinkRequest, CommitLinkResponse};
 
 /// Responds when the change is committed.
-pub fn handle(call: &Call<'_>, request: CommitLinkRequest, _outbox: &mut Outbox) -> HandlerResult {
+pub fn handle(call: &Call<'_>, request: CommitLinkRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    HandlerResult::later(async move {
-        let response = decide_here(&node, request).await;
-        move |outbox: &mut Outbox| responder.respond(outbox, &response)
+    let work = super::owned(request.change).map(|change| async move { decide_here(&node, change).await });
+    super::respond_after(work, move |outcome, error_code, error_message, outbox| {
+        responder.respond(outbox, &CommitLinkResponse { error_code, error_message, outcome: outcome.into() });
     })
 }

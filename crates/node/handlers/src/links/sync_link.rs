@@ -3,19 +3,14 @@
 
 use api::call::{Call, HandlerResult};
 use net::Outbox;
-use wire::KafkaError;
 use wire::messages::sync_link::{SyncLinkRequest, SyncLinkResponse};
 
 /// Responds when the offsets of the request are stored.
-pub fn handle(call: &Call<'_>, request: SyncLinkRequest, _outbox: &mut Outbox) -> HandlerResult {
+pub fn handle(call: &Call<'_>, request: SyncLinkRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     call.exempt_node();
-    super::respond_after(call, |links| links.sync(request), response)
-}
-
-fn response(result: Result<SyncLinkResponse, KafkaError>) -> SyncLinkResponse {
-    result.unwrap_or_else(|KafkaError { code, message }| SyncLinkResponse {
-        error_code: code,
-        error_message: message.as_deref().map(Into::into),
-        ..Default::default()
+    let responder = call.responder();
+    let work = super::service(call).and_then(|links| Ok(links.sync(super::owned(request.work)?)));
+    super::respond_after(work, move |part, error_code, error_message, outbox| {
+        responder.respond(outbox, &SyncLinkResponse { error_code, error_message, part: part.into() });
     })
 }

@@ -24,6 +24,10 @@ impl Partition {
         let noted = self.log.with(|log| now.map_or(Ok(Offset(0)), |now| log.note_written(now, set_ahead_ms)))?;
         let now = now.unwrap_or(Timestamp(i64::MIN));
         let written_before = noted.map_err(PartitionAppendError::from)?;
+        // A mirror gets its start from its link. Its configs may be older than the source's, which may keep more.
+        if settings.topic.mirror.is_some() {
+            return Ok(self.log_start_offset());
+        }
         // Never beyond the high watermark: records that are not committed don't expire.
         let start = self.reader.retained_from(&settings.log, now, written_before, self.high_watermark().offset)?;
         let start = self.retained_with_remote(start, &settings.log, now)?;

@@ -15,6 +15,13 @@ impl Partition {
         self.settings.load().topic.mirror
     }
 
+    /// Has a flush thread sync the whole log of the mirror, unless it is on disk already.
+    pub fn request_mirror_sync(self: &Arc<Self>) {
+        if self.reader.durable_end().offset < self.reader.end().offset {
+            self.flush_queue.add(self);
+        }
+    }
+
     /// Checks that the next offset of the log is free for producers. The caller holds the lock of the log.
     #[inline]
     pub(super) fn check_writable(&self) -> Result<(), PartitionAppendError> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::links::{LinkState, LinkStatus, MirrorPartition, stop_kind};
+use client::links::{LinkState, LinkStatus, MirrorPartition, NAME_TAKEN, stop_kind};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -39,8 +39,9 @@ pub fn all(status: &LinkStatus) -> Vec<LinkProblem> {
         LinkState::Promoted | LinkState::FailedOver => Vec::from_iter((report.uncopied_records > 0).then(|| {
             problem(
                 format!(
-                    "this cluster lacks {} of the source",
-                    plural(report.uncopied_records.unsigned_abs(), "offset")
+                    "this cluster lacks {} of the source, in {}",
+                    plural(report.uncopied_records.unsigned_abs(), "offset"),
+                    listed(&report.uncopied_topics)
                 ),
                 format!("stop the producers there, recover what you need, then run `ottla link delete {name}`"),
             )
@@ -61,10 +62,13 @@ pub fn lasting(status: &LinkStatus) -> Vec<LinkProblem> {
         problems.push(problem(format!("the mirror `{topic}` has stopped ({reason}){more}"), remedy(kind, name, topic)));
     }
     for (reason, topics) in grouped(status.report.skipped.iter().map(|note| (&*note.text, &note.topic))) {
-        let remedy = format!(
-            "`ottla link alter {name} --exclude PATTERN` leaves topics out, and `ottla link resync {name} TOPIC` sets \
-             a topic of this cluster aside"
-        );
+        let mut remedy = format!("`ottla link alter {name} --exclude PATTERN` leaves topics out");
+        if topics.contains(&&status.schema_topic) {
+            remedy += ", `--schemas=false` keeps the schemas of this cluster";
+        }
+        if reason == NAME_TAKEN {
+            remedy += &format!(", and `ottla link resync {name} TOPIC` sets a topic of this cluster aside");
+        }
         problems.push(problem(format!("there is no mirror of {} ({reason})", listed(&topics)), remedy));
     }
     problems
@@ -72,14 +76,17 @@ pub fn lasting(status: &LinkStatus) -> Vec<LinkProblem> {
 
 fn remedy(kind: &str, link: &str, topic: &str) -> String {
     let resync = format!("`ottla link resync {link} {topic}` keeps its records under another name, and copies again");
+    let accept = format!("`ottla link resume {link} {topic} --accept-gap` continues without what is missing");
     match kind {
         stop_kind::DELETED => {
             format!("`ottla topic fork` keeps its records, and `ottla topic delete {topic}` follows the source")
         }
-        stop_kind::EXPIRED | stop_kind::COMPACTED => {
-            format!("{resync}; `ottla link resume {link} {topic} --accept-gap` continues without what is missing")
-        }
-        stop_kind::OLD_FORMAT => format!("skip them with `ottla link alter {link} --since TIME`; then {resync}"),
+        stop_kind::EXPIRED => format!("{resync}; {accept}"),
+        stop_kind::COMPACTED => format!("{resync}, which must take less than delete.retention.ms; {accept}"),
+        stop_kind::OLD_FORMAT => format!(
+            "skip them with `ottla link alter {link} --since TIME`, or in a compacted topic write their keys again \
+             and let the source compact; then {resync}"
+        ),
         _ => resync,
     }
 }

@@ -20,7 +20,8 @@ pub fn behind_because(status: &LinkStatus, waited: Duration) -> Option<String> {
     let is_recent = u128::try_from(status.report.checkpoint_age_ms).is_ok_and(|age_ms| age_ms < waited.as_millis());
     let held = open_transactions(status).filter(|_| !is_recent);
     let behind = (!is_recent || !status.is_known_to_all).then(|| "the mirrors have not caught up".to_owned());
-    held.or_else(|| passing(status).into_iter().next().map(|problem| problem.text)).or(behind)
+    let problems: Vec<String> = passing(status).into_iter().map(|problem| problem.text).collect();
+    held.or((!problems.is_empty()).then(|| problems.join("; "))).or(behind)
 }
 
 /// Returns why a promotion that has `waited` for that long must wait further.

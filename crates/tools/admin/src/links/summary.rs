@@ -97,8 +97,13 @@ impl LinkSummary {
             lag_records: sum(mirrors.iter().map(|one| one.lag_records)).filter(|_| knows_topics),
             lag_ms: max(mirrors.iter().map(|one| one.lag_ms)).filter(|_| knows_topics),
             checkpoint_age_ms: problems::checkpoint_age_ms(status),
-            complete_age_ms: max(status.mirrors.iter().map(|one| complete_age_ms(status, one)))
-                .filter(|_| !mirrors.is_empty()),
+            // Only a checkpoint shows that the source had no further topics and partitions.
+            complete_age_ms: max(status
+                .mirrors
+                .iter()
+                .map(|one| complete_age_ms(status, one))
+                .chain([problems::checkpoint_age_ms(status)]))
+            .filter(|_| !mirrors.is_empty()),
             missing_records: sum(status.mirrors.iter().map(missing_records)).filter(|_| !mirrors.is_empty()),
             uncopied_records: report.uncopied_records.try_into().ok(),
             mirrors,
@@ -156,8 +161,18 @@ fn notes(status: &LinkStatus) -> Vec<String> {
         (report.has_listed_topics && status.mirrors.is_empty() && report.skipped.is_empty())
             .then(|| "no topic that the link may describe matches its patterns".to_owned()),
         named("these groups have consumed in this cluster, and keep their own offsets", &report.local_groups),
+        named("the link may not describe these groups, and copies none of their offsets", &report.denied_groups),
+        named(
+            "these share groups get some records again that they have finished out of order",
+            &report.repeating_groups,
+        ),
+        named("these users have ACLs for mirrors that the source lacks or has revoked", &report.local_principals),
+        (status.link.state.is_mirroring() && !status.link.settings.copies_schemas && has_schemas(status))
+            .then(|| format!("the registry stays read-only until you delete the mirror `{}`", status.schema_topic)),
         named("these configs of the source are not copied", &report.ignored_configs),
         problems::open_transactions(status),
+        (!status.link.state.is_mirroring()).then(|| uncopied_parts(status)),
+        status.link.state.has_ended().then(|| "the source is not fenced, so it still takes writes".to_owned()),
         is_unwatched.then(|| {
             format!(
                 "it is unknown whether the source has more records ({})",
@@ -166,6 +181,23 @@ fn notes(status: &LinkStatus) -> Vec<String> {
         }),
     ];
     notes.into_iter().flatten().collect()
+}
+
+/// Returns a sentence with the parts of the source that clients may miss after a promotion or failover.
+pub fn uncopied_parts(status: &LinkStatus) -> String {
+    let (settings, topic) = (&status.link.settings, &status.schema_topic);
+    let mut parts = vec!["users".to_owned(), "quotas".to_owned(), "configs of groups".to_owned()];
+    parts.extend((!settings.copies_acls).then(|| "ACLs".to_owned()));
+    parts.extend(settings.groups.is_empty().then(|| "group offsets".to_owned()));
+    if !has_schemas(status) {
+        parts.push(format!("schemas (no mirror of `{topic}`; see `ottla schema import`)"));
+    }
+    format!("not copied: {}", parts.join(", "))
+}
+
+/// Returns whether the link has a mirror of the schema registry's topic.
+pub fn has_schemas(status: &LinkStatus) -> bool {
+    status.mirrors.iter().any(|one| one.mirror.name == status.schema_topic)
 }
 
 fn sum(mut figures: impl Iterator<Item = Option<u64>>) -> Option<u64> {

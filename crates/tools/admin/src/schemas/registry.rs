@@ -98,6 +98,17 @@ impl Registry {
         self.expect(Version::from_json(&response))
     }
 
+    /// Returns a version of `subject` with its whole JSON, which also has its GUID, metadata and rules.
+    pub(super) async fn export(&self, subject: &str, version: i32) -> Result<(Version, Value), RegistryError> {
+        let response = self.get(format!("/subjects/{}/versions/{version}?deleted=true", segment(subject)?)).await?;
+        Ok((self.expect(Version::from_json(&response))?, response))
+    }
+
+    /// Adds a version that another registry has `exported` to `subject`, whose mode must be `IMPORT`.
+    pub(super) async fn import(&self, subject: &str, exported: Value) -> Result<(), RegistryError> {
+        self.call("POST", format!("/subjects/{}/versions?normalize=false", segment(subject)?), exported).await.map(drop)
+    }
+
     /// Returns the schema that records name by `id`.
     pub async fn by_id(&self, id: SchemaId) -> Result<SchemaText, RegistryError> {
         let kind = if matches!(id, SchemaId::Number(_)) { "ids" } else { "guids" };

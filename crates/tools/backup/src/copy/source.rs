@@ -81,7 +81,7 @@ impl Source {
 
     /// Adds the topics in `cut` that the run copies, after a wait for their open transactions.
     async fn add_topics(&mut self, admin: &Admin, cut: Cut, options: &CopyOptions) -> Result<(), RequestError> {
-        let Cut { topics, failures, unfinished, schema_topic } = cut;
+        let Cut { topics, failures, unfinished, schema_topic, .. } = cut;
         self.schema_topic = schema_topic;
         self.high_watermarks = topics.iter().map(|of| (of.topic.id, of.high_watermarks.clone())).collect();
         let unfinished = unfinished.into_iter().filter(|name| options.has_topic(name));

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use client::{
     Admin, BrokerId, CommittedOffset, ErrorCode, GroupListing, Outcomes, Refusal, RequestError, Topic, TopicPartition,
 };
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use record::LeaderEpoch;
 
 use crate::manifest::GroupOffset;
@@ -25,12 +25,15 @@ const GROUPS_AT_A_TIME: usize = 64;
 /// The offsets of groups by the name of the topic. A topic has an error if one of its offsets can't be read.
 pub type OffsetsByTopic = HashMap<String, Result<Vec<GroupOffset>, Refusal>>;
 
+/// The groups that the client may list but not describe, each with the refusal.
+pub type DeniedGroups = Vec<(String, Refusal)>;
+
 /// Returns the offsets of the wanted groups. Fails if a partition of the coordinators' internal topics has no leader,
 /// which only a user who may describe these topics can see.
 pub async fn read_offsets(
     admin: &Admin,
     is_wanted: &(dyn Fn(&str) -> bool + Sync),
-) -> Result<OffsetsByTopic, RequestError> {
+) -> Result<(OffsetsByTopic, DeniedGroups), RequestError> {
     for _ in 0..ATTEMPTS {
         let before = coordinator_epochs(admin).await?;
         let mut groups = admin.list_groups(&[], &[]).await?;
@@ -64,11 +67,18 @@ fn unavailable(reason: String) -> RequestError {
     Refusal { subject, code: ErrorCode::COORDINATOR_NOT_AVAILABLE, message: Some(reason) }.into()
 }
 
-async fn offsets_of(admin: &Admin, groups: &[GroupListing]) -> Result<OffsetsByTopic, RequestError> {
-    let mut by_topic = OffsetsByTopic::new();
+async fn offsets_of(admin: &Admin, groups: &[GroupListing]) -> Result<(OffsetsByTopic, DeniedGroups), RequestError> {
+    let (mut by_topic, mut denied) = (OffsetsByTopic::new(), Vec::new());
     for groups in groups.chunks(GROUPS_AT_A_TIME) {
         let reads: Vec<_> = groups.iter().map(|listed| offsets_of_group(admin, listed)).collect();
-        for (listed, offsets) in groups.iter().zip(try_join_all(reads).await?) {
+        for (listed, offsets) in groups.iter().zip(join_all(reads).await) {
+            let offsets = match offsets {
+                Err(RequestError::Refused(refusal)) if refusal.code == ErrorCode::GROUP_AUTHORIZATION_FAILED => {
+                    denied.push((listed.group_id.clone(), refusal));
+                    continue;
+                }
+                offsets => offsets?,
+            };
             for (TopicPartition { topic, partition }, found) in offsets {
                 match (by_topic.entry(topic).or_insert(Ok(Vec::new())), found) {
                     (Ok(of_topic), Ok(CommittedOffset { offset, metadata, .. })) => {
@@ -81,7 +91,7 @@ async fn offsets_of(admin: &Admin, groups: &[GroupListing]) -> Result<OffsetsByT
             }
         }
     }
-    Ok(by_topic)
+    Ok((by_topic, denied))
 }
 
 async fn offsets_of_group(

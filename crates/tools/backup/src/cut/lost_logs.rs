@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use client::{Admin, RecordLossKind, RequestError, TopicPartition};
+use client::{Admin, BrokerId, ErrorCode, RecordLossKind, Refusal, RequestError, TopicPartition};
 use record::Offset;
 use tokio::time::timeout;
 
@@ -12,17 +12,21 @@ use tokio::time::timeout;
 const STATUS_WITHIN: Duration = Duration::from_secs(5);
 
 /// Returns the partitions that have continued without their logs, each with the offset at which it did. Brokers of
-/// Apache Kafka and of earlier releases tell none.
-pub async fn read(admin: &Admin) -> Result<BTreeSet<(TopicPartition, Offset)>, RequestError> {
+/// Apache Kafka and of earlier releases tell none. Fails if one of the `required` brokers doesn't respond.
+pub async fn read(
+    admin: &Admin,
+    mut required: BTreeSet<BrokerId>,
+) -> Result<BTreeSet<(TopicPartition, Offset)>, RequestError> {
     let mut lost = BTreeSet::new();
     for node in admin.describe_node().await?.brokers.iter().filter(|node| !node.is_fenced) {
-        // The only replicas of a broker that doesn't answer can't be copied either.
-        let Ok(Ok(described)) = timeout(STATUS_WITHIN, admin.at(&node.broker.address).describe_node()).await else {
+        let Ok(Ok(losses)) = timeout(STATUS_WITHIN, admin.at(&node.broker.address).record_losses()).await else {
             continue;
         };
-        let losses = described.status.into_iter().flat_map(|status| status.losses);
-        let gone_on = losses.filter(|loss| matches!(loss.kind, RecordLossKind::Replaced | RecordLossKind::Accepted));
+        required.remove(&node.broker.id);
+        let gone_on =
+            losses.into_iter().filter(|loss| matches!(loss.kind, RecordLossKind::Replaced | RecordLossKind::Accepted));
         lost.extend(gone_on.map(|loss| (loss.partition, loss.end)));
     }
-    Ok(lost)
+    let silent = |id| Refusal { subject: format!("node {id}"), code: ErrorCode::BROKER_NOT_AVAILABLE, message: None };
+    required.first().map_or(Ok(lost), |id| Err(silent(id).into()))
 }

@@ -6,7 +6,7 @@ mod settings;
 mod status;
 mod switch;
 
-use client::links::{AlterLinkRequest, action};
+use client::links::{LinkAlteration, action};
 use serde_json::json;
 
 use crate::command_error::CommandError;
@@ -33,9 +33,10 @@ Examples:
   ottla link create standby --source old --topics '.*' --exclude 'orders.*' --rate 50000000")]
     Create(settings::LinkSettingsArgs),
     /// Change the settings of a link; existing mirrors stay
-    #[command(
-        after_help = "Examples:\n  ottla link alter old --rate 0\n  ottla link alter old --topics 'orders.*' --topics payments"
-    )]
+    #[command(after_help = "\
+Examples:
+  ottla link alter old --rate 0
+  ottla link alter old --topics 'orders.*' --topics payments")]
     Alter(settings::LinkSettingsArgs),
     /// List the links with their lag
     #[command(after_help = "Examples:\n  ottla link list")]
@@ -79,6 +80,9 @@ pub struct LinkResumeArgs {
 
 /// Runs one of the commands for links.
 pub async fn run(command: LinkCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
+    if let (LinkCommand::Create(args), Some(profile)) = (&command, connect.typed_profile()) {
+        args.check_profile(profile)?;
+    }
     let admin = &connect.client().await?.admin();
     match &command {
         LinkCommand::Create(args) => settings::create(args, admin, output).await,
@@ -88,7 +92,7 @@ pub async fn run(command: LinkCommand, connect: &ConnectionArgs, output: OutputF
         LinkCommand::Wait(args) => switch::wait(args, admin, output).await,
         LinkCommand::Pause(args) => {
             let link = Link::new(admin, &args.name)?;
-            link.alter(action::PAUSE, AlterLinkRequest::default()).await?;
+            link.alter(action::PAUSE, LinkAlteration::default()).await?;
             link.soon(|_| true).await?;
             done("paused", link, output)
         }
@@ -98,7 +102,7 @@ pub async fn run(command: LinkCommand, connect: &ConnectionArgs, output: OutputF
         LinkCommand::Failover(args) => switch::fail_over(args, admin, output).await,
         LinkCommand::Delete(args) => {
             let link = Link::new(admin, &args.name)?;
-            link.alter(action::DELETE, AlterLinkRequest::default()).await?;
+            link.alter(action::DELETE, LinkAlteration::default()).await?;
             done("deleted", link, output)
         }
     }
@@ -111,7 +115,7 @@ async fn resume(args: &LinkResumeArgs, link: Link<'_>, output: OutputFormat) -> 
     let stopped = mirrors.filter(|one| one.stop.is_some() && (topics.is_empty() || topics.contains(&one.name)));
     let stopped: std::collections::HashSet<_> = stopped.map(|one| one.topic_id).collect();
     let action = if args.accept_gap { action::ACCEPT_GAP } else { action::RESUME };
-    link.alter(action, AlterLinkRequest { topics, ..Default::default() }).await?;
+    link.alter(action, LinkAlteration { topics, ..Default::default() }).await?;
     let is_failing = |of: &&client::links::MirrorStatus| {
         stopped.contains(&of.mirror.topic_id)
             && (of.mirror.stop.is_some() || of.partitions.iter().any(|one| !one.is_current))

@@ -3,6 +3,7 @@
 mod change;
 mod diff;
 mod file;
+mod import;
 mod settings;
 mod show;
 
@@ -36,6 +37,7 @@ pub enum SchemaCommand {
     Delete(change::SchemaDeleteArgs),
     Compatibility(settings::SchemaCompatibilityArgs),
     Mode(settings::SchemaModeArgs),
+    Import(import::SchemaImportArgs),
 }
 
 /// Runs a subcommand of `ottla schema`.
@@ -51,5 +53,6 @@ pub async fn run(command: SchemaCommand, connect: &ConnectionArgs, output: Outpu
         SchemaCommand::Delete(args) => change::delete(&args, registry, output).await,
         SchemaCommand::Compatibility(args) => settings::compatibility(&args, registry, output).await,
         SchemaCommand::Mode(args) => settings::mode(&args, registry, output).await,
+        SchemaCommand::Import(args) => import::run(&args, registry, connect, output).await,
     }
 }

@@ -34,7 +34,11 @@ pub fn client(dir: &Path, name: &str, config: ClientConfig) -> Result<Client, Co
 
 fn of_properties(file: &Path) -> Result<Profile, CommandError> {
     let missing = || CommandError::failed(format!("{} lacks bootstrap.servers", file.display()));
-    let bootstrap = ClientProperties::read(file)?.get("bootstrap.servers").ok_or_else(missing)?.to_owned();
+    let properties = ClientProperties::read(file)?;
+    let servers = properties.get("bootstrap.servers").ok_or_else(missing)?.split(',');
+    // Kafka's clients ignore a protocol before an address, and managed services print one.
+    let bootstrap =
+        Vec::from_iter(servers.map(|one| one.split_once("://").map_or(one, |(_, address)| address))).join(",");
     let login = ProfileLogin { command_config: Some(file.to_owned()), ..ProfileLogin::default() };
     Ok(Profile { bootstrap, login, ..Profile::default() })
 }

@@ -85,6 +85,11 @@ impl ConnectionArgs {
         Ok(registry)
     }
 
+    /// Returns the name after `--profile` on the command line; the variable doesn't count.
+    pub fn typed_profile(&self) -> Option<&str> {
+        self.profile.as_ref().filter(|name| !name.is_variable && !name.text.is_empty()).map(|name| &*name.text)
+    }
+
     /// Returns a client that has sent no request yet.
     pub fn unconnected(&self) -> Result<Client, CommandError> {
         self.resolve(ConnectionArgs::client_of_options)

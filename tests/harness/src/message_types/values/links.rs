@@ -1,8 +1,9 @@
-//! Random values for the messages about links to other clusters, which own their strings and arrays.
+//! Random values for the messages about links to other clusters.
 
 use std::sync::Arc;
 
 use record::{BrokerId, Offset, PartitionIndex};
+use wire::Deferred;
 use wire::messages::alter_link::*;
 use wire::messages::commit_link::*;
 use wire::messages::describe_links::*;
@@ -39,11 +40,20 @@ impl<T: Generate> Generate for Vec<T> {
     }
 }
 
+impl<T: Generate> Generate for Deferred<'static, T> {
+    fn generate(source: &mut ValueSource<'_>, version: i16) -> Self {
+        T::generate(source, version).into()
+    }
+}
+
 structs! {
-    AlterLinkRequest { name, action, settings, topics, gap }
-    AlterLinkResponse { throttle_time_ms, error_code, error_message }
-    CommitLinkRequest { link, deletes, mirrors, acls, skipped_schema_ids, user }
-    CommitLinkResponse { error_code, error_message, epoch, refused }
+    AlterLinkRequest<'static> { alteration }
+    LinkAlteration { name, action, settings, topics, gap }
+    AlterLinkResponse<'static> { throttle_time_ms, error_code, error_message }
+    CommitLinkRequest<'static> { change }
+    CommitLinkResponse<'static> { error_code, error_message, outcome }
+    LinkChange { link, deletes, mirrors, acls, skipped_schema_ids, user }
+    LinkChangeOutcome { epoch, refused }
     LinkRecord { name, id, epoch, source_cluster, state, settings, created_ms, checkpoint_ms, gap }
     LinkSettings {
         profile, topics, excluded_topics, groups, copies_acls, copies_schemas, rate, checkpoint_interval_ms,
@@ -55,20 +65,22 @@ structs! {
     MirrorConfig { name, value }
     LinkedAcl { id, resource_type, resource_name, pattern_type, principal, host, operation, permission_type }
     TopicNote { topic, text }
-    DescribeLinksRequest { name }
-    DescribeLinksResponse { throttle_time_ms, error_code, links }
-    LinkStatus { link, now_ms, coordinator, is_known_to_all, report, mirrors }
+    DescribeLinksRequest<'static> { name }
+    DescribeLinksResponse<'static> { throttle_time_ms, error_code, links }
+    LinkStatus { link, now_ms, coordinator, is_known_to_all, schema_topic, report, mirrors }
     LinkReport {
         has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
-        local_groups, uncopied_records,
+        local_groups, denied_groups, repeating_groups, local_principals, uncopied_topics, uncopied_records,
     }
     MirrorStatus { mirror, partitions }
     MirrorPartition {
         topic_id, index, start, end, is_final, source_end, is_current, confirmed_age_ms, complete_age_ms,
         awaits_transaction, problem,
     }
-    SyncLinkRequest { link_id, sender, hurries, groups, starts, leaves_gap }
+    SyncLinkRequest<'static> { work }
+    SyncLinkResponse<'static> { error_code, error_message, part }
+    LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap }
     LinkedGroup { group, is_share, only_missing, offsets }
     LinkedOffset { topic_id, index, offset, metadata }
-    SyncLinkResponse { error_code, error_message, epoch, partitions, report, local_groups }
+    LinkPart { epoch, partitions, report, local_groups, linked_groups }
 }

@@ -147,15 +147,31 @@ impl Admin {
     /// # Errors
     /// The broker refused or did not respond.
     pub async fn is_metadata_rolled_back(&self) -> Result<bool, RequestError> {
+        self.status_part(|status| status.is_metadata_rolled_back).await
+    }
+
+    /// Returns the losses of records on the node. Without Describe on the cluster, a client gets those in the topics
+    /// that it may read, and before release 0.26 none.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn record_losses(&self) -> Result<Vec<RecordLoss>, RequestError> {
+        self.status_part(|status| status.losses.iter().map(RecordLoss::from_wire).collect()).await
+    }
+
+    async fn status_part<T: Default>(
+        &self,
+        read: fn(&describe_cluster::NodeStatus<'_>) -> T,
+    ) -> Result<T, RequestError> {
         let request = DescribeClusterRequest { include_status: true, ..Default::default() };
         let frame = match self.client.call_any(&request).await {
             // The broker isn't Ottla.
-            Err(CallError::Unsupported { .. }) => return Ok(false),
+            Err(CallError::Unsupported { .. }) => return Ok(T::default()),
             frame => frame?,
         };
         let response = frame.read::<DescribeClusterResponse<'_>>()?;
         Refusal::check_with(response.error_code, response.error_message, || "the cluster".to_owned())?;
-        Ok(response.status.is_metadata_rolled_back)
+        Ok(read(&response.status))
     }
 
     async fn describe_older_node(&self) -> Result<NodeDescription, RequestError> {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::links::{AlterLinkRequest, LinkStatus};
+use client::links::{LinkAlteration, LinkStatus};
 use client::{Admin, ErrorCode};
 use tokio::time::{Instant, sleep};
 
@@ -28,8 +28,8 @@ impl<'l> Link<'l> {
     }
 
     /// Requests `action` with the `details` that it needs.
-    pub async fn alter(self, action: i8, details: AlterLinkRequest) -> Result<(), CommandError> {
-        let altered = self.admin.alter_link(&AlterLinkRequest { name: self.name.into(), action, ..details }).await;
+    pub async fn alter(self, action: i8, details: LinkAlteration) -> Result<(), CommandError> {
+        let altered = self.admin.alter_link(&LinkAlteration { name: self.name.into(), action, ..details }).await;
         altered.map_err(|error| match error.code() {
             Some(ErrorCode::RESOURCE_NOT_FOUND) => self.missing(),
             Some(ErrorCode::DUPLICATE_RESOURCE) => CommandError::of(CommandFailureKind::Existence, error),

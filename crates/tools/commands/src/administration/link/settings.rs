@@ -5,11 +5,12 @@ use admin::formatting::plural;
 use admin::links::problems;
 use admin::links::summary::LinkSummary;
 use client::Admin;
-use client::links::{AlterLinkRequest, LinkSettings, LinkState, action};
+use client::links::{LinkAlteration, LinkSettings, LinkState, action};
 use serde_json::json;
 
 use super::requests::{Link, text, texts};
 use crate::command_error::CommandError;
+use crate::connection::profile_store::ProfileStore;
 use crate::output::OutputFormat;
 
 /// The name and the settings of a link. An option that is left out keeps its value.
@@ -44,13 +45,28 @@ pub struct LinkSettingsArgs {
     /// Number of replicas of new mirrors; at first that of other new topics
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
-    /// Begin new mirrors without compaction at this time, or that long ago, instead of at the first record
-    #[arg(long, value_name = "TIME", value_parser = datetime::parse_or_ago)]
+    /// Leave out the records before this time, such as 2027-01-31 or -1h, in uncompacted topics that get a mirror now
+    #[arg(long, value_name = "TIME", value_parser = datetime::parse_or_ago, allow_hyphen_values = true)]
     since: Option<i64>,
 }
 
 impl LinkSettingsArgs {
-    fn applied_to(&self, old: LinkSettings) -> Result<AlterLinkRequest, CommandError> {
+    /// Refuses a `--profile` that seems meant as the source. It would send the command to the source instead.
+    pub fn check_profile(&self, profile: &str) -> Result<(), CommandError> {
+        if self.source.is_some() || profile != self.name && ProfileStore::of_user()?.has(profile)? {
+            return Ok(());
+        }
+        let topics: Vec<_> =
+            self.topics.iter().map(|one| format!("--topics '{}'", one.replace('\'', r"'\''"))).collect();
+        Err(CommandError::usage(format!(
+            "--profile chooses one of your profiles for the cluster that gets the mirrors. To copy from the brokers' \
+             profile `{profile}`, type --source instead: ottla link create {} --source {profile} {}",
+            self.name,
+            topics.join(" ")
+        )))
+    }
+
+    fn applied_to(&self, old: LinkSettings) -> Result<LinkAlteration, CommandError> {
         let patterns = |given: &[String], old| match given {
             [] => Ok(old),
             _ => texts(given).map(|all| all.into_iter().filter(|pattern| !pattern.is_empty()).collect()),
@@ -68,7 +84,7 @@ impl LinkSettingsArgs {
             replication_factor: self.replication_factor.unwrap_or(old.replication_factor),
             since_ms: self.since.unwrap_or(old.since_ms),
         };
-        Ok(AlterLinkRequest { settings, ..Default::default() })
+        Ok(LinkAlteration { settings, ..Default::default() })
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use admin::escape::on_one_line;
 use admin::formatting::{count, duration, or_dash, size};
-use admin::links::summary::LinkSummary;
+use admin::links::summary::{LinkSummary, has_schemas};
 use client::Admin;
 use client::links::LinkStatus;
 use serde_json::{Value, json};
@@ -33,8 +33,12 @@ pub fn show(status: &LinkStatus, output: OutputFormat) -> Result<(), CommandErro
         return Ok(output.line("", &json!(of))?);
     }
     let line = |text: String| output.line(&on_one_line(&text), &Value::Null);
-    let parts =
-        [(true, "configs"), (!of.groups.is_empty(), "group offsets"), (of.schemas, "schemas"), (of.acls, "ACLs")];
+    let parts = [
+        (true, "configs"),
+        (!of.groups.is_empty(), "group offsets"),
+        (has_schemas(status), "schemas"),
+        (of.acls, "ACLs"),
+    ];
     let parts: Vec<&str> = parts.into_iter().filter_map(|(is_copied, part)| is_copied.then_some(part)).collect();
     let facts = [
         ("link", Some(format!("{}, {}", of.link, of.state))),
@@ -43,6 +47,11 @@ pub fn show(status: &LinkStatus, output: OutputFormat) -> Result<(), CommandErro
         ("except", (!of.exclude.is_empty()).then(|| of.exclude.join(" "))),
         ("groups", (of.groups != [".*"]).then(|| or_dash(&of.groups.join(" ")))),
         ("with", Some(parts.join(", "))),
+        (
+            "schemas",
+            (of.schemas && !has_schemas(status))
+                .then(|| format!("none, because `{}` has no mirror", status.schema_topic)),
+        ),
         ("rate", of.rate.map(|rate| format!("at most {}/s on each broker", size(rate.unsigned_abs())))),
         ("checkpoint", Some(of.checkpoint_age_ms.map_or("none".to_owned(), |ms| format!("{} old", time_span(ms))))),
     ];

@@ -11,8 +11,8 @@ use admin::escape::on_one_line;
 use admin::formatting::{plural, time};
 use admin::links::problems::{self, listed};
 use admin::links::readiness::{PromotionRules, behind_because, unpromotable_because};
-use admin::links::summary::LinkSummary;
-use client::links::{AlterLinkRequest, LinkStatus, action};
+use admin::links::summary::{LinkSummary, uncopied_parts};
+use client::links::{LinkAlteration, LinkStatus, action};
 use client::{Admin, Timestamp};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -86,7 +86,7 @@ pub async fn promote(args: &LinkPromoteArgs, admin: &Admin, output: OutputFormat
     let quiet = Duration::from_millis(args.quiet_time.unsigned_abs());
     let before =
         until_ready(link, args.timeout, Some(PromotionRules { quiet, ignores_members: args.ignore_members })).await?;
-    link.alter(action::PROMOTE, AlterLinkRequest::default()).await?;
+    link.alter(action::PROMOTE, LinkAlteration::default()).await?;
     until_ended(link).await?;
     let status = link.soon(|status| status.report.uncopied_records >= 0 || status.report.problem.is_some()).await?;
     let mut summary = LinkSummary::of(&status);
@@ -112,16 +112,20 @@ pub async fn fail_over(args: &LinkFailoverArgs, admin: &Admin, output: OutputFor
     }
     let question = format!("{}\nfail over, and end the link permanently?", losses(&before));
     confirm(args.yes || !before.link.state.is_mirroring(), &question, "the link is unchanged")?;
-    link.alter(action::FAIL_OVER, AlterLinkRequest { gap: args.gap, ..Default::default() }).await?;
+    link.alter(action::FAIL_OVER, LinkAlteration { gap: args.gap, ..Default::default() }).await?;
     let mut status = until_ended(link).await?;
-    status.report.skipped = before.report.skipped;
+    (status.report.skipped, status.report.local_groups) = (before.report.skipped, before.report.local_groups);
     let text =
         format!("link `{}` is {}: {}\n{}", link.name, status.link.state.name(), writable(&status), losses(&status));
     Ok(output.line(&text, &json!(LinkSummary::of(&status)))?)
 }
 
 fn writable(status: &LinkStatus) -> String {
-    format!("clients can write to {}", plural(status.mirrors.len() as u64, "topic"))
+    let (offline, online): (Vec<_>, Vec<_>) =
+        status.mirrors.iter().partition(|of| of.partitions.iter().any(|one| one.end.0 < 0));
+    let offline: Vec<&str> = offline.iter().map(|of| &*of.mirror.name).collect();
+    let rest = (!offline.is_empty()).then(|| format!(", and to {} once all partitions have leaders", listed(&offline)));
+    format!("clients can write to {}{}", plural(online.len() as u64, "topic"), rest.unwrap_or_default())
 }
 
 /// Returns the lines that say how much the mirrors may lack.
@@ -141,7 +145,7 @@ fn losses(status: &LinkStatus) -> String {
         format!("missing: {}", missing.as_deref().unwrap_or("unknown")),
         format!(
             "groups:  {}",
-            groups.as_deref().unwrap_or("no checkpoint; the groups that the link has seen start over")
+            groups.as_deref().unwrap_or("no complete checkpoint; check the offsets with `ottla group lag`")
         ),
     ];
     if !left_out.is_empty() {
@@ -150,6 +154,13 @@ fn losses(status: &LinkStatus) -> String {
             on_one_line(&listed(&left_out))
         ));
     }
+    if !status.report.local_groups.is_empty() {
+        lines.push(format!(
+            "own offsets: {}; these groups skip what they have read here, unless you run `ottla group reset`",
+            on_one_line(&listed(&status.report.local_groups))
+        ));
+    }
+    lines.push(format!("note: {}", uncopied_parts(status)));
     lines.join("\n")
 }
 
@@ -177,12 +188,19 @@ async fn until_ready(
             Some(rules) => unpromotable_because(&status, waited, rules),
             None => behind_because(&status, waited),
         };
-        let Some(reason) = reason else { return Ok(status) };
+        let Some(reason) = reason else {
+            let empty = "no topic that it may describe matches its patterns, which are regular expressions";
+            return if status.mirrors.is_empty() { Err(refuse(empty.to_owned())) } else { Ok(status) };
+        };
         if waited >= Duration::from_millis(timeout_ms.unsigned_abs()) {
             return Err(refuse(reason));
         }
-        if promotion.is_some() && Instant::now() >= hurry_at {
-            link.alter(action::HURRY, AlterLinkRequest::default()).await?;
+        if Instant::now() >= hurry_at {
+            match promotion {
+                Some(_) => link.alter(action::HURRY, LinkAlteration::default()).await?,
+                // Without Alter on the cluster, the command waits for a regular checkpoint.
+                None => drop(link.alter(action::CHECKPOINT, LinkAlteration::default()).await),
+            }
             hurry_at = Instant::now() + HURRY_EVERY;
         }
         if reason != shown && io::stderr().is_terminal() {

@@ -1,0 +1,92 @@
+//! Changes at the source while its link doesn't run, and the retention of mirrors.
+
+use std::fs;
+
+use harness::Broker;
+use serde_json::json;
+
+use super::{
+    CREATE, Profiles, assert_refused, bounds, catch_up, commit, committed, on, pair, transact, until_shown, values,
+    write,
+};
+
+/// Waits until `target` has applied the retention to all its logs since the call.
+fn await_retention(target: &Broker) {
+    for _ in 0..2 {
+        write(target, "expiring", "x");
+        assert_eventually!(matches!(bounds(target, "expiring", 0), [start, end] if start == end), "nothing expires");
+    }
+}
+
+#[test]
+fn a_mirror_has_the_settings_of_the_sources_brokers_and_deletes_only_what_the_source_has_deleted() {
+    let profiles = Profiles::new();
+    let source = profiles.broker(&["--set", "log.initial.task.delay.ms=3600000", "--set", "message.max.bytes=7654321"]);
+    let target =
+        profiles.broker(&["--set", "log.initial.task.delay.ms=0", "--set", "log.retention.check.interval.ms=50"]);
+    profiles.add("old", source.bootstrap());
+    on(&target, "topic create expiring -c retention.ms=1");
+    for topic in ["orders -c retention.ms=1", "empty", "gaps"] {
+        on(&source, &format!("topic create {topic}"));
+    }
+    write(&source, "orders", "kept");
+    transact(&source, "gaps", &["aborted", "committed"]);
+    on(&target, CREATE);
+    catch_up(&target);
+    await_retention(&target);
+    assert_eq!(values(&target, "orders"), "kept");
+    assert!(json!(on(&target, "config describe --topic orders")).to_string().contains("7654321"));
+    // A group at offset 0 must stay within these logs.
+    on(&target, "link failover old --gap 100");
+    await_retention(&target);
+    assert_eq!(["empty", "gaps"].map(|topic| bounds(&target, topic, 0)), [[0, 100], [0, 104]]);
+}
+
+#[test]
+fn records_in_partitions_and_topics_that_the_link_has_not_seen_are_reported() {
+    let (source, target, _profiles) = pair();
+    on(&source, "topic create orders");
+    on(&target, CREATE);
+    catch_up(&target);
+    let said = on(&target, "link failover old --dry-run").remove(0);
+    assert!(said["complete_age_ms"].as_u64() >= said["checkpoint_age_ms"].as_u64(), "{said}");
+    on(&target, "link pause old");
+    on(&source, "topic alter orders -p 2");
+    write(&source, "orders --partition 1", "missed kept");
+    on(&source, "topic delete-records orders -p 1 --before 1");
+    on(&target, "link resume old");
+    until_shown(&target, r#""stopped":"expired""#);
+    on(&target, "link failover old");
+    on(&source, "topic create unseen");
+    write(&source, "unseen", "a b c");
+    assert!(until_shown(&target, "lacks 5 offsets")["problems"].to_string().contains("`unseen`"));
+}
+
+#[test]
+fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs() {
+    let (mut source, mut target, _profiles) = pair();
+    for topic in ["gone", "cut"] {
+        on(&source, &format!("topic create {topic}"));
+    }
+    write(&source, "gone", "a b");
+    on(&target, "link create old --topics gone,cut --checkpoint-interval 1h");
+    assert_refused(&target, "link wait old", "no topic");
+    on(&target, "link alter old --topics gone|cut");
+    catch_up(&target);
+    target.stop();
+    fs::remove_dir_all(target.partition_dir("gone", 0)).unwrap();
+    target.start_again_there();
+    until_shown(&target, "this cluster has lost the records below offset 2");
+    on(&target, "link resync old gone");
+    write(&source, "cut", "a b");
+    commit(&source, "readers", "cut", 2);
+    catch_up(&target);
+    assert_eq!(values(&target, "gone"), "a b");
+
+    target.kill();
+    source.kill();
+    fs::write(target.partition_dir("cut", 0).join(format!("{:020}.log", 0)), "").unwrap();
+    target.start_again_there();
+    assert!(on(&target, "link failover old --gap 10")[0]["complete_age_ms"].is_null());
+    assert_eq!(committed(&target, "readers", "cut"), Some(10));
+}
