@@ -14,6 +14,7 @@
 //! | `decide/` | the decisions, without I/O: which batches, topics, offsets and ACLs are copied, and when a mirror stops |
 //! | `copy/` | the fetches and appends for the partitions that this broker leads |
 //! | `coordinator/` | the work of one broker for each link: topics, checkpoints, and the end of a promotion or failover |
+//! | `compaction` | the offsets up to which the replicas of mirrors may be compacted |
 //! | `service` | the thread, and the tasks that it runs for each link |
 //! | `actions` | the requests of operators |
 //! | `brokers`, `local_part` | both sides of SyncLink |
@@ -26,6 +27,7 @@
 mod actions;
 mod brokers;
 mod commits;
+mod compaction;
 mod context;
 mod coordinator;
 mod copy;

@@ -27,7 +27,7 @@ use crate::decide::coordinator_of;
 use crate::error::LinkError;
 use crate::progress::{AllProgress, lock};
 use crate::source::Source;
-use crate::{actions, brokers, coordinator, copy, local_part};
+use crate::{actions, brokers, compaction, coordinator, copy, local_part};
 
 /// The largest number of requests that wait for the thread.
 const JOBS_MAX: usize = 1024;
@@ -191,6 +191,7 @@ fn adjust(cx: &Rc<Context>, image: &Image, tasks: &mut HashMap<Uuid, LinkTasks>)
             cx.progress.of(link.id).interrupt();
             if link.state == LinkState::Running {
                 copier.spawn_local(copy::run(Rc::clone(&source)));
+                copier.spawn_local(compaction::run(Rc::clone(&source)));
             }
             LinkTasks { source, _copier: copier, coordinator: JoinSet::new() }
         });

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use wire::messages::commit_link::MIRROR;
 
+use crate::features::{LINKS, OTTLA_FEATURE};
+use crate::records::FeatureRange;
 use crate::{ConfigResource, Image, Refusal, Topic};
 
 /// The beginnings of the topic configs that describe a cluster's own replicas, disks and tiers.
@@ -56,4 +58,13 @@ pub(crate) fn check_configs(
         }
     }
     Ok(())
+}
+
+/// Refuses a broker with these `features` if it would let producers write to mirrors.
+pub(crate) fn check_broker(image: &Image, features: &[FeatureRange]) -> Result<(), Refusal> {
+    let has_links = features.iter().any(|one| &*one.name == OTTLA_FEATURE && one.contains(LINKS));
+    match image.links().iter().find(|link| !has_links && !link.state.has_ended()) {
+        Some(link) => Err(Refusal::UnsupportedVersion(format!("the link `{}` needs Ottla 0.26 or later", link.name))),
+        None => Ok(()),
+    }
 }

@@ -17,7 +17,7 @@ use wire::messages::sync_link::{LinkWork, LinkedGroup, LinkedOffset};
 
 use super::share_progress::ShareProgress;
 use super::{deleted_offsets, groups, quiet};
-use crate::decide::checkpoint::{Mirrors, is_unchanged};
+use crate::decide::checkpoint::{Mirrors, is_unchanged, stored_every_ms};
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
@@ -27,8 +27,6 @@ use crate::{brokers, commits};
 
 /// The largest number of cuts that wait for the mirrors. The oldest ones stay, so a link that lags still reaches some.
 const WAITING_MAX: usize = 8;
-/// The time between two checkpoints whose times the cluster metadata gets, in milliseconds.
-const STORE_EVERY_MS: u64 = 60_000;
 
 /// The checkpoints of one link, during one tenure of its coordinator.
 pub struct Checkpoints<'c> {
@@ -159,7 +157,7 @@ impl<'c> Checkpoints<'c> {
 
         let stored_ms = status.link.checkpoint_ms;
         let is_first = |since_ms| stored_ms < since_ms && since_ms <= cut.time_ms;
-        if cut.time_ms.abs_diff(stored_ms) >= STORE_EVERY_MS
+        if cut.time_ms.abs_diff(stored_ms) >= stored_every_ms(&status.link.settings)
             || status.mirrors.iter().any(|one| is_first(one.mirror.running_since_ms))
         {
             commits::change(&self.source.cx, status.link.id, &|_, request| {

@@ -8,7 +8,7 @@ use backup::cut::TopicCut;
 use backup::cut::decisions::{has_reached, held_offsets};
 use metadata::image::Links;
 use record::Offset;
-use wire::messages::commit_link::TopicNote;
+use wire::messages::commit_link::{LinkSettings, TopicNote};
 use wire::messages::describe_links::MirrorStatus;
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
 
@@ -105,6 +105,11 @@ impl<'s> Mirrors<'s> {
         }
         rising
     }
+}
+
+/// Returns the time between two checkpoints whose times the cluster metadata gets, in milliseconds.
+pub fn stored_every_ms(settings: &LinkSettings) -> u64 {
+    (12 * u64::from(settings.checkpoint_interval_ms.unsigned_abs())).min(60_000)
 }
 
 /// Returns whether no end and no group has moved between two cuts.

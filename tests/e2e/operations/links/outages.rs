@@ -90,3 +90,23 @@ fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs(
     assert!(on(&target, "link failover old --gap 10")[0]["complete_age_ms"].is_null());
     assert_eq!(committed(&target, "readers", "cut"), Some(10));
 }
+
+#[test]
+fn a_mirror_compacts_no_records_that_are_newer_than_its_configs() {
+    const COMPACTED: &str = "-c cleanup.policy=compact -c segment.ms=1 -c min.cleanable.dirty.ratio=0";
+    let profiles = Profiles::new();
+    let (source, target) = (profiles.broker(&[]), profiles.broker(&["--set", "log.cleaner.backoff.ms=50"]));
+    profiles.add("old", source.bootstrap());
+    on(&source, &format!("topic create table {COMPACTED}"));
+    on(&target, "link create old --topics table --checkpoint-interval 1h");
+    on(&source, "topic alter table --set cleanup.policy=delete");
+    ["key:a", "key:b", "key:c"].into_iter().for_each(|record| write(&source, "table -K", record));
+    assert_eventually!(bounds(&target, "table", 0)[1] == 3, "the records were not copied");
+    on(&target, &format!("topic create own {COMPACTED}"));
+    write(&target, "own -K", "key:first");
+    testkit::wait_until("the cleaner has run", || {
+        write(&target, "own -K", "key:later");
+        !values(&target, "own").contains("first")
+    });
+    assert_eq!(values(&target, "table"), "a b c");
+}

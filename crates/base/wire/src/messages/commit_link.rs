@@ -191,7 +191,7 @@ pub mod stop_kind {
     pub const EXPIRED: &str = "expired";
     /// A compaction at the source may have removed tombstones before they were copied.
     pub const COMPACTED: &str = "compacted";
-    /// This cluster has lost records of the mirror that the source still has.
+    /// The mirror has lost records that the source still has.
     pub const LOST: &str = "lost";
     /// The source has messages from before Kafka 0.11.
     pub const OLD_FORMAT: &str = "old-format";

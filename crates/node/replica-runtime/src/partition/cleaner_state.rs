@@ -21,6 +21,8 @@ pub struct CleanerState {
     dirty_bytes: AtomicU64,
     /// The end of the last complete compaction in milliseconds since the Unix epoch, or -1.
     compacted_at_ms: AtomicI64,
+    /// The offset below which the link of a mirror allows compaction.
+    pub(super) mirror_limit: AtomicI64,
 }
 
 /// A failed compaction, and the time of the next attempt.
@@ -48,6 +50,7 @@ impl Default for CleanerState {
             is_suspect: AtomicBool::new(false),
             dirty_bytes: AtomicU64::new(0),
             compacted_at_ms: AtomicI64::new(-1),
+            mirror_limit: AtomicI64::new(0),
         }
     }
 }

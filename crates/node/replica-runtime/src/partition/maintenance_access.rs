@@ -25,7 +25,8 @@ impl Partition {
     pub fn dirty_part(&self, now: Timestamp) -> Result<DirtyLogRange, ReadError> {
         let compacted_to = self.dir.compacted_to(&self.reader.log_name())?;
         // Up to the last stable offset: a record that may still be aborted or truncated must not replace an older one.
-        self.reader.dirty_part(compacted_to, self.last_stable().offset, &self.compaction_rules(), now)
+        let end = self.last_stable().offset.min(self.mirror_compaction_limit());
+        self.reader.dirty_part(compacted_to, end, &self.compaction_rules(), now)
     }
 
     /// Returns the topic's settings for compactions.

@@ -22,6 +22,16 @@ impl Partition {
         }
     }
 
+    /// Lets the cleaner compact the mirror's records below `end`.
+    pub fn allow_mirror_compaction(&self, end: Offset) {
+        self.cleaning.mirror_limit.store(end.0, Ordering::Release);
+    }
+
+    /// Returns the offset from which a mirror must not be compacted yet; the largest offset for other topics.
+    pub(super) fn mirror_compaction_limit(&self) -> Offset {
+        Offset(self.mirror_phase().map_or(i64::MAX, |_| self.cleaning.mirror_limit.load(Ordering::Acquire)))
+    }
+
     /// Checks that the next offset of the log is free for producers. The caller holds the lock of the log.
     #[inline]
     pub(super) fn check_writable(&self) -> Result<(), PartitionAppendError> {

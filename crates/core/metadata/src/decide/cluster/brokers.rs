@@ -108,6 +108,7 @@ pub(crate) fn register(
     check_log_dirs(image, intent)?;
     check_features(image, intent)?;
     tiering::check_broker(image, &intent.features)?;
+    crate::mirror_rules::check_broker(image, &intent.features)?;
     let mut record = RegisterBrokerRecord {
         broker_id: intent.id,
         incarnation_id: intent.incarnation,

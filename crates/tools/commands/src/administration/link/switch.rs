@@ -12,7 +12,7 @@ use admin::formatting::{plural, time};
 use admin::links::problems::{self, listed};
 use admin::links::readiness::{PromotionRules, behind_because, unpromotable_because};
 use admin::links::summary::{LinkSummary, uncopied_parts};
-use client::links::{LinkAlteration, LinkStatus, action};
+use client::links::{LinkAlteration, LinkState, LinkStatus, action};
 use client::{Admin, Timestamp};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -87,7 +87,9 @@ pub async fn promote(args: &LinkPromoteArgs, admin: &Admin, output: OutputFormat
     let before =
         until_ready(link, args.timeout, Some(PromotionRules { quiet, ignores_members: args.ignore_members })).await?;
     link.alter(action::PROMOTE, LinkAlteration::default()).await?;
-    until_ended(link).await?;
+    if until_ended(link).await?.link.state != LinkState::Promoted {
+        return Err(CommandError::failed(format!("link `{}` is not promoted: a failover has ended it", link.name)));
+    }
     let status = link.soon(|status| status.report.uncopied_records >= 0 || status.report.problem.is_some()).await?;
     let mut summary = LinkSummary::of(&status);
     if before.link.state.is_mirroring() {
