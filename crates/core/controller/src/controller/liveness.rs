@@ -38,6 +38,9 @@ impl Controller {
         // Missed ticks aren't made up for: a burst of them would end the election timeout at once.
         self.next_tick = now.monotonic + TICK;
         self.detector.stalled.tick();
+        if self.quorum.leader().is_none() {
+            self.detector.stalled.lost_contact(self.quorum.member().node);
+        }
         self.tick();
         true
     }

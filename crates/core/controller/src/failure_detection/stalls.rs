@@ -35,7 +35,11 @@ pub struct StallReport {
 
 /// The brokers that have reported a stall lately.
 #[derive(Debug, Default)]
-pub(crate) struct StalledBrokers(BTreeMap<BrokerId, Stalled>);
+pub(crate) struct StalledBrokers {
+    reports: BTreeMap<BrokerId, Stalled>,
+    /// The controller's own node, and the number of ticks for which it is not compared with the others.
+    unjudged: Option<(BrokerId, u32)>,
+}
 
 #[derive(Debug, Clone, Copy)]
 struct Stalled {
@@ -58,36 +62,46 @@ impl StalledBrokers {
         if image.broker(report.broker).is_some() {
             // Once aside it stays so, or its leaderships would swing with the disks of the others.
             let stands_out = self.is_denied_lease(report.broker) || !self.are_many_as_slow(report, image);
-            let is_denied_lease = report.level >= StallLevel::Stalling && stands_out;
-            self.0.insert(report.broker, Stalled { report, age: 0, is_denied_lease });
+            let is_judged = self.unjudged.is_none_or(|(own, _)| own != report.broker);
+            let is_denied_lease = report.level >= StallLevel::Stalling && stands_out && is_judged;
+            self.reports.insert(report.broker, Stalled { report, age: 0, is_denied_lease });
         }
     }
 
     /// Returns whether many brokers are almost as bad as that of `report`.
     fn are_many_as_slow(&self, report: StallReport, image: &Image) -> bool {
-        let is_alike = |id| self.0.get(&id).is_some_and(|other| other.report.level as i8 + 1 >= report.level as i8);
+        let is_alike =
+            |id| self.reports.get(&id).is_some_and(|other| other.report.level as i8 + 1 >= report.level as i8);
         are_many(image, |id| id == report.broker || is_alike(id))
     }
 
     /// Takes a tick, and forgets the reports that their brokers have not repeated.
     pub(crate) fn tick(&mut self) {
-        self.0.values_mut().for_each(|stalled| stalled.age += 1);
-        self.0.retain(|_, stalled| stalled.age < HOLDS_FOR);
+        self.reports.values_mut().for_each(|stalled| stalled.age += 1);
+        self.reports.retain(|_, stalled| stalled.age < HOLDS_FOR);
+        self.unjudged = self.unjudged.and_then(|(own, ticks)| Some((own, ticks.checked_sub(1)?)));
+    }
+
+    /// Notes that the controller of the node `own` has no contact with the quorum. It may then miss the reports of the
+    /// others too, and must not take its own node for the only slow one before they can have arrived.
+    pub(crate) fn lost_contact(&mut self, own: BrokerId) {
+        self.unjudged = Some((own, HOLDS_FOR));
+        self.reports.entry(own).and_modify(|stalled| stalled.is_denied_lease = false);
     }
 
     /// Returns whether a disk of `broker` is slow or worse.
     pub(crate) fn has_reported(&self, broker: BrokerId) -> bool {
-        self.0.contains_key(&broker)
+        self.reports.contains_key(&broker)
     }
 
     /// Returns whether `broker` gets no lease, so that others can take over from it.
     pub(crate) fn is_denied_lease(&self, broker: BrokerId) -> bool {
-        self.0.get(&broker).is_some_and(|stalled| stalled.is_denied_lease)
+        self.reports.get(&broker).is_some_and(|stalled| stalled.is_denied_lease)
     }
 
     /// Returns the brokers that step aside and have given up their leases, in the order of their ids.
     pub(crate) fn replaceable(&self) -> Vec<BrokerId> {
-        self.0.iter().filter(|(_, one)| one.is_denied_lease && !one.report.has_lease).map(|(id, _)| *id).collect()
+        self.reports.iter().filter(|(_, one)| one.is_denied_lease && !one.report.has_lease).map(|(id, _)| *id).collect()
     }
 }
 
@@ -131,6 +145,22 @@ mod tests {
             assert_eq!(stalled.replaceable().iter().map(|id| id.0).collect::<Vec<_>>(), expected, "{reports:?}");
             (0..HOLDS_FOR).for_each(|_| stalled.tick());
             assert_eq!(stalled.replaceable(), []);
+        }
+    }
+
+    #[test]
+    fn a_controller_that_was_deaf_waits_for_the_others_before_it_judges_its_node() {
+        let report = |id| StallReport { broker: BrokerId(id), level: Hung, has_lease: false };
+        for (reporting, expected) in [(&[1, 2][..], &[][..]), (&[1], &[BrokerId(1)])] {
+            let (mut stalled, image) = (StalledBrokers::default(), three_brokers());
+            stalled.reported(report(1), &image);
+            stalled.lost_contact(BrokerId(1));
+            for _ in 0..=HOLDS_FOR {
+                assert_eq!(stalled.replaceable(), []);
+                stalled.tick();
+                reporting.iter().for_each(|id| stalled.reported(report(*id), &image));
+            }
+            assert_eq!(stalled.replaceable(), expected);
         }
     }
 
