@@ -17,7 +17,8 @@ use crate::load::warm_memory::WarmMemory;
 use crate::results::{Figures, OTTLA, Recorder};
 use crate::servers::broker_process::{Broker, Setup};
 use crate::servers::measured_server::{MeasuredServer, allow_descriptors};
-use clusters::{Target, cpu_seconds};
+use crate::servers::thread_times::cpu_seconds;
+use clusters::Target;
 use delay_line::DelayLine;
 
 const BULK: (&str, i32) = ("bench-bulk", 100);

@@ -37,7 +37,7 @@ impl Seaweed {
         let (home, port, tls_port) = (tempfile::tempdir_in(parent).unwrap(), unused_port(), unused_port());
         write_identities(home.path());
         let options = "-logtostderr server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false \
-            -master.volumeSizeLimitMB=256 -volume.max=32 -volume.minFreeSpace=0 -filer.localSocket=filer.sock \
+            -master.volumeSizeLimitMB=256 -volume.max=128 -volume.minFreeSpace=0 -filer.localSocket=filer.sock \
             -s3 -s3.ip.bind=127.0.0.1 -s3.port.iceberg=0 -s3.config=users.json -s3.localSocket=s3.sock \
             -s3.cert.file=cert.pem -s3.key.file=key.pem";
         let mut command = Command::new(repository_path("target/foreign/seaweedfs/bin/weed"));
@@ -49,6 +49,14 @@ impl Seaweed {
         testkit::wait_for_ok(|| server.request("PUT", "", b""));
         testkit::wait_for_ok(|| server.request("PUT", "/ready", &[0; 100_000]));
         server
+    }
+
+    /// Lets the server run only on a core that no other process wants, as if it had a machine of its own.
+    pub fn yield_to_others(&self) {
+        output_of(
+            Command::new("chrt").args(["--all-tasks", "--idle", "--pid", "0"]).arg(self.process.id().to_string()),
+            b"",
+        );
     }
 
     /// Returns the environment variables with which `ottla` reaches the server as the user `writer`.

@@ -89,15 +89,3 @@ impl Target {
         }
     }
 }
-
-/// Returns the CPU time of some processes, with that of their threads that have ended.
-pub fn cpu_seconds(pids: &[u32]) -> Result<f64> {
-    let mut ticks = 0;
-    for pid in pids {
-        let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
-        for field in stat.rsplit(") ").next().unwrap_or_default().split(' ').skip(11).take(2) {
-            ticks += field.parse::<u64>()?;
-        }
-    }
-    Ok(ticks as f64 / rustix::param::clock_ticks_per_second() as f64)
-}

@@ -13,7 +13,8 @@ use crate::servers::broker_process::{Broker, Setup};
 use crate::servers::measured_server::MeasuredServer;
 
 /// The time without a request after which a broker counts as done with the store.
-const QUIET: Duration = Duration::from_millis(1_200);
+/// It is longer than the wait of a new process for its claim.
+const QUIET: Duration = Duration::from_millis(3_000);
 
 /// A server with an empty bucket. Its data is removed when the value is dropped.
 pub struct Bucket {

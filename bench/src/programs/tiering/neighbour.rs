@@ -25,19 +25,27 @@ use crate::servers::measured_server::MeasuredServer;
 use crate::servers::nodes::Nodes;
 
 const WRITTEN: &str = "written";
+/// The tiered case without the delays that the S3 server causes by sharing the brokers' cores.
+const YIELDING: &str = "tiered, store yields";
 
 pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
     let (mut bucket, mut report) = (Bucket::start(setup)?, Report::default());
     bucket.setup.settings.push(format!("ottla.tier.cache.bytes={}", plan.small_cache_bytes()));
-    for (name, is_tiered) in [("local", false), ("tiered", true)] {
-        let figures = measure_cluster(&bucket, plan, is_tiered)?;
+    for name in ["local", "tiered", YIELDING] {
+        if name == YIELDING {
+            bucket.server.yield_to_others();
+        }
+        let figures = measure_cluster(&bucket, plan, name != "local")?;
         for figure in figures.iter().filter(|figure| ["ms", "MB/s"].contains(&figure.unit.as_str())) {
             let name = format!("{name}: {}", figure.name);
             figure.rounds.iter().for_each(|&value| report.figures.add(&name, &figure.unit, value));
         }
         report.figures.overload = report.figures.overload.or(figures.overload);
     }
-    report.at_most(1.5, "p99, tiered / local", "", report.ratio("tiered: p99 ms", "local: p99 ms")?);
+    for name in ["tiered", YIELDING] {
+        let ratio = report.ratio(&format!("{name}: p99 ms"), "local: p99 ms")?;
+        report.at_most(1.5, &format!("p99, {name} / local"), "", ratio);
+    }
     Ok(report)
 }
 

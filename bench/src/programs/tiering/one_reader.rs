@@ -11,7 +11,7 @@ use super::report::Report;
 use super::topics;
 use crate::load::workload::BULK;
 use crate::servers::broker_process::Setup;
-use crate::servers::thread_times::ThreadTimes;
+use crate::servers::thread_times::cpu_seconds;
 
 /// The least value of `segment.bytes`.
 const SMALL_SEGMENT_BYTES: u64 = 1 << 20;
@@ -32,14 +32,14 @@ pub fn measure_rate(setup: &Setup, plan: &Plan) -> Result<Report> {
         let (server, begin) = (bucket.restart(&mut broker)?, Instant::now());
         download.run()?;
         let plain = rate_since(begin);
-        let (requests, times, begin) = (bucket.proxy.requests(), ThreadTimes::of(&[server.pid])?, Instant::now());
+        let (requests, before, begin) = (bucket.proxy.requests(), cpu_seconds(&[server.pid])?, Instant::now());
         topics::read(&server, 0..workload.records())?;
-        let (consumed, cpu_ns) = (rate_since(begin), ThreadTimes::of(&[server.pid])?.since(&times));
+        let (consumed, cpu) = (rate_since(begin), cpu_seconds(&[server.pid])? - before);
         report.at_least(80.0, "consumer / plain download", "%", 100.0 * consumed / plain);
         report.figures.add("consumer", "MB/s", consumed);
         report.figures.add("plain download", "MB/s", plain);
         report.figures.add("broker's requests", "", (bucket.proxy.requests() - requests) as f64);
-        report.figures.add("broker's CPU", "s/GB", cpu_ns as f64 / download.bytes as f64);
+        report.figures.add("broker's CPU", "s/GB", cpu * 1e9 / download.bytes as f64);
     }
     Ok(report)
 }

@@ -9,9 +9,12 @@ use crate::programs::everyday::{PYTHON, keyed_records};
 /// The options that the cases share.
 #[derive(clap::Args)]
 pub struct Plan {
-    /// The size of the partition, in MB. `replace` takes twice as much, and `seek` at most 300.
+    /// The size of the partition, in MB. `seek` takes at most 300.
     #[arg(long, default_value_t = 1_000, value_parser = value_parser!(u64).range(20..=3_000))]
     megabytes: u64,
+    /// The size of the partition in `replace`, in MB. With a small one, the start of the node takes most of the time.
+    #[arg(long, default_value_t = 10_000, value_parser = value_parser!(u64).range(40..=20_000))]
+    pub replaced_megabytes: u64,
     /// The time that the proxy adds to each request, in milliseconds.
     #[arg(long, default_value_t = 30)]
     pub delay_ms: u64,

@@ -43,12 +43,12 @@ impl Proxy {
         self.delay_ms.store(delay_ms, Relaxed);
     }
 
-    /// Returns the number of requests whose delay has passed, without those for the marker.
+    /// Returns the number of requests whose delay has passed, without those for the marker and the claim.
     pub fn requests(&self) -> u64 {
         self.requests.load(Relaxed)
     }
 
-    /// Returns the number of requests for the marker, with which a broker checks its store at intervals.
+    /// Returns the number of requests for the marker and the claim, with which a broker checks its store at intervals.
     pub fn marker_requests(&self) -> u64 {
         self.marker_requests.load(Relaxed)
     }
@@ -73,7 +73,8 @@ impl Proxy {
         loop {
             let (head, len) = reader.head()?;
             thread::sleep(Duration::from_millis(self.delay_ms.load(Relaxed)));
-            let counter = if head.contains("/marker") { &self.marker_requests } else { &self.requests };
+            let is_check = head.contains("/marker") || head.contains("/claim.");
+            let counter = if is_check { &self.marker_requests } else { &self.requests };
             counter.fetch_add(1, Relaxed);
             server.write_all(head.as_bytes())?;
             reader.copy(len, server)?;

@@ -45,7 +45,7 @@ fn start_filled(bucket: &Bucket, plan: &Plan, is_tiered: bool, report: &mut Repo
     let own_options = [Vec::new(), Vec::new(), vec!["--set".to_owned(), "node.id=3".to_owned()]];
     let session = format!("broker.session.timeout.ms={}", SESSION.as_millis());
     let mut nodes = Nodes::with_options(&bucket.setup, &[&session], &own_options)?;
-    let (leader, bytes) = (nodes.target(1)?, 2 * plan.bytes());
+    let (leader, bytes) = (nodes.target(1)?, plan.replaced_megabytes * 1_000_000);
     let batch_bytes = batch_of(&BULK).len() as u64;
     let batches = bytes / SEGMENTS / batch_bytes;
     let workload = Workload { requests: SEGMENTS * batches, ..BULK };

@@ -17,7 +17,7 @@ use crate::servers::broker_process::{Broker, Setup};
 use crate::servers::measured_server::MeasuredServer;
 
 /// The time after which a case stops waiting for uploads or records, and fails.
-pub const PATIENCE: Duration = Duration::from_secs(120);
+pub const PATIENCE: Duration = Duration::from_secs(300);
 /// The timestamp with which ListOffsets asks for the local start (KIP-405).
 const EARLIEST_LOCAL: i64 = -4;
 

@@ -107,6 +107,7 @@ impl DirKind {
             DirKind::TestedStore => name.strip_prefix("ottla-doctor-").is_some_and(is_number),
             DirKind::Tier => {
                 matches!(name, ".lock" | "marker" | "manifest")
+                    || name.strip_prefix("claim.").is_some_and(|broker| broker.parse::<i32>().is_ok())
                     || name.starts_with("hold.")
                     || matches!(extension, Some("log" | "meta" | "page"))
             }

@@ -31,7 +31,7 @@ pub use backoff::Backoff;
 pub use connect_options::ConnectOptions;
 pub use connection::{Connection, PendingResponse};
 pub use error::{CallError, ConnectError, LinkError, LinkFailure};
-pub use http_client::{Url, WebRequest, WebResponse, WebService, fetch};
+pub use http_client::{Url, WebBody, WebRequest, WebResponse, WebService, fetch};
 pub use impersonation::Impersonation;
 pub use node_handshake::{NodeGreeting, greeting_of, greeting_refusal};
 pub use node_link::{BorrowedLinkConnection, Link, LinkOptions, LinkState};

@@ -7,9 +7,28 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
 
 /// Returns the CRC-32C of the two parts, as if they were one.
 pub fn crc32c_of_parts(parts: [&[u8]; 2]) -> u32 {
-    let mut digest = crc_fast::Digest::new(crc_fast::CrcAlgorithm::Crc32Iscsi);
-    parts.into_iter().for_each(|part| digest.update(part));
-    digest.finalize() as u32
+    let mut crc = Crc32c::default();
+    parts.into_iter().for_each(|part| crc.add(part));
+    crc.value()
+}
+
+/// The CRC-32C of bytes that arrive in pieces.
+pub struct Crc32c(crc_fast::Digest);
+
+impl Default for Crc32c {
+    fn default() -> Crc32c {
+        Crc32c(crc_fast::Digest::new(crc_fast::CrcAlgorithm::Crc32Iscsi))
+    }
+}
+
+impl Crc32c {
+    pub fn add(&mut self, piece: &[u8]) {
+        self.0.update(piece);
+    }
+
+    pub fn value(&self) -> u32 {
+        self.0.finalize() as u32
+    }
 }
 
 #[cfg(test)]

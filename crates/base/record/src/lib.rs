@@ -56,7 +56,7 @@ pub use batch::restored::{detach_from_cluster, placeholder_batch, placeholder_ma
 pub use batch::transaction_marker::{TransactionMarker, TransactionResult};
 pub use batch::{Batch, BatchError, Batches, batches};
 pub use codec::{CodecError, Compression, CompressionSetting, DecompressionLimits, compress, decompress};
-pub use crc::crc32c;
+pub use crc::{Crc32c, crc32c};
 pub use ids::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp};
 pub use replicated_batches::{ReplicatedBatchError, ReplicatedBatches};
 pub use uuid::{ParseUuidError, TopicId, Uuid};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use host::{Disk, OpenMode};
 
 use crate::error::StoreError;
-use crate::object::{Condition, Object, Version, Visitor};
+use crate::object::{Condition, Object, PIECE_BYTES, Version, Visitor};
 
 const LOCK_PAUSE: Duration = Duration::from_millis(5);
 const LOCK_ATTEMPTS: u32 = 2_000;
@@ -32,9 +32,15 @@ impl Directory {
         Ok(Object { version: version_of(&bytes), bytes })
     }
 
-    pub fn range(&self, key: &str, range: Range<u64>) -> Result<Vec<u8>, StoreError> {
+    pub fn stream(&self, key: &str, range: Range<u64>, take: &mut dyn FnMut(&[u8])) -> Result<(), StoreError> {
         let file = self.open(key)?;
-        if file.len()? < range.end { Err(StoreError::TooShort) } else { Ok(read(&file, range)?) }
+        if file.len()? < range.end {
+            return Err(StoreError::TooShort);
+        }
+        for start in range.clone().step_by(PIECE_BYTES) {
+            take(&read(&file, start..range.end.min(start + PIECE_BYTES as u64))?);
+        }
+        Ok(())
     }
 
     fn open(&self, key: &str) -> Result<host::File, StoreError> {

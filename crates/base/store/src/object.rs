@@ -2,6 +2,9 @@
 
 use std::ops::ControlFlow;
 
+/// The size of the pieces of a streamed range. They stay in the processor's cache until they are written.
+pub(crate) const PIECE_BYTES: usize = 256 << 10;
+
 /// The content of an object at one time.
 pub struct Object {
     pub bytes: Vec<u8>,

@@ -7,6 +7,7 @@ mod refusal;
 mod settings;
 mod transport;
 
+use std::future::poll_fn;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -67,10 +68,8 @@ impl Bucket {
         self.transport.skew_seconds()
     }
 
-    pub fn get(&self, key: &str, range: Option<Range<u64>>, bytes_max: u64) -> Result<Object, StoreError> {
-        let path = self.path(key)?;
-        let mut options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
-        options.extensions.insert(ObjectBytesMax(bytes_max));
+    pub fn get(&self, key: &str, bytes_max: u64) -> Result<Object, StoreError> {
+        let (path, options) = (self.path(key)?, limited_to(bytes_max));
         let (e_tag, bytes) = self.request(async || {
             let found = self.client.get_opts(&path, options.clone()).await?;
             Ok((found.meta.e_tag.clone(), found.bytes().await?))
@@ -79,6 +78,29 @@ impl Bucket {
             return Err(StoreError::TooLarge);
         }
         Ok(Object { bytes: bytes.into(), version: Version(e_tag.ok_or(StoreError::NoConditions)?) })
+    }
+
+    pub fn stream(&self, key: &str, mut range: Range<u64>, take: &mut dyn FnMut(&[u8])) -> Result<(), StoreError> {
+        let path = self.path(key)?;
+        // A retry asks only for the rest.
+        let streamed = self.request(async || {
+            if range.is_empty() {
+                return Ok(());
+            }
+            let options = GetOptions { range: Some(range.clone().into()), ..limited_to(range.end - range.start) };
+            let mut pieces = self.client.get_opts(&path, options).await?.into_stream();
+            while let Some(piece) = poll_fn(|context| pieces.as_mut().poll_next(context)).await.transpose()? {
+                range.start += piece.len() as u64;
+                take(&piece);
+            }
+            Ok(())
+        });
+        match streamed {
+            Ok(()) if range.start < range.end => Err(StoreError::TooShort),
+            Ok(()) if range.start == range.end => Ok(()),
+            Ok(()) | Err(StoreError::TooLarge) => Err(StoreError::NoRanges),
+            Err(error) => Err(error),
+        }
     }
 
     pub fn put(&self, key: &str, bytes: &[u8], condition: Condition<'_>) -> Result<Version, StoreError> {
@@ -138,11 +160,17 @@ impl Bucket {
         Path::parse(format!("{}{key}", self.prefix)).map_err(|error| cause_of(error.into()))
     }
 
-    fn request<T>(&self, send: impl AsyncFn() -> object_store::Result<T>) -> Result<T, StoreError> {
+    fn request<T>(&self, send: impl AsyncFnMut() -> object_store::Result<T>) -> Result<T, StoreError> {
         // Separately, so that a failure of the service for credentials is not taken for one of the bucket.
         self.attempts
             .repeat(async || self.client.credentials().get_credential().await)
             .map_err(|error| StoreError::Credentials(format!("the request for credentials failed: {error}")))?;
         self.attempts.repeat(send).inspect(|_| self.attempts.note_success())
     }
+}
+
+fn limited_to(bytes_max: u64) -> GetOptions {
+    let mut options = GetOptions::default();
+    options.extensions.insert(ObjectBytesMax(bytes_max));
+    options
 }

@@ -51,21 +51,22 @@ impl Store {
     pub fn get(&self, key: &str, bytes_max: u64) -> Result<Object, StoreError> {
         match &self.backend {
             Backend::Directory(directory) => directory.get(key, bytes_max),
-            Backend::Bucket(bucket) => bucket.get(key, None, bytes_max),
+            Backend::Bucket(bucket) => bucket.get(key, bytes_max),
         }
     }
 
     /// Returns exactly the bytes in `range`, which is not empty and lies within the object.
     pub fn range(&self, key: &str, range: Range<u64>) -> Result<Vec<u8>, StoreError> {
-        let len = range.end - range.start;
+        let mut bytes = Vec::new();
+        self.stream(key, range, &mut |piece| bytes.extend_from_slice(piece)).map(|()| bytes)
+    }
+
+    /// Passes the bytes of [`Store::range`] to `take`, in pieces as they arrive. They count only if the call succeeds.
+    /// The object must never change, because a retry continues where the failed attempt has ended.
+    pub fn stream(&self, key: &str, range: Range<u64>, take: &mut dyn FnMut(&[u8])) -> Result<(), StoreError> {
         match &self.backend {
-            Backend::Directory(directory) => directory.range(key, range),
-            Backend::Bucket(bucket) => match bucket.get(key, Some(range), len) {
-                Ok(object) if object.bytes.len() as u64 == len => Ok(object.bytes),
-                Ok(_) => Err(StoreError::TooShort),
-                Err(StoreError::TooLarge) => Err(StoreError::NoRanges),
-                Err(error) => Err(error),
-            },
+            Backend::Directory(directory) => directory.stream(key, range, take),
+            Backend::Bucket(bucket) => bucket.stream(key, range, take),
         }
     }
 

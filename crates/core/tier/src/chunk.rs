@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use host::{File, FileSlice};
-use record::{Batch, BatchHeader, DecompressionLimits, Offset, RecordError, Timestamp};
+use record::{Batch, BatchHeader, DecompressionLimits, HEADER_LEN, Offset, RecordError, Timestamp};
 
 /// The batches of one chunk. Finding some of them reads no file.
 #[derive(Debug)]
@@ -15,19 +15,42 @@ pub struct Chunk {
     pub(crate) batches: Vec<(BatchHeader, u32)>,
 }
 
-impl Chunk {
-    /// Writes `bytes`, which are whole batches, to the empty `file`.
-    pub(crate) fn new(bytes: &[u8], file: File) -> io::Result<Chunk> {
-        file.write_all_at(bytes, 0)?;
-        let mut end = 0;
-        let batches = record::batches(bytes).map_while(Result::ok).map(|batch| {
-            let position = end;
-            end += batch.bytes().len() as u32;
-            (*batch.header(), position)
-        });
-        Ok(Chunk { file: Arc::new(file), batches: batches.collect() })
+/// A chunk whose bytes are arriving. They are not checked yet, so a header may have any content.
+pub(crate) struct ChunkWriter {
+    chunk: Chunk,
+    len: usize,
+    /// The position of the next batch, and the part of its header that has arrived.
+    next: (usize, Vec<u8>),
+    written: io::Result<()>,
+}
+
+impl ChunkWriter {
+    pub(crate) fn new(empty: File) -> ChunkWriter {
+        let chunk = Chunk { file: Arc::new(empty), batches: Vec::new() };
+        ChunkWriter { chunk, len: 0, next: (0, Vec::new()), written: Ok(()) }
     }
 
+    pub(crate) fn add(&mut self, piece: &[u8]) {
+        if self.written.is_ok() {
+            self.written = self.chunk.file.write_all_at(piece, self.len as u64);
+        }
+        let (position, arrived) = &mut self.next;
+        while let Some(rest) = piece.get(*position + arrived.len() - self.len..) {
+            arrived.extend_from_slice(&rest[..rest.len().min(HEADER_LEN - arrived.len())]);
+            let Some(header) = arrived.first_chunk().map(BatchHeader::decode) else { break };
+            self.chunk.batches.push((header, *position as u32));
+            *position += header.total_len().max(HEADER_LEN);
+            arrived.clear();
+        }
+        self.len += piece.len();
+    }
+
+    pub(crate) fn finish(self) -> io::Result<Chunk> {
+        self.written.map(|()| self.chunk)
+    }
+}
+
+impl Chunk {
     /// Returns the numbers of the batches with any of these offsets.
     pub(crate) fn batches_in(&self, offsets: &Range<Offset>) -> Range<usize> {
         let first = self.batches.partition_point(|(header, _)| header.next_offset() <= offsets.start);
@@ -82,5 +105,28 @@ impl Chunk {
         };
         let of_header = batch.header().max_timestamp;
         Ok(search().unwrap_or_else(|_| is_wanted(of_header).then_some((offsets.start, of_header))))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn positions(bytes: &[u8], piece_len: usize) -> Vec<u32> {
+        let mut writer = ChunkWriter::new(host::Disk::real().unnamed_file(None).unwrap());
+        bytes.chunks(piece_len).for_each(|piece| writer.add(piece));
+        writer.finish().unwrap().batches.iter().map(|(_, position)| *position).collect()
+    }
+
+    #[test]
+    fn headers_are_found_wherever_the_pieces_end() {
+        let batch = |len: usize| [&[0; 8][..], &(len as i32 - 12).to_be_bytes(), &vec![0; len - 12]].concat();
+        let bytes = [100, 61, 200, 61].map(batch).concat();
+        (1..=bytes.len()).for_each(|len| assert_eq!(positions(&bytes, len), [0, 100, 161, 361], "pieces of {len}"));
+    }
+
+    #[test]
+    fn damaged_lengths_end_the_search() {
+        assert_eq!([0, 0x7f, 0xff].map(|byte| positions(&[byte; 130], 50).len()), [2, 1, 2]);
     }
 }

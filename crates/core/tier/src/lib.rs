@@ -2,7 +2,8 @@
 //!
 //! ```text
 //! CLUSTER/marker                        proves that this is the cluster's store
-//! CLUSTER/LOG/PARTITION/manifest        the only object that changes: it lists extents, which are segments or pages
+//! CLUSTER/claim.BROKER                  names the process that may change objects as this broker
+//! CLUSTER/LOG/PARTITION/manifest        lists extents, which are segments or pages
 //!                       NAME.page       256 older entries of that list
 //!                       NAME.meta       the index of an uploaded segment: chunks, aborted transactions, producers
 //!                       NAME-N.log      16 MiB of its batches, unchanged
@@ -12,7 +13,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `manifest`, `segment_index`, `names`, `encoding` | the formats |
-//! | `partition_objects`, `object_store`, `marker` | the requests to the store |
+//! | `partition_objects`, `object_store`, `marker`, `claim` | the requests to the store |
 //! | `upload` | writing a segment |
 //! | `reader`, `part`, `chunk` | finding and downloading batches |
 //! | `sweep`, `rebuild` | removing objects that no manifest lists; listing those again that a lost one did |
@@ -22,6 +23,7 @@
 
 mod branch;
 mod chunk;
+pub mod claim;
 mod encoding;
 mod error;
 mod manifest;

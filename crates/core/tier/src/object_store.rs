@@ -11,7 +11,7 @@ use crate::error::TierError;
 pub trait ObjectStore: Send + Sync {
     fn name_of(&self, key: &str) -> String;
     fn get(&self, key: &str, bytes_max: u64) -> Result<Object, StoreError>;
-    fn range(&self, key: &str, range: Range<u64>) -> Result<Vec<u8>, StoreError>;
+    fn stream(&self, key: &str, range: Range<u64>, take: &mut dyn FnMut(&[u8])) -> Result<(), StoreError>;
     fn put(&self, key: &str, bytes: &[u8], condition: Condition<'_>) -> Result<Version, StoreError>;
     fn check_conditions(&self, key: &str) -> Result<(), StoreError>;
     fn copy(&self, from: &str, to: &str) -> Result<(), StoreError>;
@@ -52,8 +52,8 @@ impl ObjectStore for Store {
         self.get(key, bytes_max)
     }
 
-    fn range(&self, key: &str, range: Range<u64>) -> Result<Vec<u8>, StoreError> {
-        self.range(key, range)
+    fn stream(&self, key: &str, range: Range<u64>, take: &mut dyn FnMut(&[u8])) -> Result<(), StoreError> {
+        self.stream(key, range, take)
     }
 
     fn put(&self, key: &str, bytes: &[u8], condition: Condition<'_>) -> Result<Version, StoreError> {

@@ -4,10 +4,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use host::Disk;
-use record::crc32c;
+use record::Crc32c;
 use wire::Message;
 
-use crate::chunk::Chunk;
+use crate::chunk::{Chunk, ChunkWriter};
 use crate::encoding::decode;
 use crate::error::TierError;
 use crate::manifest::Page;
@@ -52,15 +52,35 @@ impl Part {
                 Loaded::Index(index.ok_or_else(|| TierError::Damaged { object: store.name_of(&key) })?)
             }
             Part::Chunk(place, name, range) => {
-                let key = place.key(&name.batches(range.object));
-                let bytes = store.at(&key, |store, key| store.range(key, range.bytes()))?;
-                if crc32c(&bytes) != range.crc as u32 {
-                    return Err(TierError::Damaged { object: store.name_of(&key) });
-                }
-                Loaded::Chunk(Arc::new(Chunk::new(&bytes, Disk::real().unnamed_file(dir)?)?))
+                let mut writer = ChunkWriter::new(Disk::real().unnamed_file(dir)?);
+                stream_chunk(store, (place, name, range), &mut |piece| writer.add(piece))?;
+                Loaded::Chunk(Arc::new(writer.finish()?))
             }
         })
     }
+
+    /// Downloads and checks the part, without keeping it.
+    pub fn check(&self, store: &dyn ObjectStore) -> Result<(), TierError> {
+        match *self {
+            Part::Chunk(place, name, range) => stream_chunk(store, (place, name, range), &mut |_| ()),
+            Part::Page(..) | Part::Index(..) => self.download(store, None).map(drop),
+        }
+    }
+}
+
+/// Passes the pieces of a chunk to `take`, and then compares its checksum.
+fn stream_chunk(
+    store: &dyn ObjectStore,
+    (place, name, range): (Place, ObjectName, ChunkRange),
+    take: &mut dyn FnMut(&[u8]),
+) -> Result<(), TierError> {
+    let (key, mut crc) = (place.key(&name.batches(range.object)), Crc32c::default());
+    let mut add = |piece: &[u8]| {
+        crc.add(piece);
+        take(piece);
+    };
+    store.at(&key, |store, key| store.stream(key, range.bytes(), &mut add))?;
+    if crc.value() == range.crc as u32 { Ok(()) } else { Err(TierError::Damaged { object: store.name_of(&key) }) }
 }
 
 fn whole<T: for<'a> Message<'a>>(store: &dyn ObjectStore, key: &str, bytes: u64) -> Result<Arc<T>, TierError> {

@@ -98,7 +98,7 @@ impl<'a> PartitionObjects<'a> {
         index.chunks.chunk_by(|one, next| one.range.object == next.range.object).try_for_each(|of_object| {
             let last = of_object[of_object.len() - 1].range;
             let (key, end) = (self.place.key(&index.extent.name.batches(last.object)), last.bytes().end);
-            self.store.at(&key, |store, key| store.range(key, end - 1..end)).map(drop)
+            self.store.at(&key, |store, key| store.stream(key, end - 1..end, &mut |_| ()))
         })
     }
 

@@ -187,7 +187,7 @@ impl RemoteReader<'_> {
         }
     }
 
-    fn chunk_part(&self, segment: &Extent, entry: &ChunkEntry) -> Part {
+    pub fn chunk_part(&self, segment: &Extent, entry: &ChunkEntry) -> Part {
         Part::Chunk(self.home(segment), segment.name, entry.range)
     }
 }

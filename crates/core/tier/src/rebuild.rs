@@ -4,8 +4,9 @@
 //! for a whole and valid segment, even if no manifest has ever listed it.
 
 use std::cmp::Reverse;
+use std::ops::Range;
 
-use record::Offset;
+use record::{Offset, Timestamp};
 
 use crate::error::TierError;
 use crate::manifest::{Extent, Manifest};
@@ -40,7 +41,7 @@ impl PartitionObjects<'_> {
             let is_older = index.epochs.last().is_some_and(|last| last.epoch < manifest.epoch_at(manifest.end));
             if name.end > manifest.end && !is_older {
                 if name.start > manifest.end && !manifest.extents.is_empty() {
-                    manifest.push(lost_before(&index.extent, manifest.end), &[]);
+                    manifest.push(lost(manifest.end..name.start, &index.extent, index.extent.first_timestamp), &[]);
                 }
                 manifest.push(Extent { start: name.start.max(manifest.end), ..index.extent }, &index.epochs);
             }
@@ -49,10 +50,26 @@ impl PartitionObjects<'_> {
     }
 }
 
-/// Returns an extent without objects from `start` up to `next`. Its readers get an error, and don't pass it in silence.
-fn lost_before(next: &Extent, start: Offset) -> Extent {
-    let mut name = next.name;
-    (name.start, name.end) = (start, next.start);
-    let (time, youngest) = (next.first_timestamp, next.youngest);
-    Extent { name, start, end: name.end, first_timestamp: time, max_timestamp: time, youngest, ..Extent::default() }
+impl Manifest {
+    /// Notes that nobody has the offsets from the manifest's end up to `end`. They expire with the records before them.
+    pub fn mark_lost_up_to(&mut self, end: Offset) {
+        match self.extents.last() {
+            Some(last) => self.push(lost(self.end..end, last, last.max_timestamp), &[]),
+            None => self.raise_start(end),
+        }
+    }
+}
+
+impl Extent {
+    /// Returns whether the extent only stands for lost records, and never had objects.
+    pub fn is_placeholder(&self) -> bool {
+        self.index_bytes == 0
+    }
+}
+
+/// Returns a placeholder for `offsets`. Its readers get an error, and don't pass it in silence.
+fn lost(offsets: Range<Offset>, neighbour: &Extent, time: Timestamp) -> Extent {
+    let (Range { start, end }, Extent { mut name, youngest, .. }) = (offsets, *neighbour);
+    (name.start, name.end) = (start, end);
+    Extent { name, start, end, first_timestamp: time, max_timestamp: time, youngest, ..Extent::default() }
 }

@@ -104,6 +104,13 @@ impl PartitionObjects<'_> {
         Ok(manifests.is_empty() && objects.is_empty())
     }
 
+    /// Removes the objects of the upload `name`, which no manifest has listed.
+    pub fn discard_upload(&self, name: ObjectName) -> Result<(), TierError> {
+        let mut names = self.names(&name.to_string(), |_| false)?;
+        names.retain(|one| ObjectName::parse(one) == Some(name));
+        names.iter().try_for_each(|one| self.discard(one, &Reason::Unfinished))
+    }
+
     /// Lets the source of a branch with this `manifest` remove objects again.
     pub fn release_hold(&self, manifest: &Manifest) -> Result<(), TierError> {
         let source = PartitionObjects { place: manifest.source, ..*self };

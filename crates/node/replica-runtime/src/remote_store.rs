@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::Waker;
+use std::thread;
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
@@ -18,6 +19,7 @@ use metadata::Image;
 use record::{BrokerId, Uuid};
 use storage::LogDir;
 use store::{Location, Store};
+use tier::claim::{Claim, Claimant};
 use tier::{Loaded, ObjectStore, Part, TierError, marker};
 use tokio::sync::Notify;
 
@@ -33,8 +35,9 @@ const INDEX_CACHE_BYTES: usize = 32 << 20;
 const MEMORY_CACHE_BYTES: usize = 128 << 20;
 /// The largest number of chunks in the cache. Each has an open file, and up to 300 KiB of headers in memory.
 const CHUNKS_MAX: usize = 512;
-/// The largest number of downloads at a time, of chunks and again of indexes.
-const DOWNLOADS_MAX: usize = 10;
+/// The largest number of chunk downloads at a time. Reading ahead leaves some of them to readers who wait.
+const CHUNK_DOWNLOADS_MAX: usize = 24;
+const INDEX_DOWNLOADS_MAX: usize = 10;
 /// The duration of a check from which the store counts as slow.
 const SLOW_CHECK: Duration = Duration::from_secs(5);
 
@@ -44,14 +47,14 @@ pub struct RemoteStore {
     pub clock: Clock,
     /// The URL or the path of the store.
     pub location: PathBuf,
-    /// The signal that the metadata has remote logs, or that a replica has work that can't wait for its next round.
+    /// The signal that the metadata has remote logs or may have lost some, or that a replica has urgent work.
     pub wanted: Notify,
     pub stop: StopSignal,
     /// The threads for requests of clients that need the store, such as forks.
     pub requests: LazyPool,
     pub uploads: Transfers,
     pub downloads: Transfers,
-    /// The reason why this node has failed to remove the objects of a deleted topic.
+    /// The reason why objects without a topic are left after this node's latest cleanup.
     pub cleanup_problem: ArcSwapOption<String>,
     at_startup: TieringConfig,
     settings: ArcSwap<TieringConfig>,
@@ -59,6 +62,7 @@ pub struct RemoteStore {
     id: ArcSwapOption<Uuid>,
     objects: OnceLock<Arc<dyn ObjectStore>>,
     health: Mutex<Health>,
+    claim: ArcSwap<Claim>,
     indexes: Cache,
     chunks: Cache,
 }
@@ -80,7 +84,7 @@ struct Health {
 impl RemoteStore {
     pub fn new(config: &Config, cluster: Uuid, clock: Clock) -> RemoteStore {
         let embedded = || config.log_dirs.first().map(|dir| dir.join("tier")).unwrap_or_default();
-        let pool = |name| LazyPool::new(name, host::memory_budget(DOWNLOADS_MAX).max(2));
+        let pool = |name, threads| LazyPool::new(name, host::memory_budget(threads).max(2));
         RemoteStore {
             cluster,
             location: config.tiering.url.as_ref().map_or_else(embedded, PathBuf::from),
@@ -95,8 +99,13 @@ impl RemoteStore {
             id: ArcSwapOption::empty(),
             objects: OnceLock::new(),
             health: Mutex::default(),
-            indexes: Cache::new(pool("tier-index"), host::memory_budget(INDEX_CACHE_BYTES) as u64, clock.clone()),
-            chunks: Cache::new(pool("tier-read"), config.tiering.cache_bytes, clock.clone()),
+            claim: ArcSwap::default(),
+            indexes: Cache::new(
+                pool("tier-index", INDEX_DOWNLOADS_MAX),
+                host::memory_budget(INDEX_CACHE_BYTES) as u64,
+                clock.clone(),
+            ),
+            chunks: Cache::new(pool("tier-read", CHUNK_DOWNLOADS_MAX), config.tiering.cache_bytes, clock.clone()),
             clock,
         }
     }
@@ -104,8 +113,8 @@ impl RemoteStore {
     /// Returns the access to the simulated store `objects`. Its downloads run on the calling thread.
     pub fn simulated(config: &Config, cluster: Uuid, clock: Clock, objects: Arc<dyn ObjectStore>) -> RemoteStore {
         let cache = || Cache::new(LazyPool::inline(), config.tiering.cache_bytes, clock.clone());
-        let (indexes, chunks) = (cache(), cache());
-        RemoteStore { objects: objects.into(), indexes, chunks, ..RemoteStore::new(config, cluster, clock) }
+        let (indexes, chunks, claim) = (cache(), cache(), ArcSwap::from_pointee(Claim::Granted));
+        RemoteStore { objects: objects.into(), indexes, chunks, claim, ..RemoteStore::new(config, cluster, clock) }
     }
 
     /// Applies newer metadata on the broker `this`.
@@ -113,6 +122,9 @@ impl RemoteStore {
         self.id.store(image.remote_logs().store.map(Arc::new));
         if image.remote_logs().is_empty() {
             *self.health() = Health::default();
+            if metadata::rollback::is_pending(image) {
+                self.wanted.notify_one();
+            }
             return;
         }
         let settings = effective_settings::tiering(&self.at_startup, image, this);
@@ -171,6 +183,30 @@ impl RemoteStore {
         marker::create(self.objects()?, self.cluster, new)
     }
 
+    /// Checks the claim of this process, after [`RemoteStore::check`]. Blocks.
+    pub fn check_claim(&self, claimant: &Claimant) {
+        let (before, now) = (self.claim(), || self.clock.monotonic());
+        self.health().checking_since = Some(now());
+        let next = match self.objects() {
+            Ok(objects) if self.works() => claimant.check(objects, before.clone(), now),
+            _ => before.clone().after_outage(now()),
+        };
+        self.health().checking_since = None;
+        if let Some(problem) = next.problem().filter(|_| before.problem().is_none()) {
+            tracing::error!("{problem}");
+        }
+        self.claim.store(Arc::new(next));
+    }
+
+    pub fn claim(&self) -> Claim {
+        Claim::clone(&self.claim.load())
+    }
+
+    /// Returns the fault that leaves objects as they are, although readers may be served.
+    pub fn upkeep_problem(&self) -> Option<String> {
+        self.claim().problem().filter(|_| self.is_in_use()).or_else(|| self.cleanup_problem.load().as_deref().cloned())
+    }
+
     /// Returns whether the cluster has a store.
     pub fn is_in_use(&self) -> bool {
         self.id.load().is_some()
@@ -211,6 +247,24 @@ impl RemoteStore {
         Ok(())
     }
 
+    /// Runs `transfer` on a thread that yields to the event loops, and waits for its result. The calling thread keeps
+    /// its priority, because it also takes locks that the event loops need.
+    pub fn at_low_priority<T: Send>(
+        &self,
+        transfer: impl FnOnce() -> Result<T, TierError> + Send,
+    ) -> Result<T, TierError> {
+        if self.clock.simulated().is_some() {
+            return transfer();
+        }
+        thread::scope(|scope| {
+            let thread = thread::Builder::new().name("tier-transfer".to_owned()).spawn_scoped(scope, || {
+                host::lower_thread_priority();
+                transfer()
+            })?;
+            thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        })
+    }
+
     /// Returns `part` from the cache, without blocking. A chunk is downloaded to the disk of `dir`.
     ///
     /// # Errors
@@ -237,7 +291,8 @@ impl RemoteStore {
         let dir = Some(dir.path()).filter(|path| has_room && Disk::real().unnamed_file(Some(path)).is_ok());
         let cache = self.cache_of(part);
         cache.await_room(part, self.weight(part, dir.is_some()));
-        let result = match self.pace(&self.downloads, part.bytes()).and_then(|()| part.download(self.objects()?, dir)) {
+        let download = |()| self.at_low_priority(|| part.download(self.objects()?, dir));
+        let result = match self.pace(&self.downloads, part.bytes()).and_then(download) {
             // A store that is not mounted lacks all objects, and has lost none.
             Err(error) if error.is_loss() => self.checked_objects().and(Err(error)),
             result => result,

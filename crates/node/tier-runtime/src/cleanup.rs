@@ -1,12 +1,14 @@
 //! Removes the objects of topics that are deleted for good, or no longer tiered. One broker of the cluster does that.
 
 use deletion::Reason;
+use host::Disk;
 use metadata::Image;
 use metadata::records::RemoteLogRecord;
 use record::{BrokerId, PartitionIndex, TopicId, Uuid};
 use tier::{PartitionObjects, Place, TierError};
 
 use crate::context::Tiering;
+use crate::status::StoredLog;
 
 /// The change of the metadata that the cleanup of the remote log with this id needs next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,8 +37,31 @@ impl Tiering {
                 }
             }
         }
+        if view.is_rolled_back() {
+            let unchecked = |error| Some(format!("the store may have records that the metadata lacks: {error}"));
+            failure = self.forgotten_topics(view.image()).unwrap_or_else(unchecked).or(failure);
+        }
         self.store.cleanup_problem.store(failure.map(Into::into));
         steps
+    }
+
+    /// Names the topics that were tiered after the time to which the metadata has gone back.
+    fn forgotten_topics(&self, image: &Image) -> Result<Option<String>, TierError> {
+        if self.store.settings().url.is_none() && !Disk::real().exists(&self.store.location)? {
+            return Ok(None);
+        }
+        let (store, cluster, mut names) = (self.store.objects()?, self.store.cluster, Vec::new());
+        let logs = store.ids_below(&format!("{cluster}/"))?.into_iter();
+        for log in logs.filter(|log| image.remote_logs().by_id(*log).is_none()) {
+            names.extend(StoredLog::read(store, (cluster, log))?.map(|stored| stored.name));
+        }
+        Ok(names.first().map(|first| {
+            let more = if names.len() > 1 { format!(" and {} more", names.len() - 1) } else { String::new() };
+            format!(
+                "the store has records that the metadata lacks, so no consumer gets them: of the topic {first}{more}; \
+                 `ottla tier list` shows them as unknown, and `ottla tier attach` brings them back"
+            )
+        }))
     }
 
     fn clean_up_log(&self, image: &Image, log: &RemoteLogRecord) -> Result<Option<CleanupStep>, TierError> {
@@ -48,7 +73,7 @@ impl Tiering {
         if image.remote_logs().store.is_none() {
             return Ok(Some(CleanupStep::Forget(log.id)));
         }
-        if !self.store.works() {
+        if !self.store.works() || !self.store.claim().allows_changes() {
             return Ok(None);
         }
         let reason = if log.topic_id == TopicId::ZERO { Reason::TieringDisabled } else { Reason::TopicDeleted };

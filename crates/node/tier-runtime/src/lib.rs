@@ -17,3 +17,4 @@ pub mod status;
 pub use cleanup::CleanupStep;
 pub use context::Tiering;
 pub use schedule::Schedule;
+pub use tier::claim::{CHECK_INTERVAL_MAX, Claimant};

@@ -38,6 +38,7 @@ struct Round<'a> {
     epoch: LeaderEpoch,
     /// `true` if this broker is the elected leader in `epoch`, even if it doesn't serve clients yet.
     leads: bool,
+    is_urgent: bool,
     /// The leader's manifest.
     stored: StoredManifest,
     /// The offset from which this round has uploaded.
@@ -60,7 +61,9 @@ impl Tiering {
         tiered.work().due_at = self.store.clock.monotonic().saturating_add(self.store.settings().interval);
         partition.note_remote_records();
         let result = Round::new(self, partition, &tiered).and_then(Round::run);
-        let is_unfinished = result == Err(TierError::Interrupted) || is_urgent(partition, &tiered);
+        // A broker that only reads would repeat its requests each second.
+        let may_succeed = result == Err(TierError::Interrupted) && self.store.claim().problem().is_none();
+        let is_unfinished = may_succeed || is_urgent(partition, &tiered);
         let mut work = tiered.work();
         if is_unfinished || result.is_err() && work.problem.is_none() {
             work.due_at = work.due_at.min(self.store.clock.monotonic() + RETRY_PAUSE);
@@ -87,12 +90,24 @@ impl<'a> Round<'a> {
         let store = tiering.store.objects().map_err(|_| TierError::Interrupted)?;
         let objects = PartitionObjects { store, place: tiered.place };
         let (epoch, leads) = partition.elected(tiered);
+        let is_urgent = is_urgent(partition, tiered);
         let (settings, stored) = (partition.tiering_settings(), StoredManifest::default());
-        Ok(Round { tiering, partition, tiered, objects, settings, epoch, leads, stored, uploaded_from: None })
+        Ok(Round {
+            tiering,
+            partition,
+            tiered,
+            objects,
+            settings,
+            epoch,
+            leads,
+            is_urgent,
+            stored,
+            uploaded_from: None,
+        })
     }
 
     fn run(mut self) -> Step {
-        if is_urgent(self.partition, self.tiered) {
+        if self.is_urgent {
             self.read_manifest()?;
             if !is_urgent(self.partition, self.tiered) {
                 self.tiered.hurry();
@@ -131,11 +146,14 @@ impl<'a> Round<'a> {
     }
 
     fn read_manifest(&mut self) -> Step {
-        // The node reports a store that is away once, and not for each partition.
-        if !self.tiering.store.works() {
+        // The node reports a store that is away once, and not for each partition. An urgent round doesn't wait
+        // for the node's first check.
+        let store = &self.tiering.store;
+        if store.works() {
+            store.checked_objects()?;
+        } else if !self.is_urgent || store.problem().is_some() || store.checked_objects().is_err() {
             return Err(TierError::Interrupted);
         }
-        self.tiering.store.checked_objects()?;
         self.stored = self.objects.read_manifest()?;
         if self.leads { self.own_manifest() } else { self.follow_manifest() }
     }
@@ -144,7 +162,7 @@ impl<'a> Round<'a> {
     fn retry_unreadable(&self) -> Step {
         let Some(part) = self.tiered.work().unreadable else { return Ok(()) };
         if self.objects.reader(&self.tiered.records().manifest).needs(part, self.partition.log_start_offset())? {
-            part.download(self.objects.store, None)?;
+            part.check(self.objects.store)?;
         }
         self.tiered.work().unreadable = None;
         Ok(())
@@ -172,6 +190,11 @@ impl<'a> Round<'a> {
         } else {
             Err(TierError::Interrupted)
         }
+    }
+
+    /// Ends a step that would change the store, while this process may be that of a copied cluster.
+    fn check_claim(&self) -> Step {
+        if self.tiering.store.claim().allows_changes() { Ok(()) } else { Err(TierError::Interrupted) }
     }
 
     fn discard(&self, files: Vec<PathBuf>) {

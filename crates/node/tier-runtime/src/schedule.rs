@@ -56,9 +56,6 @@ impl Schedule {
                 let is_free = !std::mem::replace(&mut replica.work().is_running, true);
                 if is_free {
                     let _turn = Turn(replica);
-                    if !is_urgent {
-                        host::work_in_slices();
-                    }
                     tiering.run_round(&partition);
                 }
             };

@@ -22,11 +22,11 @@ const NAMED_MAX: usize = 3;
 
 /// Returns the faults of tiered storage on this node, each as a sentence. Does no I/O.
 pub fn problems(view: &View, store: &RemoteStore) -> Vec<String> {
-    if view.image().remote_logs().is_empty() {
+    if view.image().remote_logs().is_empty() && !view.is_rolled_back() {
         return Vec::new();
     }
     let mut all = Vec::from_iter(store.problem().map(|problem| format!("the store can't be used: {problem}")));
-    all.extend(store.cleanup_problem.load().as_deref().cloned());
+    all.extend(store.upkeep_problem());
     let mut of_replicas = tiered_replicas(view)
         .filter_map(|(topic, open, tiered)| Some(format!("{}-{}: {}", topic.name, open.index(), problem_of(&tiered)?)));
     all.extend(of_replicas.by_ref().take(NAMED_MAX));
@@ -58,14 +58,15 @@ pub fn problem_of(tiered: &TieredReplica) -> Option<String> {
         "nothing is uploaded until `ottla tier download` has ended, or the config ottla.tier.download is removed"
             .to_owned()
     });
-    let lost = work.lost.filter(|lost| lost.end > tiered.records().start);
-    let lost =
-        lost.map(|lost| format!("the offsets {} to {} are lost, and readers pass them", lost.start, lost.end + -1));
     match work.problem.map(|error| error.to_string()) {
-        problem if work.is_deferred => problem.or_else(|| tiered.store.problem()).map(|cause| {
-            format!("the leader may lack uploaded records, and serves nobody until it has read the manifest: {cause}")
-        }),
-        problem => problem.or(slow).or(idle).or(lost),
+        problem if work.is_deferred => {
+            problem.or_else(|| tiered.store.problem().or(tiered.store.claim().problem())).map(|cause| {
+                format!(
+                    "the leader may lack uploaded records, and serves nobody until it has read the manifest: {cause}"
+                )
+            })
+        }
+        problem => problem.or(slow).or(idle),
     }
 }
 

@@ -296,6 +296,10 @@ fn of_code(code: ErrorCode) -> (CommandFailureKind, Option<&'static str>) {
         ErrorCode::LEADER_NOT_AVAILABLE | ErrorCode::NOT_ENOUGH_REPLICAS | ErrorCode::NOT_CONTROLLER => {
             (CommandFailureKind::Failed, Some("`ottla cluster` shows what is wrong"))
         }
+        ErrorCode::CORRUPT_MESSAGE | ErrorCode::KAFKA_STORAGE_ERROR => (
+            CommandFailureKind::Failed,
+            Some("`ottla cluster` names failed disks, damaged segments and missing objects of tiered storage"),
+        ),
         ErrorCode::TOPIC_ALREADY_EXISTS => {
             (CommandFailureKind::Existence, Some("--if-not-exists accepts an existing topic"))
         }

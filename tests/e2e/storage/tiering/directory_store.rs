@@ -49,7 +49,8 @@ impl DirectoryStore {
     /// Returns the files whose names end with `suffix`. Those of a partition are in the order of their offsets.
     pub fn objects(&self, suffix: &str) -> Vec<PathBuf> {
         let mut files = files_below(&self.path());
-        files.retain(|file| file.to_str().unwrap().ends_with(suffix) && !file.ends_with(".lock"));
+        let is_wanted = |path: &str| path.ends_with(suffix) && !path.ends_with(".lock") && !path.contains("/claim.");
+        files.retain(|file| is_wanted(file.to_str().unwrap()));
         files.sort();
         files
     }
@@ -59,7 +60,7 @@ impl DirectoryStore {
         assert_eventually!(self.objects(suffix).len() == count, "not {count}: {:?}", self.objects(suffix));
     }
 
-    /// Waits until the store has nothing but the marker of its cluster.
+    /// Waits until the store has nothing but the marker and the claims of its cluster.
     #[track_caller]
     pub fn await_empty(&self) {
         assert_eventually!(self.objects("") == self.objects("/marker"), "the store has {:?}", self.objects(""));

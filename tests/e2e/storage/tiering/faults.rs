@@ -66,7 +66,7 @@ fn a_lost_object_fails_backups_until_its_records_are_deleted() {
     fs::remove_file(&store.objects(".log")[0]).unwrap();
     let backup = format!("backup {}/backup", broker.home().display());
     let (code, said) = ended(&broker, &words(&backup));
-    assert_eq!(code, Some(1), "{said}");
+    assert!(code == Some(1) && said.contains("`ottla cluster` names"), "{said}");
     await_report(&broker, 1, "is missing");
     succeed(&broker, "topic delete-records t -p 0 --before 3");
     await_report(&broker, 0, "");
@@ -174,4 +174,72 @@ fn a_node_from_an_older_snapshot_keeps_both_histories() {
     assert_reads(&broker, "t", (0..9).chain(20..25));
     succeed(&broker, "tier attach t saved");
     assert_reads(&broker, "saved", 0..12);
+}
+
+#[test(long)]
+fn a_copy_of_the_cluster_changes_no_object_of_the_original() {
+    let store = DirectoryStore::new();
+    let mut original = store.broker(&[]);
+    Connection::open(&original).create_topic("t", 1);
+    write(&original, "t", 0..3);
+    move_to_store(&original, "t");
+    assert!(original.stop().success());
+    let mut copy = Broker::unstarted(Default::default());
+    output_of(Command::new("cp").arg("-aT").args([original.data_dir(), copy.data_dir()]), b"");
+    // The copy waits for three of these intervals, in which the original must get its turn on a busy machine too.
+    original.set_options(store.options(&["remote.log.manager.task.interval.ms=2000"]));
+    original.start_again();
+    write(&original, "t", 3..4);
+    move_to_store(&original, "t");
+
+    copy.set_options(store.options(&[]));
+    copy.start_again();
+    assert_reads(&copy, "t", 0..3);
+    succeed(&copy, "topic delete-records t -p 0 --before 3");
+    succeed(&copy, "topic delete --now t");
+    await_report(&copy, 1, "only reads from the store");
+    let (code, said) = ended(&copy, &words("tier attach t other"));
+    assert!(code == Some(1) && said.contains("only reads"), "{said}");
+    write(&original, "t", 4..6);
+    move_to_store(&original, "t");
+    assert_reads(&original, "t", 0..6);
+    await_report(&original, 0, "");
+}
+
+#[test(long)]
+fn readers_never_pass_records_that_were_lost_with_all_manifests() {
+    let (store, mut broker) = in_both_tiers();
+    broker.kill();
+    let note = broker.partition_dir("t", 0).join("remote-log");
+    for file in [&store.objects("/manifest")[0], &store.objects(".meta")[1], &note] {
+        fs::remove_file(file).unwrap();
+    }
+    broker.start_again();
+    await_report(&broker, 1, "is missing");
+    crash(&mut broker);
+    await_report(&broker, 1, "is missing");
+    assert_eq!([0, 3, 6].map(|offset| fetch_error(&broker, offset)), ["None", "CorruptMessage", "None"]);
+    succeed(&broker, "topic delete-records t -p 0 --before 6");
+    await_report(&broker, 0, "");
+}
+
+#[test(long)]
+fn records_that_older_metadata_lacks_are_named() {
+    let store = DirectoryStore::new();
+    let mut broker = store.broker(&[]);
+    Connection::open(&broker).create_topic("t", 1);
+    assert!(broker.stop().success());
+    let mut restored = Broker::unstarted(Default::default());
+    output_of(Command::new("cp").arg("-aT").args([broker.data_dir(), restored.data_dir()]), b"");
+    broker.start_again();
+    write(&broker, "t", 0..3);
+    move_to_store(&broker, "t");
+    drop(broker);
+
+    restored.set_options(store.options(&["ottla.metadata.rolled.back.ms=1"]));
+    restored.start_again();
+    await_report(&restored, 1, "records that the metadata lacks, so no consumer gets them: of the topic t;");
+    succeed(&restored, "config alter --broker-defaults --unset ottla.metadata.rolled.back.ms");
+    succeed(&restored, "tier attach t saved");
+    assert_reads(&restored, "saved", 0..3);
 }

@@ -29,14 +29,23 @@ fn start_proxy(server: &Seaweed, gate: Arc<RwLock<()>>) -> String {
     })
 }
 
-#[test(needs_tools)]
-fn a_topic_outlasts_lost_responses_and_a_hanging_store_and_leaves_no_object() {
-    let (server, gate) = (Seaweed::start(), Arc::new(RwLock::new(())));
-    let variables = server.variables().into_iter().chain([("AWS_ENDPOINT_URL", start_proxy(&server, gate.clone()))]);
+fn start_broker(server: &Seaweed, proxy_url: String) -> Broker {
+    let variables = server.variables().into_iter().chain([("AWS_ENDPOINT_URL", proxy_url)]);
     let mut broker = Broker::unstarted(Default::default());
     broker.set_environment(variables.map(|(name, value)| (name, value.into())).collect());
     broker.set_options(options("s3://backups/tier", &[]));
     broker.start_again();
+    broker
+}
+
+fn listing(server: &Seaweed) -> String {
+    String::from_utf8(server.request("GET", "?list-type=2&prefix=tier/", b"").unwrap()).unwrap()
+}
+
+#[test(needs_tools)]
+fn a_topic_outlasts_lost_responses_and_a_hanging_store_and_leaves_no_object() {
+    let (server, gate) = (Seaweed::start(), Arc::new(RwLock::new(())));
+    let mut broker = start_broker(&server, start_proxy(&server, gate.clone()));
     Connection::open(&broker).create_topic_with("t", 1, &TIERED);
     write(&broker, "t", 0..3);
     await_status(&broker, "t", "earliest_local", 3);
@@ -56,8 +65,52 @@ fn a_topic_outlasts_lost_responses_and_a_hanging_store_and_leaves_no_object() {
     succeed(&broker, "topic delete --now t");
     await_status(&broker, "copy", "borrowed_bytes", 0);
     succeed(&broker, "tier download copy");
-    let listing = || String::from_utf8(server.request("GET", "?list-type=2&prefix=tier/", b"").unwrap()).unwrap();
-    assert_eventually!(listing().matches("<Key>").count() == 1, "more than the marker is left: {}", listing());
+    assert_eventually!(
+        listing(&server).matches("<Key>").count() == 2,
+        "more than marker and claim is left: {}",
+        listing(&server)
+    );
     assert_reads(&broker, "copy", 0..6);
     assert!(!broker.stderr().contains(SECRET));
+}
+
+#[test(needs_tools)]
+fn a_download_that_breaks_off_continues_where_it_was() {
+    let server = Seaweed::start();
+    let proxy = http_proxy::start(server.port, |request| {
+        let mut whole = request.forward();
+        whole.truncate(300_000);
+        whole
+    });
+    let broker = start_broker(&server, proxy);
+    let mut connection = Connection::open(&broker);
+    connection.create_topic("t", 1);
+    connection.produce("t", 0, batch::encode(Identity::NONE, &[Record::of("0".repeat(900_000) + "7")])).unwrap();
+    move_to_store(&broker, "t");
+    assert_reads(&broker, "t", [7]);
+}
+
+#[test(needs_tools)]
+fn an_upload_that_outlasts_the_cleanup_of_its_topic_is_removed() {
+    let (server, steps) = (Seaweed::start(), Arc::new(AtomicUsize::new(0)));
+    let of_proxy = Arc::clone(&steps);
+    let proxy = http_proxy::start(server.port, move |request| {
+        if !request.is("PUT", ".log ") {
+            return request.forward();
+        }
+        of_proxy.fetch_max(1, Relaxed);
+        testkit::wait_until("the cleanup has ended", || of_proxy.load(Relaxed) >= 2);
+        let response = request.forward();
+        of_proxy.store(3, Relaxed);
+        response
+    });
+    let broker = start_broker(&server, proxy);
+    Connection::open(&broker).create_topic_with("t", 1, &TIERED);
+    write(&broker, "t", 0..1);
+    testkit::wait_until("the upload has begun", || steps.load(Relaxed) == 1);
+    succeed(&broker, "topic delete --now t");
+    testkit::wait_until("the cleanup", || broker.stderr().contains("deleted the records in tiered storage"));
+    steps.store(2, Relaxed);
+    testkit::wait_until("the upload has arrived", || steps.load(Relaxed) == 3);
+    assert_eventually!(!listing(&server).contains("/0/"), "objects are left: {}", listing(&server));
 }

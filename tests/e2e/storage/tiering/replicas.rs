@@ -85,3 +85,27 @@ fn a_follower_catches_up_with_a_leader_that_keeps_releasing_segments() {
     });
     assert_reads(nodes.node(2), "t", 0..end);
 }
+
+#[test(long)]
+fn a_follower_that_crashes_remembers_a_deletion_beyond_the_uploads() {
+    let store = DirectoryStore::new();
+    let mut nodes = without_follower(&store);
+    // No round of node 3 notes the new start, and none of the leader writes it to the manifest.
+    let mut options = nodes.node_mut(3).set_options(Vec::new());
+    options.extend(["--set", "remote.log.manager.task.interval.ms=600000"].map(str::to_owned));
+    nodes.node_mut(3).set_options(options);
+    succeed(nodes.node(1), "topic alter t --set unclean.leader.election.enable=true");
+    write(nodes.node(2), "t", 3..4);
+    move_to_store(nodes.node(2), "t");
+    nodes.node_mut(3).start_again_there();
+    write(nodes.node(2), "t", 4..9);
+    nodes.until_in_sync("t");
+    store.unmount();
+    succeed(nodes.node(2), "topic delete-records t -p 0 --before 9");
+    [3, 2].into_iter().for_each(|id| nodes.node_mut(id).kill());
+    store.mount();
+    nodes.node_mut(3).start_again_there();
+    write(nodes.node(3), "t", 9..12);
+    assert_eq!(Connection::open(nodes.node(3)).earliest_offset("t", 0), Ok(9));
+    assert_reads(nodes.node(3), "t", 9..12);
+}

@@ -162,8 +162,8 @@ impl ObjectStore for FaultyStore {
         self.read(|store| store.get(key, bytes_max))
     }
 
-    fn range(&self, key: &str, range: Range<u64>) -> Result<Vec<u8>, StoreError> {
-        self.read(|store| store.range(key, range))
+    fn stream(&self, key: &str, range: Range<u64>, take: &mut dyn FnMut(&[u8])) -> Result<(), StoreError> {
+        self.read(|store| store.stream(key, range, take))
     }
 
     fn put(&self, key: &str, bytes: &[u8], condition: Condition<'_>) -> Result<Version, StoreError> {

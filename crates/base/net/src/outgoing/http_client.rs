@@ -19,7 +19,7 @@ use ureq::http::{StatusCode, header};
 use super::tls_client::{Tls, TlsError};
 use agent::{WebAgent, explain, invalid};
 pub use url::Url;
-pub use web_service::{WebRequest, WebResponse, WebService};
+pub use web_service::{WebBody, WebRequest, WebResponse, WebService};
 
 /// The size of the largest accepted document, in bytes.
 const DOCUMENT_BYTES_MAX: u64 = 1 << 20;

@@ -31,7 +31,7 @@ impl Attempts {
     }
 
     /// Calls `send` until its result is no temporary failure, or until the time for retries has passed.
-    pub fn repeat<T>(&self, send: impl AsyncFn() -> object_store::Result<T>) -> Result<T, StoreError> {
+    pub fn repeat<T>(&self, mut send: impl AsyncFnMut() -> object_store::Result<T>) -> Result<T, StoreError> {
         let (clock, mut attempts, mut pause_ms) = (Clock::real(), 0, FIRST_PAUSE_MS);
         let end = clock.monotonic() + self.patience;
         loop {

@@ -1,22 +1,28 @@
 //! Sends the requests of `object_store` through `net`, each with a deadline and a limit on the size of its response.
 
 use std::collections::HashMap;
+use std::io::Read as _;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll};
 use std::time::{Duration, UNIX_EPOCH};
 use std::{fmt, io};
 
+use bytes::Bytes;
 use host::Clock;
 use http::request::Parts;
-use http::{Request, Response, header};
+use http::{Request, Response, StatusCode, header};
+use http_body::{Body, Frame};
 use http_body_util::BodyExt as _;
-use net::outgoing::{Tls, Url, WebService};
+use net::outgoing::{Tls, Url, WebBody, WebService};
 use object_store::ClientOptions;
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpResponseBody, HttpService,
 };
 
 use super::refusal::refusal;
 use crate::error::StoreError;
+use crate::object::PIECE_BYTES;
 
 /// The number of bytes for which a request gets one more time-out.
 const BYTES_PER_TIMEOUT: u64 = 4 << 20;
@@ -53,7 +59,7 @@ impl Transport {
         self.state().skew_seconds
     }
 
-    fn send(&self, head: Parts, body: &[u8]) -> Result<Response<Vec<u8>>, StoreError> {
+    fn send(&self, head: Parts, body: &[u8]) -> Result<HttpResponse, StoreError> {
         // Errors name only the server, because the query of a request for credentials has a token.
         let authority = head.uri.authority().map_or("", |authority| authority.as_str());
         let server = format!("{}://{authority}", head.uri.scheme_str().unwrap_or_default());
@@ -65,7 +71,13 @@ impl Transport {
         let response = response.map_err(|error| explain(&server, &error, time_limit))?;
         let skew_seconds = skew_seconds(&response);
         self.state().skew_seconds = skew_seconds;
-        refusal(&head, &response, &self.region, skew_seconds).map_or(Ok(response), Err)
+        if response.status() == StatusCode::PARTIAL_CONTENT && head.headers.contains_key(header::RANGE) {
+            return Ok(response.map(|body| HttpResponseBody::new(Pieces { body, server, time_limit })));
+        }
+        let ((parts, mut body), mut bytes) = (response.into_parts(), Vec::new());
+        body.read_to_end(&mut bytes).map_err(|error| explain(&server, &error, time_limit))?;
+        let response = Response::from_parts(parts, bytes);
+        refusal(&head, &response, &self.region, skew_seconds).map_or(Ok(response.map(Into::into)), Err)
     }
 
     fn service(&self, server: &str) -> Result<Arc<WebService>, StoreError> {
@@ -105,9 +117,34 @@ fn tls_error(text: &str) -> StoreError {
     StoreError::Tls(text.replace(" (`--ca FILE`)", "").replace(TRUSTSTORE, "AWS_CA_BUNDLE"))
 }
 
-fn skew_seconds(response: &Response<Vec<u8>>) -> Option<u64> {
+fn skew_seconds(response: &Response<WebBody>) -> Option<u64> {
     let date = httpdate::parse_http_date(response.headers().get(header::DATE)?.to_str().ok()?).ok()?;
     Some(date.duration_since(UNIX_EPOCH).ok()?.as_secs().abs_diff(Clock::real().now_ms().unsigned_abs() / 1_000))
+}
+
+fn for_library(error: StoreError) -> HttpError {
+    HttpError::new(HttpErrorKind::Unknown, error)
+}
+
+/// The bytes of a range, as they arrive from `server`. Polling blocks.
+struct Pieces {
+    body: WebBody,
+    server: String,
+    time_limit: Duration,
+}
+
+impl Body for Pieces {
+    type Data = Bytes;
+    type Error = HttpError;
+
+    fn poll_frame(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, HttpError>>> {
+        let mut piece = Vec::with_capacity(PIECE_BYTES);
+        Poll::Ready(match self.body.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut piece) {
+            Ok(0) => None,
+            Ok(_) => Some(Ok(Frame::data(piece.into()))),
+            Err(error) => Some(Err(for_library(explain(&self.server, &error, self.time_limit)))),
+        })
+    }
 }
 
 #[async_trait::async_trait]
@@ -115,8 +152,7 @@ impl HttpService for Transport {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let (head, body) = request.into_parts();
         let body = body.collect().await?.to_bytes();
-        let response = self.send(head, &body).map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))?;
-        Ok(response.map(Into::into))
+        self.send(head, &body).map_err(for_library)
     }
 }
 

@@ -23,7 +23,7 @@ pub fn write(text: &mut PrometheusText, store: &RemoteStore, view: &View) {
             *pending += (partition.reader().end().offset - manifest.end.max(start)).max(0);
         }
     }
-    let is_failing = store.problem().is_some() || store.cleanup_problem.load().is_some();
+    let is_failing = store.problem().is_some() || store.upkeep_problem().is_some();
     let help = "1 while this broker can't use the store of tiered storage, or can't remove a deleted topic from it.";
     text.single("ottla_tier_store_failing", Gauge, help, u8::from(is_failing));
     let help = "Number of tiered replicas whose uploads, deletions or reads fail, or whose uploads don't keep up.";

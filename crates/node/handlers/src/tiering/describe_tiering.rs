@@ -33,7 +33,7 @@ pub fn handle(call: &Call<'_>, request: DescribeTieringRequest<'_>, _outbox: &mu
         move |outbox: &mut Outbox| {
             let (view, store) = (node.view(), &node.partitions.remote_store);
             let (image, location, problem) = (view.image(), store.location.to_string_lossy(), store.problem());
-            let problem = problem.or_else(|| store.cleanup_problem.load().as_deref().cloned());
+            let problem = problem.or_else(|| store.upkeep_problem());
             let unused = image.remote_logs().iter().filter(|log| image.topic_by_id(log.topic_id).is_none());
             let error = replicas.as_ref().err().or(stored.as_ref().err());
             let response = DescribeTieringResponse {

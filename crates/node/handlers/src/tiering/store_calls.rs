@@ -23,7 +23,6 @@ pub async fn for_each<I: Send + 'static, T: Send + 'static>(
     work: impl Fn(&dyn ObjectStore, I) -> Result<T, TierError> + Send + Sync + 'static,
 ) -> Result<Vec<T>, KafkaError> {
     let (store, work, mut items) = (&node.partitions.remote_store, Arc::new(work), items.into_iter().peekable());
-    let failure = |cause: String| KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, format!("{OF_STORE}{cause}"));
     store.problem().map_or(Ok(()), |problem| Err(failure(problem)))?;
     let begin = |item| {
         let (own, work) = (Arc::clone(store), Arc::clone(&work));
@@ -39,6 +38,10 @@ pub async fn for_each<I: Send + 'static, T: Send + 'static>(
         results.into_iter().collect::<Result<_, _>>().map_err(|error| failure(error.to_string()))
     };
     tokio::time::timeout(TIME_MAX, all).await.unwrap_or_else(|_| Err(failure("the store is too slow".to_owned())))
+}
+
+fn failure(cause: String) -> KafkaError {
+    KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, format!("{OF_STORE}{cause}"))
 }
 
 /// The remote logs of one fork or attach.
@@ -57,6 +60,7 @@ impl Branches {
         items: impl IntoIterator<Item = I>,
         work: impl Fn(&NewBranch<'_>, I) -> Result<T, TierError> + Send + Sync + 'static,
     ) -> Result<Vec<T>, KafkaError> {
+        node.partitions.remote_store.claim().problem().map_or(Ok(()), |problem| Err(failure(problem)))?;
         let (cluster, rng, now) = (node.cluster.id, node.rng.clone(), Timestamp(node.clock.stamp_ms()));
         for_each(node, (0..).map(PartitionIndex).zip(items), move |store, (index, item)| {
             let objects = PartitionObjects { store, place: Place { cluster, log: self.target, index } };

@@ -18,7 +18,9 @@ use super::tiered_replica::TieredReplica;
 use crate::remote_store::Demand;
 
 /// The number of chunks that are downloaded before a sequential reader needs them.
-const CHUNKS_AHEAD: usize = 8;
+const CHUNKS_AHEAD: usize = 20;
+/// The same number for a reader that has finished only one chunk, and may want no more.
+const FIRST_CHUNKS_AHEAD: usize = 4;
 /// The time between two attempts of a lookup that waits for a download.
 pub const DOWNLOAD_POLL: Duration = Duration::from_millis(10);
 
@@ -181,9 +183,12 @@ impl RemotePart<'_> {
         if is_consumed {
             store.note_consumed(batches.part);
         }
-        if is_consumed || store.was_read_ahead(batches.part) {
-            self.reader(Demand::Ahead).read_ahead(batches.chunk_end..self.offsets.end, CHUNKS_AHEAD);
-        }
+        let count = match store.was_read_ahead(batches.part) {
+            true => CHUNKS_AHEAD,
+            false if is_consumed => FIRST_CHUNKS_AHEAD,
+            false => return,
+        };
+        self.reader(Demand::Ahead).read_ahead(batches.chunk_end..self.offsets.end, count);
     }
 }
 

@@ -1,7 +1,6 @@
 //! The state of a tiered replica: the records that it knows to be in the store, and its work there.
 
 use std::io;
-use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 use std::time::Duration;
@@ -72,8 +71,6 @@ pub struct TierWork {
     pub unfinished: Option<ObjectName>,
     /// A part that a reader has failed to get from the store.
     pub unreadable: Option<Part>,
-    /// The offsets that this leader has found neither in the store nor on its disk.
-    pub lost: Option<Range<Offset>>,
     /// The time since which the topic has `ottla.tier.download`, and the replica has all records.
     pub downloaded_at: Option<Duration>,
     /// The reason why the latest round has failed.

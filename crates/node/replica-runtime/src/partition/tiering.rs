@@ -109,7 +109,12 @@ impl Partition {
 
     /// Raises the log start offset among the records in the store.
     pub(super) fn raise_remote_start(&self, start: Offset) {
-        self.tiered().inspect(|tiered| self.change_remote(tiered, |known| known.start = known.start.max(start)));
+        let Some(tiered) = self.tiered().filter(|tiered| tiered.known().start < start) else { return };
+        self.change_remote(&tiered, |known| known.start = known.start.max(start));
+        // After a crash, deleted records that were never uploaded would count as lost. A full disk needs its room more.
+        if start > tiered.records().manifest.end {
+            let _ = tiered.write_note(&self.reader, Offset(0));
+        }
     }
 
     /// Lowers the log start offset to the end of a truncated log, because other records get the offsets from there on.

@@ -26,7 +26,7 @@ const ROOM_POLL: Duration = Duration::from_millis(50);
 /// The largest number of unfinished downloads. Further readers ask again with their next fetch.
 const QUEUED_MAX: usize = 2048;
 /// The number of unfinished downloads from which nobody reads ahead.
-const QUEUED_FOR_READ_AHEAD: usize = 16;
+const QUEUED_FOR_READ_AHEAD: usize = 20;
 
 /// The reason for which a reader asks for a part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

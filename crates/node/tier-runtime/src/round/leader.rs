@@ -74,16 +74,16 @@ impl Round<'_> {
         }
         if !newest.exists() {
             newest.raise_start(newest.extents.first().map_or(local_start, |first| first.start.min(local_start)));
-        } else if newest.end.max(start) < local_start {
-            self.tiered.work().lost = Some(newest.end..local_start);
-            tracing::error!(
-                log = log.log_name(),
-                from = newest.end.0,
-                before = local_start.0,
-                "neither the store nor the leader has these offsets; readers pass the gap"
-            );
         }
-        newest.end = newest.end.max(local_start);
+        if newest.end.max(start) < local_start {
+            let (from, before) = (newest.end.0, local_start.0);
+            tracing::error!(log = log.log_name(), from, before, "neither the store nor the leader has these offsets");
+            newest.mark_lost_up_to(local_start);
+            self.tiered.work().reconcile_at = self.monotonic();
+        } else if newest.end < local_start {
+            // Retention has overtaken the uploads.
+            newest.raise_start(start);
+        }
         Ok(newest)
     }
 
@@ -129,6 +129,7 @@ impl Round<'_> {
     pub(super) fn commit(&mut self, next: Manifest) -> Step {
         self.check_role()?;
         if next != self.stored.manifest {
+            self.check_claim()?;
             match self.objects.write_manifest(&mut self.stored, next, &self.tiering.rng) {
                 // The next round reads what the other writer has left.
                 Err(TierError::Store { error: StoreError::Conflict, .. }) => return Err(TierError::Interrupted),

@@ -73,16 +73,14 @@ impl Round<'_> {
         let is_committed = segment.is_whole() && segment.end <= self.partition.last_stable().offset;
         // A leader that has lost a segment's file uploads less than its followers have.
         let local_bytes = if is_committed { log.bytes_in(segment.start..segment.end)? as i64 } else { 0 };
-        let can_repair =
-            local_bytes == segment.bytes && home.place == self.objects.place && self.agrees(manifest, segment.end)?;
+        let has_records = is_committed && local_bytes == segment.bytes && !segment.is_placeholder();
+        let can_repair = has_records && home.place == self.objects.place && self.agrees(manifest, segment.end)?;
         if local_bytes > segment.bytes || !self.has_last_batch_of(segment)? {
             return Err(TierError::Diverged(segment.end));
         }
         // One replica reads all bytes that have lain in the store for a while. Others would only multiply the traffic.
         let checked = match self.leads && self.uploaded_from.is_none_or(|from| segment.start < from) {
-            true => reader.index(segment).and_then(|index| {
-                index.chunks.iter().try_for_each(|entry| self.check_role().and(reader.chunk(segment, entry).map(drop)))
-            }),
+            true => self.tiering.store.at_low_priority(|| self.check_bytes(manifest, segment)),
             false => home.check_presence(segment),
         };
         match checked {
@@ -93,6 +91,14 @@ impl Round<'_> {
             }
             checked => checked,
         }
+    }
+
+    fn check_bytes(&self, manifest: &Manifest, segment: &Extent) -> Step {
+        let reader = self.objects.reader(manifest);
+        reader.index(segment)?.chunks.iter().try_for_each(|entry| {
+            self.check_role()?;
+            reader.chunk_part(segment, entry).check(self.objects.store)
+        })
     }
 
     /// Gets records back from the store, the newest first, if the topic has `ottla.tier.download`.

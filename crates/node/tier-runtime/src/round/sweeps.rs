@@ -39,6 +39,7 @@ impl Round<'_> {
     }
 
     fn may_remove(&self) -> Result<bool, TierError> {
+        self.check_claim()?;
         Ok(self.tiering.has_current_metadata() && !self.objects.is_held(&|holder| self.tiering.is_gone(holder))?)
     }
 

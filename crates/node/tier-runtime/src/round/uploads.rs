@@ -45,7 +45,13 @@ impl Round<'_> {
             self.tiered.work().unfinished.filter(|name| (name.start, name.end, name.epoch) == (start, end, self.epoch));
         let name = unfinished.unwrap_or_else(|| ObjectName::new(start..end, self.epoch, &self.tiering.rng));
         self.tiered.work().unfinished = Some(name);
-        let index = self.write_segment(name)?;
+        let written = self.write_segment(name);
+        // A slow upload may outlast the cleanup of its topic.
+        if self.tiering.is_given_up(self.objects.place) {
+            self.objects.discard_upload(name)?;
+            return Err(TierError::Interrupted);
+        }
+        let index = written?;
         let mut next = self.stored.manifest.clone();
         next.push(index.extent, &index.epochs);
         self.commit(next)?;
@@ -58,12 +64,14 @@ impl Round<'_> {
     }
 
     pub(super) fn write_segment(&self, name: ObjectName) -> Result<SegmentIndex, TierError> {
+        self.check_claim()?;
         let store = &self.tiering.store;
         let pace = |bytes| {
             host::yield_if_due();
             store.pace(&store.uploads, bytes).and_then(|()| self.check_role())
         };
-        let written = SegmentUpload::of_log(self.objects, name, self.partition.reader(), self.now(), &pace);
+        let written = store
+            .at_low_priority(|| SegmentUpload::of_log(self.objects, name, self.partition.reader(), self.now(), &pace));
         if matches!(written, Err(TierError::LocalDamage(_))) && self.partition.reader().damaged_segments() == 0 {
             self.partition.cleaning().suspect();
         }
@@ -75,6 +83,7 @@ impl Round<'_> {
             if !round.leads || !round.stored.manifest.has_source() {
                 return Ok(None);
             }
+            round.check_claim()?;
             let mut next = round.stored.manifest.clone();
             let bytes = round.objects.copy_borrowed(&mut next)?;
             if !next.has_source() {

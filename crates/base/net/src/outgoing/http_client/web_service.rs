@@ -78,25 +78,34 @@ impl WebService {
     }
 
     /// Sends `request` unchanged, as a signed request needs it. Its URI must be of this service's server. Returns the
-    /// response with its headers, whatever its status. Blocks.
+    /// response as soon as its headers have come, whatever its status. Blocks.
     ///
     /// # Errors
-    /// The whole response doesn't come within `time_limit`, or its body reaches `bytes_max` (`FileTooLarge`).
+    /// The headers don't come within `time_limit`. Reading the body fails after that time too, and at `bytes_max`
+    /// (`FileTooLarge`).
     pub fn exchange(
         &self,
         request: Request<&[u8]>,
         bytes_max: u64,
         time_limit: Duration,
-    ) -> io::Result<Response<Vec<u8>>> {
+    ) -> io::Result<Response<WebBody>> {
         let agent = &self.agent.inner;
         let request = agent.configure_request(request).timeout_global(Some(time_limit)).build();
         let has_body = matches!(request.method().as_str(), "PUT" | "POST");
         let sent = if has_body { agent.run(request) } else { agent.run(request.map(|_| ())) };
-        let (head, mut body) = sent.map_err(|error| self.agent.explain(error))?.into_parts();
-        match body.with_config().limit(bytes_max).read_to_vec() {
-            Ok(body) => Ok(Response::from_parts(head, body)),
-            Err(ureq::Error::BodyExceedsLimit(_)) => Err(io::ErrorKind::FileTooLarge.into()),
-            Err(error) => Err(explain(error)),
-        }
+        let response = sent.map_err(|error| self.agent.explain(error))?;
+        Ok(response.map(|body| WebBody(body.into_with_config().limit(bytes_max).reader())))
+    }
+}
+
+/// The body of a response that is still arriving. Its connection is used again once it was read to its end.
+pub struct WebBody(ureq::BodyReader<'static>);
+
+impl io::Read for WebBody {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.read(buffer).map_err(|error| match error.into() {
+            ureq::Error::BodyExceedsLimit(_) => io::ErrorKind::FileTooLarge.into(),
+            error => explain(error),
+        })
     }
 }

@@ -7,7 +7,7 @@ use api::node::{Node, random_id};
 use handlers::tiering::alter_remote_logs::commit;
 use record::Uuid;
 use replica_runtime::remote_store::LazyPool;
-use tier_runtime::{CleanupStep, Schedule, Tiering};
+use tier_runtime::{CHECK_INTERVAL_MAX, Claimant, CleanupStep, Schedule, Tiering};
 use tokio::time::{sleep, timeout};
 use wire::messages::alter_remote_logs::{AlterRemoteLogsRequest, EXPIRE, FORGET, USE_STORE};
 
@@ -15,8 +15,6 @@ use wire::messages::alter_remote_logs::{AlterRemoteLogsRequest, EXPIRE, FORGET, 
 const TICK: Duration = Duration::from_secs(1);
 /// The shortest time between two searches for due rounds, each of which visits all tiered replicas.
 const SEARCH_PAUSE: Duration = Duration::from_millis(10);
-/// The longest time between two checks of a store that works.
-const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Runs tiered storage, for ever.
 pub async fn watch(node: &Node) {
@@ -45,6 +43,8 @@ async fn start_rounds(tiering: &Arc<Tiering>) {
 
 async fn check_store(node: &Node, tiering: &Tiering, pool: &LazyPool) {
     let (store, this) = (&tiering.store, node.config.node_id);
+    let interval = store.settings().interval.min(CHECK_INTERVAL_MAX);
+    let claimant = Claimant { cluster: store.cluster, broker: this, process: random_id(&node.rng), interval };
     loop {
         let image = Arc::clone(node.view().image());
         let is_broker = image.broker(this).is_some() && !image.is_only_controller(this);
@@ -53,23 +53,29 @@ async fn check_store(node: &Node, tiering: &Tiering, pool: &LazyPool) {
         let (own, new) = (Arc::clone(store), random_id(&node.rng));
         let check = move || {
             own.trim_cache();
-            needs_check.then(|| own.check(new)).flatten()
+            let id = needs_check.then(|| own.check(new))?;
+            own.check_claim(&claimant);
+            id
         };
         if let Ok(Some(id)) = pool.run(check).await {
             report(node, USE_STORE, id).await;
         }
-        sleep(store.settings().interval.min(if store.works() { CHECK_INTERVAL } else { TICK })).await;
+        sleep(if store.works() { interval } else { interval.min(TICK) }).await;
     }
 }
 
 async fn clean_up(node: &Node, tiering: &Arc<Tiering>, pool: &LazyPool) {
+    let mut was_rolled_back = false;
     loop {
-        // Uploads that were under way at a deletion end between two passes.
-        sleep(tiering.store.settings().interval.max(TICK)).await;
+        // Uploads that were under way at a deletion end between two passes. But an operator who has restored the
+        // metadata needs the findings at once.
+        let is_waited_for = node.view().is_rolled_back() != was_rolled_back;
+        sleep(if is_waited_for { TICK } else { tiering.store.settings().interval.max(TICK) }).await;
         if !tiering.is_caretaker(node.config.node_id) {
             tiering.store.cleanup_problem.store(None);
             continue;
         }
+        was_rolled_back = node.view().is_rolled_back();
         let own = Arc::clone(tiering);
         for step in pool.run(move || own.clean_up()).await.unwrap_or_default() {
             match step {

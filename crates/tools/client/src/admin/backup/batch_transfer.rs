@@ -216,6 +216,13 @@ fn read_fetched(
         ErrorCode::NONE if data.diverging_epoch.end_offset >= 0 => return Ok(FetchedBatches::Diverged),
         ErrorCode::NONE => {}
         ErrorCode::OFFSET_OUT_OF_RANGE => return Ok(FetchedBatches::OutOfRange),
+        code @ ErrorCode::CORRUPT_MESSAGE => {
+            let text = format!(
+                "the broker can't read offset {}; `ottla cluster` names the damaged segment or the lost object",
+                range.from
+            );
+            return Err(refusal(code, Some(text)));
+        }
         code => return Err(refusal(code, None)),
     }
     let bytes = data.records.and_then(|records| records.bytes()).unwrap_or_default();

@@ -12,7 +12,7 @@ use crate::command_error::CommandError;
 use crate::output::{OutputFormat, table};
 
 pub const ENABLE: &str = "remote.storage.enable";
-const PATIENCE: Duration = Duration::from_secs(10);
+const PATIENCE: Duration = Duration::from_secs(15);
 const PAUSE: Duration = Duration::from_millis(200);
 const HEAD: [&str; 10] = [
     "TOPIC",
