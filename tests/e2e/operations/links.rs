@@ -309,6 +309,23 @@ fn a_group_whose_members_read_other_topics_here_gets_its_offsets_and_a_deleted_o
 }
 
 #[test]
+fn a_share_group_whose_members_read_other_topics_here_gets_its_offsets() {
+    let (source, target, _profiles) = pair();
+    on(&source, "topic create jobs");
+    write(&source, "jobs", "a");
+    on(&source, "consume jobs --queue staged");
+    write(&source, "jobs", "b");
+    on(&target, "topic create moved");
+    let mut member = ottla(&target, &["consume", "moved", "--queue", "staged", "--follow"]);
+    let _member =
+        harness::broker_process::BrokerProcess::spawn_foreign(&mut member, &target.home().join("member.log")).unwrap();
+    assert_eventually!(json!(on(&target, "group list")).to_string().contains("Stable"), "the member has not joined");
+    on(&target, CREATE);
+    on(&target, PROMOTE);
+    assert_eq!(start_offset(&mut Connection::open(&target), "staged", "jobs", 0).unwrap(), 1);
+}
+
+#[test]
 fn a_share_group_that_has_consumed_here_only_moves_forward() {
     let (source, mut target, _profiles) = pair();
     let starts = |at: &Broker| {

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use metadata::Image;
 use record::TopicId;
 use wire::{ErrorCode, KafkaError};
 
@@ -28,6 +29,14 @@ impl Shard {
     pub fn last_share_assignment(&self, group: &str) -> Option<i32> {
         // A new group has the epoch 1, and only a group with members gets another assignment.
         Some(self.share_group(group).ok()?.assignment.assignment_epoch).filter(|epoch| *epoch > 1)
+    }
+
+    /// Returns whether a member of the share group subscribes to the topic with this `id`.
+    pub fn has_share_subscriber(&self, group: &str, id: TopicId, image: &Image) -> bool {
+        self.share_group(group)
+            .ok()
+            .zip(image.topic_by_id(id))
+            .is_some_and(|(of, topic)| of.is_subscribed_to(&topic.name))
     }
 
     /// Returns the partitions for which the share coordinator has a state; none if `group` is no share group.
@@ -59,7 +68,12 @@ impl Shard {
         }
         self.create_share_group(group);
         let image = step.image;
-        let mut context = self.empty_share_context(step, group)?;
+        // A group that moves to this cluster topic by topic has members here before it reads all mirrors.
+        let is_unread_mirror = |id| image.links().filling(id).is_some() && !self.has_share_subscriber(group, id, image);
+        let mut context = match starts.keys().all(|(id, _)| is_unread_mirror(*id)) {
+            true => self.share_context(step, group)?,
+            false => self.empty_share_context(step, group)?,
+        };
         let state_epoch = context.next_state_epoch(0);
         context.change_topics(|topics| {
             for (id, partition) in starts.keys() {

@@ -38,26 +38,35 @@ impl ShareGroupOperations {
         self.exclusively(group, alter).await
     }
 
-    /// Gives a share group without members the start offsets that a link has read from its source. A group that has had
-    /// members in this cluster only moves forward. Returns whether the group is ahead of `starts` in some partition.
+    /// Gives a share group the start offsets that a link has read from its source, in the topics that no member reads.
+    /// A group that has had members in this cluster only moves forward. Returns whether it keeps an offset of its own.
     ///
     /// # Errors
     /// The error of the whole change, or that of one partition.
     pub async fn follow_link(self: &Arc<Self>, group: &str, mut starts: StartOffsets) -> Result<bool, KafkaError> {
         let follow = |this: Arc<Self>, shard: Arc<HostedShard>, group: Arc<str>| async move {
-            let (assignment, mut is_ahead) = (shard.read(|state| state.last_share_assignment(&group))?.value, false);
+            let (view, count) = (this.groups.context().published.load_full(), starts.len());
+            let leave_out_read = |state: &Shard| {
+                starts.retain(|(topic, _), _| !state.has_share_subscriber(&group, *topic, view.image()));
+                state.last_share_assignment(&group)
+            };
+            let assignment = shard.read(leave_out_read)?.value;
+            let mut keeps_own = starts.len() < count;
             let compared = starts.keys().filter(|_| assignment.is_some());
             let calls: Vec<_> = compared.map(|id| (*id, this.states.summary(&key_of(&group, *id)))).collect();
             for (id, call) in calls {
                 let (own, linked) = (call.await?.start, starts[&id]);
-                is_ahead |= own > linked;
+                keeps_own |= own > linked;
                 // An equal start would forget the acknowledgements of later records.
                 if own >= linked {
                     starts.remove(&id);
                 }
             }
+            if starts.is_empty() {
+                return Ok(keeps_own);
+            }
             let is_unused = |state: &Shard| state.last_share_assignment(&group) == assignment;
-            this.alter(&shard, &group, starts, &is_unused).await?.into_values().next().map_or(Ok(is_ahead), Err)
+            this.alter(&shard, &group, starts, &is_unused).await?.into_values().next().map_or(Ok(keeps_own), Err)
         };
         self.exclusively(group, follow).await
     }

@@ -19,7 +19,7 @@ use crate::remote_store::Demand;
 
 /// The number of chunks that are downloaded before a sequential reader needs them.
 const CHUNKS_AHEAD: usize = 20;
-/// The same number for a reader that has finished only one chunk, and may want no more.
+/// The number of chunks that are downloaded for a reader that has finished only one, and may want no more.
 const FIRST_CHUNKS_AHEAD: usize = 4;
 /// The time between two attempts of a lookup that waits for a download.
 pub const DOWNLOAD_POLL: Duration = Duration::from_millis(10);
