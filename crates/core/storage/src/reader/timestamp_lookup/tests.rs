@@ -97,7 +97,8 @@ fn lookups_by_time_skip_damage() {
     let find = |time| reader.offset_for_timestamp(Timestamp(time), end).unwrap().map(|(offset, _)| offset.0);
     assert_eq!([15, 25, 60, 85].map(find), [Some(1), Some(4), Some(6), None]);
     assert_eq!(reader.max_timestamp(end).unwrap(), Some((Offset(6), Timestamp(80))));
-    assert_eq!((unexpired(&reader, 25, 0, 8), unexpired(&reader, 45, 2, 8)), (4, 6));
+    // The age of the damaged records is unknown, so they expire with the record after them.
+    assert_eq!([(25, 0), (35, 0), (45, 2)].map(|(time, from)| unexpired(&reader, time, from, 8)), [2, 5, 6]);
 }
 
 proptest! {
