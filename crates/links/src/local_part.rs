@@ -139,8 +139,8 @@ fn raise_starts(node: &Node, view: &View, link: &LinkRecord, starts: &[LinkedOff
     Ok(())
 }
 
-/// Makes each log end after the gap of a failover. The gap counts from the stored end, so a repetition adds none.
-/// Blocks.
+/// Appends a marker that leaves `link.gap` offsets unused to each mirror partition that this broker leads. Blocks.
+/// The gap counts from the end that the failover has stored, so a repeated call adds no second gap.
 fn leave_gap(node: &Node, view: &View, link: &LinkRecord) -> Result<(), LinkError> {
     for (mirror, log) in led_partitions(view, link.id) {
         let Some(stored) = mirror.ends.get(log.index().0 as usize) else { continue };

@@ -13,7 +13,7 @@ use crate::servers::broker_process::{Broker, Setup};
 use crate::servers::measured_server::MeasuredServer;
 
 /// The time without a request after which a broker counts as done with the store.
-/// It is longer than the wait of a new process for its claim.
+/// A restarted broker writes only after its claim in the store is granted, so `QUIET` must outlast that wait.
 const QUIET: Duration = Duration::from_millis(3_000);
 
 /// A server with an empty bucket. Its data is removed when the value is dropped.

@@ -1,7 +1,7 @@
 //! Removes objects: those below the log start offset, those of failed uploads, and all of a deleted topic.
 //!
 //! A sweep removes an unlisted object only if it has expired, or if listed objects have all its offsets.
-//! This rule protects newer objects when an old manifest was restored from a backup of the bucket.
+//! A sweep therefore keeps newer objects when an old manifest was restored from a backup of the bucket.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

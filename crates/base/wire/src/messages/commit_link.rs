@@ -112,7 +112,7 @@ pub enum LinkState {
 }
 
 impl LinkState {
-    /// All states.
+    /// The list of all states that a link can have.
     pub const ALL: [LinkState; 6] =
         [Self::Running, Self::Paused, Self::Promoting, Self::FailingOver, Self::Promoted, Self::FailedOver];
 

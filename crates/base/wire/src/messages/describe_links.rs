@@ -51,7 +51,7 @@ pub struct LinkReport {
     #[kafka(default = -1)]
     pub checkpoint_age_ms: i64,
     /// The time before that checkpoint in which no end and no group has moved at the source; -1 if one has moved since.
-    /// It is only measured while the link hurries.
+    /// The coordinator measures this quiet time only while `ottla link promote` waits.
     #[kafka(default = -1)]
     pub quiet_ms: i64,
     /// The reason why the last attempt at a checkpoint has failed.

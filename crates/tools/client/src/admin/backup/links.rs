@@ -28,8 +28,8 @@ impl Admin {
         Ok(Refusal::check_with(response.error_code, response.error_message, || subject)?)
     }
 
-    /// Returns the state of the link `name` if it exists, or of all links, sorted by name. Needs Describe on the
-    /// cluster.
+    /// Returns the state of the link `name` if it exists, or of all links, sorted by name.
+    /// The client needs the permission Describe on the cluster.
     ///
     /// # Errors
     /// The broker refused or did not respond. UNSUPPORTED_VERSION if it has no links.
