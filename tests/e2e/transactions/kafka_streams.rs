@@ -43,7 +43,7 @@ impl StreamsCounter {
     }
 
     fn launch(bootstrap: &str, state: &tempfile::TempDir, protocol: &str) -> Child {
-        let log = std::fs::File::create(state.path().join("log")).unwrap();
+        let log = std::fs::File::options().create(true).append(true).open(state.path().join("log")).unwrap();
         let mut command = java("Counter");
         command.args([bootstrap, state.path().to_str().unwrap(), protocol]).stdin(Stdio::null());
         command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap()
@@ -67,8 +67,7 @@ impl StreamsCounter {
     #[track_caller]
     fn assert_exact(&mut self) {
         let ended = self.application.try_wait().unwrap();
-        let log = || std::fs::read_to_string(self.state.path().join("log")).unwrap();
-        assert!(ended.is_none(), "the application ended: {}", log());
+        assert!(ended.is_none(), "the application has ended");
         let counts = librdkafka("counts.py", &[&self.bootstrap, "counts", &self.written.to_string()]);
         let expected: Vec<usize> = (1..=self.written / KEYS).collect();
         for key in 0..KEYS {
@@ -81,6 +80,10 @@ impl Drop for StreamsCounter {
     fn drop(&mut self) {
         let _ = self.application.kill();
         let _ = self.application.wait();
+        if std::thread::panicking() {
+            let log = std::fs::read_to_string(self.state.path().join("log")).unwrap_or_default();
+            eprintln!("the log of the application:\n{log}");
+        }
     }
 }
 

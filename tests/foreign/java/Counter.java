@@ -37,6 +37,9 @@ public final class Counter {
         } else {
             // The tasks of a killed application are spread over two members.
             config.put(StreamsConfig.NUM_STREAM_THREADS_CONFIG, 2);
+            // Client 4.3.1 loses an OffsetFetch that duplicates another one and gets UNSTABLE_OFFSET_COMMIT, also from Apache Kafka.
+            // Streams asks again only after this timeout, by default 60 s.
+            config.put(StreamsConfig.mainConsumerPrefix(ConsumerConfig.DEFAULT_API_TIMEOUT_MS_CONFIG), 10_000);
         }
         config.put(StreamsConfig.consumerPrefix(ConsumerConfig.AUTO_OFFSET_RESET_CONFIG), "earliest");
 
