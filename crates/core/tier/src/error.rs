@@ -19,6 +19,12 @@ pub enum TierError {
     Store { object: String, error: StoreError },
     #[error("the object {object} is missing")]
     Missing { object: String },
+    #[error(
+        "the object {object} is missing, or the offsets {start} to {} were deleted before their upload; in that case \
+         repeat the deletion",
+        end.0 - 1
+    )]
+    MissingOrDeleted { object: String, start: Offset, end: Offset },
     #[error("the object {object} is damaged")]
     Damaged { object: String },
     #[error("the object {object} has the format of a later release; upgrade this node")]
@@ -56,7 +62,7 @@ impl TierError {
 
     /// Returns whether the store works, but lacks what was written to it.
     pub fn is_loss(&self) -> bool {
-        matches!(self, TierError::Missing { .. } | TierError::Damaged { .. })
+        matches!(self, TierError::Missing { .. } | TierError::MissingOrDeleted { .. } | TierError::Damaged { .. })
     }
 }
 

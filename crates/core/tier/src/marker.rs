@@ -36,6 +36,11 @@ pub fn check(store: &dyn ObjectStore, cluster: Uuid, id: Uuid) -> Result<(), Tie
     }
 }
 
+/// Checks that `store` has a marker of `cluster`, with any id.
+pub fn check_presence(store: &dyn ObjectStore, cluster: Uuid) -> Result<(), TierError> {
+    store.at(&key(cluster), |store, key| store.get(key, BYTES_MAX)).map(drop)
+}
+
 fn key(cluster: Uuid) -> String {
     format!("{cluster}/marker")
 }

@@ -58,6 +58,16 @@ impl Manifest {
             None => self.raise_start(end),
         }
     }
+
+    /// Corrects an `error` about the object of a placeholder. A replica that has lost its file `remote-log` can't tell
+    /// lost records from deleted ones.
+    pub fn explain(&self, error: TierError) -> TierError {
+        let TierError::Missing { object } = error else { return error };
+        match self.extents.iter().find(|one| one.is_placeholder() && object.ends_with(&one.name.index())) {
+            Some(&Extent { start, end, .. }) => TierError::MissingOrDeleted { object, start, end },
+            None => TierError::Missing { object },
+        }
+    }
 }
 
 impl Extent {

@@ -291,7 +291,8 @@ impl RemoteStore {
         let dir = Some(dir.path()).filter(|path| has_room && Disk::real().unnamed_file(Some(path)).is_ok());
         let cache = self.cache_of(part);
         cache.await_room(part, self.weight(part, dir.is_some()));
-        let download = |()| self.at_low_priority(|| part.download(self.objects()?, dir));
+        let transfer = || part.download(self.objects()?, dir);
+        let download = |()| if matches!(part, Part::Chunk(..)) { self.at_low_priority(transfer) } else { transfer() };
         let result = match self.pace(&self.downloads, part.bytes()).and_then(download) {
             // A store that is not mounted lacks all objects, and has lost none.
             Err(error) if error.is_loss() => self.checked_objects().and(Err(error)),

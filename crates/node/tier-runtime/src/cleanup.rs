@@ -5,7 +5,7 @@ use host::Disk;
 use metadata::Image;
 use metadata::records::RemoteLogRecord;
 use record::{BrokerId, PartitionIndex, TopicId, Uuid};
-use tier::{PartitionObjects, Place, TierError};
+use tier::{PartitionObjects, Place, TierError, marker};
 
 use crate::context::Tiering;
 use crate::status::StoredLog;
@@ -38,8 +38,13 @@ impl Tiering {
             }
         }
         if view.is_rolled_back() {
-            let unchecked = |error| Some(format!("the store may have records that the metadata lacks: {error}"));
-            failure = self.forgotten_topics(view.image()).unwrap_or_else(unchecked).or(failure);
+            let forgotten = self.forgotten_topics(view.image()).unwrap_or_else(|error| {
+                Some(format!(
+                    "it is unknown whether the store has records that the metadata lacks: {error}; if a topic was ever \
+                     tiered, check that the store is mounted and reachable"
+                ))
+            });
+            failure = forgotten.into_iter().chain(failure).reduce(|first, second| format!("{first}; {second}"));
         }
         self.store.cleanup_problem.store(failure.map(Into::into));
         steps
@@ -51,6 +56,7 @@ impl Tiering {
             return Ok(None);
         }
         let (store, cluster, mut names) = (self.store.objects()?, self.store.cluster, Vec::new());
+        marker::check_presence(store, cluster)?;
         let logs = store.ids_below(&format!("{cluster}/"))?.into_iter();
         for log in logs.filter(|log| image.remote_logs().by_id(*log).is_none()) {
             names.extend(StoredLog::read(store, (cluster, log))?.map(|stored| stored.name));

@@ -37,10 +37,7 @@ impl Tiering {
 
     /// Returns whether a `place` that this process has used belongs to no topic any more, not even to a kept one.
     pub(crate) fn is_given_up(&self, place: Place) -> bool {
-        let view = self.published.load();
-        let exists = |id| view.image().topic_by_id(id).is_some() || view.image().deleted_topics().by_id(id).is_some();
-        view.image().remote_logs().by_id(place.log).is_none_or(|log| !exists(log.topic_id))
-            && self.has_current_metadata()
+        !self.published.load().image().uses_remote_log(place.log) && self.has_current_metadata()
     }
 
     /// Returns whether the branch `holder` has failed.

@@ -61,6 +61,7 @@ impl Tiering {
         tiered.work().due_at = self.store.clock.monotonic().saturating_add(self.store.settings().interval);
         partition.note_remote_records();
         let result = Round::new(self, partition, &tiered).and_then(Round::run);
+        let result = result.map_err(|error| tiered.records().manifest.explain(error));
         // A broker that only reads would repeat its requests each second.
         let may_succeed = result == Err(TierError::Interrupted) && self.store.claim().problem().is_none();
         let is_unfinished = may_succeed || is_urgent(partition, &tiered);

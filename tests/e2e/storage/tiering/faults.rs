@@ -194,6 +194,8 @@ fn a_copy_of_the_cluster_changes_no_object_of_the_original() {
 
     copy.set_options(store.options(&[]));
     copy.start_again();
+    let (code, said) = ended(&copy, &words("tier attach t early"));
+    assert!(code == Some(1) && said.contains("only reads"), "{said}");
     assert_reads(&copy, "t", 0..3);
     succeed(&copy, "topic delete-records t -p 0 --before 3");
     succeed(&copy, "topic delete --now t");
@@ -217,7 +219,7 @@ fn readers_never_pass_records_that_were_lost_with_all_manifests() {
     broker.start_again();
     await_report(&broker, 1, "is missing");
     crash(&mut broker);
-    await_report(&broker, 1, "is missing");
+    await_report(&broker, 1, "is missing, or the offsets 3 to 5 were deleted before their upload");
     assert_eq!([0, 3, 6].map(|offset| fetch_error(&broker, offset)), ["None", "CorruptMessage", "None"]);
     succeed(&broker, "topic delete-records t -p 0 --before 6");
     await_report(&broker, 0, "");
@@ -237,9 +239,30 @@ fn records_that_older_metadata_lacks_are_named() {
     drop(broker);
 
     restored.set_options(store.options(&["ottla.metadata.rolled.back.ms=1"]));
+    store.unmount();
     restored.start_again();
+    await_report(&restored, 1, "unknown whether the store has records that the metadata lacks");
+    store.mount();
     await_report(&restored, 1, "records that the metadata lacks, so no consumer gets them: of the topic t;");
     succeed(&restored, "config alter --broker-defaults --unset ottla.metadata.rolled.back.ms");
     succeed(&restored, "tier attach t saved");
     assert_reads(&restored, "saved", 0..3);
+}
+
+#[test(long)]
+fn a_topic_is_downloaded_from_a_store_that_takes_no_writes() {
+    let (store, mut broker) = in_both_tiers();
+    broker.kill();
+    // Permissions don't stop root.
+    let claim = store.objects("/marker")[0].with_file_name("claim.1");
+    fs::remove_file(&claim).and_then(|()| fs::create_dir(&claim)).unwrap();
+    let objects = store.objects("");
+    broker.start_again();
+    await_report(&broker, 1, "only reads from the store");
+    succeed(&broker, "tier download t");
+    broker.kill();
+    assert_eq!(store.objects(""), objects);
+    store.unmount();
+    broker.start_again();
+    assert_reads(&broker, "t", 0..9);
 }

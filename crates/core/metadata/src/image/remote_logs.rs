@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use record::{TopicId, Uuid};
 
+use super::Image;
 use crate::records::{Record, RemoteLogRecord, RemoteStoreRecord};
 
 /// The remote logs of the cluster, also those whose objects are still to be removed.
@@ -49,5 +50,13 @@ impl RemoteLogs {
 
     pub(super) fn records(&self) -> impl Iterator<Item = Record> {
         self.iter().cloned().map(Record::from).chain(self.store.map(|id| RemoteStoreRecord { id }.into()))
+    }
+}
+
+impl Image {
+    /// Returns whether the remote log `id` belongs to a topic, which may be kept for an undelete.
+    pub fn uses_remote_log(&self, id: Uuid) -> bool {
+        let exists = |topic| self.topic_by_id(topic).is_some() || self.deleted_topics().by_id(topic).is_some();
+        self.remote_logs().by_id(id).is_some_and(|log| exists(log.topic_id))
     }
 }

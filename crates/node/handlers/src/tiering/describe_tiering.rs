@@ -69,7 +69,7 @@ impl DescribedReplica {
         // Otherwise the store may have records that no replica knows.
         let agrees = !matches!(work.problem, Some(TierError::Diverged(_) | TierError::Fenced(_)))
             && !work.is_deferred
-            && (!partition.is_led_here() || work.owned_in == Some(partition.leader_epoch()));
+            && (!partition.is_led_here() || work.compared_in.max(work.owned_in) == Some(partition.leader_epoch()));
         let figures = TieredReplica {
             topic: "",
             partition_index: partition.index().0,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use api::node::Node;
 use record::{PartitionIndex, Timestamp, Uuid};
+use replica_runtime::remote_store::RemoteStore;
 use tier::{ObjectStore, PartitionObjects, Place, TierError};
 use tier_runtime::branches::NewBranch;
 use wire::{ErrorCode, KafkaError};
@@ -15,6 +16,9 @@ const OF_STORE: &str = "tiered storage: ";
 const CALLS_AT_A_TIME: usize = 64;
 /// The longest time for the calls of one step.
 const TIME_MAX: Duration = Duration::from_secs(4 * 60);
+/// The longest wait for the broker's claim, which takes up to 10 s after a restart.
+const CLAIM_WITHIN: Duration = Duration::from_secs(20);
+const CLAIM_POLL: Duration = Duration::from_millis(50);
 
 /// Calls `work` for each of `items`, and returns the results in their order.
 pub async fn for_each<I: Send + 'static, T: Send + 'static>(
@@ -40,6 +44,21 @@ pub async fn for_each<I: Send + 'static, T: Send + 'static>(
     tokio::time::timeout(TIME_MAX, all).await.unwrap_or_else(|_| Err(failure("the store is too slow".to_owned())))
 }
 
+/// Waits until this broker may write to the store. The hold of a copied cluster would stop the original's deletions.
+async fn await_claim(store: &RemoteStore) -> Result<(), KafkaError> {
+    let deadline = store.clock.monotonic() + CLAIM_WITHIN;
+    while store.clock.monotonic() < deadline {
+        let claim = store.claim();
+        match store.problem().or(claim.problem()) {
+            Some(problem) => return Err(failure(problem)),
+            // Brokers make no claims before their cluster has a tiered topic.
+            None if claim.allows_changes() || !store.is_in_use() => return Ok(()),
+            None => tokio::time::sleep(CLAIM_POLL).await,
+        }
+    }
+    Err(failure("this broker still checks whether another process with its id uses the store; try again".to_owned()))
+}
+
 fn failure(cause: String) -> KafkaError {
     KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, format!("{OF_STORE}{cause}"))
 }
@@ -60,7 +79,7 @@ impl Branches {
         items: impl IntoIterator<Item = I>,
         work: impl Fn(&NewBranch<'_>, I) -> Result<T, TierError> + Send + Sync + 'static,
     ) -> Result<Vec<T>, KafkaError> {
-        node.partitions.remote_store.claim().problem().map_or(Ok(()), |problem| Err(failure(problem)))?;
+        await_claim(&node.partitions.remote_store).await?;
         let (cluster, rng, now) = (node.cluster.id, node.rng.clone(), Timestamp(node.clock.stamp_ms()));
         for_each(node, (0..).map(PartitionIndex).zip(items), move |store, (index, item)| {
             let objects = PartitionObjects { store, place: Place { cluster, log: self.target, index } };

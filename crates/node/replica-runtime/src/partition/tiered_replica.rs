@@ -53,6 +53,8 @@ pub struct TierWork {
     pub leaders_local_start: Option<Offset>,
     /// The time until which the leader keeps its local start for a follower that is skipping to it.
     pub start_kept_until: Duration,
+    /// The leader epoch in which this process has found that its log continues the uploaded records.
+    pub compared_in: Option<LeaderEpoch>,
     /// The leader epoch in which this process has entered itself in the manifest.
     pub owned_in: Option<LeaderEpoch>,
     /// The leader epoch in which the manifest had a later owner, and the time at which that was first seen.

@@ -20,7 +20,7 @@ impl Round<'_> {
             // Usually this node is about to hear of its successor.
             let (now, mut work) = (self.monotonic(), self.tiered.work());
             let since = work.fenced.filter(|(epoch, _)| *epoch == self.epoch).map_or(now, |(_, since)| since);
-            (work.owned_in, work.fenced) = (None, Some((self.epoch, since)));
+            (work.compared_in, work.owned_in, work.fenced) = (None, None, Some((self.epoch, since)));
             let is_lasting = now >= since + SUCCESSION_TIME && self.tiering.has_current_metadata();
             return Err(if is_lasting { TierError::Fenced(next.owner) } else { TierError::Interrupted });
         }
@@ -28,6 +28,7 @@ impl Round<'_> {
         let shared_end = next.end.min(self.partition.reader().end().offset);
         let differs = !self.agrees(&next, shared_end)?;
         let must_restart = differs || shared_end < next.end;
+        self.tiered.work().compared_in = (!must_restart).then_some(self.epoch);
         if must_restart && !is_deferred {
             return Err(TierError::Diverged(next.end));
         }

@@ -25,13 +25,12 @@ pub enum AlterRemoteLogs {
 pub(crate) fn decide(image: &Image, intent: &AlterRemoteLogs) -> Result<ControllerDecision<()>, Refusal> {
     let logs = image.remote_logs();
     let topic_of = |id: &Uuid| logs.by_id(*id).map(|log| log.topic_id);
-    let is_gone = |topic| image.topic_by_id(topic).is_none() && image.deleted_topics().by_id(topic).is_none();
     let records = match intent {
         AlterRemoteLogs::UseStore(id) if logs.store.is_none() && !logs.is_empty() => {
             vec![RemoteStoreRecord { id: *id }.into()]
         }
         AlterRemoteLogs::Expire(id) => kept_topics::discard(image, topic_of(id).as_slice()).records,
-        AlterRemoteLogs::Forget(id) if topic_of(id).is_some_and(is_gone) => {
+        AlterRemoteLogs::Forget(id) if logs.by_id(*id).is_some() && !image.uses_remote_log(*id) => {
             vec![RemoveRemoteLogRecord { id: *id }.into()]
         }
         AlterRemoteLogs::Attach(creation, partitions) => attach(image, creation, partitions)?,
