@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use api::node::Node;
 use client::{Client, ClientConfig};
+use coordinator_runtime::group_lag::FirstRecordFinder;
 use metadata::Image;
 use metadata::records::LinkRecord;
 use record::Uuid;
@@ -31,6 +32,7 @@ pub struct Context {
     pub for_status: BrokerConnections,
     /// The connections for requests that wait for disks and replicas.
     pub for_work: BrokerConnections,
+    pub finder: FirstRecordFinder,
 }
 
 impl Context {

@@ -5,6 +5,7 @@ mod deleted_offsets;
 mod ending;
 mod groups;
 mod quiet;
+mod share_configs;
 mod share_progress;
 mod topics;
 
@@ -20,6 +21,7 @@ use crate::error::LinkError;
 use crate::progress::lock;
 use crate::source::Source;
 use checkpoints::Checkpoints;
+use share_configs::ShareConfigs;
 
 /// The time between two checks whether the mirrors have reached a cut, and between two cuts of a link that hurries.
 const STEP: Duration = Duration::from_millis(200);
@@ -55,6 +57,7 @@ async fn follow(source: &Source, selection: &Selection, interval: Duration) {
     let (cx, progress) = (&source.cx, source.cx.progress.of(source.link.id));
     let (mut checkpoints, mut refresh_at, mut was_hurried) =
         (Checkpoints::new(source, selection), Instant::now(), false);
+    let mut share_configs = ShareConfigs::default();
     loop {
         let (began, is_hurried) = (Instant::now(), progress.is_hurried());
         let refreshes = began >= refresh_at || is_hurried && !was_hurried;
@@ -62,10 +65,11 @@ async fn follow(source: &Source, selection: &Selection, interval: Duration) {
             let client = source.client().await?;
             topics::follow(source, &client, selection, refreshes).await?;
             if refreshes {
+                share_configs = ShareConfigs::list(&client.admin(), selection).await?;
                 refresh_at = began + if is_hurried { HURRIED_REFRESH } else { interval * INTERVALS_PER_REFRESH };
             }
             was_hurried = is_hurried;
-            checkpoints.read_cut(&client.admin(), is_hurried).await
+            checkpoints.read_cut(&client.admin(), &share_configs, is_hurried).await
         };
         let read = read.await;
         let (due, image) = (began + if is_hurried { STEP } else { interval }, cx.image());

@@ -33,6 +33,7 @@ mod coordinator;
 mod copy;
 mod decide;
 mod error;
+mod local_groups;
 mod local_part;
 mod progress;
 mod service;

@@ -7,7 +7,6 @@ use api::links::LinkFigures;
 use api::node::Node;
 use config::MirrorPhase;
 use deletion::Reason;
-use futures_util::future::join_all;
 use metadata::records::{LinkRecord, MirrorRecord};
 use record::{Offset, Timestamp, Uuid};
 use replica_runtime::partition::Partition;
@@ -15,11 +14,12 @@ use replica_runtime::view::View;
 use wire::ErrorCode;
 use wire::messages::commit_link::LinkState;
 use wire::messages::describe_links::MirrorPartition;
-use wire::messages::sync_link::{LinkPart, LinkWork, LinkedGroup, LinkedOffset};
+use wire::messages::sync_link::{LinkPart, LinkWork, LinkedOffset};
 
 use crate::context::{Context, blocking};
 use crate::decide::coordinator_of;
 use crate::error::LinkError;
+use crate::local_groups;
 use crate::progress::{AllProgress, lock};
 
 /// Returns the partitions of a link's mirrors that this broker leads.
@@ -39,8 +39,9 @@ pub fn figures(node: &Node, view: &View, link: &Arc<LinkRecord>, progress: &AllP
         let of_source = lock(&progress.partition(topic_id, index)).status(is_running);
         // The phase is read before the ends, which can't grow once it has changed.
         let (is_ending, end) = (log.mirror_phase() == Some(MirrorPhase::Ending), log.high_watermark().offset);
-        let is_final = is_ending && end == log.reader().end().offset && end <= log.reader().durable_end().offset;
-        MirrorPartition { topic_id, index, start: log.log_start_offset(), end, is_final, ..of_source }
+        let unsynced_offsets = (end.0 - log.reader().durable_end().offset.0).max(0);
+        let is_final = is_ending && end == log.reader().end().offset && unsynced_offsets == 0;
+        MirrorPartition { topic_id, index, start: log.log_start_offset(), end, is_final, unsynced_offsets, ..of_source }
     };
     LinkFigures {
         link: Arc::clone(link),
@@ -52,7 +53,7 @@ pub fn figures(node: &Node, view: &View, link: &Arc<LinkRecord>, progress: &AllP
 
 /// Does the work in `request`, and returns the state afterwards.
 pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError> {
-    let LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap } = request;
+    let LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap, syncs } = request;
     let view = cx.view();
     let has_checkpoint = !groups.is_empty() || !starts.is_empty();
     let Some(link) = view.image().links().by_id(link_id) else {
@@ -74,11 +75,8 @@ pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError
     if has_checkpoint && (!is_expected || sender != coordinator_of(view.image(), link_id)) {
         return Err(ErrorCode::NOT_COORDINATOR.into());
     }
-    let mut local_groups = Vec::new();
-    for (linked, stored) in groups.iter().zip(join_all(groups.iter().map(|one| store_offsets(&cx.node, one))).await) {
-        let keeps_own = stored.map_err(|error| LinkError::new(format!("group `{}`: {error}", linked.group)))?;
-        local_groups.extend(keeps_own.then(|| Arc::clone(&linked.group)));
-    }
+    let mut part = LinkPart { epoch: link.epoch, ..Default::default() };
+    local_groups::store(cx, &groups, &mut part).await?;
     if !starts.is_empty() || leaves_gap {
         let (node, view, link) = (Arc::clone(&cx.node), Arc::clone(&view), Arc::clone(link));
         let work = move || {
@@ -86,34 +84,17 @@ pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError
         };
         blocking(work).await??;
     }
-    let mut linked_groups = Vec::new();
-    for shard in if lists_groups { cx.node.coordinators.groups.shards() } else { Vec::new() } {
-        linked_groups.extend(shard.read(|state| state.linked_groups(view.image().links(), link_id))?.value);
+    if lists_groups {
+        local_groups::list(cx, link_id, &mut part)?;
     }
+    let unsynced = syncs.iter().filter_map(|one| view.topic_by_id(one.topic_id)?.partition(one.index).ok());
+    unsynced.for_each(|log| log.request_mirror_sync());
     if link.state.is_ending() {
         // After a power failure, nobody could copy the lost records again, and new ones would get their offsets.
         led_partitions(&view, link_id).for_each(|(_, log)| log.request_mirror_sync());
     }
     let LinkFigures { partitions, report, .. } = figures(&cx.node, &view, link, &cx.progress);
-    Ok(LinkPart { epoch: link.epoch, partitions, report, local_groups, linked_groups })
-}
-
-/// Stores the offsets of a group that this broker coordinates. Returns whether the group keeps its own ones instead.
-async fn store_offsets(node: &Node, linked: &LinkedGroup) -> Result<bool, LinkError> {
-    let shard = node.coordinators.groups.shard_of_group(&linked.group)?;
-    shard.check_writable()?;
-    if !linked.is_share {
-        return Ok(shard.run(Uuid::ZERO, |state, step| state.commit_linked(step, linked))?.committed().await??);
-    }
-    let known = shard.read(|state| state.initialized_share_partitions(&linked.group))?.value;
-    let is_known = |one: &LinkedOffset| known.get(&one.topic_id).is_some_and(|indexes| indexes.contains(&one.index.0));
-    let wanted = linked.offsets.iter().filter(|one| !linked.only_missing || !is_known(one));
-    let starts = wanted.map(|one| ((one.topic_id, one.index.0), Some(one.offset))).collect();
-    match node.coordinators.share_groups.follow_link(&linked.group, starts).await {
-        Ok(is_ahead) => Ok(is_ahead),
-        Err(error) if [ErrorCode::NON_EMPTY_GROUP, ErrorCode::GROUP_ID_NOT_FOUND].contains(&error.code) => Ok(true),
-        Err(error) => Err(error.into()),
-    }
+    Ok(LinkPart { partitions, report, ..part })
 }
 
 /// Deletes the records below `starts`, in the two steps of DeleteRecords. Blocks.
@@ -146,7 +127,7 @@ fn leave_gap(node: &Node, view: &View, link: &LinkRecord) -> Result<(), LinkErro
         let Some(stored) = mirror.ends.get(log.index().0 as usize) else { continue };
         let (end, wanted) = (log.reader().end().offset, stored.0.saturating_add(link.gap));
         if end.0 < wanted {
-            let (mut marker, now) = (record::placeholder_marker(Offset(wanted - 1)), Timestamp(node.clock.now_ms()));
+            let (mut marker, now) = (record::placeholder_marker(Offset(wanted - 1)), Timestamp(node.clock.stamp_ms()));
             log.append_mirrored(MirrorPhase::Ending, end, &mut marker, now).map_err(LinkError::new)?;
         }
     }

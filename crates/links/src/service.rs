@@ -8,6 +8,7 @@ use std::thread::{self, JoinHandle};
 
 use api::links::{LinkFigures, LinkReply, LinkService};
 use api::node::Node;
+use coordinator_runtime::group_lag::FirstRecordFinder;
 use futures_util::future::join_all;
 use metadata::Image;
 use metadata::records::LinkRecord;
@@ -96,7 +97,8 @@ impl Service {
         let connections = || BrokerConnections::new(runtime.handle(), node.partitions.to_brokers.clone());
         let (for_status, for_work) = (connections(), connections());
         let (images, progress) = (self.images.clone(), Arc::clone(&self.progress));
-        let cx = Context { node, images, read_profile: self.read_profile, progress, for_status, for_work };
+        let finder = FirstRecordFinder::new(&node.coordinators, node.pools.lag_searches.clone());
+        let cx = Context { node, images, read_profile: self.read_profile, progress, for_status, for_work, finder };
         let (sender, jobs) = mpsc::channel(JOBS_MAX);
         // Dropping the runtime waits for the appends that have begun.
         let run = move || LocalSet::new().block_on(&runtime, supervise(Rc::new(cx), jobs));

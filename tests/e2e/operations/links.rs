@@ -4,6 +4,7 @@ mod access;
 mod accidents;
 mod apache_kafka;
 mod failover;
+mod groups;
 mod outages;
 mod replicas;
 mod schema_import;
@@ -268,93 +269,10 @@ fn a_promotion_waits_for_transactions_and_groups() {
     assert_eq!(start_offset(&mut Connection::open(&target), "workers", "orders", 0), Ok(2));
 }
 
-/// KAFKA-19794: consumers may move before their topics do.
 #[test]
-fn a_group_follows_a_reset_at_the_source_until_it_has_consumed_here() {
-    let (source, mut target, _profiles) = pair();
-    on(&source, "topic create orders");
-    write(&source, "orders", "a b c");
-    ["reset", "moved", "other"].into_iter().for_each(|group| commit(&source, group, "orders", 2));
-    on(&target, &format!("{CREATE} --groups reset|moved"));
-    catch_up(&target);
-    assert_eq!(on(&target, "consume orders --group moved").len(), 1);
-    target.kill();
-    commit(&source, "reset", "orders", 1);
-    target.start_again_there();
-    catch_up(&target);
-    assert_eq!(["reset", "moved", "other"].map(|group| committed(&target, group, "orders")), [Some(1), Some(3), None]);
-    until_shown(&target, "keep their own offsets: `moved`");
-}
-
-#[test]
-fn a_group_whose_members_read_other_topics_here_gets_its_offsets_and_a_deleted_one_loses_them() {
-    let (source, target, _profiles) = pair();
-    on(&source, "topic create orders");
-    write(&source, "orders", "a b c");
-    ["staged", "deleted"].into_iter().for_each(|group| commit(&source, group, "orders", 2));
-    on(&target, "topic create moved");
-    write(&target, "moved", "x");
-    let mut member = ottla(&target, &["consume", "moved", "--group", "staged", "--follow"]);
-    let _member =
-        harness::broker_process::BrokerProcess::spawn_foreign(&mut member, &target.home().join("member.log")).unwrap();
-    assert_eventually!(json!(on(&target, "group list")).to_string().contains("Stable"), "the member has not joined");
-    on(&target, CREATE);
-    catch_up(&target);
-    on(&source, "group delete deleted");
-    catch_up(&target);
-    let offsets = || ["staged", "deleted"].map(|group| committed(&target, group, "orders"));
-    assert_eq!(offsets(), [Some(2); 2]);
-    on(&target, PROMOTE);
-    assert_eq!(offsets(), [Some(2), None]);
-}
-
-#[test]
-fn a_share_group_whose_members_read_other_topics_here_gets_its_offsets() {
-    let (source, target, _profiles) = pair();
-    on(&source, "topic create jobs");
-    write(&source, "jobs", "a");
-    on(&source, "consume jobs --queue staged");
-    write(&source, "jobs", "b");
-    on(&target, "topic create moved");
-    let mut member = ottla(&target, &["consume", "moved", "--queue", "staged", "--follow"]);
-    let _member =
-        harness::broker_process::BrokerProcess::spawn_foreign(&mut member, &target.home().join("member.log")).unwrap();
-    assert_eventually!(json!(on(&target, "group list")).to_string().contains("Stable"), "the member has not joined");
-    on(&target, CREATE);
-    on(&target, PROMOTE);
-    assert_eq!(start_offset(&mut Connection::open(&target), "staged", "jobs", 0).unwrap(), 1);
-}
-
-#[test]
-fn a_share_group_that_has_consumed_here_only_moves_forward() {
-    let (source, mut target, _profiles) = pair();
-    let starts = |at: &Broker| {
-        ["reset", "moved"].map(|group| start_offset(&mut Connection::open(at), group, "jobs", 0).unwrap())
-    };
-    on(&source, "topic create jobs");
-    write(&source, "jobs", "a");
-    ["reset", "moved"].into_iter().for_each(|group| drop(on(&source, &format!("consume jobs --queue {group}"))));
-    write(&source, "jobs", "b");
-    on(&target, CREATE);
-    catch_up(&target);
-    assert_eq!(on(&target, "consume jobs --queue moved").len(), 1);
-    target.kill();
-    on(&source, "group reset reset --topic jobs --to-earliest --execute");
-    target.start_again_there();
-    catch_up(&target);
-    assert_eq!(starts(&target), [0, 2]);
-    until_shown(&target, "keep their own offsets: `moved`");
-    write(&source, "jobs", "c");
-    on(&source, "consume jobs --queue moved");
-    catch_up(&target);
-    assert_eq!(starts(&target), [0, 3]);
-}
-
-#[test]
-fn a_link_continues_from_a_metadata_snapshot_and_syncs_its_logs_at_the_end() {
-    let (profiles, metrics) = (Profiles::new(), harness::unused_address());
-    let (source, mut target) =
-        (profiles.broker(&[]), profiles.broker(&["--set", MANY_CHECKPOINTS, "--metrics", &metrics]));
+fn a_link_continues_from_a_metadata_snapshot() {
+    let profiles = Profiles::new();
+    let (source, mut target) = (profiles.broker(&[]), profiles.broker(&["--set", MANY_CHECKPOINTS]));
     profiles.add("old", source.bootstrap());
     ["orders", "gone"].into_iter().for_each(|topic| drop(on(&source, &format!("topic create {topic}"))));
     on(&target, CREATE);
@@ -375,11 +293,24 @@ fn a_link_continues_from_a_metadata_snapshot_and_syncs_its_logs_at_the_end() {
     write(&source, "orders", "a");
     assert_eventually!(values(&target, "orders") == "a", "{}", status(&target));
     assert_refused(&target, "produce orders", "read-only mirror");
+}
 
+/// After a power failure, a group's offset could otherwise be ahead of the output that it wrote.
+#[test]
+fn mirrors_are_synced_for_each_checkpoint_and_at_the_end() {
+    let (profiles, metrics) = (Profiles::new(), harness::unused_address());
+    let (source, target) = (profiles.broker(&[]), profiles.broker(&["--metrics", &metrics]));
     let syncs = || scrape(&metrics).value("ottla_log_flush_seconds_count", &[]).unwrap_or(0.0);
-    let before = syncs();
-    on(&target, "link failover old");
-    assert_eventually!(syncs() > before, "the mirror was not synced");
+    profiles.add("old", source.bootstrap());
+    on(&source, "topic create orders");
+    on(&target, "link create old --topics orders --checkpoint-interval 1h");
+    for (end, command) in (1..).zip(["link wait old", "link failover old"]) {
+        let before = syncs();
+        write(&source, "orders", "a");
+        assert_eventually!(bounds(&target, "orders", 0)[1] == end, "{}", status(&target));
+        on(&target, command);
+        assert_eventually!(syncs() > before, "`{command}` has not synced the mirror");
+    }
 }
 
 #[test]

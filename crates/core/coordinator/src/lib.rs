@@ -61,7 +61,7 @@ pub use group_history::{GroupEvent, GroupHistories, GroupHistoryEntry, MemberDep
 pub use membership_responses::{
     JoinOrSyncRequestId, JoinResponse, JoinedMember, LeaveGroupMemberResult, LeaveResponse, Response, SyncResponse,
 };
-pub use offsets::{ListedGroup, PartitionCommittedOffset};
+pub use offsets::{LinkedCommit, ListedGroup, PartitionCommittedOffset};
 pub use records::{Record, StoredRecord};
 pub use runtime::operation_input_and_result::{CoordinatorStep, Now};
 pub use runtime::state_machine::{CoordinatorStateMachine, StateMachineStep};

@@ -23,6 +23,7 @@ use record::TopicId;
 use wire::ErrorCode;
 
 use crate::{CoordinatorStep, Record, Shard};
+pub use linked::LinkedCommit;
 
 /// The committed offset of one partition, as an OffsetFetch response contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -15,8 +15,10 @@ use wire::ErrorCode;
 use wire::messages::commit_link::stop_kind;
 use wire::messages::sync_link::{LinkWork, LinkedGroup, LinkedOffset};
 
+use super::groups::{self, LocalGroups};
+use super::share_configs::ShareConfigs;
 use super::share_progress::ShareProgress;
-use super::{deleted_offsets, groups, quiet};
+use super::{deleted_offsets, quiet};
 use crate::decide::checkpoint::{Mirrors, is_unchanged, stored_every_ms};
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
@@ -67,11 +69,17 @@ impl<'c> Checkpoints<'c> {
     }
 
     /// Reads the next cut. If the link `is_hurried`, also checks what a promotion depends on.
-    pub async fn read_cut(&mut self, admin: &Admin, is_hurried: bool) -> Result<(), LinkError> {
+    pub async fn read_cut(
+        &mut self,
+        admin: &Admin,
+        share_configs: &ShareConfigs,
+        is_hurried: bool,
+    ) -> Result<(), LinkError> {
         let (time_ms, began) = (self.source.cx.node.clock.now_ms(), Instant::now());
         let shares = ShareProgress::read(admin, self.first_unchanged.as_ref().map_or(&[], |cut| &cut.topics)).await;
         let (mut topics, ended) = (self.read_topics(admin).await?, Instant::now());
         shares.advance(&mut topics);
+        share_configs.follow(self.source, admin, &topics).await?;
         lock(&self.progress.report).repeating_groups = shares.repeating.into_iter().filter(|_| is_hurried).collect();
         if self.first_unchanged.take_if(|first| !is_unchanged(&first.topics, &topics)).is_some() {
             lock(&self.progress.report).quiet_ms = -1;
@@ -130,7 +138,7 @@ impl<'c> Checkpoints<'c> {
             self.unannounced = None;
         }
         self.send_starts(mirrors.first_starts()).await?;
-        let reached = self.waiting.iter().zip(ages).rposition(|(cut, age)| mirrors.have_reached(&cut.topics, age));
+        let reached = self.newest_on_disk(&mirrors, &ages).await?;
         // A leader with newer metadata may have skipped records.
         let Some(reached) = reached.filter(|_| status.is_known_to_all) else { return Ok(()) };
         // An older cut must not follow one that is applied in part.
@@ -169,16 +177,29 @@ impl<'c> Checkpoints<'c> {
         Ok(())
     }
 
-    fn report(&self, cut: &TimedCut, local_groups: Vec<Arc<str>>) {
+    /// Returns the position of the newest waiting cut that the leaders have on disk, and has them sync for later ones.
+    /// Without the sync, a power failure could keep a group's offset and lose the output that the group wrote before.
+    async fn newest_on_disk(&self, mirrors: &Mirrors<'_>, ages_ms: &[i64]) -> Result<Option<usize>, LinkError> {
+        let reached =
+            (0..ages_ms.len()).rev().filter(|at| mirrors.have_reached(&self.waiting[*at].topics, ages_ms[*at]));
+        let mut unsynced = reached.map(|at| (at, mirrors.unsynced_ends(&self.waiting[at].topics))).peekable();
+        if let Some((_, ends)) = unsynced.next_if(|(_, ends)| !ends.is_empty()) {
+            self.send_to_leaders(ends, |work| &mut work.syncs).await?;
+        }
+        Ok(unsynced.find(|(_, ends)| ends.is_empty()).map(|(at, _)| at))
+    }
+
+    fn report(&self, cut: &TimedCut, local: LocalGroups) {
         let since = self.first_unchanged.as_ref().filter(|_| cut.has_final_offsets);
         let quiet = since.and_then(|first| cut.began.checked_duration_since(first.ended));
         *lock(&self.progress.checkpoint_at) = Some(cut.began);
         let mut report = lock(&self.progress.report);
-        (report.quiet_ms, report.local_groups) = (quiet.map_or(-1, |quiet| quiet.as_millis() as i64), local_groups);
+        report.quiet_ms = quiet.map_or(-1, |quiet| quiet.as_millis() as i64);
+        (report.local_groups, report.trailing_groups) = (Vec::from_iter(local.all), Vec::from_iter(local.trailing));
     }
 
     /// Sends `groups` to their coordinators. Returns the groups that keep offsets of their own.
-    async fn store_offsets(&mut self, mut groups: Vec<LinkedGroup>) -> Result<Vec<Arc<str>>, LinkError> {
+    async fn store_offsets(&mut self, mut groups: Vec<LinkedGroup>) -> Result<LocalGroups, LinkError> {
         for LinkedGroup { group, is_share, only_missing, offsets } in &mut groups {
             // Each offset of a share group costs a write. Other coordinators skip unchanged offsets by themselves.
             let is_new = |one: &LinkedOffset, stored: &Option<Offset>| {
@@ -188,11 +209,12 @@ impl<'c> Checkpoints<'c> {
         }
         let local = groups::store(&self.source.cx, self.source.link.id, groups.clone()).await?;
         // A group that has refused its offsets gets them again, and so stays in the report.
-        for LinkedGroup { group, only_missing, offsets, .. } in groups.iter().filter(|one| !local.contains(&one.group))
+        for LinkedGroup { group, only_missing, offsets, .. } in
+            groups.iter().filter(|one| !local.all.contains(&one.group))
         {
             self.stored.extend(offsets.iter().map(|one| (key(group, one), (!only_missing).then_some(one.offset))));
         }
-        Ok(local.into_iter().collect())
+        Ok(local)
     }
 
     async fn raise_starts(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
@@ -221,11 +243,19 @@ impl<'c> Checkpoints<'c> {
     }
 
     async fn send_starts(&self, starts: Vec<LinkedOffset>) -> Result<(), LinkError> {
-        let (image, mut requests) = (self.source.cx.image(), BTreeMap::<_, LinkWork>::new());
-        for start in starts {
-            let leader =
-                brokers::leader_of(&image, start.topic_id, start.index).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
-            requests.entry(leader).or_default().starts.push(start);
+        self.send_to_leaders(starts, |work| &mut work.starts).await
+    }
+
+    /// Sends each of `offsets` to the leader of its partition, in the `field` of a request.
+    async fn send_to_leaders(
+        &self,
+        offsets: Vec<LinkedOffset>,
+        field: fn(&mut LinkWork) -> &mut Vec<LinkedOffset>,
+    ) -> Result<(), LinkError> {
+        let (image, mut requests) = (self.source.cx.image(), BTreeMap::new());
+        for one in offsets {
+            let leader = brokers::leader_of(&image, one.topic_id, one.index).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
+            field(requests.entry(leader).or_default()).push(one);
         }
         brokers::sync_all(&self.source.cx, self.source.link.id, requests).await.map(drop)
     }

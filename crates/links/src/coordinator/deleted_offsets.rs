@@ -1,6 +1,7 @@
-//! Finds the offsets of consumer groups that the source has deleted since their copy.
+//! Finds the offsets of groups that the source has deleted since their copy.
 //!
-//! Only a promotion removes them here. Before that, their loss at the source may be an accident.
+//! Only a promotion removes them here. Before that, their loss at the source may be an accident. The state of a
+//! share group doesn't show whether the link or an operator has set it, so such groups are only reported.
 
 use std::collections::HashSet;
 
@@ -10,6 +11,7 @@ use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
 
 use super::groups;
 use crate::error::LinkError;
+use crate::progress::lock;
 use crate::source::Source;
 
 /// Returns the deletions for those offsets from the link that the source lacks. Asks the source only about each offset
@@ -19,7 +21,12 @@ pub async fn find(
     is_suspect: impl Fn(&LinkedGroup, &LinkedOffset) -> bool,
 ) -> Result<Vec<LinkedGroup>, LinkError> {
     let (image, admin, mut deletions) = (source.cx.image(), source.client().await?.admin(), Vec::new());
-    for group in groups::list(&source.cx, source.link.id).await? {
+    let (mut shares, consumers): (Vec<_>, _) =
+        groups::list(&source.cx, source.link.id).await?.into_iter().partition(|group| group.is_share);
+    shares.retain(|group| group.offsets.iter().any(|one| is_suspect(group, one)));
+    lock(&source.cx.progress.of(source.link.id).report).leftover_share_groups =
+        shares.into_iter().map(|one| one.group).collect();
+    for group in consumers {
         let mut offsets: Vec<_> = group.offsets.iter().filter(|one| is_suspect(&group, one)).cloned().collect();
         if offsets.is_empty() {
             continue;

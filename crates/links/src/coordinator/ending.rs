@@ -99,6 +99,7 @@ async fn final_status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
 /// Keeps the groups within their logs, and withdraws a checkpoint whose records this cluster has lost.
 async fn fit_groups(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     let mut linked = groups::list(cx, id).await?;
+    linked.retain(|group| !group.is_share);
     if fit_to_ends(&mut linked, cx.image().links(), cx.link(id)?.gap) {
         *lock(&cx.progress.of(id).checkpoint_at) = None;
         let withdraw: Edit<'_> = &|_, change| {

@@ -211,7 +211,7 @@ impl Stream {
 
     async fn append(&mut self, places: &[usize], fetched: FetchedLogs) -> Result<(), LinkError> {
         let Source { cx, link, .. } = &*self.copier.source;
-        let (link, now) = (cx.link(link.id)?, Timestamp(cx.node.clock.now_ms()));
+        let (link, now) = (cx.link(link.id)?, Timestamp(cx.node.clock.stamp_ms()));
         let mut appends: Vec<(usize, Append)> = Vec::new();
         for (at, log) in places.iter().copied().zip(fetched.logs) {
             match log {

@@ -9,7 +9,7 @@ use backup::cut::decisions::{has_reached, held_offsets};
 use metadata::image::Links;
 use record::Offset;
 use wire::messages::commit_link::{LinkSettings, TopicNote};
-use wire::messages::describe_links::MirrorStatus;
+use wire::messages::describe_links::{MirrorPartition, MirrorStatus};
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
 
 use super::topics::{is_in_first_run, is_repartition};
@@ -51,6 +51,13 @@ impl<'s> Mirrors<'s> {
         })
     }
 
+    /// Returns the ends of `cut` that the leaders have not synced to disk. The cut is reached.
+    pub fn unsynced_ends(&self, cut: &[TopicCut]) -> Vec<LinkedOffset> {
+        let topics = cut.iter().filter_map(|topic| Some(self.of(topic)?.partitions.iter().zip(&topic.high_watermarks)));
+        let unsynced = topics.flatten().filter(|(own, end)| own.end.0 - own.unsynced_offsets < end.0);
+        unsynced.map(|(own, end)| offset_in(own, *end)).collect()
+    }
+
     /// Returns the offsets of groups for `cut`. Until it `is_reached`, they are the starts of the mirrors, and only for
     /// groups without an offset: these would otherwise begin at the end after a failover.
     pub fn group_offsets(&self, cut: &[TopicCut], is_reached: bool) -> Vec<LinkedGroup> {
@@ -84,12 +91,7 @@ impl<'s> Mirrors<'s> {
         let partitions = unmoved.flat_map(|of| of.partitions.iter().zip(&of.mirror.begins));
         partitions
             .filter(|(own, begin)| own.start < **begin && **begin <= own.end)
-            .map(|(own, begin)| LinkedOffset {
-                topic_id: own.topic_id,
-                index: own.index,
-                offset: *begin,
-                ..Default::default()
-            })
+            .map(|(own, begin)| offset_in(own, *begin))
             .collect()
     }
 
@@ -99,12 +101,15 @@ impl<'s> Mirrors<'s> {
         for (topic, status) in cut.iter().filter_map(|topic| Some((topic, self.of(topic)?))) {
             for ((start, begin), own) in topic.starts.iter().zip(&status.mirror.begins).zip(&status.partitions) {
                 let offset = *start.max(begin).min(&own.end);
-                let linked = || LinkedOffset { topic_id: own.topic_id, index: own.index, offset, ..Default::default() };
-                rising.extend((offset > own.start).then(|| (status, linked())));
+                rising.extend((offset > own.start).then(|| (status, offset_in(own, offset))));
             }
         }
         rising
     }
+}
+
+fn offset_in(partition: &MirrorPartition, offset: Offset) -> LinkedOffset {
+    LinkedOffset { topic_id: partition.topic_id, index: partition.index, offset, ..Default::default() }
 }
 
 /// Returns the time between two checkpoints whose times the cluster metadata gets, in milliseconds.

@@ -2,11 +2,12 @@
 
 use controller_runtime::control::on_behalf_of;
 use controller_runtime::default_replication_factor::decided_here;
+use controller_runtime::peers::decision;
 use metadata::decide::{CommitLink, CreateTopics, NewTopic};
 use metadata::{MetadataOp, Reply};
 use net::outgoing::ResponseFrame;
+use wire::KafkaError;
 use wire::messages::commit_link::{CommitLinkRequest, CommitLinkResponse, LinkChange, LinkChangeOutcome, MirrorChange};
-use wire::{ErrorCode, KafkaError};
 
 use crate::node::Node;
 
@@ -21,11 +22,7 @@ pub async fn commit(node: &Node, change: LinkChange) -> Result<LinkChangeOutcome
     }
     let decided = |frame: &ResponseFrame| {
         let response = frame.read::<CommitLinkResponse<'_>>().ok()?;
-        match response.error_code {
-            ErrorCode::NOT_CONTROLLER => None,
-            ErrorCode::NONE => Some(Ok(response.outcome.into_value())),
-            code => Some(Err(KafkaError { code, message: response.error_message.map(|text| text.to_owned().into()) })),
-        }
+        Some(decision(response.error_code, response.error_message)?.map(|()| response.outcome.into_value()))
     };
     node.cluster.peers.ask_active(&CommitLinkRequest { change: change.into() }, decided).await?
 }
@@ -44,7 +41,7 @@ pub async fn decide_here(node: &Node, change: LinkChange) -> Result<LinkChangeOu
     let creation =
         decided_here(CreateTopics { topics, ..node.topic_creation(false) }, &node.config, node.view().image());
     let user = change.user.as_deref().map(str::to_owned);
-    let intent = MetadataOp::CommitLink(Box::new(CommitLink { change, creation }));
+    let intent = MetadataOp::CommitLink(Box::new(CommitLink { change, creation, rules: node.config_rules() }));
     match on_behalf_of(user, node.cluster.control.ask(intent)).await {
         Ok(Reply::CommitLink(outcome)) => Ok(outcome),
         Ok(other) => unreachable!("the reply does not match the request: {other:?}"),

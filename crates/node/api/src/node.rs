@@ -4,6 +4,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::Guard;
+use config::dynamic::DynamicConfigValidator;
 use config::{Config, TopicConfig, effective_settings, topic};
 use controller_runtime::Cluster;
 use coordinator_runtime::Coordinators;
@@ -95,6 +96,12 @@ impl Node {
         let registry = &self.config.registry;
         let is_it = |kept: &Arc<KeptTopicRecord>| *kept.name == *name && !kept.is_expired(self.clock.expiry_ms());
         registry.is_enabled && registry.topic == name && self.view().image().deleted_topics().iter().any(is_it)
+    }
+
+    /// Returns the rules for configs that are set at run time.
+    pub fn config_rules(&self) -> Arc<DynamicConfigValidator> {
+        let (bounds, log_dirs) = (config::GroupBounds::new(&self.config), self.config.log_dirs.clone());
+        Arc::new(DynamicConfigValidator { bounds, log_dirs })
     }
 
     /// Returns a topic to be created, with this name, a new id, and defaults for everything else.

@@ -40,7 +40,7 @@ use crate::membership::quorum_roster_exchange::{QuorumRosterExchange, RosterExch
 pub use all_controllers::NoAnswer;
 pub use broker_lifecycle::{BrokerLifecycleContext, LifecycleEnd};
 use clock_comparison::ClockReports;
-pub use forwarding::ForwardedClient;
+pub use forwarding::{ForwardedClient, decision};
 use last_quorum_contact::LastQuorumContactTimes;
 pub use last_quorum_contact::QuorumHealth;
 pub use metadata_fetcher::MetadataFetcher;

@@ -35,9 +35,9 @@ use crate::leader_offsets::LeaderOffsets;
 use commits::TopicCommits;
 use end_history::Observation;
 use first_record::Search;
-use leaders::FirstRecordFinder;
 use partition_lag::ObservedPartition;
 
+pub use leaders::FirstRecordFinder;
 pub use report::{LagReport, TopicLag};
 
 /// The longest wait for the starts and ends of the partitions.
@@ -73,11 +73,7 @@ impl LagMeter {
         LagMeter {
             groups: Arc::clone(groups),
             leaders: LeaderOffsets { groups: Arc::clone(groups), background: Arc::clone(background) },
-            finder: FirstRecordFinder {
-                groups: Arc::clone(groups),
-                connections: Arc::new(background.new_connections()),
-                pool,
-            },
+            finder: FirstRecordFinder::new(coordinators, pool),
             series_max,
             state: Mutex::default(),
         }

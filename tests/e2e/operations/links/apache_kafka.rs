@@ -49,4 +49,6 @@ fn the_present_kafka_is_a_source() {
     on(&target, "link create old --topics jobs");
     on(&target, PROMOTE);
     assert_eq!(start_offset(&mut Connection::open(&target), "workers", "jobs", 0), Ok(3));
+    let configs = on(&target, "config describe --group workers");
+    assert!(serde_json::json!(configs).to_string().contains("earliest"), "{configs:?}");
 }

@@ -42,6 +42,7 @@ fn no_offset_and_no_deletion_is_ahead_of_the_output_that_a_group_wrote() {
     for _ in 0..2 {
         let said = on(&target, "link failover old --gap 100").remove(0);
         assert!(said["missing_records"].is_null() && said["complete_age_ms"].is_u64(), "{said}");
+        assert!(said["notes"].to_string().contains("maybe those of share groups"), "{said}");
     }
     assert_eq!(["job", "new"].map(|group| committed(&target, group, "input")), [Some(1), Some(0)]);
     write(&target, "output", "B");

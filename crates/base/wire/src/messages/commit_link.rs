@@ -34,6 +34,9 @@ pub struct LinkChange {
     pub skipped_schema_ids: i32,
     /// The principal that has asked for the change; null if the link makes it by itself.
     pub user: Option<Arc<str>>,
+    /// The configs to set for share groups. The controller skips each one that it would refuse from a client.
+    #[kafka(tag = 0)]
+    pub group_configs: Vec<GroupConfigs>,
 }
 
 /// The result of a [`CommitLinkRequest`]. INVALID_UPDATE_VERSION means that the link has another epoch.
@@ -207,7 +210,14 @@ pub struct MirrorChange {
     pub configs: Option<Vec<MirrorConfig>>,
 }
 
-/// One config of a mirror.
+/// Some configs of one group.
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct GroupConfigs {
+    pub group: Arc<str>,
+    pub configs: Vec<MirrorConfig>,
+}
+
+/// One config of a mirror or a group.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct MirrorConfig {
     pub name: Arc<str>,

@@ -77,6 +77,18 @@ pub struct LinkReport {
     /// The number of offsets that the source has beyond the ends of a link that has ended; -1 if unknown.
     #[kafka(default = -1)]
     pub uncopied_records: i64,
+    /// The groups whose members read mirrors in this cluster, at lower offsets than the groups have at the source.
+    #[kafka(tag = 0)]
+    pub trailing_groups: Vec<Arc<str>>,
+    /// The share groups whose configs differ from the source's or can't be read, or whose dead-letter topic is missing.
+    #[kafka(tag = 1)]
+    pub differing_share_groups: Vec<Arc<str>>,
+    /// The share groups with offsets in mirrors that the source lacks. Only known while the link hurries.
+    #[kafka(tag = 2)]
+    pub leftover_share_groups: Vec<Arc<str>>,
+    /// `true` if the coordinator has compared the configs of all share groups, also of those without offsets.
+    #[kafka(tag = 3)]
+    pub knows_share_configs: bool,
 }
 
 /// The state of one mirror.
@@ -116,6 +128,9 @@ pub struct MirrorPartition {
     pub awaits_transaction: bool,
     /// The reason why the partition copies nothing at present.
     pub problem: Option<Arc<str>>,
+    /// The number of offsets before `end` that the leader has not synced to its disk. Nodes of 0.26 report 0.
+    #[kafka(tag = 0)]
+    pub unsynced_offsets: i64,
 }
 
 impl MirrorPartition {

@@ -24,7 +24,7 @@ pub struct LinkWork {
     pub hurries: bool,
     /// `true` if the coordinator shall take its next checkpoint now.
     pub wakes: bool,
-    /// `true` if the response shall have `linked_groups`.
+    /// `true` if the response shall have `linked_groups` and the lists of share groups.
     pub lists_groups: bool,
     /// The offsets of groups that the broker coordinates. The offset -1 deletes one that the link has stored.
     pub groups: Vec<LinkedGroup>,
@@ -32,6 +32,9 @@ pub struct LinkWork {
     pub starts: Vec<LinkedOffset>,
     /// `true` if the broker shall move the ends of its partitions past the gap of a failover.
     pub leaves_gap: bool,
+    /// The partitions that the broker shall begin to sync to disk, each with the end that a checkpoint needs.
+    #[kafka(tag = 0)]
+    pub syncs: Vec<LinkedOffset>,
 }
 
 /// The offsets of one group in mirrors.
@@ -77,4 +80,13 @@ pub struct LinkPart {
     pub local_groups: Vec<Arc<str>>,
     /// The offsets that the link has stored for the consumer groups which the broker coordinates.
     pub linked_groups: Vec<LinkedGroup>,
+    /// The groups among `local_groups` that have unread records below the offsets in the request.
+    #[kafka(tag = 0)]
+    pub trailing_groups: Vec<Arc<str>>,
+    /// The partitions in which share groups have offsets without ever having had a member. The offsets are left out.
+    #[kafka(tag = 1)]
+    pub unused_share_groups: Vec<LinkedGroup>,
+    /// The share groups that have had a member.
+    #[kafka(tag = 2)]
+    pub used_share_groups: Vec<Arc<str>>,
 }

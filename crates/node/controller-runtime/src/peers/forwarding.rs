@@ -33,6 +33,15 @@ pub struct ForwardedClient {
     pub address: IpAddr,
 }
 
+/// Returns the decision in a response for [`Peers::ask_active`]; `None` if the controller is no longer active.
+pub fn decision(code: ErrorCode, message: Option<&str>) -> Option<Result<(), KafkaError>> {
+    match code {
+        ErrorCode::NOT_CONTROLLER => None,
+        ErrorCode::NONE => Some(Ok(())),
+        code => Some(Err(KafkaError { code, message: message.map(|text| text.to_owned().into()) })),
+    }
+}
+
 impl Peers {
     /// Forwards a client's request, with its header, to the active controller. Returns the response with its header, as
     /// the client expects it. Waits for an active controller, at most as long as a request to another node may take.

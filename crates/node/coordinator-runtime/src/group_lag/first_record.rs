@@ -21,7 +21,7 @@ const WORK_TIME_MAX: Duration = Duration::from_millis(250);
 const STEPS: [i64; 8] = [1, 16, 256, 4096, 1 << 16, 1 << 20, 1 << 24, 1 << 28];
 
 /// An offset of a partition, at which the search for a record begins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Search {
     pub topic: TopicId,
     pub partition: PartitionIndex,

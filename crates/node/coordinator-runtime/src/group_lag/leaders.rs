@@ -17,6 +17,7 @@ use wire::messages::find_first_records::{
 
 use super::fetched_records;
 use super::first_record::{self, FirstRecord, SEARCHES_MAX, Search};
+use crate::Coordinators;
 use crate::groups::GroupCoordinators;
 
 /// The searches that have succeeded, with their results.
@@ -24,14 +25,20 @@ type Found = Vec<(Search, FirstRecord)>;
 
 /// Sends each search to the leader of its partition.
 #[derive(Clone)]
-pub(super) struct FirstRecordFinder {
-    pub groups: Arc<GroupCoordinators>,
+pub struct FirstRecordFinder {
+    groups: Arc<GroupCoordinators>,
     /// Connections that carry nothing else, because a search may wait for the leader's disk.
-    pub connections: Arc<BrokerConnections>,
-    pub pool: BlockingPool,
+    connections: Arc<BrokerConnections>,
+    pool: BlockingPool,
 }
 
 impl FirstRecordFinder {
+    /// Creates a finder that searches the logs of this node on `pool`.
+    pub fn new(coordinators: &Coordinators, pool: BlockingPool) -> FirstRecordFinder {
+        let Coordinators { groups, background, .. } = coordinators;
+        FirstRecordFinder { groups: Arc::clone(groups), connections: Arc::new(background.new_connections()), pool }
+    }
+
     /// Returns the searches that succeed within `time_limit`. All leaders are asked at the same time.
     pub async fn find(&self, searches: Vec<Search>, time_limit: Duration) -> Found {
         let image = Arc::clone(self.groups.context().published.load().image());

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::share::StartOffsets;
-use coordinator::{CoordinatorStep, Shard};
-use record::{TopicId, Uuid};
+use coordinator::{CoordinatorStep, LinkedCommit, Shard};
+use record::{PartitionIndex, TopicId, Uuid};
 use wire::{ErrorCode, KafkaError};
 
 use super::ShareGroupOperations;
@@ -39,34 +39,41 @@ impl ShareGroupOperations {
     }
 
     /// Gives a share group the start offsets that a link has read from its source, in the topics that no member reads.
-    /// A group that has had members in this cluster only moves forward. Returns whether it keeps an offset of its own.
+    /// A group that has had members in this cluster only moves forward.
     ///
     /// # Errors
     /// The error of the whole change, or that of one partition.
-    pub async fn follow_link(self: &Arc<Self>, group: &str, mut starts: StartOffsets) -> Result<bool, KafkaError> {
+    pub async fn follow_link(
+        self: &Arc<Self>,
+        group: &str,
+        mut starts: StartOffsets,
+    ) -> Result<LinkedCommit, KafkaError> {
         let follow = |this: Arc<Self>, shard: Arc<HostedShard>, group: Arc<str>| async move {
-            let (view, count) = (this.groups.context().published.load_full(), starts.len());
-            let leave_out_read = |state: &Shard| {
-                starts.retain(|(topic, _), _| !state.has_share_subscriber(&group, *topic, view.image()));
-                state.last_share_assignment(&group)
+            let view = this.groups.context().published.load_full();
+            let usage = |state: &Shard| {
+                let topics = starts.keys().map(|(topic, _)| *topic);
+                let read = topics.filter(|topic| state.has_share_subscriber(&group, *topic, view.image()));
+                (read.collect::<BTreeSet<_>>(), state.last_share_assignment(&group))
             };
-            let assignment = shard.read(leave_out_read)?.value;
-            let mut keeps_own = starts.len() < count;
-            let compared = starts.keys().filter(|_| assignment.is_some());
+            let ((read, assignment), mut effect) = (shard.read(usage)?.value, LinkedCommit::default());
+            let compared = starts.keys().filter(|(topic, _)| assignment.is_some() || read.contains(topic));
             let calls: Vec<_> = compared.map(|id| (*id, this.states.summary(&key_of(&group, *id)))).collect();
             for (id, call) in calls {
-                let (own, linked) = (call.await?.start, starts[&id]);
-                keeps_own |= own > linked;
+                let (own, linked, is_read) = (call.await?.start, starts[&id], read.contains(&id.0));
+                effect.keeps_own |= is_read || own > linked;
+                if is_read {
+                    effect.note_lag(id.0, PartitionIndex(id.1), own.unwrap_or_default()..linked.unwrap_or_default());
+                }
                 // An equal start would forget the acknowledgements of later records.
-                if own >= linked {
+                if is_read || own >= linked {
                     starts.remove(&id);
                 }
             }
             if starts.is_empty() {
-                return Ok(keeps_own);
+                return Ok(effect);
             }
             let is_unused = |state: &Shard| state.last_share_assignment(&group) == assignment;
-            this.alter(&shard, &group, starts, &is_unused).await?.into_values().next().map_or(Ok(keeps_own), Err)
+            this.alter(&shard, &group, starts, &is_unused).await?.into_values().next().map_or(Ok(effect), Err)
         };
         self.exclusively(group, follow).await
     }

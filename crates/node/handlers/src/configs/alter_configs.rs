@@ -145,9 +145,7 @@ impl ConfigAlteration {
             });
             results.push(AlterConfigsResult { resource_type, resource_name, error: checked.err() });
         }
-        let (bounds, log_dirs) = (config::GroupBounds::new(&call.node.config), call.node.config.log_dirs.clone());
-        let rules = Arc::new(dynamic::DynamicConfigValidator { bounds, log_dirs });
-        let for_controller = AlterConfigs { resources, replace, validate_only, rules };
+        let for_controller = AlterConfigs { resources, replace, validate_only, rules: call.node.config_rules() };
         let client = call.connection.forwarded();
         ConfigAlteration {
             node: Arc::clone(call.node),

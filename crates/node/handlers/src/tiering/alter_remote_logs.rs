@@ -7,6 +7,7 @@ use api::call::{Call, HandlerResult};
 use api::node::Node;
 use controller_runtime::control::on_behalf_of;
 use controller_runtime::default_replication_factor::decided_here;
+use controller_runtime::peers::decision;
 use metadata::MetadataOp;
 use metadata::decide::{AlterRemoteLogs, CreateTopics, NewTopic};
 use net::Outbox;
@@ -41,11 +42,7 @@ pub async fn commit(node: &Node, request: &AlterRemoteLogsRequest<'_>) -> Result
     }
     let result = |frame: &ResponseFrame| {
         let response = frame.read::<AlterRemoteLogsResponse<'_>>().ok()?;
-        let error = KafkaError {
-            code: response.error_code,
-            message: response.error_message.map(|text| text.to_owned().into()),
-        };
-        (error.code != ErrorCode::NOT_CONTROLLER).then(|| if error.code.is_none() { Ok(()) } else { Err(error) })
+        decision(response.error_code, response.error_message)
     };
     node.cluster.peers.ask_active(request, result).await?
 }

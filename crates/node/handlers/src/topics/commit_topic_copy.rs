@@ -6,6 +6,7 @@ use std::sync::Arc;
 use api::call::{Call, HandlerResult};
 use api::node::Node;
 use controller_runtime::control::{on_behalf_of, present_user};
+use controller_runtime::peers::decision;
 use metadata::MetadataOp;
 use metadata::decide::{CopyTopic, StagedPartition};
 use net::Outbox;
@@ -62,12 +63,7 @@ pub async fn commit(node: &Node, intent: &CopyTopic) -> Result<(), KafkaError> {
     }
     let result = |frame: &ResponseFrame| {
         let response = frame.read::<CommitTopicCopyResponse<'_>>().ok()?;
-        let message = response.error_message.map(|message| message.to_owned().into());
-        match response.error_code {
-            ErrorCode::NOT_CONTROLLER => None,
-            ErrorCode::NONE => Some(Ok(())),
-            code => Some(Err(KafkaError { code, message })),
-        }
+        decision(response.error_code, response.error_message)
     };
     let user = present_user().unwrap_or_default();
     node.cluster.peers.ask_active(&request(intent, &user), result).await?

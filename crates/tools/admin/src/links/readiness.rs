@@ -11,7 +11,7 @@ use super::problems::{listed, open_transactions, passing};
 pub struct PromotionRules {
     /// The time for which no end and no group may have moved at the source.
     pub quiet: Duration,
-    /// `true` if groups may still have members at the source.
+    /// `true` if groups may still have members at the source, or members here that are behind.
     pub ignores_members: bool,
 }
 
@@ -29,6 +29,12 @@ pub fn unpromotable_because(status: &LinkStatus, waited: Duration, rules: Promot
     let (report, mut partitions) = (&status.report, status.mirrors.iter().flat_map(|mirror| &mirror.partitions));
     if !rules.ignores_members && !report.source_groups.is_empty() {
         return Some(format!("groups have members at the source: {}", listed(&report.source_groups)));
+    }
+    if !rules.ignores_members && !report.trailing_groups.is_empty() {
+        return Some(format!(
+            "groups read here, behind their offsets at the source: {}; stop their members, or they repeat records",
+            listed(&report.trailing_groups)
+        ));
     }
     let is_quiet = u128::try_from(report.quiet_ms).is_ok_and(|quiet_ms| quiet_ms >= rules.quiet.as_millis());
     let is_still = is_quiet && partitions.all(|one| one.lag_records() == Some(0));

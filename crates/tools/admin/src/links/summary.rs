@@ -161,6 +161,12 @@ fn notes(status: &LinkStatus) -> Vec<String> {
         (report.has_listed_topics && status.mirrors.is_empty() && report.skipped.is_empty())
             .then(|| "no topic that the link may describe matches its patterns".to_owned()),
         named("these groups have consumed in this cluster, and keep their own offsets", &report.local_groups),
+        named("these groups repeat records here that they have finished at the source", &report.trailing_groups),
+        named(
+            "these share groups lack their dead-letter topic, or may have other configs than at the source",
+            &report.differing_share_groups,
+        ),
+        named("these share groups keep offsets that the source lacks or has deleted", &report.leftover_share_groups),
         named("the link may not describe these groups, and copies none of their offsets", &report.denied_groups),
         named(
             "these share groups get some records again that they have finished out of order",
@@ -186,7 +192,8 @@ fn notes(status: &LinkStatus) -> Vec<String> {
 /// Returns a sentence with the parts of the source that clients may miss after a promotion or failover.
 pub fn uncopied_parts(status: &LinkStatus) -> String {
     let (settings, topic) = (&status.link.settings, &status.schema_topic);
-    let mut parts = vec!["users".to_owned(), "quotas".to_owned(), "configs of groups".to_owned()];
+    let mut parts = vec!["users".to_owned(), "quotas".to_owned(), "configs of consumer groups".to_owned()];
+    parts.extend((!status.report.knows_share_configs).then(|| "maybe those of share groups".to_owned()));
     parts.extend((!settings.copies_acls).then(|| "ACLs".to_owned()));
     parts.extend(settings.groups.is_empty().then(|| "group offsets".to_owned()));
     if !has_schemas(status) {

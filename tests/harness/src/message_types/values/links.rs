@@ -52,7 +52,8 @@ structs! {
     AlterLinkResponse<'static> { throttle_time_ms, error_code, error_message }
     CommitLinkRequest<'static> { change }
     CommitLinkResponse<'static> { error_code, error_message, outcome }
-    LinkChange { link, deletes, mirrors, acls, skipped_schema_ids, user }
+    LinkChange { link, deletes, mirrors, acls, skipped_schema_ids, user, group_configs }
+    GroupConfigs { group, configs }
     LinkChangeOutcome { epoch, refused }
     LinkRecord { name, id, epoch, source_cluster, state, settings, created_ms, checkpoint_ms, gap }
     LinkSettings {
@@ -71,16 +72,19 @@ structs! {
     LinkReport {
         has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
         local_groups, denied_groups, repeating_groups, local_principals, uncopied_topics, uncopied_records,
+        trailing_groups, differing_share_groups, leftover_share_groups, knows_share_configs,
     }
     MirrorStatus { mirror, partitions }
     MirrorPartition {
         topic_id, index, start, end, is_final, source_end, is_current, confirmed_age_ms, complete_age_ms,
-        awaits_transaction, problem,
+        awaits_transaction, problem, unsynced_offsets,
     }
     SyncLinkRequest<'static> { work }
     SyncLinkResponse<'static> { error_code, error_message, part }
-    LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap }
+    LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap, syncs }
     LinkedGroup { group, is_share, only_missing, offsets }
     LinkedOffset { topic_id, index, offset, metadata }
-    LinkPart { epoch, partitions, report, local_groups, linked_groups }
+    LinkPart {
+        epoch, partitions, report, local_groups, linked_groups, trailing_groups, unused_share_groups, used_share_groups,
+    }
 }

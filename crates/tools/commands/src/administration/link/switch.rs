@@ -90,7 +90,8 @@ pub async fn promote(args: &LinkPromoteArgs, admin: &Admin, output: OutputFormat
     if until_ended(link).await?.link.state != LinkState::Promoted {
         return Err(CommandError::failed(format!("link `{}` is not promoted: a failover has ended it", link.name)));
     }
-    let status = link.soon(|status| status.report.uncopied_records >= 0 || status.report.problem.is_some()).await?;
+    let mut status = link.soon(|status| status.report.uncopied_records >= 0 || status.report.problem.is_some()).await?;
+    status.report.knows_share_configs = before.report.knows_share_configs;
     let mut summary = LinkSummary::of(&status);
     if before.link.state.is_mirroring() {
         summary.notes.extend(LinkSummary::of(&before).notes);
@@ -117,6 +118,8 @@ pub async fn fail_over(args: &LinkFailoverArgs, admin: &Admin, output: OutputFor
     link.alter(action::FAIL_OVER, LinkAlteration { gap: args.gap, ..Default::default() }).await?;
     let mut status = until_ended(link).await?;
     (status.report.skipped, status.report.local_groups) = (before.report.skipped, before.report.local_groups);
+    status.report.knows_share_configs = before.report.knows_share_configs;
+    status.report.differing_share_groups = before.report.differing_share_groups;
     let text =
         format!("link `{}` is {}: {}\n{}", link.name, status.link.state.name(), writable(&status), losses(&status));
     Ok(output.line(&text, &json!(LinkSummary::of(&status)))?)
@@ -161,6 +164,10 @@ fn losses(status: &LinkStatus) -> String {
             "own offsets: {}; these groups skip what they have read here, unless you run `ottla group reset`",
             on_one_line(&listed(&status.report.local_groups))
         ));
+    }
+    if !status.report.differing_share_groups.is_empty() {
+        let groups = listed(&status.report.differing_share_groups);
+        lines.push(format!("check the configs of these share groups: {}", on_one_line(&groups)));
     }
     lines.push(format!("note: {}", uncopied_parts(status)));
     lines.join("\n")

@@ -1,0 +1,171 @@
+//! The offsets and configs of groups, also of those that move before their topics do.
+
+use harness::Broker;
+use harness::broker_process::BrokerProcess;
+use harness::connection::Connection;
+use harness::share_calls::start_offset;
+use rustix::process::Signal;
+use serde_json::json;
+
+use super::{
+    CREATE, PROMOTE, Profiles, assert_refused, catch_up, commit, committed, on, pair, transact, until_shown, write,
+};
+use crate::cli::ottla;
+
+/// Starts `ottla consume --follow` with the words of `options`, and waits until it is the member of a group.
+fn join(broker: &Broker, options: &str) -> BrokerProcess {
+    let mut command = ottla(broker, &["consume", "--follow"]);
+    let member = BrokerProcess::spawn_foreign(command.args(options.split(' ')), &broker.home().join("member.log"));
+    assert_eventually!(json!(on(broker, "group list")).to_string().contains("Stable"), "the member has not joined");
+    member.unwrap()
+}
+
+/// KAFKA-19794: consumers may move before their topics do.
+#[test]
+fn a_group_follows_a_reset_at_the_source_until_it_has_consumed_here() {
+    let (source, mut target, _profiles) = pair();
+    on(&source, "topic create orders");
+    write(&source, "orders", "a b c");
+    ["reset", "moved", "other"].into_iter().for_each(|group| commit(&source, group, "orders", 2));
+    on(&target, &format!("{CREATE} --groups reset|moved"));
+    catch_up(&target);
+    assert_eq!(on(&target, "consume orders --group moved").len(), 1);
+    target.kill();
+    commit(&source, "reset", "orders", 1);
+    target.start_again_there();
+    catch_up(&target);
+    assert_eq!(["reset", "moved", "other"].map(|group| committed(&target, group, "orders")), [Some(1), Some(3), None]);
+    until_shown(&target, "keep their own offsets: `moved`");
+}
+
+#[test]
+fn a_group_whose_members_read_other_topics_here_gets_its_offsets_and_a_deleted_one_loses_them() {
+    let (source, target, _profiles) = pair();
+    on(&source, "topic create orders");
+    write(&source, "orders", "a b c");
+    ["staged", "deleted"].into_iter().for_each(|group| commit(&source, group, "orders", 2));
+    on(&target, "topic create moved");
+    write(&target, "moved", "x");
+    let _member = join(&target, "moved --group staged");
+    on(&target, CREATE);
+    catch_up(&target);
+    on(&source, "group delete deleted");
+    catch_up(&target);
+    let offsets = || ["staged", "deleted"].map(|group| committed(&target, group, "orders"));
+    assert_eq!(offsets(), [Some(2); 2]);
+    on(&target, PROMOTE);
+    assert_eq!(offsets(), [Some(2), None]);
+}
+
+#[test]
+fn a_share_group_whose_members_read_other_topics_here_gets_its_offsets() {
+    let (source, target, _profiles) = pair();
+    on(&source, "topic create jobs");
+    write(&source, "jobs", "a");
+    on(&source, "consume jobs --queue staged");
+    write(&source, "jobs", "b");
+    on(&target, "topic create moved");
+    let _member = join(&target, "moved --queue staged");
+    on(&target, CREATE);
+    on(&target, PROMOTE);
+    assert_eq!(start_offset(&mut Connection::open(&target), "staged", "jobs", 0).unwrap(), 1);
+}
+
+#[test]
+fn a_share_group_that_has_consumed_here_only_moves_forward() {
+    let (source, mut target, _profiles) = pair();
+    let starts = |at: &Broker| {
+        ["reset", "moved"].map(|group| start_offset(&mut Connection::open(at), group, "jobs", 0).unwrap())
+    };
+    on(&source, "topic create jobs");
+    write(&source, "jobs", "a");
+    ["reset", "moved"].into_iter().for_each(|group| drop(on(&source, &format!("consume jobs --queue {group}"))));
+    write(&source, "jobs", "b");
+    on(&target, CREATE);
+    catch_up(&target);
+    assert_eq!(on(&target, "consume jobs --queue moved").len(), 1);
+    target.kill();
+    on(&source, "group reset reset --topic jobs --to-earliest --execute");
+    target.start_again_there();
+    catch_up(&target);
+    assert_eq!(starts(&target), [0, 2]);
+    until_shown(&target, "keep their own offsets: `moved`");
+    write(&source, "jobs", "c");
+    on(&source, "consume jobs --queue moved");
+    catch_up(&target);
+    assert_eq!(starts(&target), [0, 3]);
+}
+
+#[test]
+fn a_promotion_waits_for_a_group_that_reads_here_what_it_has_finished_at_the_source() {
+    for kind in ["--group", "--queue"] {
+        let (source, target, _profiles) = pair();
+        let reader = format!("orders {kind} both");
+        on(&source, "topic create orders");
+        write(&source, "orders", "a");
+        on(&source, &format!("consume {reader}"));
+        on(&target, CREATE);
+        catch_up(&target);
+        let member = join(&target, &reader);
+        member.signal(Signal::STOP).unwrap();
+        write(&source, "orders", "b");
+        on(&source, &format!("consume {reader}"));
+        catch_up(&target);
+        assert_refused(&target, &format!("{PROMOTE} --timeout 2s"), "behind their offsets at the source: `both`");
+        member.signal(Signal::CONT).unwrap();
+        on(&target, PROMOTE);
+    }
+}
+
+#[test]
+fn a_queue_keeps_its_configs_and_the_status_names_those_that_differ() {
+    const DEAD_LETTERS: &str = "--set errors.deadletterqueue.topic.name=dlq.jobs";
+    let profiles = Profiles::new();
+    let source = profiles.broker(&[]);
+    let target = profiles.broker(&["--set", "group.share.max.record.lock.duration.ms=40000"]);
+    profiles.add("old", source.bootstrap());
+    on(&source, "topic create jobs");
+    on(&source, "topic create dlq.jobs -c errors.deadletterqueue.group.enable=true");
+    write(&source, "jobs", "a");
+    for group in ["workers", "slow", "tuned", "moved", "deleted"] {
+        on(&source, &format!("consume jobs --queue {group}"));
+        on(&source, &format!("config alter --group {group} {DEAD_LETTERS}"));
+    }
+    on(&source, &format!("config alter --group unborn {DEAD_LETTERS}"));
+    on(&source, "config alter --group astray --set errors.deadletterqueue.topic.name=dlq.absent");
+    on(&source, "config alter --group readers --set consumer.session.timeout.ms=50000");
+    on(&source, "config alter --group slow --set share.record.lock.duration.ms=50000");
+    on(&target, "config alter --group tuned --set ottla.share.retry.backoff.ms=1234");
+    on(&target, CREATE);
+    catch_up(&target);
+    let has = |group, text| json!(on(&target, &format!("config describe --group {group}"))).to_string().contains(text);
+    assert_eq!(["workers", "slow", "tuned", "unborn"].map(|group| has(group, "dlq.jobs")), [true; 4]);
+    assert!(has("tuned", "1234") && !has("slow", "50000"));
+    on(&target, "consume jobs --queue moved");
+    on(&target, "config alter --group moved --set errors.deadletterqueue.topic.name=dlq.own");
+    (0..2).for_each(|_| catch_up(&target));
+    assert!(has("moved", "dlq.own"));
+    on(&source, "group delete deleted");
+    let notes = on(&target, PROMOTE)[0]["notes"].to_string();
+    assert!(notes.contains("other configs than at the source: `astray`, `moved`, `slow`, `tuned`\""), "{notes}");
+    assert!(notes.contains("offsets that the source lacks or has deleted: `deleted`\""), "{notes}");
+    assert!(!notes.contains("maybe those of share groups"), "{notes}");
+}
+
+#[test]
+fn markers_and_deleted_records_hold_up_no_promotion() {
+    let (source, target, _profiles) = pair();
+    on(&source, "topic create orders -p 2");
+    transact(&source, "orders", &["committed"]);
+    on(&source, "consume orders --group both");
+    on(&target, CREATE);
+    catch_up(&target);
+    let member = join(&target, "orders --group both");
+    member.signal(Signal::STOP).unwrap();
+    transact(&source, "orders", &["aborted"]);
+    write(&source, "orders --partition 1", "deleted");
+    on(&source, "topic delete-records orders -p 1 --before end");
+    on(&source, "group reset both --topic orders --to-latest --execute");
+    let notes = on(&target, PROMOTE)[0]["notes"].to_string();
+    assert!(notes.contains("own offsets: `both`") && !notes.contains("repeat records"), "{notes}");
+}
