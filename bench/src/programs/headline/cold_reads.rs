@@ -1,6 +1,7 @@
 //! A consumer that reads old records from the disk, beside one that waits for new records in another topic.
 
 use std::fs::{self, File};
+use std::io::ErrorKind;
 use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -66,7 +67,11 @@ pub fn drop_from_page_cache(data: &Path) -> Result<()> {
     let dir = data.join(format!("{COLD}-0"));
     let mut count = 0;
     for entry in fs::read_dir(&dir)? {
-        let file = File::open(entry?.path())?;
+        let file = match File::open(entry?.path()) {
+            // The broker is still removing segments that it has uploaded.
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            opened => opened?,
+        };
         file.sync_all()?;
         fadvise(&file, 0, None, Advice::DontNeed)?;
         count += 1;
