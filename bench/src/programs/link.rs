@@ -2,6 +2,7 @@
 
 mod clusters;
 mod delay_line;
+mod many_partitions;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -23,7 +24,6 @@ use delay_line::DelayLine;
 
 const BULK: (&str, i32) = ("bench-bulk", 100);
 const STEADY: (&str, i32) = ("bench-steady", 1);
-const WIDE: (&str, i32) = ("bench-wide", 1_000);
 const RECORDS_PER_BATCH: usize = 100;
 
 #[derive(clap::Args)]
@@ -40,9 +40,12 @@ pub struct Options {
     /// The records per second while the latency is measured.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
-    /// The duration of that measurement.
+    /// The duration of that measurement, and of the one with many partitions.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..))]
     seconds: u32,
+    /// The numbers of partitions with which checkpoints and a failover are measured.
+    #[arg(long, default_value = "1000", value_delimiter = ',', value_parser = clap::value_parser!(i32).range(1..=10_000))]
+    partitions: Vec<i32>,
 }
 
 /// Measures the cost and the latency of copying, the rate over a long line, a failover, and unused links.
@@ -54,7 +57,7 @@ pub fn run(setup: &Setup, options: &Options, recorder: &mut Recorder) -> Result<
         copy(setup, options, Some(kafka), recorder)?;
     }
     catch_up(setup, options, recorder)?;
-    fail_over(setup, recorder)?;
+    options.partitions.iter().try_for_each(|count| many_partitions::run(setup, *count, options.seconds, recorder))?;
     unused(setup, options, OTTLA, recorder)?;
     let earlier = options.earlier.clone().map(|ottla| Setup { ottla, ..setup.clone() });
     earlier.map_or(Ok(()), |earlier| unused(&earlier, options, "earlier release", recorder))
@@ -124,25 +127,6 @@ fn catch_up(setup: &Setup, options: &Options, recorder: &mut Recorder) -> Result
         recorder.record(&case, OTTLA, Figures::of([("", "MB/s", bytes / 1e6 / seconds.as_secs_f64())]))?;
     }
     Ok(())
-}
-
-/// Measures the time from the start of `ottla link failover` until each partition has taken a record.
-fn fail_over(setup: &Setup, recorder: &mut Recorder) -> Result<()> {
-    let mut source = source_with(setup, &[WIDE], &[])?;
-    let (target, template) = (Target::start(setup, source.bootstrap())?, BatchTemplate::of(1));
-    let write = |broker: &Broker| {
-        let batches = (0..WIDE.1).map(|partition| (WIDE.0.to_owned(), partition, template.at(now_ms())));
-        topic_fill::send(&mut Connection::open(broker), batches)
-    };
-    write(&source)?;
-    target.link()?;
-    target.run(&["link", "wait", "old"])?;
-    source.kill()?;
-    let begin = Instant::now();
-    target.run(&["link", "failover", "old"])?;
-    write(&target.broker)?;
-    let figures = Figures::of([("duration", "s", begin.elapsed().as_secs_f64())]);
-    recorder.record(&format!("failover of {} partitions", WIDE.1), OTTLA, figures)
 }
 
 /// Measures a broker without links: the CPU time of produce requests in the best of three rounds, and its link threads.

@@ -12,6 +12,7 @@ use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorPartition, Mi
 use wire::messages::sync_link::{LinkPart, LinkWork, SyncLinkRequest, SyncLinkResponse};
 
 use crate::context::Context;
+use crate::decide::checkpoint::without_lost_checkpoint;
 use crate::decide::coordinator_of;
 use crate::error::LinkError;
 use crate::local_part;
@@ -91,7 +92,7 @@ pub async fn status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
     let mut mirrors: Vec<MirrorStatus> = mirrors.collect();
     mirrors.sort_unstable_by(|a, b| a.mirror.name.cmp(&b.mirror.name));
     let report = responses[&coordinator].as_ref().ok().and_then(|response| response.report.clone());
-    Ok(LinkStatus {
+    Ok(without_lost_checkpoint(LinkStatus {
         link: LinkRecord::clone(link),
         now_ms: cx.node.clock.now_ms(),
         coordinator,
@@ -99,5 +100,5 @@ pub async fn status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
         schema_topic: cx.node.config.registry.topic.as_str().into(),
         report: report.unwrap_or_else(|| LinkReport { problem: silence(coordinator), ..Default::default() }),
         mirrors,
-    })
+    }))
 }

@@ -71,3 +71,11 @@ pub fn list(cx: &Context, link: Uuid, part: &mut LinkPart) -> Result<(), LinkErr
     }
     Ok(())
 }
+
+/// Returns whether this broker knows that `group` has never had a member as a share group.
+pub fn is_unused(cx: &Context, group: &str) -> bool {
+    let shard = cx.node.coordinators.groups.shard_of_group(group);
+    shard.is_ok_and(|shard| {
+        shard.read(|state| state.last_share_assignment(group)).is_ok_and(|read| read.value.is_none())
+    })
+}

@@ -7,6 +7,7 @@ use api::links::LinkFigures;
 use api::node::Node;
 use config::MirrorPhase;
 use deletion::Reason;
+use metadata::image::Links;
 use metadata::records::{LinkRecord, MirrorRecord};
 use record::{Offset, Timestamp, Uuid};
 use replica_runtime::partition::Partition;
@@ -41,7 +42,19 @@ pub fn figures(node: &Node, view: &View, link: &Arc<LinkRecord>, progress: &AllP
         let (is_ending, end) = (log.mirror_phase() == Some(MirrorPhase::Ending), log.high_watermark().offset);
         let unsynced_offsets = (end.0 - log.reader().durable_end().offset.0).max(0);
         let is_final = is_ending && end == log.reader().end().offset && unsynced_offsets == 0;
-        MirrorPartition { topic_id, index, start: log.log_start_offset(), end, is_final, unsynced_offsets, ..of_source }
+        let is_compared = of_source.source_end.0 >= 0;
+        let has_lost_records =
+            !link.state.has_ended() && has_lost_records(view.image().links(), mirror, log, is_compared);
+        MirrorPartition {
+            topic_id,
+            index,
+            start: log.log_start_offset(),
+            end,
+            is_final,
+            unsynced_offsets,
+            has_lost_records,
+            ..of_source
+        }
     };
     LinkFigures {
         link: Arc::clone(link),
@@ -51,9 +64,32 @@ pub fn figures(node: &Node, view: &View, link: &Arc<LinkRecord>, progress: &AllP
     }
 }
 
+/// Returns whether the `log` of a running `mirror` lacks records of the last checkpoint. An empty replacement lacks
+/// none if it `is_compared` with the source: otherwise the comparison would have stopped the mirror.
+fn has_lost_records(links: &Links, mirror: &MirrorRecord, log: &Partition, is_compared: bool) -> bool {
+    let (at, start) = (log.index().0 as usize, log.log_start_offset());
+    // Not the high watermark, which trails for a moment on a new leader.
+    let is_short = links.checkpoint_ends(mirror.topic_id).get(at).is_some_and(|end| log.reader().end().offset < *end);
+    let is_replaced = !is_compared
+        && mirror.begins.get(at).is_some_and(|begin| *begin < start)
+        && log.dir().has_replaced_log(&format!("{}-{at}", mirror.name), start);
+    mirror.stop.is_none() && (is_short || is_replaced)
+}
+
 /// Does the work in `request`, and returns the state afterwards.
 pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError> {
-    let LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap, syncs } = request;
+    let LinkWork {
+        link_id,
+        sender,
+        hurries,
+        wakes,
+        lists_groups,
+        groups,
+        starts,
+        leaves_gap,
+        syncs,
+        configured_groups,
+    } = request;
     let view = cx.view();
     let has_checkpoint = !groups.is_empty() || !starts.is_empty();
     let Some(link) = view.image().links().by_id(link_id) else {
@@ -75,7 +111,9 @@ pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError
     if has_checkpoint && (!is_expected || sender != coordinator_of(view.image(), link_id)) {
         return Err(ErrorCode::NOT_COORDINATOR.into());
     }
-    let mut part = LinkPart { epoch: link.epoch, ..Default::default() };
+    let configurable_groups =
+        configured_groups.into_iter().filter(|group| local_groups::is_unused(cx, group)).collect();
+    let mut part = LinkPart { epoch: link.epoch, configurable_groups, ..Default::default() };
     local_groups::store(cx, &groups, &mut part).await?;
     if !starts.is_empty() || leaves_gap {
         let (node, view, link) = (Arc::clone(&cx.node), Arc::clone(&view), Arc::clone(link));

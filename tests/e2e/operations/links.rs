@@ -5,6 +5,7 @@ mod accidents;
 mod apache_kafka;
 mod failover;
 mod groups;
+mod losses;
 mod outages;
 mod replicas;
 mod schema_import;
@@ -13,11 +14,11 @@ mod tiering;
 use std::fs;
 use std::path::PathBuf;
 
-use harness::Broker;
 use harness::batch::Record;
 use harness::connection::Connection;
 use harness::share_calls::start_offset;
 use harness::tools::{output_of, run};
+use harness::{Broker, BrokerPlacement};
 use ottla_client::{Isolation, Offset, OffsetSpec, PartitionIndex, ProducerRecord, TopicPartition};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -72,9 +73,13 @@ impl Profiles {
 
     /// Starts a broker with these profiles.
     pub fn broker(&self, options: &[&str]) -> Broker {
+        self.broker_at(BrokerPlacement::default(), options)
+    }
+
+    fn broker_at(&self, place: BrokerPlacement, options: &[&str]) -> Broker {
         let setting = self.setting();
         let settings = SMALL.into_iter().chain([setting.as_str()]).flat_map(|setting| ["--set", setting]);
-        Broker::own(&settings.chain(options.iter().copied()).collect::<Vec<_>>())
+        Broker::own_at(place, &settings.chain(options.iter().copied()).collect::<Vec<_>>())
     }
 }
 

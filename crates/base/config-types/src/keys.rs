@@ -1,6 +1,7 @@
-//! The names of the configs that the controller reads or writes itself. The tables of crate `config` describe them.
+//! The names of the configs that nodes read or write in the metadata. The tables of crate `config` describe them.
 
 pub const AUTO_MIN_IN_SYNC: &str = "ottla.auto.min.insync.replicas";
+pub const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 pub const ROLLBACK_NOTICED_MS: &str = "ottla.metadata.rolled.back.ms";
 
 /// The configs of the balancer. All names begin with `MODE`.

@@ -61,6 +61,9 @@ pub const TIERED_STORAGE: i16 = 6;
 /// The level of [`OTTLA_FEATURE`] from which a node takes part in links to other clusters.
 pub const LINKS: i16 = 7;
 
+/// The level of [`OTTLA_FEATURE`] from which a node keeps the ends of a link's checkpoints in its metadata.
+pub const CHECKPOINT_ENDS: i16 = 8;
+
 /// The feature by which a broker announces that its settings have `ottla.tier.url`. It is never finalized.
 pub const HAS_STORE: &str = "ottla.has.store";
 

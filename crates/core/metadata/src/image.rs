@@ -377,7 +377,9 @@ impl Image {
                 Arc::make_mut(&mut self.topics).remove(r.topic_id)?;
                 Arc::make_mut(&mut self.links).apply(record);
             }
-            Record::Link(_) | Record::Mirror(_) | Record::RemoveLink(_) => Arc::make_mut(&mut self.links).apply(record),
+            Record::Link(_) | Record::Mirror(_) | Record::CheckpointEnds(_) | Record::RemoveLink(_) => {
+                Arc::make_mut(&mut self.links).apply(record)
+            }
             Record::KeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).keep(r),
             Record::DiscardKeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).discard(r.topic_id),
             Record::RemoteLog(r) => Arc::make_mut(&mut self.remote_logs).insert(r),

@@ -50,7 +50,7 @@ pub use topic_copy::{
     DiscardKeptTopicRecord, KeptConfig, KeptPartition, KeptTopicRecord, PartitionOrigin, TopicOriginRecord,
 };
 pub use wire::SecurityProtocol;
-pub use wire::messages::commit_link::{LinkRecord, MirrorRecord};
+pub use wire::messages::commit_link::{CheckpointEndsRecord, LinkRecord, MirrorRecord};
 
 use wire::{Message, Reader, Writer};
 
@@ -242,6 +242,8 @@ records! {
         20009 => Mirror(MirrorRecord);
         /// Deletes a link. Its topics stay.
         20010 => RemoveLink(RemoveLinkRecord);
+        /// Stores the ends that a mirror had at a checkpoint.
+        20011 => CheckpointEnds(CheckpointEndsRecord);
     }
     control {
         /// Begins a leadership of the metadata log.

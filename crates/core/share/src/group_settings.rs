@@ -73,7 +73,7 @@ impl GroupSettings {
         let text = |key| configs.and_then(|configs| configs.value(key)).map(str::trim);
         let is = |key, word: &str| text(key).is_some_and(|value| value.eq_ignore_ascii_case(word));
         let time = |key| number(text(key)).map(Duration::from_millis);
-        let dead_letter_topic = text("errors.deadletterqueue.topic.name").filter(|name| !name.is_empty());
+        let dead_letter_topic = text(config_types::keys::DEAD_LETTER_TOPIC).filter(|name| !name.is_empty());
         GroupSettings {
             lock_duration: time("share.record.lock.duration.ms")
                 .map_or(broker.lock_duration, |own| within(own, &broker.lock_duration_bounds)),

@@ -1,7 +1,7 @@
 //! Reads consistent cuts of the source, and applies each once all mirrors have reached it.
 //!
-//! The offsets of groups are stored before the log start offsets rise. So a failure between the two leaves no group
-//! before the start of its log.
+//! A checkpoint stores its ends, then the offsets of groups, and then raises the log start offsets. So after a failure
+//! in between, no group depends on records whose loss would go unnoticed, and none is before the start of its log.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::rc::Rc;
@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use backup::cut::{Cut, TopicCut, lost_logs};
 use client::{Admin, Topic, TopicPartition};
+use metadata::features::CHECKPOINT_ENDS;
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
@@ -19,13 +20,14 @@ use super::groups::{self, LocalGroups};
 use super::share_configs::ShareConfigs;
 use super::share_progress::ShareProgress;
 use super::{deleted_offsets, quiet};
+use crate::brokers;
+use crate::commits::{self, Edit};
 use crate::decide::checkpoint::{Mirrors, is_unchanged, stored_every_ms};
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
 use crate::progress::{LinkProgress, age_ms, lock};
 use crate::source::Source;
-use crate::{brokers, commits};
 
 /// The largest number of cuts that wait for the mirrors. The oldest ones stay, so a link that lags still reaches some.
 const WAITING_MAX: usize = 8;
@@ -144,21 +146,8 @@ impl<'c> Checkpoints<'c> {
         // An older cut must not follow one that is applied in part.
         self.waiting.drain(..reached);
         let cut = Rc::clone(&self.waiting[0]);
-        let mut groups = mirrors.group_offsets(&cut.topics, true);
-        let present: HashSet<_> =
-            groups.iter().flat_map(|of| of.offsets.iter().map(|one| key(&of.group, one))).collect();
-        self.stored.retain(|key, _| present.contains(key));
-        if cut.has_final_offsets {
-            let running: HashSet<_> =
-                cut.topics.iter().filter_map(|topic| Some(mirrors.of(topic)?.mirror.topic_id)).collect();
-            let is_suspect = |of: &LinkedGroup, one: &LinkedOffset| {
-                running.contains(&one.topic_id)
-                    && !present.contains(&key(&of.group, one))
-                    && self.selection.has_group(&of.group)
-            };
-            groups.extend(deleted_offsets::find(self.source, is_suspect).await?);
-        }
-        let local_groups = self.store_offsets(groups).await?;
+        self.store_ends(&mirrors, &cut.topics).await?;
+        let local_groups = self.apply_offsets(&mirrors, &cut).await?;
         self.raise_starts(&mirrors, &cut.topics).await?;
         self.waiting.pop_front();
         self.report(&cut, local_groups);
@@ -187,6 +176,40 @@ impl<'c> Checkpoints<'c> {
             self.send_to_leaders(ends, |work| &mut work.syncs).await?;
         }
         Ok(unsynced.find(|(_, ends)| ends.is_empty()).map(|(at, _)| at))
+    }
+
+    /// Stores the ends of `cut` in the cluster metadata, so that a later loss of its records shows.
+    async fn store_ends(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
+        let image = self.source.cx.image();
+        let ends = mirrors.changed_ends(cut, image.links());
+        if ends.is_empty() || image.node_below_ottla_level(CHECKPOINT_ENDS).is_some() {
+            return Ok(());
+        }
+        let edit: Edit<'_> = &|_, request| {
+            request.checkpoint_ends.clone_from(&ends);
+            Ok(())
+        };
+        commits::change(&self.source.cx, self.source.link.id, edit).await.map(drop)
+    }
+
+    /// Gives the groups their offsets of `cut`, which is reached. Returns the groups that keep offsets of their own.
+    async fn apply_offsets(&mut self, mirrors: &Mirrors<'_>, cut: &TimedCut) -> Result<LocalGroups, LinkError> {
+        let mut groups = mirrors.group_offsets(&cut.topics, true);
+        let present: HashSet<_> =
+            groups.iter().flat_map(|of| of.offsets.iter().map(|one| key(&of.group, one))).collect();
+        self.stored.retain(|key, _| present.contains(key));
+        let running: HashSet<_> =
+            cut.topics.iter().filter_map(|topic| Some(mirrors.of(topic)?.mirror.topic_id)).collect();
+        let is_suspect = |of: &LinkedGroup, one: &LinkedOffset| {
+            running.contains(&one.topic_id)
+                && !present.contains(&key(&of.group, one))
+                && self.selection.has_group(&of.group)
+        };
+        let mut deleted =
+            if cut.has_final_offsets { deleted_offsets::find(self.source, is_suspect).await? } else { Vec::new() };
+        groups.extend(deleted.extract_if(.., |group| !group.is_share));
+        lock(&self.progress.report).leftover_share_groups = deleted.into_iter().map(|one| one.group).collect();
+        self.store_offsets(groups).await
     }
 
     fn report(&self, cut: &TimedCut, local: LocalGroups) {

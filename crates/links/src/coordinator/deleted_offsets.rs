@@ -5,13 +5,13 @@
 
 use std::collections::HashSet;
 
+use client::{Admin, RequestError, TopicPartition};
 use record::Offset;
 use wire::ErrorCode;
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
 
 use super::groups;
 use crate::error::LinkError;
-use crate::progress::lock;
 use crate::source::Source;
 
 /// Returns the deletions for those offsets from the link that the source lacks. Asks the source only about each offset
@@ -21,27 +21,38 @@ pub async fn find(
     is_suspect: impl Fn(&LinkedGroup, &LinkedOffset) -> bool,
 ) -> Result<Vec<LinkedGroup>, LinkError> {
     let (image, admin, mut deletions) = (source.cx.image(), source.client().await?.admin(), Vec::new());
-    let (mut shares, consumers): (Vec<_>, _) =
-        groups::list(&source.cx, source.link.id).await?.into_iter().partition(|group| group.is_share);
-    shares.retain(|group| group.offsets.iter().any(|one| is_suspect(group, one)));
-    lock(&source.cx.progress.of(source.link.id).report).leftover_share_groups =
-        shares.into_iter().map(|one| one.group).collect();
-    for group in consumers {
+    let listing = groups::list(&source.cx, source.link.id).await?;
+    if listing.is_partial {
+        return Err(LinkError::new("some groups have no coordinator in this cluster"));
+    }
+    for group in listing.consumers.into_iter().chain(listing.shares) {
         let mut offsets: Vec<_> = group.offsets.iter().filter(|one| is_suspect(&group, one)).cloned().collect();
         if offsets.is_empty() {
             continue;
         }
-        // A cut also lacks the groups that the link may no longer describe.
-        let present = match admin.last_committed_offsets(&group.group).await {
+        let present = match partitions_at_source(&admin, &group).await {
+            // A cut also lacks the groups that the link may no longer describe.
             Err(error) if error.code() == Some(ErrorCode::GROUP_AUTHORIZATION_FAILED) => continue,
             Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Vec::new(),
+            // The source has no share groups.
+            Err(error) if group.is_share && !error.is_retriable() => Vec::new(),
             present => present?,
         };
         let present: HashSet<_> =
-            present.iter().filter_map(|(name, _)| Some((image.topic(&name.topic)?.id, name.partition))).collect();
+            present.iter().filter_map(|name| Some((image.topic(&name.topic)?.id, name.partition))).collect();
         offsets.retain(|one| !present.contains(&(one.topic_id, one.index)));
         offsets.iter_mut().for_each(|one| one.offset = Offset(-1));
-        deletions.push(LinkedGroup { offsets, ..group });
+        deletions.extend((!offsets.is_empty()).then_some(LinkedGroup { offsets, ..group }));
     }
     Ok(deletions)
+}
+
+/// Returns the partitions in which `group` has an offset at the source, or may have one.
+async fn partitions_at_source(admin: &Admin, group: &LinkedGroup) -> Result<Vec<TopicPartition>, RequestError> {
+    Ok(if group.is_share {
+        let starts = admin.share_group_offsets(&group.group).await?.into_iter();
+        starts.filter(|(_, start)| !matches!(start, Ok(None))).map(|(name, _)| name).collect()
+    } else {
+        admin.last_committed_offsets(&group.group).await?.into_iter().map(|(name, _)| name).collect()
+    })
 }

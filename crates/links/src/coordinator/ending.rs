@@ -12,8 +12,8 @@ use client::{Isolation, OffsetSpec, Topic};
 use metadata::records::MirrorRecord;
 use record::{Offset, Uuid};
 use tokio::time::{Instant, sleep, timeout};
-use wire::messages::commit_link::LinkState;
-use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorStatus};
+use wire::messages::commit_link::{LinkState, stop_kind};
+use wire::messages::describe_links::{LinkReport, LinkStatus};
 use wire::messages::sync_link::LinkWork;
 
 use super::groups;
@@ -22,8 +22,8 @@ use crate::commits::{self, Edit, replaced};
 use crate::context::Context;
 use crate::decide::checkpoint::fit_to_ends;
 use crate::decide::selection::Selection;
+use crate::decide::topics::stop;
 use crate::error::LinkError;
-use crate::progress::lock;
 use crate::source::Source;
 
 /// The time without progress after which partitions without a leader, followers or disk no longer hold up a failover.
@@ -35,19 +35,7 @@ const SKIPPED_SCHEMA_IDS: i32 = 10_000;
 /// Takes the remaining steps of a promotion or failover.
 pub async fn finish(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     let status = final_status(cx, id).await?;
-    let store_ends: Edit<'_> = &|links, request| {
-        for MirrorStatus { mirror, partitions } in &status.mirrors {
-            let Some(stored) = links.mirror(mirror.topic_id).filter(|stored| stored.ends.is_empty()) else { continue };
-            let ends = partitions.iter().map(|one| one.end).collect();
-            request.mirrors.push(replaced(MirrorRecord { ends, ..MirrorRecord::clone(stored) }));
-        }
-        if status.report.checkpoint_age_ms >= 0 {
-            request.link.checkpoint_ms =
-                request.link.checkpoint_ms.max(status.now_ms - status.report.checkpoint_age_ms);
-        }
-        Ok(())
-    };
-    commits::change(cx, id, store_ends).await?;
+    store_ends(cx, &status).await?;
     if status.link.gap > 0 {
         leave_gap(cx, id).await?;
     }
@@ -74,6 +62,31 @@ pub async fn finish(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     commits::change(cx, id, release).await.map(drop)
 }
 
+/// Stores the ends of the mirrors in the final `status`, and the time of the last checkpoint. Also stores the loss of
+/// its records, which the logs no longer show once they grow.
+async fn store_ends(cx: &Context, status: &LinkStatus) -> Result<(), LinkError> {
+    let edit: Edit<'_> = &|links, request| {
+        if status.report.checkpoint_age_ms >= 0 {
+            request.link.checkpoint_ms =
+                request.link.checkpoint_ms.max(status.now_ms - status.report.checkpoint_age_ms);
+        }
+        for of in &status.mirrors {
+            let Some(stored) = links.mirror(of.mirror.topic_id).filter(|stored| stored.ends.is_empty()) else {
+                continue;
+            };
+            let ends = of.partitions.iter().map(|one| one.end).collect();
+            let mut mirror = MirrorRecord { ends, ..MirrorRecord::clone(stored) };
+            if of.has_lost_records() {
+                mirror.stop = Some(stop(stop_kind::LOST, "this cluster has lost records of the last checkpoint"));
+                request.link.checkpoint_ms = -1;
+            }
+            request.mirrors.push(replaced(mirror));
+        }
+        Ok(())
+    };
+    commits::change(cx, status.link.id, edit).await.map(drop)
+}
+
 /// Waits until all logs are replicated and synced, and returns the state. A failover without a gap may give up.
 async fn final_status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
     let (mut fewest, mut progressed_at) = (usize::MAX, Instant::now());
@@ -96,12 +109,11 @@ async fn final_status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
     }
 }
 
-/// Keeps the groups within their logs, and withdraws a checkpoint whose records this cluster has lost.
+/// Keeps the groups within their logs. One beyond its log withdraws the checkpoint, whose ends an older release may not
+/// have stored.
 async fn fit_groups(cx: &Context, id: Uuid) -> Result<(), LinkError> {
-    let mut linked = groups::list(cx, id).await?;
-    linked.retain(|group| !group.is_share);
+    let mut linked = groups::list(cx, id).await?.consumers;
     if fit_to_ends(&mut linked, cx.image().links(), cx.link(id)?.gap) {
-        *lock(&cx.progress.of(id).checkpoint_at) = None;
         let withdraw: Edit<'_> = &|_, change| {
             change.link.checkpoint_ms = -1;
             Ok(())

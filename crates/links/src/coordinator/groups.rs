@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use api::topic_creation::create_internal_topic;
 use backup::cut::OFFSETS_TOPIC;
-use record::Uuid;
+use record::{BrokerId, Uuid};
 use wire::messages::commit_link::REQUEST_BYTES_MAX;
-use wire::messages::sync_link::{LinkPart, LinkWork, LinkedGroup};
+use wire::messages::sync_link::{LinkWork, LinkedGroup};
 
 use crate::brokers;
 use crate::context::Context;
@@ -22,23 +22,45 @@ pub struct LocalGroups {
     pub trailing: BTreeSet<Arc<str>>,
 }
 
-/// Returns the offsets of consumer groups that `link` has stored, and that no client has replaced. Also returns the
-/// partitions of the share groups that have never had a member, without their offsets.
-pub async fn list(cx: &Context, link: Uuid) -> Result<Vec<LinkedGroup>, LinkError> {
-    let parts = listings(cx, link).await?;
-    Ok(parts.into_iter().flat_map(|part| [part.linked_groups, part.unused_share_groups]).flatten().collect())
+/// The groups in this cluster whose offsets may be from a link.
+#[derive(Default)]
+pub struct Listing {
+    /// The offsets of consumer groups that the link has stored, and that no client has replaced.
+    pub consumers: Vec<LinkedGroup>,
+    /// The partitions of the share groups that have never had a member, without their offsets.
+    pub shares: Vec<LinkedGroup>,
+    /// `true` if groups may be missing, because they have no coordinator.
+    pub is_partial: bool,
 }
 
-/// Returns the share groups that have had a member in this cluster.
-pub async fn used_share_groups(cx: &Context, link: Uuid) -> Result<BTreeSet<Arc<str>>, LinkError> {
-    Ok(listings(cx, link).await?.into_iter().flat_map(|part| part.used_share_groups).collect())
+/// Lists the groups of `link` at all coordinators.
+pub async fn list(cx: &Context, link: Uuid) -> Result<Listing, LinkError> {
+    let (image, mut requests, mut listing) = (cx.image(), BTreeMap::<_, LinkWork>::new(), Listing::default());
+    for (_, shard) in image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| topic.partitions()) {
+        match shard.leader {
+            Some(leader) => requests.entry(leader).or_default().lists_groups = true,
+            None => listing.is_partial = true,
+        }
+    }
+    for part in brokers::sync_all(cx, link, requests).await? {
+        listing.consumers.extend(part.linked_groups);
+        listing.shares.extend(part.unused_share_groups);
+    }
+    Ok(listing)
 }
 
-async fn listings(cx: &Context, link: Uuid) -> Result<Vec<LinkPart>, LinkError> {
-    let (image, listing) = (cx.image(), LinkWork { lists_groups: true, ..Default::default() });
-    let shards = image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| topic.partitions());
-    let requests = shards.filter_map(|(_, shard)| Some((shard.leader?, listing.clone()))).collect();
-    brokers::sync_all(cx, link, requests).await
+/// Returns those of `groups` that are known never to have had a member as a share group in this cluster.
+pub async fn unused(cx: &Context, link: Uuid, groups: BTreeSet<Arc<str>>) -> Result<BTreeSet<Arc<str>>, LinkError> {
+    if cx.image().topic(OFFSETS_TOPIC).is_none() {
+        return Ok(groups);
+    }
+    let mut requests = BTreeMap::<_, LinkWork>::new();
+    for group in groups {
+        if let Some(coordinator) = coordinator_of(cx, &group) {
+            requests.entry(coordinator).or_default().configured_groups.push(group);
+        }
+    }
+    Ok(brokers::sync_all(cx, link, requests).await?.into_iter().flat_map(|part| part.configurable_groups).collect())
 }
 
 /// Stores the offsets of `groups` for `link`. Returns the groups that keep offsets of their own.
@@ -48,10 +70,9 @@ pub async fn store(cx: &Context, link: Uuid, groups: Vec<LinkedGroup>) -> Result
         if cx.image().topic(OFFSETS_TOPIC).is_none() {
             create_internal_topic(&cx.node, OFFSETS_TOPIC).await;
         }
-        let (image, mut requests) = (cx.image(), BTreeMap::<_, LinkWork>::new());
+        let mut requests = BTreeMap::<_, LinkWork>::new();
         for linked in portion {
-            let index = cx.node.coordinators.groups.partition_of(&linked.group);
-            let coordinator = index.and_then(|index| image.topic(OFFSETS_TOPIC)?.partition(index)?.leader);
+            let coordinator = coordinator_of(cx, &linked.group);
             let missing = || LinkError::new(format!("the group `{}` has no coordinator in this cluster", linked.group));
             requests.entry(coordinator.ok_or_else(missing)?).or_default().groups.push(linked);
         }
@@ -61,4 +82,8 @@ pub async fn store(cx: &Context, link: Uuid, groups: Vec<LinkedGroup>) -> Result
         }
     }
     Ok(local)
+}
+
+fn coordinator_of(cx: &Context, group: &str) -> Option<BrokerId> {
+    cx.image().topic(OFFSETS_TOPIC)?.partition(cx.node.coordinators.groups.partition_of(group)?)?.leader
 }

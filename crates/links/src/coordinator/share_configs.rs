@@ -2,11 +2,12 @@
 //!
 //! The link removes no config, because an operator may have prepared one that the source doesn't know.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use backup::cut::TopicCut;
 use client::{Admin, Config, ConfigOrigin, ConfigResource};
+use config_types::keys::DEAD_LETTER_TOPIC;
 use metadata::Image;
 use wire::messages::commit_link::{GroupConfigs, LinkState, MirrorConfig};
 
@@ -17,8 +18,6 @@ use crate::decide::selection::Selection;
 use crate::error::LinkError;
 use crate::progress::lock;
 use crate::source::Source;
-
-const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 
 /// The copy of the configs, during one tenure of the link's coordinator.
 #[derive(Default)]
@@ -41,23 +40,26 @@ impl ShareConfigs {
     /// Copies the configs of the listed share groups, and of those in `cut`. Reports the groups that may still differ.
     pub async fn follow(&self, source: &Source, admin: &Admin, cut: &[TopicCut]) -> Result<(), LinkError> {
         let offsets = cut.iter().flat_map(|topic| topic.offsets.iter().flatten());
-        let in_cut: BTreeSet<&str> = offsets.filter(|one| one.is_share).map(|one| &*one.group).collect();
-        let mut differing = &in_cut | &self.configured.iter().flatten().map(String::as_str).collect();
+        let kinds: BTreeMap<&str, bool> = offsets.map(|one| (&*one.group, one.is_share)).collect();
+        let in_cut: BTreeSet<&str> = kinds.iter().filter_map(|(group, is_share)| is_share.then_some(*group)).collect();
+        // Only its configs show the kind of a group without offsets.
+        let listed = self.configured.iter().flatten().map(String::as_str);
+        let mut unknown: BTreeSet<&str> = listed.filter(|group| !kinds.contains_key(group)).collect();
         let mut read = Vec::new();
-        for groups in Vec::from_iter(differing.clone()).chunks(GROUPS_AT_A_TIME) {
+        for groups in Vec::from_iter(&in_cut | &unknown).chunks(GROUPS_AT_A_TIME) {
             let described = admin.describe_configs_in_batch(ConfigResource::Group, groups).await?.into_iter();
             read.extend(described.filter_map(|(group, configs)| Some(set_for(&group, configs.ok()?))));
         }
-        let is_share = |of: &GroupConfigs| in_cut.contains(&*of.group) || of.configs.iter().any(is_for_share_groups);
-        store(source, read.iter().filter(|one| is_share(one) && !has_all(&source.cx.image(), one)).cloned().collect())
-            .await?;
-        for settled in read.iter().filter(|one| !is_share(one) || works_alike(&source.cx.image(), one)) {
+        read.retain(|of| !unknown.remove(&*of.group) || of.configs.iter().any(is_for_share_groups));
+        store(source, read.iter().filter(|one| !has_all(&source.cx.image(), one)).collect()).await?;
+        let mut differing = &in_cut | &read.iter().map(|one| &*one.group).collect();
+        for settled in read.iter().filter(|one| works_alike(&source.cx.image(), one)) {
             differing.remove(&*settled.group);
         }
         let progress = source.cx.progress.of(source.link.id);
         let mut report = lock(&progress.report);
         report.differing_share_groups = differing.into_iter().map(Arc::from).collect();
-        report.knows_share_configs = self.configured.is_some();
+        report.knows_share_configs = self.configured.is_some() && unknown.is_empty();
         Ok(())
     }
 }
@@ -85,17 +87,18 @@ fn works_alike(image: &Image, wanted: &GroupConfigs) -> bool {
     count == wanted.configs.len() && has_all(image, wanted) && topic.is_none_or(|one| image.topic(&one.value).is_some())
 }
 
-/// Sets `configs`, except those of groups that have had members here.
-async fn store(source: &Source, mut configs: Vec<GroupConfigs>) -> Result<(), LinkError> {
-    if configs.is_empty() {
-        return Ok(());
-    }
-    let used = groups::used_share_groups(&source.cx, source.link.id).await?;
-    configs.retain(|one| !used.contains(&one.group));
+/// Sets `configs`, except those of groups that may have had members here.
+async fn store(source: &Source, configs: Vec<&GroupConfigs>) -> Result<(), LinkError> {
     for some in configs.chunks(GROUPS_AT_A_TIME) {
+        let names = some.iter().map(|one| Arc::clone(&one.group)).collect();
+        let unused = groups::unused(&source.cx, source.link.id, names).await?;
+        if unused.is_empty() {
+            continue;
+        }
         let edit: Edit<'_> = &|_, request| {
             if request.link.state == LinkState::Running {
-                request.group_configs = some.to_vec();
+                request.group_configs =
+                    some.iter().copied().filter(|one| unused.contains(&one.group)).cloned().collect();
             }
             Ok(())
         };

@@ -22,8 +22,7 @@ pub fn read(topic: &str, log: &Partition) -> Result<LogTail, LinkError> {
             break;
         }
     }
-    let name = format!("{topic}-{}", log.index());
-    let starts_after_loss = log.dir().loss_notes().iter().any(|note| note.log == name && note.end == start);
+    let starts_after_loss = log.dir().has_replaced_log(&format!("{topic}-{}", log.index()), start);
     Ok(LogTail { offsets: start..end.offset, last_batch, starts_after_loss })
 }
 

@@ -8,8 +8,8 @@ use backup::cut::TopicCut;
 use backup::cut::decisions::{has_reached, held_offsets};
 use metadata::image::Links;
 use record::Offset;
-use wire::messages::commit_link::{LinkSettings, TopicNote};
-use wire::messages::describe_links::{MirrorPartition, MirrorStatus};
+use wire::messages::commit_link::{CheckpointEndsRecord, LinkSettings, TopicNote};
+use wire::messages::describe_links::{LinkStatus, MirrorPartition, MirrorStatus};
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
 
 use super::topics::{is_in_first_run, is_repartition};
@@ -56,6 +56,13 @@ impl<'s> Mirrors<'s> {
         let topics = cut.iter().filter_map(|topic| Some(self.of(topic)?.partitions.iter().zip(&topic.high_watermarks)));
         let unsynced = topics.flatten().filter(|(own, end)| own.end.0 - own.unsynced_offsets < end.0);
         unsynced.map(|(own, end)| offset_in(own, *end)).collect()
+    }
+
+    /// Returns the ends of `cut` for the mirrors that have other ones in `links`.
+    pub fn changed_ends(&self, cut: &[TopicCut], links: &Links) -> Vec<CheckpointEndsRecord> {
+        let all = cut.iter().filter_map(|topic| Some((self.of(topic)?.mirror.topic_id, &topic.high_watermarks)));
+        let changed = all.filter(|(topic, ends)| links.checkpoint_ends(*topic) != *ends);
+        changed.map(|(topic_id, ends)| CheckpointEndsRecord { topic_id, ends: ends.clone() }).collect()
     }
 
     /// Returns the offsets of groups for `cut`. Until it `is_reached`, they are the starts of the mirrors, and only for
@@ -115,6 +122,15 @@ fn offset_in(partition: &MirrorPartition, offset: Offset) -> LinkedOffset {
 /// Returns the time between two checkpoints whose times the cluster metadata gets, in milliseconds.
 pub fn stored_every_ms(settings: &LinkSettings) -> u64 {
     (12 * u64::from(settings.checkpoint_interval_ms.unsigned_abs())).min(60_000)
+}
+
+/// Removes the times of a checkpoint that no longer holds: a mirror has lost its records, or a failover has
+/// withdrawn it.
+pub fn without_lost_checkpoint(mut status: LinkStatus) -> LinkStatus {
+    if status.link.checkpoint_ms < 0 || status.mirrors.iter().any(MirrorStatus::has_lost_records) {
+        (status.link.checkpoint_ms, status.report.checkpoint_age_ms) = (-1, -1);
+    }
+    status
 }
 
 /// Returns whether no end and no group has moved between two cuts.

@@ -50,7 +50,7 @@ impl Risk {
     pub(crate) fn of_group_config(key: &str, before: Option<&str>, after: Option<&str>) -> Option<Risk> {
         // Without a dead-letter topic, a queue drops the records at which its workers fail.
         let is_removed = before.is_some_and(|name| !name.is_empty()) && after.is_none_or(str::is_empty);
-        (key == "errors.deadletterqueue.topic.name" && is_removed).then_some(Risk::WeakerDurability)
+        (key == admin::dead_letters::TOPIC_KEY && is_removed).then_some(Risk::WeakerDurability)
     }
 
     /// Returns the risk if the effective value of the topic config `key` changes. `None` is an unknown value, which

@@ -7,7 +7,9 @@ use harness::{Broker, unused_address};
 use ottla_client::links::LinkAlteration;
 use serde_json::json;
 
-use super::{CREATE, Profiles, assert_refused, catch_up, committed, on, pair, status, until_shown, values, write};
+use super::{
+    CREATE, PROMOTE, Profiles, assert_refused, catch_up, committed, on, pair, status, until_shown, values, write,
+};
 use crate::cli::ottla;
 use crate::client_library::{block_on, connect};
 
@@ -83,6 +85,25 @@ fn a_link_without_permissions_on_the_cluster_learns_of_a_lost_log() {
     source.start_again_there();
     until_shown(&target, "has lost its log");
     assert_eq!(values(&target, "orders"), "a b");
+}
+
+#[test]
+fn a_group_that_the_link_may_not_read_is_neither_deleted_nor_of_another_kind() {
+    let profiles = Profiles::new();
+    let source = profiles.broker(&["--set", AUTHORIZER, "--set", "allow.everyone.if.no.acl.found=true"]);
+    let target = profiles.broker(&[]);
+    profiles.add("old", source.bootstrap());
+    on(&source, "topic create orders");
+    write(&source, "orders", "a");
+    on(&source, "consume orders --queue workers");
+    on(&source, "consume orders --group readers");
+    on(&source, "config alter --group readers --set consumer.session.timeout.ms=50000");
+    on(&source, "acl add --user ANONYMOUS --do describe --group readers");
+    on(&target, CREATE);
+    catch_up(&target);
+    on(&source, "acl add --user admin --do describe --group workers");
+    let notes = on(&target, PROMOTE)[0]["notes"].to_string();
+    assert!(notes.contains("none of their offsets: `workers`") && !notes.contains("these share groups"), "{notes}");
 }
 
 #[test]

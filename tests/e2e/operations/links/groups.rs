@@ -8,7 +8,8 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use super::{
-    CREATE, PROMOTE, Profiles, assert_refused, catch_up, commit, committed, on, pair, transact, until_shown, write,
+    CREATE, PROMOTE, Profiles, assert_refused, catch_up, commit, committed, on, pair, status, transact, until_shown,
+    write,
 };
 use crate::cli::ottla;
 
@@ -168,4 +169,41 @@ fn markers_and_deleted_records_hold_up_no_promotion() {
     on(&source, "group reset both --topic orders --to-latest --execute");
     let notes = on(&target, PROMOTE)[0]["notes"].to_string();
     assert!(notes.contains("own offsets: `both`") && !notes.contains("repeat records"), "{notes}");
+}
+
+#[test]
+fn a_queue_keeps_its_own_configs_while_it_has_no_coordinator() {
+    let (source, mut target, _profiles) = pair();
+    on(&source, "topic create jobs");
+    on(&source, "config alter --group moved --set ottla.share.retry.backoff.ms=1234");
+    on(&target, "topic create own");
+    write(&target, "own", "a");
+    on(&target, "consume own --queue moved");
+    on(&target, "config alter --group moved --set ottla.share.retry.backoff.ms=5678");
+    target.stop();
+    target.start_again_there();
+    target.kill();
+    std::fs::remove_dir_all(target.partition_dir("__consumer_offsets", 0)).unwrap();
+    target.start_again_there();
+    on(&target, CREATE);
+    catch_up(&target);
+    assert!(json!(on(&target, "config describe --group moved")).to_string().contains("5678"));
+    until_shown(&target, "other configs than at the source: `moved`");
+}
+
+#[test]
+fn an_interrupted_promotion_leaves_no_outdated_note() {
+    let (source, target, _profiles) = pair();
+    let is_named = || status(&target).to_string().contains("has deleted: `workers`");
+    on(&source, "topic create jobs");
+    write(&source, "jobs", "a");
+    on(&source, "consume jobs --queue workers");
+    on(&target, CREATE);
+    catch_up(&target);
+    on(&source, "group delete workers");
+    testkit::wait_until("the status names the group", || {
+        assert_refused(&target, "link promote old --quiet-time 1h --timeout 1s", "is not promoted");
+        is_named()
+    });
+    assert_eventually!(!is_named(), "the note stays although the link no longer checks it");
 }

@@ -1,14 +1,9 @@
 //! Changes at the source while its link doesn't run, and the retention of mirrors.
 
-use std::fs;
-
 use harness::Broker;
 use serde_json::json;
 
-use super::{
-    CREATE, Profiles, assert_refused, bounds, catch_up, commit, committed, on, pair, transact, until_shown, values,
-    write,
-};
+use super::{CREATE, Profiles, bounds, catch_up, on, pair, transact, until_shown, values, write};
 
 /// Waits until `target` has applied the retention to all its logs since the call.
 fn await_retention(target: &Broker) {
@@ -60,35 +55,6 @@ fn records_in_partitions_and_topics_that_the_link_has_not_seen_are_reported() {
     on(&source, "topic create unseen");
     write(&source, "unseen", "a b c");
     assert!(until_shown(&target, "lacks 5 offsets")["problems"].to_string().contains("`unseen`"));
-}
-
-#[test]
-fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs() {
-    let (mut source, mut target, _profiles) = pair();
-    for topic in ["gone", "cut"] {
-        on(&source, &format!("topic create {topic}"));
-    }
-    write(&source, "gone", "a b");
-    on(&target, "link create old --topics gone,cut --checkpoint-interval 1h");
-    assert_refused(&target, "link wait old", "no topic");
-    on(&target, "link alter old --topics gone|cut");
-    catch_up(&target);
-    target.stop();
-    fs::remove_dir_all(target.partition_dir("gone", 0)).unwrap();
-    target.start_again_there();
-    until_shown(&target, "this cluster has lost the records below offset 2");
-    on(&target, "link resync old gone");
-    write(&source, "cut", "a b");
-    commit(&source, "readers", "cut", 2);
-    catch_up(&target);
-    assert_eq!(values(&target, "gone"), "a b");
-
-    target.kill();
-    source.kill();
-    fs::write(target.partition_dir("cut", 0).join(format!("{:020}.log", 0)), "").unwrap();
-    target.start_again_there();
-    assert!(on(&target, "link failover old --gap 10")[0]["complete_age_ms"].is_null());
-    assert_eq!(committed(&target, "readers", "cut"), Some(10));
 }
 
 #[test]

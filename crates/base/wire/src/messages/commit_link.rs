@@ -1,5 +1,5 @@
 //! CommitLink: a broker has the active controller change a link to another cluster (ADR 45). The API is an extension of
-//! Ottla. The metadata log stores [`LinkRecord`] and [`MirrorRecord`] as they are here, so a new field needs a tag.
+//! Ottla. The metadata log stores the records as they are here, so a new field needs a tag.
 
 use std::sync::Arc;
 
@@ -37,6 +37,9 @@ pub struct LinkChange {
     /// The configs to set for share groups. The controller skips each one that it would refuse from a client.
     #[kafka(tag = 0)]
     pub group_configs: Vec<GroupConfigs>,
+    /// The ends that have changed with a checkpoint. They alone don't raise the epoch of the link.
+    #[kafka(tag = 1)]
+    pub checkpoint_ends: Vec<CheckpointEndsRecord>,
 }
 
 /// The result of a [`CommitLinkRequest`]. INVALID_UPDATE_VERSION means that the link has another epoch.
@@ -174,6 +177,14 @@ pub struct MirrorRecord {
     pub tombstones_ms: i64,
 }
 
+/// The offsets up to which a mirror must have records for the last checkpoint to hold.
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct CheckpointEndsRecord {
+    pub topic_id: TopicId,
+    /// The end of each partition.
+    pub ends: Vec<Offset>,
+}
+
 /// The accident at the source that a mirror doesn't follow.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct MirrorStop {
@@ -194,7 +205,7 @@ pub mod stop_kind {
     pub const EXPIRED: &str = "expired";
     /// A compaction at the source may have removed tombstones before they were copied.
     pub const COMPACTED: &str = "compacted";
-    /// The mirror has lost records that the source still has.
+    /// The mirror has lost records that it had copied.
     pub const LOST: &str = "lost";
     /// The source has messages from before Kafka 0.11.
     pub const OLD_FORMAT: &str = "old-format";

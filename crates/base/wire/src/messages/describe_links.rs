@@ -131,6 +131,16 @@ pub struct MirrorPartition {
     /// The number of offsets before `end` that the leader has not synced to its disk. Nodes of 0.26 report 0.
     #[kafka(tag = 0)]
     pub unsynced_offsets: i64,
+    /// `true` if the leader's log lacks records of the last checkpoint.
+    #[kafka(tag = 1)]
+    pub has_lost_records: bool,
+}
+
+impl MirrorStatus {
+    /// Returns whether a partition lacks records of the last checkpoint.
+    pub fn has_lost_records(&self) -> bool {
+        self.partitions.iter().any(|one| one.has_lost_records)
+    }
 }
 
 impl MirrorPartition {

@@ -35,6 +35,9 @@ pub struct LinkWork {
     /// The partitions that the broker shall begin to sync to disk, each with the end that a checkpoint needs.
     #[kafka(tag = 0)]
     pub syncs: Vec<LinkedOffset>,
+    /// The groups that the broker coordinates, and whose configs the link wants to set.
+    #[kafka(tag = 1)]
+    pub configured_groups: Vec<Arc<str>>,
 }
 
 /// The offsets of one group in mirrors.
@@ -86,7 +89,10 @@ pub struct LinkPart {
     /// The partitions in which share groups have offsets without ever having had a member. The offsets are left out.
     #[kafka(tag = 1)]
     pub unused_share_groups: Vec<LinkedGroup>,
-    /// The share groups that have had a member.
+    /// The share groups that have had a member. Only coordinators of 0.27 read this.
     #[kafka(tag = 2)]
     pub used_share_groups: Vec<Arc<str>>,
+    /// Those of the request's `configured_groups` that are known never to have had a member as a share group.
+    #[kafka(tag = 3)]
+    pub configurable_groups: Vec<Arc<str>>,
 }

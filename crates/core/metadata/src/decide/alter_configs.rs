@@ -159,6 +159,34 @@ pub(super) fn decide(
     Ok(ControllerDecision { records, reply })
 }
 
+/// Returns the records that set `configs` for `resource`, without the values that a client could not set.
+pub(super) fn set_valid(
+    image: &Image,
+    rules: &Arc<dyn ConfigRules>,
+    resource: ConfigResource,
+    configs: BTreeMap<&str, &str>,
+) -> Vec<Record> {
+    let intent = AlterConfigs { resources: Vec::new(), replace: false, validate_only: false, rules: Arc::clone(rules) };
+    let set = |(key, value): (&str, &str)| ConfigChange {
+        key: key.into(),
+        operation: ConfigOperation::Set,
+        value: Some(value.into()),
+    };
+    let mut wanted = ResourceConfigChanges { resource, changes: configs.into_iter().map(set).collect() };
+    // First all together, because a value may be valid only beside another one.
+    alter(image, &intent, &wanted).unwrap_or_else(|_| {
+        let mut records = Vec::new();
+        for change in std::mem::take(&mut wanted.changes) {
+            wanted.changes.push(change);
+            match alter(image, &intent, &wanted) {
+                Ok(valid) => records = valid,
+                Err(_) => drop(wanted.changes.pop()),
+            }
+        }
+        records
+    })
+}
+
 /// Returns the records in `changed`, which change the configs of one resource. Refuses them if they would create more
 /// than [`MAX_SUBSCRIPTIONS`] client metrics subscriptions. `subscriptions` counts these, the new one included.
 fn within(

@@ -10,10 +10,10 @@ use access::Acl;
 use config_types::dynamic::ConfigRules;
 use record::Uuid;
 use wire::messages::commit_link::{
-    ENDING, GroupConfigs, LinkChange, LinkChangeOutcome, LinkedAcl, MIRROR, MirrorChange, MirrorConfig, TopicNote,
+    ENDING, LinkChange, LinkChangeOutcome, LinkedAcl, MIRROR, MirrorChange, MirrorConfig, TopicNote,
 };
 
-use super::alter_configs::CONFIG_BYTES_MAX;
+use super::alter_configs::set_valid;
 use super::decision::ControllerDecision;
 use super::topics::create_partitions::{self, PartitionCountIncrease};
 use super::topics::create_topics::{self, ConfigCheck, CreateTopics, MAX_PARTITIONS_PER_BATCH};
@@ -69,7 +69,11 @@ pub(super) fn decide(image: &Image, intent: &CommitLink) -> Result<ControllerDec
         records.extend(image.links().mirrors_of(link.id).map(|mirror| config(&mirror.name, MIRROR, mark(link))));
     }
     records.extend(change.acls.iter().flat_map(|acls| replace_acls(image, link.id, acls)));
-    records.extend(change.group_configs.iter().flat_map(|wanted| set_group_configs(image, wanted, &*intent.rules)));
+    // A time-out beyond this cluster's bounds must not cost a queue its dead-letter topic.
+    for wanted in &change.group_configs {
+        let configs = wanted.configs.iter().map(|one| (&*one.name, &*one.value)).collect();
+        records.extend(set_valid(image, &intent.rules, ConfigResource::Group(Arc::clone(&wanted.group)), configs));
+    }
     if change.skipped_schema_ids > 0 {
         let schema_id = image.highest_schema_id().saturating_add(change.skipped_schema_ids);
         records.push(HighestSchemaIdRecord { schema_id }.into());
@@ -79,6 +83,9 @@ pub(super) fn decide(image: &Image, intent: &CommitLink) -> Result<ControllerDec
         decision.reply.epoch += 1;
         records.insert(0, LinkRecord { epoch: decision.reply.epoch, ..link.clone() }.into());
     }
+    // Without a new epoch, so that frequent checkpoints outrun no broker and no operator.
+    let is_mirror = |topic| image.links().filling(topic).is_some_and(|filling| filling.id == link.id);
+    records.extend(change.checkpoint_ends.iter().filter(|of| is_mirror(of.topic_id)).cloned().map(Record::from));
     Ok(decision)
 }
 
@@ -181,22 +188,6 @@ fn replace_configs(topic: &Topic, of_source: &[MirrorConfig], check: ConfigCheck
     let removed = present().filter(|(key, _)| !next.contains_key(key)).map(|(key, _)| config(&topic.name, key, None));
     let changed = next.iter().filter(|(key, value)| topic.configs.value(key) != Some(**value));
     Ok(changed.map(|(key, value)| config(&topic.name, key, Some((*value).into()))).chain(removed).collect())
-}
-
-/// Returns the records for the valid ones of the `wanted` configs. A time-out beyond this cluster's bounds must not
-/// cost a queue its dead-letter topic.
-fn set_group_configs(image: &Image, wanted: &GroupConfigs, rules: &dyn ConfigRules) -> Vec<Record> {
-    let (resource, mut records) = (ConfigResource::Group(Arc::clone(&wanted.group)), Vec::new());
-    let stored = image.group_configs().of(&wanted.group).into_iter().flat_map(|configs| configs.iter());
-    let mut accepted: BTreeMap<&str, &str> = stored.map(|(key, value)| (&**key, &**value)).collect();
-    for MirrorConfig { name, value } in wanted.configs.iter().filter(|one| one.value.len() <= CONFIG_BYTES_MAX) {
-        let mut next = accepted.clone();
-        if next.insert(name, value) != Some(value) && rules.check(&resource, &next).is_ok() {
-            records.push(ConfigRecord::new(&resource, Arc::clone(name), Some(Arc::clone(value))).into());
-            accepted = next;
-        }
-    }
-    records
 }
 
 /// Returns the records that add the missing ones of `wanted`, and remove the other ACLs that the link has created.

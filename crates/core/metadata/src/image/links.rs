@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use record::{TopicId, Uuid};
+use record::{Offset, TopicId, Uuid};
 
 use crate::Record;
-use crate::records::{LinkRecord, MirrorRecord};
+use crate::records::{CheckpointEndsRecord, LinkRecord, MirrorRecord};
 
 /// The links of a cluster. A link that has ended keeps the records of its former mirrors until it is deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Links {
     links: BTreeMap<Uuid, Arc<LinkRecord>>,
     mirrors: BTreeMap<TopicId, Arc<MirrorRecord>>,
+    checkpoint_ends: BTreeMap<TopicId, Arc<CheckpointEndsRecord>>,
 }
 
 impl Links {
@@ -51,14 +52,24 @@ impl Links {
         self.by_id(self.mirror(topic)?.link_id).filter(|link| !link.state.has_ended())
     }
 
+    /// Returns the end of each partition of a mirror at the last checkpoint; none if they are not stored.
+    pub fn checkpoint_ends(&self, topic: TopicId) -> &[Offset] {
+        self.checkpoint_ends.get(&topic).map_or(&[], |record| &record.ends)
+    }
+
     pub(super) fn apply(&mut self, record: &Record) {
         match record {
             Record::Link(link) => drop(self.links.insert(link.id, Arc::new(link.clone()))),
             Record::Mirror(mirror) => drop(self.mirrors.insert(mirror.topic_id, Arc::new(mirror.clone()))),
-            Record::RemoveTopic(topic) => drop(self.mirrors.remove(&topic.topic_id)),
+            Record::CheckpointEnds(ends) => drop(self.checkpoint_ends.insert(ends.topic_id, Arc::new(ends.clone()))),
+            Record::RemoveTopic(topic) => {
+                self.mirrors.remove(&topic.topic_id);
+                self.checkpoint_ends.remove(&topic.topic_id);
+            }
             Record::RemoveLink(link) => {
                 self.links.remove(&link.id);
                 self.mirrors.retain(|_, mirror| mirror.link_id != link.id);
+                self.checkpoint_ends.retain(|topic, _| self.mirrors.contains_key(topic));
             }
             _ => {}
         }
@@ -66,6 +77,7 @@ impl Links {
 
     pub(super) fn records(&self) -> impl Iterator<Item = Record> {
         let mirrors = self.mirrors.values().map(|mirror| MirrorRecord::clone(mirror).into());
-        self.iter().map(|link| LinkRecord::clone(link).into()).chain(mirrors)
+        let ends = self.checkpoint_ends.values().map(|ends| CheckpointEndsRecord::clone(ends).into());
+        self.iter().map(|link| LinkRecord::clone(link).into()).chain(mirrors).chain(ends)
     }
 }

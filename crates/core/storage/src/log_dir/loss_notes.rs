@@ -68,6 +68,12 @@ impl LogDir {
         lock(&self.losses).iter().cloned().collect()
     }
 
+    /// Returns whether the log `name` was lost, and an empty one has continued at `start`. Does no I/O.
+    pub fn has_replaced_log(&self, name: &str, start: Offset) -> bool {
+        let note = |kind| LossNote { log: name.to_owned(), kind, end: start };
+        [LossKind::Replaced, LossKind::Accepted].into_iter().any(|kind| lock(&self.losses).contains(&note(kind)))
+    }
+
     /// Returns the offset in the note that the log `name` is missing; `None` without such a note. Does no I/O.
     pub fn noted_missing(&self, name: &str) -> Option<Offset> {
         let note = |end| LossNote { log: name.to_owned(), kind: LossKind::Missing, end };

@@ -91,10 +91,16 @@ fn remedy(kind: &str, link: &str, topic: &str) -> String {
     }
 }
 
-/// Returns the problems of a running link that may go away by themselves.
+/// Returns the problems of a link that may go away by themselves.
 pub fn passing(status: &LinkStatus) -> Vec<LinkProblem> {
     const RETRIES: &str = "the link keeps trying";
     let (report, mut problems) = (&status.report, Vec::new());
+    let lost = lost_records(status);
+    problems.extend(
+        lost.iter().map(|text| {
+            problem(text, "the link copies them again; after a failover before that, groups may skip work")
+        }),
+    );
     if status.link.state != LinkState::Running {
         return problems;
     }
@@ -104,7 +110,7 @@ pub fn passing(status: &LinkStatus) -> Vec<LinkProblem> {
         problems.push(problem(format!("it takes no checkpoints ({reason})"), RETRIES));
     } else if !report.has_listed_topics {
         problems.push(problem("it has not read the source's topics yet", RETRIES));
-    } else if age_ms.is_none_or(|age_ms| age_ms > due_ms) {
+    } else if lost.is_none() && age_ms.is_none_or(|age_ms| age_ms > due_ms) {
         let old = age_ms.map(|ms| format!("its last checkpoint is {} old", duration(Duration::from_millis(ms))));
         let remedy = open_transactions(status).map_or_else(
             || "the offsets of groups follow once all mirrors have caught up".to_owned(),
@@ -125,6 +131,12 @@ pub fn passing(status: &LinkStatus) -> Vec<LinkProblem> {
 pub fn checkpoint_age_ms(status: &LinkStatus) -> Option<u64> {
     let stored = (status.link.checkpoint_ms >= 0).then(|| status.now_ms.abs_diff(status.link.checkpoint_ms));
     u64::try_from(status.report.checkpoint_age_ms).ok().into_iter().chain(stored).min()
+}
+
+/// Returns a sentence that names the running mirrors which lack records of the last checkpoint.
+fn lost_records(status: &LinkStatus) -> Option<String> {
+    let short: Vec<_> = status.mirrors.iter().filter(|of| of.has_lost_records()).map(|of| &of.mirror.name).collect();
+    (!short.is_empty()).then(|| format!("this cluster has lost records of the last checkpoint in {}", listed(&short)))
 }
 
 /// Returns a sentence that names the partitions which wait for a transaction at the source.

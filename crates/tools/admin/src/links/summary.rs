@@ -140,17 +140,23 @@ impl MirrorSummary {
 
 /// Returns the time since `of` had all records. A leader that has restarted doesn't know it, but a checkpoint shows it.
 fn complete_age_ms(status: &LinkStatus, of: &MirrorStatus) -> Option<u64> {
-    let is_in_checkpoint = of.mirror.stop.is_none() && status.link.checkpoint_ms >= of.mirror.running_since_ms;
+    // A partition without a leader may have lost the records of the checkpoint.
+    let is_checked = end_offsets(of).all(|end| end.is_some());
+    let is_in_checkpoint =
+        is_checked && of.mirror.stop.is_none() && status.link.checkpoint_ms >= of.mirror.running_since_ms;
     let checkpoint = problems::checkpoint_age_ms(status).filter(|_| is_in_checkpoint);
     max(of.partitions.iter().map(|one| u64::try_from(one.complete_age_ms).ok().into_iter().chain(checkpoint).min()))
 }
 
-fn missing_records(MirrorStatus { mirror, partitions }: &MirrorStatus) -> Option<u64> {
-    let missing = |(index, one): (usize, &MirrorPartition)| {
-        let end = mirror.ends.get(index).unwrap_or(&one.end).0;
-        Some(u64::try_from(one.source_end.0).ok()?.saturating_sub(end.try_into().ok()?))
-    };
-    sum(partitions.iter().enumerate().map(missing)).filter(|_| mirror.stop.is_none())
+/// Returns the offset up to which the link has filled each partition; `None` if unknown.
+fn end_offsets(MirrorStatus { mirror, partitions }: &MirrorStatus) -> impl Iterator<Item = Option<u64>> {
+    partitions.iter().enumerate().map(|(index, one)| mirror.ends.get(index).unwrap_or(&one.end).0.try_into().ok())
+}
+
+fn missing_records(of: &MirrorStatus) -> Option<u64> {
+    let missing =
+        |(one, end): (&MirrorPartition, Option<u64>)| Some(u64::try_from(one.source_end.0).ok()?.saturating_sub(end?));
+    sum(of.partitions.iter().zip(end_offsets(of)).map(missing)).filter(|_| of.mirror.stop.is_none())
 }
 
 fn notes(status: &LinkStatus) -> Vec<String> {

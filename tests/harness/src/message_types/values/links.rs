@@ -52,7 +52,8 @@ structs! {
     AlterLinkResponse<'static> { throttle_time_ms, error_code, error_message }
     CommitLinkRequest<'static> { change }
     CommitLinkResponse<'static> { error_code, error_message, outcome }
-    LinkChange { link, deletes, mirrors, acls, skipped_schema_ids, user, group_configs }
+    LinkChange { link, deletes, mirrors, acls, skipped_schema_ids, user, group_configs, checkpoint_ends }
+    CheckpointEndsRecord { topic_id, ends }
     GroupConfigs { group, configs }
     LinkChangeOutcome { epoch, refused }
     LinkRecord { name, id, epoch, source_cluster, state, settings, created_ms, checkpoint_ms, gap }
@@ -77,14 +78,15 @@ structs! {
     MirrorStatus { mirror, partitions }
     MirrorPartition {
         topic_id, index, start, end, is_final, source_end, is_current, confirmed_age_ms, complete_age_ms,
-        awaits_transaction, problem, unsynced_offsets,
+        awaits_transaction, problem, unsynced_offsets, has_lost_records,
     }
     SyncLinkRequest<'static> { work }
     SyncLinkResponse<'static> { error_code, error_message, part }
-    LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap, syncs }
+    LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap, syncs, configured_groups }
     LinkedGroup { group, is_share, only_missing, offsets }
     LinkedOffset { topic_id, index, offset, metadata }
     LinkPart {
         epoch, partitions, report, local_groups, linked_groups, trailing_groups, unused_share_groups, used_share_groups,
+        configurable_groups,
     }
 }

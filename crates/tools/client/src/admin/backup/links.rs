@@ -5,7 +5,7 @@ use wire::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 pub use wire::messages::alter_link::{LinkAlteration, action};
 pub use wire::messages::commit_link::{LinkSettings, LinkState, MIRROR, MirrorStop, stop_kind};
 use wire::messages::describe_links::{DescribeLinksRequest, DescribeLinksResponse};
-pub use wire::messages::describe_links::{LinkStatus, MirrorPartition, MirrorStatus};
+pub use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorPartition, MirrorStatus};
 
 use crate::{Admin, Refusal, RequestError};
 

@@ -4,6 +4,7 @@
 //! has either changed nothing or needs nothing more.
 
 use std::io::{self, IsTerminal, Write};
+use std::sync::Arc;
 use std::time::Duration;
 
 use admin::datetime;
@@ -12,7 +13,7 @@ use admin::formatting::{plural, time};
 use admin::links::problems::{self, listed};
 use admin::links::readiness::{PromotionRules, behind_because, unpromotable_because};
 use admin::links::summary::{LinkSummary, uncopied_parts};
-use client::links::{LinkAlteration, LinkState, LinkStatus, action};
+use client::links::{LinkAlteration, LinkReport, LinkState, LinkStatus, MirrorStatus, action, stop_kind};
 use client::{Admin, Timestamp};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -46,7 +47,7 @@ pub struct LinkPromoteArgs {
     /// Time for which no client may have written or committed at the source
     #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = datetime::parse_duration)]
     quiet_time: i64,
-    /// Promote although groups still have members at the source; they may repeat records here
+    /// Promote although groups have members at the source, or members here that are behind; they may repeat records
     #[arg(long)]
     ignore_members: bool,
     /// Time after which the command fails, and the link keeps running
@@ -90,12 +91,9 @@ pub async fn promote(args: &LinkPromoteArgs, admin: &Admin, output: OutputFormat
     if until_ended(link).await?.link.state != LinkState::Promoted {
         return Err(CommandError::failed(format!("link `{}` is not promoted: a failover has ended it", link.name)));
     }
-    let mut status = link.soon(|status| status.report.uncopied_records >= 0 || status.report.problem.is_some()).await?;
-    status.report.knows_share_configs = before.report.knows_share_configs;
-    let mut summary = LinkSummary::of(&status);
-    if before.link.state.is_mirroring() {
-        summary.notes.extend(LinkSummary::of(&before).notes);
-    }
+    let status = link.soon(|status| status.report.uncopied_records >= 0 || status.report.problem.is_some()).await?;
+    let status = with_findings(status, before.report);
+    let summary = LinkSummary::of(&status);
     let mut text = format!("promoted link `{}`: {}", link.name, writable(&status));
     text.extend(summary.notes.iter().map(|note| format!("\nnote: {}", on_one_line(note))));
     output.line(&text, &json!(summary))?;
@@ -116,13 +114,19 @@ pub async fn fail_over(args: &LinkFailoverArgs, admin: &Admin, output: OutputFor
     let question = format!("{}\nfail over, and end the link permanently?", losses(&before));
     confirm(args.yes || !before.link.state.is_mirroring(), &question, "the link is unchanged")?;
     link.alter(action::FAIL_OVER, LinkAlteration { gap: args.gap, ..Default::default() }).await?;
-    let mut status = until_ended(link).await?;
-    (status.report.skipped, status.report.local_groups) = (before.report.skipped, before.report.local_groups);
-    status.report.knows_share_configs = before.report.knows_share_configs;
-    status.report.differing_share_groups = before.report.differing_share_groups;
+    let status = with_findings(until_ended(link).await?, before.report);
     let text =
         format!("link `{}` is {}: {}\n{}", link.name, status.link.state.name(), writable(&status), losses(&status));
     Ok(output.line(&text, &json!(LinkSummary::of(&status)))?)
+}
+
+/// Adds what the coordinator has found `before` the end of the link. Afterwards it only watches the source's ends.
+fn with_findings(ended: LinkStatus, before: LinkReport) -> LinkStatus {
+    let LinkReport { checkpoint_age_ms, problem, uncopied_topics, uncopied_records, .. } = ended.report;
+    LinkStatus {
+        report: LinkReport { checkpoint_age_ms, problem, uncopied_topics, uncopied_records, ..before },
+        ..ended
+    }
 }
 
 fn writable(status: &LinkStatus) -> String {
@@ -143,8 +147,6 @@ fn losses(status: &LinkStatus) -> String {
     let missing =
         of.missing_records.map(|count| format!("{} at the last contact with the source", plural(count, "offset")));
     let groups = of.checkpoint_age_ms.map(|ms| format!("offsets of {}; groups repeat their work since", moment(ms)));
-    let stopped: Vec<_> = of.mirrors.iter().filter(|one| one.stopped.is_some()).map(|one| &*one.topic).collect();
-    let left_out = [stopped, status.report.skipped.iter().map(|note| &*note.topic).collect()].concat();
     let mut lines = vec![
         format!("records: {}", records.as_deref().unwrap_or("not known to be complete at any time; any may be lost")),
         format!("missing: {}", missing.as_deref().unwrap_or("unknown")),
@@ -153,24 +155,42 @@ fn losses(status: &LinkStatus) -> String {
             groups.as_deref().unwrap_or("no complete checkpoint; check the offsets with `ottla group lag`")
         ),
     ];
-    if !left_out.is_empty() {
-        lines.push(format!(
-            "stopped or without a mirror: {}; groups may skip their writes to these",
-            on_one_line(&listed(&left_out))
-        ));
-    }
-    if !status.report.local_groups.is_empty() {
-        lines.push(format!(
-            "own offsets: {}; these groups skip what they have read here, unless you run `ottla group reset`",
-            on_one_line(&listed(&status.report.local_groups))
-        ));
-    }
-    if !status.report.differing_share_groups.is_empty() {
-        let groups = listed(&status.report.differing_share_groups);
-        lines.push(format!("check the configs of these share groups: {}", on_one_line(&groups)));
-    }
+    lines.extend(warnings(status));
     lines.push(format!("note: {}", uncopied_parts(status)));
     lines.join("\n")
+}
+
+/// Returns a line for each reason why groups may skip work after a failover, or work differently.
+fn warnings(LinkStatus { mirrors, report, .. }: &LinkStatus) -> impl Iterator<Item = String> {
+    const SKIPS: &str = "; groups may skip their writes to these";
+    let topics = |is_wanted: fn(&MirrorStatus) -> bool| -> Vec<_> {
+        mirrors.iter().filter(|of| is_wanted(of)).map(|of| Arc::clone(&of.mirror.name)).collect()
+    };
+    let line = |label: &str, names: &[Arc<str>], rest: &str| {
+        (!names.is_empty()).then(|| format!("{label}: {}{rest}", on_one_line(&listed(names))))
+    };
+    let mut left_out = topics(|of| of.mirror.stop.is_some() && !is_lost(of));
+    left_out.extend(report.skipped.iter().map(|note| Arc::clone(&note.topic)));
+    let unchecked = topics(|of| of.partitions.iter().any(|one| one.end.0 < 0));
+    let lines = [
+        line("records lost in this cluster", &topics(is_lost), SKIPS),
+        line("without a leader", &unchecked, "; if their replicas have lost records, groups may skip work"),
+        line("stopped or without a mirror", &left_out, SKIPS),
+        line(
+            "own offsets",
+            &report.local_groups,
+            "; these groups skip what they have read here, unless you run `ottla group reset`",
+        ),
+        line("offsets that the link may not read", &report.denied_groups, ""),
+        line("check the configs of these share groups", &report.differing_share_groups, ""),
+        (!report.has_listed_topics)
+            .then(|| "unknown: whether topics lack a mirror, and whether groups have read here".to_owned()),
+    ];
+    lines.into_iter().flatten()
+}
+
+fn is_lost(of: &MirrorStatus) -> bool {
+    of.has_lost_records() || of.mirror.stop.as_ref().is_some_and(|stop| &*stop.kind == stop_kind::LOST)
 }
 
 /// Waits until the link has caught up, meets the rules of a `promotion`, or has ended. Fails at once if only an

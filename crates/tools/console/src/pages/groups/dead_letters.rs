@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use admin::dead_letters::{LetterId, Redrive};
+use admin::dead_letters::{LetterId, Redrive, TOPIC_KEY};
 use admin::escape::{KeptControlChars, escaped};
 use client::{
     ConfigResource, ConsumerRecord, ErrorCode, Offset, Operation, PartitionIndex, RecordFilter, ResourceType,
@@ -18,8 +18,6 @@ use crate::records::{self, Findings, RecordQuery, ScanLimits, StopReason};
 use crate::ui::{self, Column, Tone};
 use crate::web::{Call, PART_DEADLINE, Part, Problem, within};
 
-/// The config of a group that names its dead-letter topic.
-pub const TOPIC_KEY: &str = "errors.deadletterqueue.topic.name";
 /// The config of a group that gives dead letters a copy of their record.
 pub const COPY_KEY: &str = "errors.deadletterqueue.copy.record.enable";
 /// The config of a topic that allows dead letters.

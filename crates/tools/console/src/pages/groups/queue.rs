@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use admin::dead_letters::TOPIC_KEY;
 use client::{Config, ConfigOrigin, ConfigResource};
 use maud::{Markup, html};
 use schemars::JsonSchema;
@@ -23,7 +24,7 @@ const SETTINGS: [(&str, &str); 10] = [
     ("share.partition.max.record.locks", "In-flight records per partition"),
     ("share.auto.offset.reset", "Start in a new partition"),
     ("share.isolation.level", "Records of transactions"),
-    (dead_letters::TOPIC_KEY, "Dead-letter topic (DLQ)"),
+    (TOPIC_KEY, "Dead-letter topic (DLQ)"),
     (dead_letters::COPY_KEY, "Dead letters have the record"),
 ];
 
@@ -68,8 +69,7 @@ impl View for QueueView {
         let resource = ConfigResource::Group(id.to_owned());
         let configs = within(PART_DEADLINE, call.admin().describe_configs(&resource)).await;
         let letters = async {
-            let topic =
-                configs.as_ref().map_err(Clone::clone)?.iter().find(|config| config.key == dead_letters::TOPIC_KEY);
+            let topic = configs.as_ref().map_err(Clone::clone)?.iter().find(|config| config.key == TOPIC_KEY);
             let topic = topic
                 .ok_or_else(|| Problem::new(501, "This cluster has no dead letters. Kafka has them from 4.4 on."))?;
             match topic.value.as_deref().filter(|topic| !topic.is_empty()) {
