@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::node::Node;
-use coordinator::LinkedCommit;
+use coordinator::{LinkedCommit, Shard};
 use coordinator_runtime::group_lag::first_record::Search;
 use futures_util::future::join_all;
 use record::{Offset, Uuid};
@@ -20,6 +20,8 @@ const SEARCH_WITHIN: Duration = Duration::from_secs(2);
 
 /// Stores the offsets of `groups`, and adds those that keep their own ones to `part`.
 pub async fn store(cx: &Context, groups: &[LinkedGroup], part: &mut LinkPart) -> Result<(), LinkError> {
+    let (conflicting, groups): (Vec<_>, Vec<_>) = groups.iter().partition(|one| is_of_other_kind(&cx.node, one));
+    part.conflicting_groups.extend(conflicting.into_iter().map(|one| Arc::clone(&one.group)));
     let mut lags = Vec::new();
     for (linked, stored) in groups.iter().zip(join_all(groups.iter().map(|one| store_offsets(&cx.node, one))).await) {
         let effect = stored.map_err(|error| LinkError::new(format!("group `{}`: {error}", linked.group)))?;
@@ -30,6 +32,16 @@ pub async fn store(cx: &Context, groups: &[LinkedGroup], part: &mut LinkPart) ->
     }
     part.trailing_groups.extend(with_records(cx, &lags).await);
     Ok(())
+}
+
+/// Returns whether only one of `linked` and the group of its name in this cluster is a share group.
+fn is_of_other_kind(node: &Node, LinkedGroup { group, is_share, .. }: &LinkedGroup) -> bool {
+    is_known_that(node, group, |state| state.has_group(group) && state.has_share_group(group) != *is_share)
+}
+
+/// Returns whether this broker has loaded the shard of `group`, and `holds` is true for it.
+fn is_known_that(node: &Node, group: &str, holds: impl FnOnce(&Shard) -> bool) -> bool {
+    node.coordinators.groups.shard_of_group(group).is_ok_and(|shard| shard.read(holds).is_ok_and(|read| read.value))
 }
 
 /// Returns the groups whose search may find a record below the given offset. No member commits past markers or
@@ -74,8 +86,5 @@ pub fn list(cx: &Context, link: Uuid, part: &mut LinkPart) -> Result<(), LinkErr
 
 /// Returns whether this broker knows that `group` has never had a member as a share group.
 pub fn is_unused(cx: &Context, group: &str) -> bool {
-    let shard = cx.node.coordinators.groups.shard_of_group(group);
-    shard.is_ok_and(|shard| {
-        shard.read(|state| state.last_share_assignment(group)).is_ok_and(|read| read.value.is_none())
-    })
+    is_known_that(&cx.node, group, |state| state.last_share_assignment(group).is_none())
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use backup::cut::{Cut, TopicCut, lost_logs};
 use client::{Admin, Topic, TopicPartition};
 use metadata::features::CHECKPOINT_ENDS;
-use record::{BrokerId, Offset, PartitionIndex, TopicId};
+use record::{BrokerId, PartitionIndex, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
 use wire::messages::commit_link::stop_kind;
@@ -22,7 +22,7 @@ use super::share_progress::ShareProgress;
 use super::{deleted_offsets, quiet};
 use crate::brokers;
 use crate::commits::{self, Edit};
-use crate::decide::checkpoint::{Mirrors, is_unchanged, stored_every_ms};
+use crate::decide::checkpoint::{Mirrors, is_unchanged, stored_every_ms, unstarted_share_groups};
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
@@ -42,8 +42,8 @@ pub struct Checkpoints<'c> {
     first_unchanged: Option<Rc<TimedCut>>,
     /// The newest cut, until each of its groups has an offset in this cluster.
     unannounced: Option<Rc<TimedCut>>,
-    /// The offsets of the last checkpoint; `None` for those that only exist since a later cut.
-    stored: HashMap<OffsetKey, Option<Offset>>,
+    /// The partitions in which the groups of the last cut have got an offset.
+    announced: HashSet<OffsetKey>,
 }
 
 type OffsetKey = (Arc<str>, TopicId, PartitionIndex);
@@ -61,8 +61,8 @@ struct TimedCut {
 impl<'c> Checkpoints<'c> {
     /// Begins without a cut.
     pub fn new(source: &'c Source, selection: &'c Selection) -> Checkpoints<'c> {
-        let (progress, waiting, stored) = (source.cx.progress.of(source.link.id), VecDeque::new(), HashMap::new());
-        Checkpoints { source, selection, progress, waiting, first_unchanged: None, unannounced: None, stored }
+        let (progress, waiting, announced) = (source.cx.progress.of(source.link.id), VecDeque::new(), HashSet::new());
+        Checkpoints { source, selection, progress, waiting, first_unchanged: None, unannounced: None, announced }
     }
 
     /// Returns whether a cut waits for the mirrors.
@@ -136,7 +136,7 @@ impl<'c> Checkpoints<'c> {
         let status = brokers::status(&self.source.cx, self.source.link.id).await?;
         let mirrors = Mirrors::new(&status.mirrors, &status.report.skipped);
         if let Some(cut) = self.unannounced.clone() {
-            self.store_offsets(mirrors.group_offsets(&cut.topics, false)).await?;
+            self.announce(&mirrors, &cut.topics).await?;
             self.unannounced = None;
         }
         self.send_starts(mirrors.first_starts()).await?;
@@ -193,11 +193,9 @@ impl<'c> Checkpoints<'c> {
     }
 
     /// Gives the groups their offsets of `cut`, which is reached. Returns the groups that keep offsets of their own.
-    async fn apply_offsets(&mut self, mirrors: &Mirrors<'_>, cut: &TimedCut) -> Result<LocalGroups, LinkError> {
+    async fn apply_offsets(&self, mirrors: &Mirrors<'_>, cut: &TimedCut) -> Result<LocalGroups, LinkError> {
         let mut groups = mirrors.group_offsets(&cut.topics, true);
-        let present: HashSet<_> =
-            groups.iter().flat_map(|of| of.offsets.iter().map(|one| key(&of.group, one))).collect();
-        self.stored.retain(|key, _| present.contains(key));
+        let present = keys(&groups);
         let running: HashSet<_> =
             cut.topics.iter().filter_map(|topic| Some(mirrors.of(topic)?.mirror.topic_id)).collect();
         let is_suspect = |of: &LinkedGroup, one: &LinkedOffset| {
@@ -209,7 +207,8 @@ impl<'c> Checkpoints<'c> {
             if cut.has_final_offsets { deleted_offsets::find(self.source, is_suspect).await? } else { Vec::new() };
         groups.extend(deleted.extract_if(.., |group| !group.is_share));
         lock(&self.progress.report).leftover_share_groups = deleted.into_iter().map(|one| one.group).collect();
-        self.store_offsets(groups).await
+        // Also unchanged offsets, because an operator may have deleted or reset a group here.
+        groups::store(&self.source.cx, self.source.link.id, groups).await
     }
 
     fn report(&self, cut: &TimedCut, local: LocalGroups) {
@@ -219,25 +218,21 @@ impl<'c> Checkpoints<'c> {
         let mut report = lock(&self.progress.report);
         report.quiet_ms = quiet.map_or(-1, |quiet| quiet.as_millis() as i64);
         (report.local_groups, report.trailing_groups) = (Vec::from_iter(local.all), Vec::from_iter(local.trailing));
+        report.conflicting_groups = Vec::from_iter(local.conflicting);
+        report.unstarted_share_groups = Vec::from_iter(unstarted_share_groups(&cut.topics));
     }
 
-    /// Sends `groups` to their coordinators. Returns the groups that keep offsets of their own.
-    async fn store_offsets(&mut self, mut groups: Vec<LinkedGroup>) -> Result<LocalGroups, LinkError> {
-        for LinkedGroup { group, is_share, only_missing, offsets } in &mut groups {
-            // Each offset of a share group costs a write. Other coordinators skip unchanged offsets by themselves.
-            let is_new = |one: &LinkedOffset, stored: &Option<Offset>| {
-                !*only_missing && (!*is_share || *stored != Some(one.offset))
-            };
-            offsets.retain(|one| self.stored.get(&key(group, one)).is_none_or(|stored| is_new(one, stored)));
+    /// Gives the groups that are new in `cut` the starts of their mirrors, until a checkpoint has their offsets.
+    async fn announce(&mut self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
+        let mut groups = mirrors.group_offsets(cut, false);
+        let present = keys(&groups);
+        for LinkedGroup { group, offsets, .. } in &mut groups {
+            offsets.retain(|one| !self.announced.contains(&key(group, one)));
         }
-        let local = groups::store(&self.source.cx, self.source.link.id, groups.clone()).await?;
-        // A group that has refused its offsets gets them again, and so stays in the report.
-        for LinkedGroup { group, only_missing, offsets, .. } in
-            groups.iter().filter(|one| !local.all.contains(&one.group))
-        {
-            self.stored.extend(offsets.iter().map(|one| (key(group, one), (!only_missing).then_some(one.offset))));
-        }
-        Ok(local)
+        let local = groups::store(&self.source.cx, self.source.link.id, groups).await?;
+        self.announced = present;
+        self.announced.retain(|(group, ..)| !local.all.contains(group) && !local.conflicting.contains(group));
+        Ok(())
     }
 
     async fn raise_starts(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
@@ -282,6 +277,10 @@ impl<'c> Checkpoints<'c> {
         }
         brokers::sync_all(&self.source.cx, self.source.link.id, requests).await.map(drop)
     }
+}
+
+fn keys(groups: &[LinkedGroup]) -> HashSet<OffsetKey> {
+    groups.iter().flat_map(|of| of.offsets.iter().map(|one| key(&of.group, one))).collect()
 }
 
 fn key(group: &Arc<str>, offset: &LinkedOffset) -> OffsetKey {

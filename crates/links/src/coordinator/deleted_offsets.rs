@@ -50,8 +50,7 @@ pub async fn find(
 /// Returns the partitions in which `group` has an offset at the source, or may have one.
 async fn partitions_at_source(admin: &Admin, group: &LinkedGroup) -> Result<Vec<TopicPartition>, RequestError> {
     Ok(if group.is_share {
-        let starts = admin.share_group_offsets(&group.group).await?.into_iter();
-        starts.filter(|(_, start)| !matches!(start, Ok(None))).map(|(name, _)| name).collect()
+        admin.share_group_offsets(&group.group).await?.into_iter().map(|(name, _)| name).collect()
     } else {
         admin.last_committed_offsets(&group.group).await?.into_iter().map(|(name, _)| name).collect()
     })

@@ -20,6 +20,8 @@ pub struct LocalGroups {
     pub all: BTreeSet<Arc<str>>,
     /// The groups that have not read records here which they have passed at the source.
     pub trailing: BTreeSet<Arc<str>>,
+    /// The groups that are of the other kind here. They are not among `all`.
+    pub conflicting: BTreeSet<Arc<str>>,
 }
 
 /// The groups in this cluster whose offsets may be from a link.
@@ -78,6 +80,7 @@ pub async fn store(cx: &Context, link: Uuid, groups: Vec<LinkedGroup>) -> Result
         }
         for part in brokers::sync_all(cx, link, requests).await? {
             local.all.extend(part.local_groups);
+            local.conflicting.extend(part.conflicting_groups);
             local.trailing.extend(part.trailing_groups);
         }
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use backup::cut::TopicCut;
 use client::{Admin, Config, ConfigOrigin, ConfigResource};
+use config::describe::ConfigLayers;
 use config_types::keys::DEAD_LETTER_TOPIC;
 use metadata::Image;
 use wire::messages::commit_link::{GroupConfigs, LinkState, MirrorConfig};
@@ -14,10 +15,14 @@ use wire::messages::commit_link::{GroupConfigs, LinkState, MirrorConfig};
 use super::groups;
 use super::quiet::GROUPS_AT_A_TIME;
 use crate::commits::{self, Edit};
+use crate::context::Context;
 use crate::decide::selection::Selection;
 use crate::error::LinkError;
 use crate::progress::lock;
 use crate::source::Source;
+
+/// The configs that decide when a queue gives up a record, and that a group may have from its brokers.
+const INHERITED: [&str; 2] = ["share.delivery.count.limit", "share.record.lock.duration.ms"];
 
 /// The copy of the configs, during one tenure of the link's coordinator.
 #[derive(Default)]
@@ -48,12 +53,15 @@ impl ShareConfigs {
         let mut read = Vec::new();
         for groups in Vec::from_iter(&in_cut | &unknown).chunks(GROUPS_AT_A_TIME) {
             let described = admin.describe_configs_in_batch(ConfigResource::Group, groups).await?.into_iter();
-            read.extend(described.filter_map(|(group, configs)| Some(set_for(&group, configs.ok()?))));
+            read.extend(
+                described.filter_map(|(group, configs)| Some((set_for(&group, configs.as_ref().ok()?), configs.ok()?))),
+            );
         }
-        read.retain(|of| !unknown.remove(&*of.group) || of.configs.iter().any(is_for_share_groups));
-        store(source, read.iter().filter(|one| !has_all(&source.cx.image(), one)).collect()).await?;
-        let mut differing = &in_cut | &read.iter().map(|one| &*one.group).collect();
-        for settled in read.iter().filter(|one| works_alike(&source.cx.image(), one)) {
+        read.retain(|(set, _)| !unknown.remove(&*set.group) || set.configs.iter().any(is_for_share_groups));
+        store(source, read.iter().map(|(set, _)| set).filter(|set| !has_all(&source.cx.image(), set)).collect())
+            .await?;
+        let mut differing = &in_cut | &read.iter().map(|(set, _)| &*set.group).collect();
+        for (settled, _) in read.iter().filter(|(set, described)| works_alike(&source.cx, &set.group, described)) {
             differing.remove(&*settled.group);
         }
         let progress = source.cx.progress.of(source.link.id);
@@ -69,9 +77,10 @@ fn is_for_share_groups(config: &MirrorConfig) -> bool {
 }
 
 /// Returns those of `configs` that were set for `group`.
-fn set_for(group: &str, configs: Vec<Config>) -> GroupConfigs {
-    let own = configs.into_iter().filter(|one| one.origin == ConfigOrigin::Group);
-    let configs = own.filter_map(|one| Some(MirrorConfig { name: one.key.into(), value: one.value?.into() }));
+fn set_for(group: &str, configs: &[Config]) -> GroupConfigs {
+    let own = configs.iter().filter(|one| one.origin == ConfigOrigin::Group);
+    let configs =
+        own.filter_map(|one| Some(MirrorConfig { name: one.key.as_str().into(), value: one.value.as_deref()?.into() }));
     GroupConfigs { group: group.into(), configs: configs.collect() }
 }
 
@@ -80,11 +89,17 @@ fn has_all(image: &Image, wanted: &GroupConfigs) -> bool {
     wanted.configs.iter().all(|one| stored.and_then(|stored| stored.value(&one.name)) == Some(&one.value))
 }
 
-/// Returns whether a group has exactly the `wanted` configs, and the dead-letter topic that they name.
-fn works_alike(image: &Image, wanted: &GroupConfigs) -> bool {
-    let count = image.group_configs().of(&wanted.group).map_or(0, |stored| stored.iter().count());
-    let topic = wanted.configs.iter().find(|one| &*one.name == DEAD_LETTER_TOPIC && !one.value.is_empty());
-    count == wanted.configs.len() && has_all(image, wanted) && topic.is_none_or(|one| image.topic(&one.value).is_some())
+/// Returns whether a group has the configs that the source has `described`, and the dead-letter topic that they name.
+fn works_alike(cx: &Context, group: &str, described: &[Config]) -> bool {
+    let image = cx.image();
+    let stored = image.group_configs().of(group);
+    let effective = ConfigLayers::new(&cx.node.config, &*image).group(group);
+    let here = |key: &str| effective.iter().find(|one| one.name == key)?.value.as_deref();
+    let there = |key: &str| described.iter().find(|one| one.key == key)?.value.as_deref();
+    let of_source = described.iter().filter(|one| one.origin == ConfigOrigin::Group || INHERITED.contains(&&*one.key));
+    let own = stored.into_iter().flat_map(|stored| stored.iter()).map(|(key, _)| &**key);
+    of_source.map(|one| &*one.key).chain(own).all(|key| here(key) == there(key))
+        && there(DEAD_LETTER_TOPIC).is_none_or(|topic| topic.is_empty() || image.topic(topic).is_some())
 }
 
 /// Sets `configs`, except those of groups that may have had members here.

@@ -18,7 +18,8 @@ use super::quiet::GROUPS_AT_A_TIME;
 pub struct ShareProgress {
     /// The finished offsets from the stored start offset on, for each share partition without lag.
     finished: HashMap<(String, TopicId, PartitionIndex), Range<Offset>>,
-    /// The groups that have finished some records beyond their start offsets, but not all.
+    /// The groups that have finished some records beyond their start offsets, but not all. Also those that may have,
+    /// because Kafka before 4.2 reports no lag.
     pub repeating: BTreeSet<Arc<str>>,
 }
 
@@ -54,10 +55,10 @@ impl ShareProgress {
 
     fn add(&mut self, group: &str, cut: &TopicCut, found: &SharePartitionLag) {
         let (index, at) = (found.partition.partition, found.partition.partition.0 as usize);
-        let (Some(start), Some(lag), Some(end)) = (found.start, found.lag, cut.high_watermarks.get(at)) else { return };
-        if lag == 0 && start < *end {
+        let (Some(start), Some(end)) = (found.start, cut.high_watermarks.get(at)) else { return };
+        if found.lag == Some(0) && start < *end {
             self.finished.insert((group.to_owned(), cut.topic.id, index), start..*end);
-        } else if start.max(cut.starts[at]).0.saturating_add(lag) < end.0 {
+        } else if start.max(cut.starts[at]).0.saturating_add(found.lag.unwrap_or(0)) < end.0 {
             self.repeating.insert(group.into());
         }
     }

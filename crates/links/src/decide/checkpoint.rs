@@ -1,11 +1,11 @@
 //! Decides when a cut of the source becomes a checkpoint, and what it then changes in this cluster.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use backup::GroupOffset;
-use backup::cut::TopicCut;
 use backup::cut::decisions::{has_reached, held_offsets};
+use backup::cut::{NO_START, TopicCut};
 use metadata::image::Links;
 use record::Offset;
 use wire::messages::commit_link::{CheckpointEndsRecord, LinkSettings, TopicNote};
@@ -66,7 +66,8 @@ impl<'s> Mirrors<'s> {
     }
 
     /// Returns the offsets of groups for `cut`. Until it `is_reached`, they are the starts of the mirrors, and only for
-    /// groups without an offset: these would otherwise begin at the end after a failover.
+    /// groups without an offset: these would otherwise begin at the end after a failover. The same holds for a
+    /// share group without a stored start.
     pub fn group_offsets(&self, cut: &[TopicCut], is_reached: bool) -> Vec<LinkedGroup> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (topic, status) in cut.iter().filter_map(|topic| Some((topic, self.of(topic)?))) {
@@ -76,17 +77,21 @@ impl<'s> Mirrors<'s> {
             for GroupOffset { group, is_share, partition: index, offset, metadata } in offsets {
                 let at = index.0 as usize;
                 let (Some(begin), Some(end)) = (mirror.begins.get(at), topic.high_watermarks.get(at)) else { continue };
+                let is_unstarted = is_share && offset == NO_START;
                 // A consumer with an offset outside the log would reset it, by default to the end.
-                if offset.0 >= 0 {
+                if offset.0 >= 0 || is_unstarted {
                     let (offset, metadata) = (offset.min(*end).max(*begin), metadata.into());
                     let linked = LinkedOffset { topic_id: mirror.topic_id, index, offset, metadata };
-                    groups.entry((group, is_share)).or_default().push(linked);
+                    groups.entry((group, is_share, !is_reached || is_unstarted)).or_default().push(linked);
                 }
             }
         }
-        let only_missing = !is_reached;
-        let linked =
-            |((group, is_share), offsets)| LinkedGroup { group: Arc::from(group), is_share, only_missing, offsets };
+        let linked = |((group, is_share, only_missing), offsets)| LinkedGroup {
+            group: Arc::from(group),
+            is_share,
+            only_missing,
+            offsets,
+        };
         groups.into_iter().map(linked).collect()
     }
 
@@ -131,6 +136,17 @@ pub fn without_lost_checkpoint(mut status: LinkStatus) -> LinkStatus {
         (status.link.checkpoint_ms, status.report.checkpoint_age_ms) = (-1, -1);
     }
     status
+}
+
+/// Returns the share groups that have no stored start in a partition of `cut` with records.
+pub fn unstarted_share_groups(cut: &[TopicCut]) -> BTreeSet<Arc<str>> {
+    let mut groups = BTreeSet::new();
+    for TopicCut { starts, offsets, high_watermarks, .. } in cut {
+        let has_records = |at: usize| starts.get(at) < high_watermarks.get(at);
+        let unstarted = offsets.iter().flatten().filter(|one| one.is_share && one.offset == NO_START);
+        groups.extend(unstarted.filter(|one| has_records(one.partition.0 as usize)).map(|one| Arc::from(&*one.group)));
+    }
+    groups
 }
 
 /// Returns whether no end and no group has moved between two cuts.

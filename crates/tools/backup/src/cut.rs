@@ -28,8 +28,8 @@ use crate::error::BackupError;
 use crate::manifest::GroupOffset;
 use crate::part::Part;
 use decisions::has_reached;
-pub use groups::OFFSETS_TOPIC;
 use groups::{DeniedGroups, OffsetsByTopic, read_offsets};
+pub use groups::{NO_START, OFFSETS_TOPIC};
 use log_offsets::LogOffsets;
 
 /// The name of the schema registry's topic, unless the brokers have another one in [`SCHEMA_TOPIC_KEY`].
@@ -68,6 +68,7 @@ pub struct TopicCut {
 
 impl Cut {
     /// Reads the cut of the topics for which `is_wanted` returns `true`. Without `with_groups`, leaves out step 2.
+    /// A share group with [`NO_START`] gets the start of the log.
     pub async fn read(
         admin: &Admin,
         is_wanted: impl Fn(&Topic) -> bool,
@@ -75,7 +76,12 @@ impl Cut {
     ) -> Result<Cut, BackupError> {
         let schema_topic = schema_topic_name(admin).await?;
         let all: &(dyn Fn(&str) -> bool + Sync) = &|_| true;
-        let cut = Cut::read_chosen(admin, schema_topic, is_wanted, with_groups.then_some(all)).await?;
+        let mut cut = Cut::read_chosen(admin, schema_topic, is_wanted, with_groups.then_some(all)).await?;
+        for TopicCut { starts, offsets, .. } in &mut cut.topics {
+            for one in offsets.iter_mut().flatten().filter(|one| one.is_share && one.offset == NO_START) {
+                one.offset = starts.get(one.partition.0 as usize).copied().unwrap_or_default();
+            }
+        }
         match cut.denied_groups.first() {
             Some((_, refusal)) => Err(BackupError::of_part(Part::Offsets)(refusal.clone().into())),
             None => Ok(cut),
@@ -83,7 +89,7 @@ impl Cut {
     }
 
     /// Reads a cut like [`Cut::read`], with a known name of the schema registry's topic, and with the offsets of those
-    /// groups for which `groups` returns `true`.
+    /// groups for which `groups` returns `true`. Leaves [`NO_START`] as it is.
     pub async fn read_chosen(
         admin: &Admin,
         schema_topic: String,

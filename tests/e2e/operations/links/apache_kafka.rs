@@ -1,11 +1,11 @@
 //! Apache Kafka as the source of a link.
 
 use harness::connection::Connection;
-use harness::share_calls::start_offset;
-use harness::unused_address;
+use harness::share_calls::{LAST_EPOCH, SHARE, ShareMember, start_offset};
+use harness::{Broker, unused_address};
 
 use super::accidents::assert_follows_no_deletion;
-use super::{PROMOTE, Profiles, SMALL, assert_migrates, on, write};
+use super::{PROMOTE, Profiles, SMALL, assert_migrates, assert_refused, catch_up, on, write};
 use crate::cluster::ended;
 use crate::mixed_cluster::kafka_node::KafkaNode;
 
@@ -51,4 +51,35 @@ fn the_present_kafka_is_a_source() {
     assert_eq!(start_offset(&mut Connection::open(&target), "workers", "jobs", 0), Ok(3));
     let configs = on(&target, "config describe --group workers");
     assert!(serde_json::json!(configs).to_string().contains("earliest"), "{configs:?}");
+    assert_keeps_first_records_of_queue(&source, &profiles);
+}
+
+/// Kafka stores no start offset before the first acknowledgement. With `latest`, a copy would skip the waiting records.
+fn assert_keeps_first_records_of_queue(source: &Broker, profiles: &Profiles) {
+    let start_at = |broker| start_offset(&mut Connection::open(broker), "fresh", "tasks", 0);
+    let (target, restored) = (profiles.broker(&[]), profiles.broker(&[]));
+    on(source, "topic create tasks");
+    let (member, mut connection, mut epoch) = (ShareMember::new("fresh", 1), Connection::open(source), 0);
+    testkit::wait_until("the member has the partition", || {
+        let response = connection.call(SHARE, &member.heartbeat(epoch, &["tasks"]));
+        epoch = response.member_epoch;
+        response.assignment.is_some_and(|assignment| !assignment.topic_partitions.is_empty())
+    });
+    write(source, "tasks", "a b");
+    assert_eq!(start_at(source), Ok(-1));
+    on(&target, "link create old --topics tasks");
+    catch_up(&target);
+    testkit::wait_until("the promotion names the group", || {
+        connection.call(SHARE, &member.heartbeat(epoch, &["tasks"]));
+        assert_refused(&target, &format!("{PROMOTE} --timeout 2s"), "is not promoted")
+            .contains("at the source: `fresh`")
+    });
+    connection.call(SHARE, &member.heartbeat(LAST_EPOCH, &[]));
+    let notes = on(&target, PROMOTE)[0]["notes"].to_string();
+    assert!(notes.contains("from the beginning: `fresh`") && !notes.contains("other configs"), "{notes}");
+
+    let backup = profiles.path("backup").display().to_string();
+    on(source, &format!("backup {backup} --topic tasks"));
+    on(&restored, &format!("restore {backup} --topic tasks"));
+    assert_eq!([&target, &restored].map(start_at), [Ok(0), Ok(0)]);
 }

@@ -207,3 +207,63 @@ fn an_interrupted_promotion_leaves_no_outdated_note() {
     });
     assert_eventually!(!is_named(), "the note stays although the link no longer checks it");
 }
+
+#[test]
+fn an_idle_queue_that_was_deleted_or_reset_here_follows_its_source_again() {
+    const GROUPS: [&str; 3] = ["deleted", "reset", "tested"];
+    let (source, target, _profiles) = pair();
+    on(&source, "topic create jobs");
+    write(&source, "jobs", "a");
+    GROUPS.into_iter().for_each(|group| drop(on(&source, &format!("consume jobs --queue {group}"))));
+    write(&source, "jobs", "b");
+    on(&target, CREATE);
+    catch_up(&target);
+    on(&target, "consume jobs --queue tested");
+    catch_up(&target);
+    assert!(status(&target).to_string().contains("keep their own offsets: `tested`"));
+    on(&target, "group delete deleted");
+    on(&target, "group reset reset --topic jobs --to-latest --execute");
+    on(&target, "group reset tested --topic jobs --to-earliest --execute");
+    catch_up(&target);
+    assert_eq!(GROUPS.map(|group| start_offset(&mut Connection::open(&target), group, "jobs", 0).unwrap()), [1; 3]);
+
+    let stored = target.log_bytes("__share_group_state", 0);
+    catch_up(&target);
+    assert_eq!(target.log_bytes("__share_group_state", 0), stored, "unchanged offsets were written");
+}
+
+#[test]
+fn a_promotion_waits_for_a_group_that_has_changed_its_kind() {
+    for [old, new] in [["--group", "--queue"], ["--queue", "--group"]] {
+        let (source, target, _profiles) = pair();
+        on(&source, "topic create jobs");
+        write(&source, "jobs", "a");
+        on(&source, &format!("consume jobs {old} workers"));
+        on(&target, CREATE);
+        catch_up(&target);
+        on(&source, "group delete workers");
+        on(&source, &format!("consume jobs {new} workers"));
+        write(&source, "jobs", "b");
+        catch_up(&target);
+        assert_refused(&target, &format!("{PROMOTE} --timeout 1s"), "share groups in only one cluster: `workers`");
+        assert!(!status(&target).to_string().contains("have consumed"));
+        on(&target, "group delete workers");
+        on(&target, PROMOTE);
+        assert_eq!(on(&target, &format!("consume jobs {new} workers")).len(), 1);
+    }
+}
+
+#[test]
+fn a_queue_that_inherits_another_delivery_limit_is_named_until_it_has_that_of_the_source() {
+    let profiles = Profiles::new();
+    let (source, target) = (profiles.broker(&["--set", "group.share.delivery.count.limit=9"]), profiles.broker(&[]));
+    let is_named = || on(&target, "link wait old")[0]["notes"].to_string().contains("than at the source: `workers`");
+    profiles.add("old", source.bootstrap());
+    on(&source, "topic create jobs");
+    write(&source, "jobs", "a");
+    on(&source, "consume jobs --queue workers");
+    on(&target, CREATE);
+    assert!(is_named());
+    on(&target, "config alter --group workers --set share.delivery.count.limit=9");
+    assert!(!is_named());
+}

@@ -80,7 +80,7 @@ fn a_mirror_compares_a_last_batch_that_only_the_store_has() {
     source.start_again_there();
     ["x", "y"].into_iter().for_each(|value| write(&source, "orders", value));
     on(&target, "link resume old");
-    until_shown(&target, "other records at offset 0");
+    assert!(until_shown(&target, r#""stopped":"diverged""#).to_string().contains("other records at offset 0"));
     on(&target, "link resync old orders");
     catch_up(&target);
     // The new mirror is tiered like the old one.

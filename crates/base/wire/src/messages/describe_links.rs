@@ -68,7 +68,7 @@ pub struct LinkReport {
     pub local_groups: Vec<Arc<str>>,
     /// The chosen groups that the source lists, but whose offsets the link may not read.
     pub denied_groups: Vec<Arc<str>>,
-    /// The share groups that have finished records beyond their start offsets, and would get those records again.
+    /// The share groups that may have finished records beyond their start offsets, and would get those again.
     pub repeating_groups: Vec<Arc<str>>,
     /// The principals with ACLs for mirrors that the source lacks, if the link copies ACLs.
     pub local_principals: Vec<Arc<str>>,
@@ -89,6 +89,12 @@ pub struct LinkReport {
     /// `true` if the coordinator has compared the configs of all share groups, also of those without offsets.
     #[kafka(tag = 3)]
     pub knows_share_configs: bool,
+    /// The share groups for which the source has stored no start offset in a partition with records.
+    #[kafka(tag = 4)]
+    pub unstarted_share_groups: Vec<Arc<str>>,
+    /// The groups that get no offsets, because they are share groups in only one of the two clusters.
+    #[kafka(tag = 5)]
+    pub conflicting_groups: Vec<Arc<str>>,
 }
 
 /// The state of one mirror.

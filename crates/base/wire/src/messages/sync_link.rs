@@ -95,4 +95,7 @@ pub struct LinkPart {
     /// Those of the request's `configured_groups` that are known never to have had a member as a share group.
     #[kafka(tag = 3)]
     pub configurable_groups: Vec<Arc<str>>,
+    /// The groups of the request whose names belong to groups of the other kind.
+    #[kafka(tag = 4)]
+    pub conflicting_groups: Vec<Arc<str>>,
 }

@@ -53,19 +53,25 @@ impl ShareGroupOperations {
             let usage = |state: &Shard| {
                 let topics = starts.keys().map(|(topic, _)| *topic);
                 let read = topics.filter(|topic| state.has_share_subscriber(&group, *topic, view.image()));
-                (read.collect::<BTreeSet<_>>(), state.last_share_assignment(&group))
+                (
+                    read.collect::<BTreeSet<_>>(),
+                    state.last_share_assignment(&group),
+                    state.initialized_share_partitions(&group),
+                )
             };
-            let ((read, assignment), mut effect) = (shard.read(usage)?.value, LinkedCommit::default());
-            let compared = starts.keys().filter(|(topic, _)| assignment.is_some() || read.contains(topic));
+            let ((read, assignment, known), mut effect) = (shard.read(usage)?.value, LinkedCommit::default());
+            let is_known = |(topic, index): &(TopicId, i32)| known.get(topic).is_some_and(|all| all.contains(index));
+            let compared = starts.keys().filter(|id| assignment.is_some() || read.contains(&id.0) || is_known(id));
             let calls: Vec<_> = compared.map(|id| (*id, this.states.summary(&key_of(&group, *id)))).collect();
             for (id, call) in calls {
                 let (own, linked, is_read) = (call.await?.start, starts[&id], read.contains(&id.0));
-                effect.keeps_own |= is_read || own > linked;
+                let keeps_own = is_read || assignment.is_some() && own > linked;
+                effect.keeps_own |= keeps_own;
                 if is_read {
                     effect.note_lag(id.0, PartitionIndex(id.1), own.unwrap_or_default()..linked.unwrap_or_default());
                 }
                 // An equal start would forget the acknowledgements of later records.
-                if is_read || own >= linked {
+                if keeps_own || own == linked {
                     starts.remove(&id);
                 }
             }

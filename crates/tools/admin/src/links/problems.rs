@@ -31,7 +31,9 @@ fn problem(text: impl Into<String>, remedy: impl Into<String>) -> LinkProblem {
 pub fn all(status: &LinkStatus) -> Vec<LinkProblem> {
     let (name, report) = (&status.link.name, &status.report);
     match status.link.state {
-        LinkState::Running | LinkState::Paused => lasting(status).into_iter().chain(passing(status)).collect(),
+        LinkState::Running | LinkState::Paused => {
+            lasting(status).into_iter().chain(passing(status)).chain(conflicting_groups(status)).collect()
+        }
         LinkState::Promoting | LinkState::FailingOver => {
             let reason = report.problem.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
             vec![problem(format!("its topics are not writable yet{reason}"), "the brokers finish this by themselves")]
@@ -72,6 +74,15 @@ pub fn lasting(status: &LinkStatus) -> Vec<LinkProblem> {
         problems.push(problem(format!("there is no mirror of {} ({reason})", listed(&topics)), remedy));
     }
     problems
+}
+
+/// Returns the problem of the groups that are of another kind here than at the source.
+pub(super) fn conflicting_groups(status: &LinkStatus) -> Option<LinkProblem> {
+    let groups = Some(&status.report.conflicting_groups).filter(|groups| !groups.is_empty())?;
+    Some(problem(
+        format!("these groups get no offsets, because they are share groups in only one cluster: {}", listed(groups)),
+        "`ottla group delete` in this cluster lets them follow the source",
+    ))
 }
 
 fn remedy(kind: &str, link: &str, topic: &str) -> String {

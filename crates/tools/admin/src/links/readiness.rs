@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use client::links::LinkStatus;
 
-use super::problems::{listed, open_transactions, passing};
+use super::problems::{conflicting_groups, listed, open_transactions, passing};
 
 /// The conditions that an operator sets for a promotion.
 #[derive(Clone, Copy, Debug)]
 pub struct PromotionRules {
     /// The time for which no end and no group may have moved at the source.
     pub quiet: Duration,
-    /// `true` if groups may still have members at the source, or members here that are behind.
+    /// `true` if groups may still have members at the source, or be behind or of another kind here.
     pub ignores_members: bool,
 }
 
@@ -35,6 +35,9 @@ pub fn unpromotable_because(status: &LinkStatus, waited: Duration, rules: Promot
             "groups read here, behind their offsets at the source: {}; stop their members, or they repeat records",
             listed(&report.trailing_groups)
         ));
+    }
+    if let Some(problem) = conflicting_groups(status).filter(|_| !rules.ignores_members) {
+        return Some(format!("{}; {}", problem.text, problem.remedy));
     }
     let is_quiet = u128::try_from(report.quiet_ms).is_ok_and(|quiet_ms| quiet_ms >= rules.quiet.as_millis());
     let is_still = is_quiet && partitions.all(|one| one.lag_records() == Some(0));

@@ -173,9 +173,14 @@ fn notes(status: &LinkStatus) -> Vec<String> {
             &report.differing_share_groups,
         ),
         named("these share groups keep offsets that the source lacks or has deleted", &report.leftover_share_groups),
+        named(
+            "the source has stored no start for these share groups, so they may read partitions from the beginning",
+            &report.unstarted_share_groups,
+        ),
+        problems::conflicting_groups(status).filter(|_| status.link.state.has_ended()).map(|problem| problem.text),
         named("the link may not describe these groups, and copies none of their offsets", &report.denied_groups),
         named(
-            "these share groups get some records again that they have finished out of order",
+            "these share groups may get records again that they have finished beyond their stored start offsets",
             &report.repeating_groups,
         ),
         named("these users have ACLs for mirrors that the source lacks or has revoked", &report.local_principals),

@@ -9,7 +9,7 @@ use client::{
     Admin, BrokerId, CommittedOffset, ErrorCode, GroupListing, Outcomes, Refusal, RequestError, Topic, TopicPartition,
 };
 use futures_util::future::join_all;
-use record::LeaderEpoch;
+use record::{LeaderEpoch, Offset};
 
 use crate::manifest::GroupOffset;
 
@@ -17,6 +17,9 @@ use crate::manifest::GroupOffset;
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The topic whose leaders store the start offsets of share groups.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
+/// The offset of a share group in an assigned partition without a stored start. Its workers may hold records there:
+/// Apache Kafka stores the start only with the first acknowledgement.
+pub const NO_START: Offset = Offset(-1);
 /// The maximum number of times that the offsets are read while coordinators move.
 const ATTEMPTS: usize = 3;
 /// The number of groups that are read at a time. Each takes two round trips, which are slow between regions.
@@ -102,7 +105,7 @@ async fn offsets_of_group(
         return admin.last_committed_offsets(&listed.group_id).await;
     }
     let starts = admin.share_group_offsets(&listed.group_id).await?.into_iter();
-    Ok(starts.filter_map(|(partition, start)| Some((partition, start.transpose()?.map(Into::into)))).collect())
+    Ok(starts.map(|(partition, start)| (partition, start.map(|start| start.unwrap_or(NO_START).into()))).collect())
 }
 
 fn is_share(listed: &GroupListing) -> bool {

@@ -73,7 +73,8 @@ structs! {
     LinkReport {
         has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
         local_groups, denied_groups, repeating_groups, local_principals, uncopied_topics, uncopied_records,
-        trailing_groups, differing_share_groups, leftover_share_groups, knows_share_configs,
+        trailing_groups, differing_share_groups, leftover_share_groups, knows_share_configs, unstarted_share_groups,
+        conflicting_groups,
     }
     MirrorStatus { mirror, partitions }
     MirrorPartition {
@@ -87,6 +88,6 @@ structs! {
     LinkedOffset { topic_id, index, offset, metadata }
     LinkPart {
         epoch, partitions, report, local_groups, linked_groups, trailing_groups, unused_share_groups, used_share_groups,
-        configurable_groups,
+        configurable_groups, conflicting_groups,
     }
 }

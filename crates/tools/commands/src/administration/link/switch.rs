@@ -47,7 +47,7 @@ pub struct LinkPromoteArgs {
     /// Time for which no client may have written or committed at the source
     #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = datetime::parse_duration)]
     quiet_time: i64,
-    /// Promote although groups have members at the source, or members here that are behind; they may repeat records
+    /// Promote although groups have members at the source, or are behind or of another kind here
     #[arg(long)]
     ignore_members: bool,
     /// Time after which the command fails, and the link keeps running
@@ -180,6 +180,12 @@ fn warnings(LinkStatus { mirrors, report, .. }: &LinkStatus) -> impl Iterator<It
             "own offsets",
             &report.local_groups,
             "; these groups skip what they have read here, unless you run `ottla group reset`",
+        ),
+        line("share groups in only one cluster", &report.conflicting_groups, "; they lack the source's offsets"),
+        line(
+            "no start at the source",
+            &report.unstarted_share_groups,
+            "; these share groups may read partitions from the beginning",
         ),
         line("offsets that the link may not read", &report.denied_groups, ""),
         line("check the configs of these share groups", &report.differing_share_groups, ""),
