@@ -17,11 +17,11 @@ fn first_segment(broker: &Broker, topic: &str) -> PathBuf {
     broker.partition_dir(topic, 0).join(format!("{:020}.log", 0))
 }
 
-/// Starts a standby with a checkpoint in which `job` has read `input` and written `output`, and kills the source. No
-/// group reads the output, so no offset shows its loss.
-fn without_source(place: BrokerPlacement) -> (Broker, Broker, Profiles) {
+/// Starts a standby with a checkpoint in which `job` has read `input` and written `output`. No group reads the output,
+/// so no offset shows its loss.
+fn with_checkpoint(place: BrokerPlacement) -> (Broker, Broker, Profiles) {
     let profiles = Profiles::new();
-    let (mut source, target) = (profiles.broker(&[]), profiles.broker_at(place, &["--set", MANY_CHECKPOINTS]));
+    let (source, target) = (profiles.broker(&[]), profiles.broker_at(place, &["--set", MANY_CHECKPOINTS]));
     profiles.add("old", source.bootstrap());
     ["input", "output"].into_iter().for_each(|topic| drop(on(&source, &format!("topic create {topic}"))));
     on(&target, CREATE);
@@ -29,7 +29,6 @@ fn without_source(place: BrokerPlacement) -> (Broker, Broker, Profiles) {
     ["input", "output"].into_iter().for_each(|topic| write(&source, topic, "a b"));
     commit(&source, "job", "input", 2);
     catch_up(&target);
-    source.kill();
     (source, target, profiles)
 }
 
@@ -46,13 +45,14 @@ fn assert_warns(target: &Broker, warning: &str) {
 fn a_power_cut_keeps_the_output_of_the_offsets_that_it_keeps() {
     let mut disk = LoopFilesystem::mount(1 << 30).unwrap_or_else(|reason| testkit::cannot_run(reason));
     let place = BrokerPlacement { log_dirs: vec![disk.mount_point().join("data")], network: None };
-    let (_source, mut target, _profiles) = without_source(place);
+    let (mut source, mut target, _profiles) = with_checkpoint(place);
     // The kernel writes files back in any order.
     for topic in ["input", "__consumer_offsets"] {
         File::open(first_segment(&target, topic)).unwrap().sync_all().unwrap();
     }
     disk.cut_power(|| ());
     target.kill();
+    source.kill();
     disk.reboot();
     target.start_again_there();
     assert!(on(&target, "link failover old")[0]["complete_age_ms"].is_u64());
@@ -61,12 +61,13 @@ fn a_power_cut_keeps_the_output_of_the_offsets_that_it_keeps() {
 
 #[test]
 fn a_lost_tail_is_reported_until_it_is_copied_again() {
-    let (mut source, mut target, _profiles) = without_source(BrokerPlacement::default());
+    let (mut source, mut target, _profiles) = with_checkpoint(BrokerPlacement::default());
     let lose_output = |target: &mut Broker| {
         target.kill();
         fs::write(first_segment(target, "output"), "").unwrap();
         target.start_again_there();
     };
+    source.kill();
     lose_output(&mut target);
     assert!(until_shown(&target, "lost records of the last checkpoint in `output`")["checkpoint_age_ms"].is_null());
     source.start_again_there();
@@ -83,7 +84,8 @@ fn a_lost_tail_is_reported_until_it_is_copied_again() {
 #[test]
 fn a_failover_reports_a_log_that_is_replaced_or_missing() {
     for is_clean in [true, false] {
-        let (_source, mut target, _profiles) = without_source(BrokerPlacement::default());
+        let (mut source, mut target, _profiles) = with_checkpoint(BrokerPlacement::default());
+        source.kill();
         target.stop();
         if !is_clean {
             target.start_again_there();
