@@ -13,6 +13,7 @@ use harness::{Broker, ottla_binary, unique};
 use ottla_client::{ProducerRecord, TransactionConfig};
 
 use crate::client_library::{block_on, connect};
+use crate::operations::links;
 use crate::operations::{http, prometheus_format::Exposition};
 use crate::replication::{self, Nodes, log_bytes};
 
@@ -183,4 +184,28 @@ fn damage_without_another_replica_is_reported_and_everything_else_served() {
     assert!(findings.contains("WARN  damage: ") && findings.contains(&topic), "{findings}");
     broker.start_again();
     check(&mut Connection::open(&broker));
+}
+
+#[test]
+fn a_damaged_segment_expires_only_when_its_file_is_old_too() {
+    let mut broker = Broker::own(&options(&["log.initial.task.delay.ms=0", "log.retention.check.interval.ms=50"]));
+    let is_deleted = |broker: &Broker, topic, offset| {
+        Connection::open(broker).fetch(topic, 0, offset, 1).error == "OffsetOutOfRange"
+    };
+    links::on(&broker, "topic create damaged -c segment.bytes=1048576");
+    links::on(&broker, "topic create expiring -c retention.ms=1");
+    (0..2).for_each(|_| links::write(&broker, "damaged", &"x".repeat(700_000)));
+    broker.kill();
+    let path = broker.partition_dir("damaged", 0).join(format!("{:020}.log", 0));
+    let file = File::options().write(true).open(path).unwrap();
+    file.set_len(1000).unwrap();
+    broker.start_again();
+    // The second expiry shows that a whole round of the retention has passed.
+    for offset in 0..2 {
+        links::write(&broker, "expiring", "x");
+        until("the retention has run", || is_deleted(&broker, "expiring", offset));
+    }
+    assert_eq!(Connection::open(&broker).fetch("damaged", 0, 0, 1).error, "CorruptMessage");
+    file.set_modified(std::time::UNIX_EPOCH).unwrap();
+    until("the segment expires", || is_deleted(&broker, "damaged", 0));
 }

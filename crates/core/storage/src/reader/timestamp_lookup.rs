@@ -91,11 +91,15 @@ pub(crate) fn first_unexpired(
 ) -> Result<Offset, ReadError> {
     for segment in overlapping(segments, range) {
         let end = segment.bytes_before(end);
+        // Records whose age is unknown stay until their whole segment expires.
+        let unknown = range.start.max(segment.base_offset);
+        if !segment.damage().is_empty() {
+            return Ok(unknown);
+        }
         match unexpired_in(segment, cutoff, range, end) {
             Ok(Some(found)) => return Ok(found),
             Ok(None) => {}
-            // Records whose age is unknown stay until their whole segment expires.
-            Err(error) if is_lost(&error) => return Ok(range.start.max(segment.base_offset)),
+            Err(error) if is_lost(&error) => return Ok(unknown),
             Err(error) => return Err(in_segment(segment)(error)),
         }
     }
@@ -104,7 +108,7 @@ pub(crate) fn first_unexpired(
 
 /// Returns the largest timestamp of the segment, or the time of the last write to its file if it has none. May return
 /// another timestamp instead if that is not older than `cutoff`. A sealed segment without records is older than any
-/// other.
+/// other, and one with known damage is not older than its file.
 pub(crate) fn youngest(segment: &Segment, cutoff: Timestamp, end: u32) -> Result<Option<Timestamp>, ReadError> {
     let largest = match largest_or_young(segment, cutoff, end) {
         Ok(largest) => largest,
@@ -116,6 +120,11 @@ pub(crate) fn youngest(segment: &Segment, cutoff: Timestamp, end: u32) -> Result
         Err(error) => return Err(in_segment(segment)(error)),
     };
     match largest {
+        // The damage may hide the youngest records, and other replicas delete their intact ones with the leader's.
+        _ if !segment.damage().is_empty() => {
+            let written = segment.log().and_then(|file| file.modified_ms()).map_err(|error| segment.read_error(error));
+            Ok(largest.max(unless_missing(written)?.map(Timestamp)))
+        }
         Some(largest) if largest > Timestamp::NONE => Ok(Some(largest)),
         // Each compaction writes the file again, so its age is none of the records that were there.
         None if segment.sealed_size().is_some() => Ok(Some(Timestamp::NONE)),
