@@ -19,7 +19,7 @@ use crate::results::{Figures, OTTLA, Recorder};
 use crate::servers::broker_process::{Broker, Setup};
 use crate::servers::measured_server::{MeasuredServer, allow_descriptors};
 use crate::servers::thread_times::cpu_seconds;
-use clusters::Target;
+use clusters::{Target, source_with};
 use delay_line::DelayLine;
 
 const BULK: (&str, i32) = ("bench-bulk", 100);
@@ -145,12 +145,6 @@ fn unused(setup: &Setup, options: &Options, subject: &str, recorder: &mut Record
         subject,
         Figures::of([("CPU", "s/GB", least), ("link threads", "", threads as f64)]),
     )
-}
-
-fn source_with(setup: &Setup, topics: &[(&str, i32)], options: &[&str]) -> Result<Broker> {
-    let source = Broker::start(setup, options)?;
-    topics.iter().for_each(|(topic, partitions)| Connection::open(&source).create_topic(topic, *partitions));
-    Ok(source)
 }
 
 /// Writes about `megabytes` MB to the large topic, and returns the exact number of bytes.

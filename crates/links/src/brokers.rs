@@ -1,6 +1,7 @@
 //! Sends SyncLink to the brokers of this cluster, and joins their parts of a link's state.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -26,7 +27,10 @@ pub async fn sync(cx: &Context, link: Uuid, broker: BrokerId, request: LinkWork)
     if broker == request.sender {
         return local_part::sync(cx, request).await;
     }
-    let is_for_status = request.groups.is_empty() && request.starts.is_empty() && !request.leaves_gap;
+    let is_for_status = request.groups.is_empty()
+        && request.starts.is_empty()
+        && !request.leaves_gap
+        && request.share_limits.is_empty();
     let request = SyncLinkRequest { work: request.into() };
     let frame = if is_for_status {
         timeout(STATUS_WITHIN, cx.for_status.call_unlisted(broker, &request)).await.ok().flatten()
@@ -100,5 +104,6 @@ pub async fn status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
         schema_topic: cx.node.config.registry.topic.as_str().into(),
         report: report.unwrap_or_else(|| LinkReport { problem: silence(coordinator), ..Default::default() }),
         mirrors,
+        deleted_mirrors: image.links().deleted_since_checkpoint(id).map(|of| Arc::clone(&of.name)).collect(),
     }))
 }

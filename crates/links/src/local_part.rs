@@ -53,6 +53,7 @@ pub fn figures(node: &Node, view: &View, link: &Arc<LinkRecord>, progress: &AllP
             is_final,
             unsynced_offsets,
             has_lost_records,
+            is_damaged: log.reader().damaged_segments() > 0,
             ..of_source
         }
     };
@@ -89,9 +90,10 @@ pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError
         leaves_gap,
         syncs,
         configured_groups,
+        share_limits,
     } = request;
     let view = cx.view();
-    let has_checkpoint = !groups.is_empty() || !starts.is_empty();
+    let has_checkpoint = !groups.is_empty() || !starts.is_empty() || !share_limits.is_empty();
     let Some(link) = view.image().links().by_id(link_id) else {
         // The epoch 0 shows that this broker doesn't know a new link yet.
         return if has_checkpoint || leaves_gap || lists_groups {
@@ -115,6 +117,7 @@ pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError
         configured_groups.into_iter().filter(|group| local_groups::is_unused(cx, group)).collect();
     let mut part = LinkPart { epoch: link.epoch, configurable_groups, ..Default::default() };
     local_groups::store(cx, &groups, &mut part).await?;
+    local_groups::limit_shares(&cx.node, &share_limits).await?;
     if !starts.is_empty() || leaves_gap {
         let (node, view, link) = (Arc::clone(&cx.node), Arc::clone(&view), Arc::clone(link));
         let work = move || {

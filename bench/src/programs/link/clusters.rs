@@ -1,4 +1,4 @@
-//! The cluster that gets the copies, and the two ways to fill it.
+//! The source, the cluster that gets the copies, and the two ways to fill it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -14,6 +14,13 @@ use crate::servers::broker_process::{Broker, PATIENCE, Setup};
 use crate::servers::measured_server::MeasuredServer;
 
 const TOPICS: &str = "bench-.*";
+
+/// Starts a source with `topics`, each with its number of partitions.
+pub fn source_with(setup: &Setup, topics: &[(&str, i32)], options: &[&str]) -> Result<Broker> {
+    let source = Broker::start(setup, options)?;
+    topics.iter().for_each(|(topic, partitions)| Connection::open(&source).create_topic(topic, *partitions));
+    Ok(source)
+}
 
 /// A single broker with a profile of the source.
 pub struct Target {

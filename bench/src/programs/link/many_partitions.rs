@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use harness::connection::Connection;
 
-use super::clusters::Target;
-use super::source_with;
+use super::clusters::{Target, source_with};
 use crate::load::topic_fill::{self, BatchTemplate, now_ms};
 use crate::results::{Figures, OTTLA, Recorder};
 use crate::servers::broker_process::{Broker, Setup};

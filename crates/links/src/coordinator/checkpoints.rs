@@ -3,7 +3,7 @@
 //! A checkpoint stores its ends, then the offsets of groups, and then raises the log start offsets. So after a failure
 //! in between, no group depends on records whose loss would go unnoticed, and none is before the start of its log.
 
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ use super::share_progress::ShareProgress;
 use super::{deleted_offsets, quiet};
 use crate::brokers;
 use crate::commits::{self, Edit};
-use crate::decide::checkpoint::{Mirrors, is_unchanged, stored_every_ms, unstarted_share_groups};
+use crate::decide::checkpoint::{Mirrors, is_unchanged, stored_every_ms};
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
@@ -86,7 +86,8 @@ impl<'c> Checkpoints<'c> {
         if self.first_unchanged.take_if(|first| !is_unchanged(&first.topics, &topics)).is_some() {
             lock(&self.progress.report).quiet_ms = -1;
         }
-        let groups = if is_hurried { quiet::groups_with_members(admin, &topics).await? } else { Vec::new() };
+        let groups =
+            if is_hurried { quiet::groups_with_members(admin, self.selection, &topics).await? } else { Vec::new() };
         lock(&self.progress.report).source_groups = groups;
         let has_final_offsets =
             is_hurried && self.first_unchanged.is_some() && quiet::has_final_offsets(admin, &topics).await?;
@@ -181,7 +182,7 @@ impl<'c> Checkpoints<'c> {
     /// Stores the ends of `cut` in the cluster metadata, so that a later loss of its records shows.
     async fn store_ends(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
         let image = self.source.cx.image();
-        let ends = mirrors.changed_ends(cut, image.links());
+        let ends = mirrors.changed_ends(cut, image.links(), self.source.link.id);
         if ends.is_empty() || image.node_below_ottla_level(CHECKPOINT_ENDS).is_some() {
             return Ok(());
         }
@@ -219,7 +220,8 @@ impl<'c> Checkpoints<'c> {
         report.quiet_ms = quiet.map_or(-1, |quiet| quiet.as_millis() as i64);
         (report.local_groups, report.trailing_groups) = (Vec::from_iter(local.all), Vec::from_iter(local.trailing));
         report.conflicting_groups = Vec::from_iter(local.conflicting);
-        report.unstarted_share_groups = Vec::from_iter(unstarted_share_groups(&cut.topics));
+        let unstarted: BTreeSet<_> = cut.topics.iter().flat_map(|topic| &topic.unstarted).collect();
+        report.unstarted_share_groups = unstarted.into_iter().map(|group| group.as_str().into()).collect();
     }
 
     /// Gives the groups that are new in `cut` the starts of their mirrors, until a checkpoint has their offsets.

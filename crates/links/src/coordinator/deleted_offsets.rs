@@ -5,7 +5,7 @@
 
 use std::collections::HashSet;
 
-use client::{Admin, RequestError, TopicPartition};
+use client::{Admin, CallError, RequestError, TopicPartition};
 use record::Offset;
 use wire::ErrorCode;
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
@@ -35,7 +35,8 @@ pub async fn find(
             Err(error) if error.code() == Some(ErrorCode::GROUP_AUTHORIZATION_FAILED) => continue,
             Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Vec::new(),
             // The source has no share groups.
-            Err(error) if group.is_share && !error.is_retriable() => Vec::new(),
+            Err(RequestError::Call(CallError::Unsupported { .. })) => Vec::new(),
+            Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => Vec::new(),
             present => present?,
         };
         let present: HashSet<_> =

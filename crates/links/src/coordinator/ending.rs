@@ -20,7 +20,7 @@ use super::groups;
 use crate::brokers;
 use crate::commits::{self, Edit, replaced};
 use crate::context::Context;
-use crate::decide::checkpoint::fit_to_ends;
+use crate::decide::checkpoint::{fit_to_ends, stopped_ends};
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
@@ -120,7 +120,8 @@ async fn fit_groups(cx: &Context, id: Uuid) -> Result<(), LinkError> {
         };
         commits::change(cx, id, withdraw).await?;
     }
-    groups::store(cx, id, linked).await.map(drop)
+    groups::store(cx, id, linked).await?;
+    groups::limit_shares(cx, id, stopped_ends(cx.image().links(), id)).await
 }
 
 async fn leave_gap(cx: &Context, id: Uuid) -> Result<(), LinkError> {

@@ -7,7 +7,7 @@ use api::topic_creation::create_internal_topic;
 use backup::cut::OFFSETS_TOPIC;
 use record::{BrokerId, Uuid};
 use wire::messages::commit_link::REQUEST_BYTES_MAX;
-use wire::messages::sync_link::{LinkWork, LinkedGroup};
+use wire::messages::sync_link::{LinkWork, LinkedGroup, LinkedOffset};
 
 use crate::brokers;
 use crate::context::Context;
@@ -37,18 +37,21 @@ pub struct Listing {
 
 /// Lists the groups of `link` at all coordinators.
 pub async fn list(cx: &Context, link: Uuid) -> Result<Listing, LinkError> {
-    let (image, mut requests, mut listing) = (cx.image(), BTreeMap::<_, LinkWork>::new(), Listing::default());
-    for (_, shard) in image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| topic.partitions()) {
-        match shard.leader {
-            Some(leader) => requests.entry(leader).or_default().lists_groups = true,
-            None => listing.is_partial = true,
-        }
-    }
+    let (coordinators, work) = (coordinators(cx), LinkWork { lists_groups: true, ..Default::default() });
+    let mut listing = Listing { is_partial: coordinators.contains(&None), ..Default::default() };
+    let requests = coordinators.into_iter().flatten().map(|broker| (broker, work.clone())).collect();
     for part in brokers::sync_all(cx, link, requests).await? {
         listing.consumers.extend(part.linked_groups);
         listing.shares.extend(part.unused_share_groups);
     }
     Ok(listing)
+}
+
+/// Moves the share groups that the link has put beyond `share_limits` back to them.
+pub async fn limit_shares(cx: &Context, link: Uuid, share_limits: Vec<LinkedOffset>) -> Result<(), LinkError> {
+    let work = LinkWork { share_limits, ..Default::default() };
+    let requests = coordinators(cx).into_iter().flatten().map(|broker| (broker, work.clone())).collect();
+    brokers::sync_all(cx, link, requests).await.map(drop)
 }
 
 /// Returns those of `groups` that are known never to have had a member as a share group in this cluster.
@@ -85,6 +88,16 @@ pub async fn store(cx: &Context, link: Uuid, groups: Vec<LinkedGroup>) -> Result
         }
     }
     Ok(local)
+}
+
+/// Returns the brokers that coordinate groups, and `None` if some groups have no coordinator.
+fn coordinators(cx: &Context) -> BTreeSet<Option<BrokerId>> {
+    cx.image()
+        .topic(OFFSETS_TOPIC)
+        .into_iter()
+        .flat_map(|topic| topic.partitions())
+        .map(|(_, one)| one.leader)
+        .collect()
 }
 
 fn coordinator_of(cx: &Context, group: &str) -> Option<BrokerId> {

@@ -4,23 +4,48 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use backup::cut::TopicCut;
-use client::{Admin, TopicPartition};
+use client::{Admin, GroupMember, TopicPartition};
 use futures_util::future::try_join_all;
 
+use crate::decide::selection::Selection;
 use crate::error::LinkError;
 
 /// The number of groups whose offsets are read at a time.
 pub const GROUPS_AT_A_TIME: usize = 64;
 
-/// Returns the groups with offsets in `cut` that have members.
-pub async fn groups_with_members(admin: &Admin, cut: &[TopicCut]) -> Result<Vec<Arc<str>>, LinkError> {
+/// Returns the chosen groups with members that have offsets in `cut`, or that read its topics without a commit so far.
+pub async fn groups_with_members(
+    admin: &Admin,
+    selection: &Selection,
+    cut: &[TopicCut],
+) -> Result<Vec<Arc<str>>, LinkError> {
     let copied: BTreeSet<&str> =
         cut.iter().flat_map(|topic| topic.offsets.iter().flatten()).map(|one| &*one.group).collect();
-    let mut groups = admin.list_groups(&[], &[]).await?;
-    groups.retain(|one| {
-        copied.contains(&*one.group_id) && !["Empty", "Dead"].iter().any(|state| one.state.eq_ignore_ascii_case(state))
+    let topics: BTreeSet<&str> = cut.iter().map(|of| &*of.topic.name).collect();
+    let mut listed = admin.list_groups(&[], &[]).await?;
+    listed.retain(|one| {
+        selection.has_group(&one.group_id)
+            && !["Empty", "Dead"].iter().any(|state| one.state.eq_ignore_ascii_case(state))
     });
-    Ok(groups.into_iter().map(|one| one.group_id.into()).collect())
+    let (mut groups, others): (Vec<_>, Vec<_>) =
+        listed.iter().map(|one| &*one.group_id).partition(|group| copied.contains(group));
+    for some in others.chunks(GROUPS_AT_A_TIME) {
+        let reads = try_join_all(some.iter().map(|group| reads_any(admin, group, &topics))).await?;
+        groups.extend(some.iter().zip(reads).filter_map(|(group, reads)| reads.then_some(*group)));
+    }
+    Ok(groups.into_iter().map(Arc::from).collect())
+}
+
+/// Returns whether `group` has a member for one of `topics`; `false` if the link may not know that.
+async fn reads_any(admin: &Admin, group: &str, topics: &BTreeSet<&str>) -> Result<bool, LinkError> {
+    let reads = |member: &GroupMember| {
+        member.assigned.iter().map(|one| &one.topic).chain(&member.topics).any(|topic| topics.contains(&**topic))
+    };
+    match admin.describe_any_groups(&[group]).await?.pop() {
+        Some((_, Ok(found))) => Ok(found.description().members.iter().any(reads)),
+        Some((_, Err(refusal))) if refusal.code.is_retriable() => Err(refusal.into()),
+        _ => Ok(false),
+    }
 }
 
 /// Waits for the transactions that commit offsets of the groups in `cut`, and returns whether the offsets are still

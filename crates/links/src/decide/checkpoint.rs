@@ -1,13 +1,13 @@
 //! Decides when a cut of the source becomes a checkpoint, and what it then changes in this cluster.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use backup::GroupOffset;
+use backup::cut::TopicCut;
 use backup::cut::decisions::{has_reached, held_offsets};
-use backup::cut::{NO_START, TopicCut};
 use metadata::image::Links;
-use record::Offset;
+use record::{Offset, PartitionIndex, Uuid};
 use wire::messages::commit_link::{CheckpointEndsRecord, LinkSettings, TopicNote};
 use wire::messages::describe_links::{LinkStatus, MirrorPartition, MirrorStatus};
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
@@ -58,16 +58,25 @@ impl<'s> Mirrors<'s> {
         unsynced.map(|(own, end)| offset_in(own, *end)).collect()
     }
 
-    /// Returns the ends of `cut` for the mirrors that have other ones in `links`.
-    pub fn changed_ends(&self, cut: &[TopicCut], links: &Links) -> Vec<CheckpointEndsRecord> {
-        let all = cut.iter().filter_map(|topic| Some((self.of(topic)?.mirror.topic_id, &topic.high_watermarks)));
-        let changed = all.filter(|(topic, ends)| links.checkpoint_ends(*topic) != *ends);
-        changed.map(|(topic_id, ends)| CheckpointEndsRecord { topic_id, ends: ends.clone() }).collect()
+    /// Returns the records that give the mirrors of a link the ends of `cut`, and that forget its deleted mirrors.
+    pub fn changed_ends(&self, cut: &[TopicCut], links: &Links, link_id: Uuid) -> Vec<CheckpointEndsRecord> {
+        let record = |topic_id, name: &Arc<str>, ends: &[Offset]| CheckpointEndsRecord {
+            topic_id,
+            link_id,
+            name: Arc::clone(name),
+            ends: ends.to_vec(),
+        };
+        let all = cut.iter().filter_map(|topic| Some((&self.of(topic)?.mirror, &topic.high_watermarks)));
+        let changed = all.filter(|(mirror, ends)| links.checkpoint_ends(mirror.topic_id) != *ends);
+        // A mirror that was deleted after the state of these mirrors was read is still a part of the checkpoint.
+        let is_in_cut = |name: &str, id| self.running.get(name).is_some_and(|of| of.mirror.topic_id == id);
+        let deleted = links.deleted_since_checkpoint(link_id).filter(|of| !is_in_cut(&of.name, of.topic_id));
+        let removals = deleted.map(|of| record(of.topic_id, &of.name, &[]));
+        changed.map(|(mirror, ends)| record(mirror.topic_id, &mirror.name, ends)).chain(removals).collect()
     }
 
     /// Returns the offsets of groups for `cut`. Until it `is_reached`, they are the starts of the mirrors, and only for
-    /// groups without an offset: these would otherwise begin at the end after a failover. The same holds for a
-    /// share group without a stored start.
+    /// groups without an offset: these would otherwise begin at the end after a failover.
     pub fn group_offsets(&self, cut: &[TopicCut], is_reached: bool) -> Vec<LinkedGroup> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (topic, status) in cut.iter().filter_map(|topic| Some((topic, self.of(topic)?))) {
@@ -77,21 +86,17 @@ impl<'s> Mirrors<'s> {
             for GroupOffset { group, is_share, partition: index, offset, metadata } in offsets {
                 let at = index.0 as usize;
                 let (Some(begin), Some(end)) = (mirror.begins.get(at), topic.high_watermarks.get(at)) else { continue };
-                let is_unstarted = is_share && offset == NO_START;
                 // A consumer with an offset outside the log would reset it, by default to the end.
-                if offset.0 >= 0 || is_unstarted {
+                if offset.0 >= 0 {
                     let (offset, metadata) = (offset.min(*end).max(*begin), metadata.into());
                     let linked = LinkedOffset { topic_id: mirror.topic_id, index, offset, metadata };
-                    groups.entry((group, is_share, !is_reached || is_unstarted)).or_default().push(linked);
+                    groups.entry((group, is_share)).or_default().push(linked);
                 }
             }
         }
-        let linked = |((group, is_share, only_missing), offsets)| LinkedGroup {
-            group: Arc::from(group),
-            is_share,
-            only_missing,
-            offsets,
-        };
+        let only_missing = !is_reached;
+        let linked =
+            |((group, is_share), offsets)| LinkedGroup { group: Arc::from(group), is_share, only_missing, offsets };
         groups.into_iter().map(linked).collect()
     }
 
@@ -138,17 +143,6 @@ pub fn without_lost_checkpoint(mut status: LinkStatus) -> LinkStatus {
     status
 }
 
-/// Returns the share groups that have no stored start in a partition of `cut` with records.
-pub fn unstarted_share_groups(cut: &[TopicCut]) -> BTreeSet<Arc<str>> {
-    let mut groups = BTreeSet::new();
-    for TopicCut { starts, offsets, high_watermarks, .. } in cut {
-        let has_records = |at: usize| starts.get(at) < high_watermarks.get(at);
-        let unstarted = offsets.iter().flatten().filter(|one| one.is_share && one.offset == NO_START);
-        groups.extend(unstarted.filter(|one| has_records(one.partition.0 as usize)).map(|one| Arc::from(&*one.group)));
-    }
-    groups
-}
-
 /// Returns whether no end and no group has moved between two cuts.
 pub fn is_unchanged(earlier: &[TopicCut], later: &[TopicCut]) -> bool {
     let is_same = |(a, b): (&TopicCut, &TopicCut)| {
@@ -170,6 +164,17 @@ pub fn fit_to_ends(groups: &mut [LinkedGroup], links: &Links, gap: i64) -> bool 
         }
     }
     has_lost
+}
+
+/// Returns the known ends of the stopped mirrors of an ending `link`. Only these may end below a group's offset.
+pub fn stopped_ends(links: &Links, link: Uuid) -> Vec<LinkedOffset> {
+    let mut ends = Vec::new();
+    for mirror in links.mirrors_of(link).filter(|mirror| mirror.stop.is_some()) {
+        for (index, &offset) in (0..).map(PartitionIndex).zip(&mirror.ends).filter(|(_, end)| end.0 >= 0) {
+            ends.push(LinkedOffset { topic_id: mirror.topic_id, index, offset, ..Default::default() });
+        }
+    }
+    ends
 }
 
 /// Divides the offsets of `groups` into portions that take little more than `bytes_max` in a request.

@@ -159,6 +159,11 @@ impl View {
         partitions.filter(|hosted| matches!(hosted, HostedPartition::Offline)).count()
     }
 
+    /// Returns the number of segments on this node that are known to be damaged.
+    pub fn damaged_segments(&self) -> usize {
+        self.topics().flat_map(|topic| topic.open_partitions()).map(|open| open.reader().damaged_segments()).sum()
+    }
+
     /// Returns the view that follows this one, for the metadata `image`. `opened` are the topics that are new or have
     /// changed; topics that `image` lacks are left out.
     pub fn next(&self, image: Arc<Image>, opened: Vec<HostedTopic>) -> View {

@@ -17,7 +17,7 @@ mod groups;
 pub mod log_offsets;
 pub mod lost_logs;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use client::{Admin, ConfigResource, Isolation, OffsetSpec, Refusal, RequestError, Topic};
@@ -28,8 +28,8 @@ use crate::error::BackupError;
 use crate::manifest::GroupOffset;
 use crate::part::Part;
 use decisions::has_reached;
-use groups::{DeniedGroups, OffsetsByTopic, read_offsets};
-pub use groups::{NO_START, OFFSETS_TOPIC};
+pub use groups::OFFSETS_TOPIC;
+use groups::{DeniedGroups, OffsetsByTopic, fill_starts, read_offsets};
 use log_offsets::LogOffsets;
 
 /// The name of the schema registry's topic, unless the brokers have another one in [`SCHEMA_TOPIC_KEY`].
@@ -61,6 +61,8 @@ pub struct TopicCut {
     pub starts: Vec<Offset>,
     /// The offsets of groups; none if they were not wanted.
     pub offsets: Result<Vec<GroupOffset>, Refusal>,
+    /// The share groups without a stored start in a partition with records. `offsets` has the log's start for them.
+    pub unstarted: BTreeSet<String>,
     /// The high watermarks of the first reading; none if they are unknown.
     pub early_marks: Vec<Offset>,
     pub high_watermarks: Vec<Offset>,
@@ -68,7 +70,6 @@ pub struct TopicCut {
 
 impl Cut {
     /// Reads the cut of the topics for which `is_wanted` returns `true`. Without `with_groups`, leaves out step 2.
-    /// A share group with [`NO_START`] gets the start of the log.
     pub async fn read(
         admin: &Admin,
         is_wanted: impl Fn(&Topic) -> bool,
@@ -76,12 +77,7 @@ impl Cut {
     ) -> Result<Cut, BackupError> {
         let schema_topic = schema_topic_name(admin).await?;
         let all: &(dyn Fn(&str) -> bool + Sync) = &|_| true;
-        let mut cut = Cut::read_chosen(admin, schema_topic, is_wanted, with_groups.then_some(all)).await?;
-        for TopicCut { starts, offsets, .. } in &mut cut.topics {
-            for one in offsets.iter_mut().flatten().filter(|one| one.is_share && one.offset == NO_START) {
-                one.offset = starts.get(one.partition.0 as usize).copied().unwrap_or_default();
-            }
-        }
+        let cut = Cut::read_chosen(admin, schema_topic, is_wanted, with_groups.then_some(all)).await?;
         match cut.denied_groups.first() {
             Some((_, refusal)) => Err(BackupError::of_part(Part::Offsets)(refusal.clone().into())),
             None => Ok(cut),
@@ -89,7 +85,7 @@ impl Cut {
     }
 
     /// Reads a cut like [`Cut::read`], with a known name of the schema registry's topic, and with the offsets of those
-    /// groups for which `groups` returns `true`. Leaves [`NO_START`] as it is.
+    /// groups for which `groups` returns `true`.
     pub async fn read_chosen(
         admin: &Admin,
         schema_topic: String,
@@ -140,8 +136,16 @@ impl Cut {
             match (take(starts), take(&mut marks)) {
                 (Ok(mut starts), Ok(high_watermarks)) => {
                     starts.resize(high_watermarks.len(), Offset(0));
-                    let offsets = offsets.remove(&topic.name).unwrap_or(Ok(Vec::new()));
-                    self.topics.push(TopicCut { topic, starts, offsets, early_marks: Vec::new(), high_watermarks });
+                    let mut offsets = offsets.remove(&topic.name).unwrap_or(Ok(Vec::new()));
+                    let unstarted = fill_starts(offsets.as_deref_mut().unwrap_or_default(), &starts, &high_watermarks);
+                    self.topics.push(TopicCut {
+                        topic,
+                        starts,
+                        offsets,
+                        unstarted,
+                        early_marks: Vec::new(),
+                        high_watermarks,
+                    });
                 }
                 (Err(refusal), _) | (_, Err(refusal)) => self.failures.push((topic.name, refusal)),
             }

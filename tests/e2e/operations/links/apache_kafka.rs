@@ -69,6 +69,8 @@ fn assert_keeps_first_records_of_queue(source: &Broker, profiles: &Profiles) {
     assert_eq!(start_at(source), Ok(-1));
     on(&target, "link create old --topics tasks");
     catch_up(&target);
+    // As if it were from a deleted group of the same name.
+    on(&target, "group reset fresh --topic tasks --to-latest --execute");
     testkit::wait_until("the promotion names the group", || {
         connection.call(SHARE, &member.heartbeat(epoch, &["tasks"]));
         assert_refused(&target, &format!("{PROMOTE} --timeout 2s"), "is not promoted")
@@ -79,7 +81,8 @@ fn assert_keeps_first_records_of_queue(source: &Broker, profiles: &Profiles) {
     assert!(notes.contains("from the beginning: `fresh`") && !notes.contains("other configs"), "{notes}");
 
     let backup = profiles.path("backup").display().to_string();
-    on(source, &format!("backup {backup} --topic tasks"));
+    let said = format!("{:?}", ended(source, &["backup", &backup, "--topic", "tasks"]));
+    assert!(said.contains("`fresh` has no stored start"), "{said}");
     on(&restored, &format!("restore {backup} --topic tasks"));
     assert_eq!([&target, &restored].map(start_at), [Ok(0), Ok(0)]);
 }

@@ -12,6 +12,7 @@ use super::{
     write,
 };
 use crate::cli::ottla;
+use crate::groups::member::Member;
 
 /// Starts `ottla consume --follow` with the words of `options`, and waits until it is the member of a group.
 fn join(broker: &Broker, options: &str) -> BrokerProcess {
@@ -266,4 +267,23 @@ fn a_queue_that_inherits_another_delivery_limit_is_named_until_it_has_that_of_th
     assert!(is_named());
     on(&target, "config alter --group workers --set share.delivery.count.limit=9");
     assert!(!is_named());
+}
+
+#[test]
+fn a_promotion_waits_for_members_without_a_commit_only_if_they_read_its_topics() {
+    let (source, target, _profiles) = pair();
+    ["orders", "other"].into_iter().for_each(|topic| drop(on(&source, &format!("topic create {topic}"))));
+    let mut member = Member::open(&source, "fresh");
+    // Version 0 of the consumer protocol, with one topic and no user data.
+    member.subscription = b"\0\0\0\0\0\x01\0\x06orders\0\0\0\0"[..].into();
+    member.join();
+    member.sync(&[]).unwrap();
+    on(&target, "link create old --topics orders");
+    testkit::wait_until("the promotion names the group", || {
+        member.heartbeat();
+        assert_refused(&target, &format!("{PROMOTE} --timeout 2s"), "is not promoted").contains("source: `fresh`")
+    });
+    assert_eq!(committed(&source, "fresh", "orders"), None);
+    on(&target, "link create rest --source old --topics other");
+    on(&target, "link promote rest --quiet-time 200ms");
 }

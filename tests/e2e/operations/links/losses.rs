@@ -3,7 +3,10 @@
 use std::fs::{self, File};
 use std::path::PathBuf;
 
+use harness::batch::Record;
+use harness::connection::Connection;
 use harness::loop_filesystem::LoopFilesystem;
+use harness::share_calls::start_offset;
 use harness::tools::output_of;
 use harness::{Broker, BrokerPlacement};
 
@@ -11,7 +14,9 @@ use super::{
     CREATE, Profiles, assert_refused, catch_up, commit, committed, on, pair, status, until_shown, values, write,
 };
 use crate::cli::ottla;
+use crate::cluster::ended;
 use crate::mixed_cluster::MANY_CHECKPOINTS;
+use crate::transactions::writer::Writer;
 
 fn first_segment(broker: &Broker, topic: &str) -> PathBuf {
     broker.partition_dir(topic, 0).join(format!("{:020}.log", 0))
@@ -93,8 +98,52 @@ fn a_failover_reports_a_log_that_is_replaced_or_missing() {
         }
         fs::remove_dir_all(target.partition_dir("output", 0)).unwrap();
         target.start_again_there();
-        assert_warns(&target, if is_clean { "lost in this cluster: `output`" } else { "without a leader: `output`" });
+        assert_warns(
+            &target,
+            if is_clean { "lost in this cluster: `output`" } else { "unchecked for lack of a leader: `output`" },
+        );
+        if !is_clean {
+            on(&target, "cluster elect --topic output --yes");
+            write(&target, "output", "new");
+            assert_warns(&target, "unchecked for lack of a leader: `output`");
+        }
     }
+}
+
+#[test]
+fn a_deleted_mirror_is_reported_until_a_checkpoint_has_its_new_copy() {
+    let (mut source, mut target, _profiles) = with_checkpoint(BrokerPlacement::default());
+    let mut writer = Writer::start(&source, "holds-checkpoints", 600_000);
+    writer.write("output", 0, &[Record::of("open")]);
+    until_shown(&target, "a transaction is open");
+    // The pause drops the cuts from before the transaction.
+    ["link pause old", "topic delete output", "link resume old"].into_iter().for_each(|line| drop(on(&target, line)));
+    assert!(until_shown(&target, "a transaction is open").to_string().contains("since the last checkpoint: `output`"));
+    writer.commit();
+    catch_up(&target);
+    assert!(status(&target)["complete_age_ms"].is_u64());
+
+    source.kill();
+    on(&target, "topic delete output");
+    target.kill();
+    target.start_again_there();
+    assert_warns(&target, "deleted here since the checkpoint: `output`");
+}
+
+#[test]
+fn a_damaged_mirror_is_neither_complete_nor_healthy() {
+    let (mut source, mut target, _profiles) = pair();
+    on(&source, "topic create orders -c segment.bytes=1048576");
+    on(&target, CREATE);
+    (0..3).for_each(|_| write(&source, "orders", &"x".repeat(700_000)));
+    catch_up(&target);
+    source.kill();
+    target.kill();
+    File::options().write(true).open(first_segment(&target, "orders")).unwrap().set_len(1000).unwrap();
+    target.start_again_there();
+    assert_warns(&target, "damaged segments: `orders`");
+    let said = format!("{:?}", ended(&target, &["cluster", "--check"]));
+    assert!(said.contains("node 1 has 1 damaged segment"), "{said}");
 }
 
 #[test]
@@ -116,6 +165,7 @@ fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs(
     on(&target, "link resync old gone");
     write(&source, "cut", "a b");
     commit(&source, "readers", "cut", 2);
+    on(&source, "consume cut --queue workers");
     catch_up(&target);
     assert_eq!(values(&target, "gone"), "a b");
 
@@ -125,4 +175,5 @@ fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs(
     target.start_again_there();
     assert!(on(&target, "link failover old --gap 10")[0]["complete_age_ms"].is_null());
     assert_eq!(committed(&target, "readers", "cut"), Some(10));
+    assert_eq!(start_offset(&mut Connection::open(&target), "workers", "cut", 0), Ok(0));
 }

@@ -181,7 +181,10 @@ pub struct MirrorRecord {
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct CheckpointEndsRecord {
     pub topic_id: TopicId,
-    /// The end of each partition.
+    pub link_id: Uuid,
+    /// The name of the mirror. The record outlasts a deleted mirror until the next checkpoint.
+    pub name: Arc<str>,
+    /// The end of each partition; none removes the record.
     pub ends: Vec<Offset>,
 }
 

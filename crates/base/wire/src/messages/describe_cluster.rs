@@ -157,6 +157,9 @@ pub struct NodeStatus<'a> {
     /// The faults of tiered storage on this node, each as a sentence.
     #[kafka(tag = 18)]
     pub tiering_problems: Array<'a, &'a str>,
+    /// The number of segments on this node that are known to be damaged.
+    #[kafka(tag = 19)]
+    pub damaged_segments: i32,
 }
 
 /// A log that the node keeps and doesn't serve.

@@ -40,6 +40,9 @@ pub struct LinkStatus {
     pub report: LinkReport,
     /// The mirrors, sorted by name.
     pub mirrors: Vec<MirrorStatus>,
+    /// The mirrors of the last checkpoint that were deleted since, while the link had not ended.
+    #[kafka(tag = 0)]
+    pub deleted_mirrors: Vec<Arc<str>>,
 }
 
 /// The part of a link's state that only its coordinator knows.
@@ -62,7 +65,7 @@ pub struct LinkReport {
     pub skipped: Vec<TopicNote>,
     /// The keys of the configs that topics have at the source, and that mirrors don't take.
     pub ignored_configs: Vec<Arc<str>>,
-    /// The groups with offsets in mirrored topics that have members at the source. Only known while the link hurries.
+    /// The groups of mirrored topics that have members at the source. Only known while the link hurries.
     pub source_groups: Vec<Arc<str>>,
     /// The groups that keep their own offsets, because they have consumed in this cluster.
     pub local_groups: Vec<Arc<str>>,
@@ -140,6 +143,9 @@ pub struct MirrorPartition {
     /// `true` if the leader's log lacks records of the last checkpoint.
     #[kafka(tag = 1)]
     pub has_lost_records: bool,
+    /// `true` if the leader's log has a segment that is known to be damaged.
+    #[kafka(tag = 2)]
+    pub is_damaged: bool,
 }
 
 impl MirrorStatus {

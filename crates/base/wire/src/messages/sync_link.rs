@@ -15,7 +15,8 @@ pub struct SyncLinkRequest<'a> {
     pub work: Deferred<'a, LinkWork>,
 }
 
-/// The work for one broker. Only the link's coordinator may send `groups`, `starts` and `leaves_gap`.
+/// The work for one broker. Only the link's coordinator may send `groups`, `starts`, `leaves_gap` and
+/// `share_limits`.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct LinkWork {
     pub link_id: Uuid,
@@ -38,6 +39,9 @@ pub struct LinkWork {
     /// The groups that the broker coordinates, and whose configs the link wants to set.
     #[kafka(tag = 1)]
     pub configured_groups: Vec<Arc<str>>,
+    /// The ends of stopped mirrors at a failover. Share groups that have never had a member move back to them.
+    #[kafka(tag = 2)]
+    pub share_limits: Vec<LinkedOffset>,
 }
 
 /// The offsets of one group in mirrors.
@@ -92,7 +96,7 @@ pub struct LinkPart {
     /// The share groups that have had a member. Only coordinators of 0.27 read this.
     #[kafka(tag = 2)]
     pub used_share_groups: Vec<Arc<str>>,
-    /// Those of the request's `configured_groups` that are known never to have had a member as a share group.
+    /// The groups among the request's `configured_groups` that are known never to have had a member as a queue.
     #[kafka(tag = 3)]
     pub configurable_groups: Vec<Arc<str>>,
     /// The groups of the request whose names belong to groups of the other kind.

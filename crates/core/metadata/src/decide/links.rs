@@ -84,8 +84,7 @@ pub(super) fn decide(image: &Image, intent: &CommitLink) -> Result<ControllerDec
         records.insert(0, LinkRecord { epoch: decision.reply.epoch, ..link.clone() }.into());
     }
     // Without a new epoch, so that frequent checkpoints outrun no broker and no operator.
-    let is_mirror = |topic| image.links().filling(topic).is_some_and(|filling| filling.id == link.id);
-    records.extend(change.checkpoint_ends.iter().filter(|of| is_mirror(of.topic_id)).cloned().map(Record::from));
+    records.extend(change.checkpoint_ends.iter().filter(|of| of.link_id == link.id).cloned().map(Record::from));
     Ok(decision)
 }
 

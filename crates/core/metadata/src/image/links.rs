@@ -57,19 +57,27 @@ impl Links {
         self.checkpoint_ends.get(&topic).map_or(&[], |record| &record.ends)
     }
 
+    /// Returns the records of a link's last checkpoint whose mirrors were deleted before the link ended.
+    pub fn deleted_since_checkpoint(&self, link: Uuid) -> impl Iterator<Item = &Arc<CheckpointEndsRecord>> {
+        self.checkpoint_ends.values().filter(move |of| of.link_id == link && self.mirror(of.topic_id).is_none())
+    }
+
     pub(super) fn apply(&mut self, record: &Record) {
         match record {
             Record::Link(link) => drop(self.links.insert(link.id, Arc::new(link.clone()))),
             Record::Mirror(mirror) => drop(self.mirrors.insert(mirror.topic_id, Arc::new(mirror.clone()))),
+            Record::CheckpointEnds(of) if of.ends.is_empty() => drop(self.checkpoint_ends.remove(&of.topic_id)),
             Record::CheckpointEnds(ends) => drop(self.checkpoint_ends.insert(ends.topic_id, Arc::new(ends.clone()))),
             Record::RemoveTopic(topic) => {
+                if self.filling(topic.topic_id).is_none() {
+                    self.checkpoint_ends.remove(&topic.topic_id);
+                }
                 self.mirrors.remove(&topic.topic_id);
-                self.checkpoint_ends.remove(&topic.topic_id);
             }
             Record::RemoveLink(link) => {
                 self.links.remove(&link.id);
                 self.mirrors.retain(|_, mirror| mirror.link_id != link.id);
-                self.checkpoint_ends.retain(|topic, _| self.mirrors.contains_key(topic));
+                self.checkpoint_ends.retain(|_, ends| ends.link_id != link.id);
             }
             _ => {}
         }

@@ -596,10 +596,8 @@ fn topics(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSource
             text.series(&[("topic", topic), ("partition", &partition.index().0), ("reason", &reason)], 1);
         }
     }
-    let damaged: usize =
-        topics.iter().flat_map(|topic| topic.open_partitions()).map(|open| open.reader().damaged_segments()).sum();
     let help = "Number of segments with damaged records, which consumers can't read.";
-    text.single("ottla_damaged_segments", Gauge, help, damaged);
+    text.single("ottla_damaged_segments", Gauge, help, of.view.damaged_segments());
     let is_controller = of.quorum.as_ref().is_some_and(|quorum| quorum.state.is_active);
     replica_metrics::partitions(text, &topics, of.view.image(), is_controller);
     for ((name, _), kind, help, value) in SUMMED {

@@ -1,4 +1,4 @@
-//! The findings about data that nodes report: a wrong clock, lost records, and lost changes of the metadata.
+//! The findings about data that nodes report: a wrong clock, lost or damaged records, and lost changes of the metadata.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -25,7 +25,8 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
         }
         found
     };
-    let of_node = of_clock(status).into_iter().chain(of_denied_checks(status)).chain(of_tiering(status));
+    let of_node =
+        of_clock(status).into_iter().chain(of_denied_checks(status)).chain(of_tiering(status)).chain(of_damage(status));
     of_node.chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
 }
 
@@ -63,6 +64,14 @@ pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
             status.node
         )
     })
+}
+
+fn of_damage(status: &NodeStatus) -> Option<Finding> {
+    let (id, count) = (status.node, status.damaged_segments);
+    let text = format!("node {id} has {}", plural(count as u64, "damaged segment"));
+    let remedy = "its log names the files, and it repairs them from a replica in sync. Without one, consumers and \
+                  followers stop there until `ottla topic delete-records` removes the records up to the damage";
+    (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 
 fn of_tiering(status: &NodeStatus) -> impl Iterator<Item = Finding> {

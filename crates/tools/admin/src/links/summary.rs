@@ -81,6 +81,7 @@ impl LinkSummary {
         let mirrors: Vec<_> = status.mirrors.iter().map(|mirror| MirrorSummary::of(mirror, link.state)).collect();
         // The source may have topics that the link hasn't seen.
         let knows_topics = report.has_listed_topics && (report.problem.is_none() || !mirrors.is_empty());
+        let has_mirrors = !mirrors.is_empty() && status.deleted_mirrors.is_empty();
         let texts = |patterns: &[Arc<str>]| patterns.iter().map(ToString::to_string).collect();
         LinkSummary {
             link: link.name.to_string(),
@@ -103,8 +104,8 @@ impl LinkSummary {
                 .iter()
                 .map(|one| complete_age_ms(status, one))
                 .chain([problems::checkpoint_age_ms(status)]))
-            .filter(|_| !mirrors.is_empty()),
-            missing_records: sum(status.mirrors.iter().map(missing_records)).filter(|_| !mirrors.is_empty()),
+            .filter(|_| has_mirrors),
+            missing_records: sum(status.mirrors.iter().map(missing_records)).filter(|_| has_mirrors),
             uncopied_records: report.uncopied_records.try_into().ok(),
             mirrors,
             problems: problems::all(status),
@@ -140,12 +141,27 @@ impl MirrorSummary {
 
 /// Returns the time since `of` had all records. A leader that has restarted doesn't know it, but a checkpoint shows it.
 fn complete_age_ms(status: &LinkStatus, of: &MirrorStatus) -> Option<u64> {
-    // A partition without a leader may have lost the records of the checkpoint.
-    let is_checked = end_offsets(of).all(|end| end.is_some());
-    let is_in_checkpoint =
-        is_checked && of.mirror.stop.is_none() && status.link.checkpoint_ms >= of.mirror.running_since_ms;
+    if is_unchecked(of) || is_damaged(of) {
+        return None;
+    }
+    let is_in_checkpoint = of.mirror.stop.is_none() && status.link.checkpoint_ms >= of.mirror.running_since_ms;
     let checkpoint = problems::checkpoint_age_ms(status).filter(|_| is_in_checkpoint);
     max(of.partitions.iter().map(|one| u64::try_from(one.complete_age_ms).ok().into_iter().chain(checkpoint).min()))
+}
+
+/// Returns whether a partition has no leader that could show a loss, or had none when the link ended.
+pub fn is_unchecked(of: &MirrorStatus) -> bool {
+    end_offsets(of).any(|end| end.is_none())
+}
+
+/// Returns whether the leader of a partition has a damaged segment.
+pub fn is_damaged(of: &MirrorStatus) -> bool {
+    of.partitions.iter().any(|one| one.is_damaged)
+}
+
+/// Returns the names of the mirrors for which `is_wanted` returns `true`.
+pub fn mirror_names(status: &LinkStatus, is_wanted: fn(&MirrorStatus) -> bool) -> Vec<Arc<str>> {
+    status.mirrors.iter().filter(|of| is_wanted(of)).map(|of| Arc::clone(&of.mirror.name)).collect()
 }
 
 /// Returns the offset up to which the link has filled each partition; `None` if unknown.
@@ -174,7 +190,7 @@ fn notes(status: &LinkStatus) -> Vec<String> {
         ),
         named("these share groups keep offsets that the source lacks or has deleted", &report.leftover_share_groups),
         named(
-            "the source has stored no start for these share groups, so they may read partitions from the beginning",
+            "these share groups have no stored start, and without `ottla group reset` read from the beginning",
             &report.unstarted_share_groups,
         ),
         problems::conflicting_groups(status).filter(|_| status.link.state.has_ended()).map(|problem| problem.text),
@@ -183,6 +199,13 @@ fn notes(status: &LinkStatus) -> Vec<String> {
             "these share groups may get records again that they have finished beyond their stored start offsets",
             &report.repeating_groups,
         ),
+        named("these mirrors were deleted here since the last checkpoint", &status.deleted_mirrors),
+        named("these topics have damaged segments", &mirror_names(status, is_damaged)),
+        named(
+            "these topics had no leader when the link ended, and may have lost records",
+            &mirror_names(status, is_unchecked),
+        )
+        .filter(|_| status.link.state.has_ended()),
         named("these users have ACLs for mirrors that the source lacks or has revoked", &report.local_principals),
         (status.link.state.is_mirroring() && !status.link.settings.copies_schemas && has_schemas(status))
             .then(|| format!("the registry stays read-only until you delete the mirror `{}`", status.schema_topic)),

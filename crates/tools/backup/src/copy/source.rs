@@ -88,6 +88,8 @@ impl Source {
         self.warnings.extend(unfinished.map(CopyWarning::Unfinished));
         let failures = failures.into_iter().filter(|(name, _)| options.has_topic(name));
         self.failures.extend(failures.map(|(name, refusal)| (name, refusal.into())));
+        let unstarted = topics.iter().filter(|of| options.has_topic(&of.topic.name)).flat_map(|of| &of.unstarted);
+        self.warnings.extend(BTreeSet::from_iter(unstarted).into_iter().cloned().map(CopyWarning::Unstarted));
         let mut chosen = Vec::new();
         // Before the wait, so that the configs are as old as the cut.
         for of in topics.iter().filter(|of| options.has_topic(&of.topic.name)) {

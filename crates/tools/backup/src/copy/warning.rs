@@ -49,6 +49,9 @@ pub enum CopyWarning {
         .0.join(", ")
     )]
     HeldOffsets(Vec<String>),
+    /// The share group with this name has no stored start in a partition with records.
+    #[error("share group `{0}` has no stored start in some partitions; after a restore it reads all their records")]
+    Unstarted(String),
     /// The cluster has not taken the time of this run for its metric.
     #[error("the metric of the backup's age lacks this run; it needs AlterConfigs on group `ottla-backup`: {0}")]
     NotReported(RequestError),

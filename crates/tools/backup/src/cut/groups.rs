@@ -3,7 +3,7 @@
 //! Brokers list only the groups that they coordinate, and report no error for a group without a coordinator. A backup
 //! that took such a list for complete would drop the offsets of the missing groups.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use client::{
     Admin, BrokerId, CommittedOffset, ErrorCode, GroupListing, Outcomes, Refusal, RequestError, Topic, TopicPartition,
@@ -19,7 +19,7 @@ pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
 /// The offset of a share group in an assigned partition without a stored start. Its workers may hold records there:
 /// Apache Kafka stores the start only with the first acknowledgement.
-pub const NO_START: Offset = Offset(-1);
+const NO_START: Offset = Offset(-1);
 /// The maximum number of times that the offsets are read while coordinators move.
 const ATTEMPTS: usize = 3;
 /// The number of groups that are read at a time. Each takes two round trips, which are slow between regions.
@@ -48,6 +48,18 @@ pub async fn read_offsets(
         }
     }
     Err(unavailable("their coordinators keep moving".to_owned()))
+}
+
+/// Gives the share groups without a stored start in `offsets` the `starts` of the logs, so that they skip nothing.
+/// Returns the groups that get records by that.
+pub fn fill_starts(offsets: &mut [GroupOffset], starts: &[Offset], ends: &[Offset]) -> BTreeSet<String> {
+    let mut groups = BTreeSet::new();
+    for one in offsets.iter_mut().filter(|one| one.is_share && one.offset == NO_START) {
+        let at = one.partition.0 as usize;
+        one.offset = starts.get(at).copied().unwrap_or_default();
+        groups.extend((starts.get(at) < ends.get(at)).then(|| one.group.clone()));
+    }
+    groups
 }
 
 /// Returns the leader epochs of the coordinators' partitions. Fails if one of the partitions has no leader.

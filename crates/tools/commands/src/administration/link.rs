@@ -1,5 +1,6 @@
 //! `ottla link`: copies topics of another cluster at the same offsets, and switches over to the copies.
 
+mod losses;
 mod requests;
 mod resync;
 mod settings;

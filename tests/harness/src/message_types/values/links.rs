@@ -53,7 +53,7 @@ structs! {
     CommitLinkRequest<'static> { change }
     CommitLinkResponse<'static> { error_code, error_message, outcome }
     LinkChange { link, deletes, mirrors, acls, skipped_schema_ids, user, group_configs, checkpoint_ends }
-    CheckpointEndsRecord { topic_id, ends }
+    CheckpointEndsRecord { topic_id, link_id, name, ends }
     GroupConfigs { group, configs }
     LinkChangeOutcome { epoch, refused }
     LinkRecord { name, id, epoch, source_cluster, state, settings, created_ms, checkpoint_ms, gap }
@@ -69,7 +69,7 @@ structs! {
     TopicNote { topic, text }
     DescribeLinksRequest<'static> { name }
     DescribeLinksResponse<'static> { throttle_time_ms, error_code, links }
-    LinkStatus { link, now_ms, coordinator, is_known_to_all, schema_topic, report, mirrors }
+    LinkStatus { link, now_ms, coordinator, is_known_to_all, schema_topic, report, mirrors, deleted_mirrors }
     LinkReport {
         has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
         local_groups, denied_groups, repeating_groups, local_principals, uncopied_topics, uncopied_records,
@@ -79,11 +79,13 @@ structs! {
     MirrorStatus { mirror, partitions }
     MirrorPartition {
         topic_id, index, start, end, is_final, source_end, is_current, confirmed_age_ms, complete_age_ms,
-        awaits_transaction, problem, unsynced_offsets, has_lost_records,
+        awaits_transaction, problem, unsynced_offsets, has_lost_records, is_damaged,
     }
     SyncLinkRequest<'static> { work }
     SyncLinkResponse<'static> { error_code, error_message, part }
-    LinkWork { link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap, syncs, configured_groups }
+    LinkWork {
+        link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap, syncs, configured_groups, share_limits,
+    }
     LinkedGroup { group, is_share, only_missing, offsets }
     LinkedOffset { topic_id, index, offset, metadata }
     LinkPart {

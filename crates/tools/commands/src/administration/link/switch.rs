@@ -4,22 +4,21 @@
 //! has either changed nothing or needs nothing more.
 
 use std::io::{self, IsTerminal, Write};
-use std::sync::Arc;
 use std::time::Duration;
 
 use admin::datetime;
 use admin::escape::on_one_line;
-use admin::formatting::{plural, time};
+use admin::formatting::plural;
 use admin::links::problems::{self, listed};
 use admin::links::readiness::{PromotionRules, behind_because, unpromotable_because};
-use admin::links::summary::{LinkSummary, uncopied_parts};
-use client::links::{LinkAlteration, LinkReport, LinkState, LinkStatus, MirrorStatus, action, stop_kind};
-use client::{Admin, Timestamp};
+use admin::links::summary::LinkSummary;
+use client::Admin;
+use client::links::{LinkAlteration, LinkReport, LinkState, LinkStatus, action};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::losses::losses;
 use super::requests::{Link, POLL};
-use super::status::time_span;
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
 use crate::output::OutputFormat;
@@ -135,68 +134,6 @@ fn writable(status: &LinkStatus) -> String {
     let offline: Vec<&str> = offline.iter().map(|of| &*of.mirror.name).collect();
     let rest = (!offline.is_empty()).then(|| format!(", and to {} once all partitions have leaders", listed(&offline)));
     format!("clients can write to {}{}", plural(online.len() as u64, "topic"), rest.unwrap_or_default())
-}
-
-/// Returns the lines that say how much the mirrors may lack.
-fn losses(status: &LinkStatus) -> String {
-    let of = LinkSummary::of(status);
-    let moment = |age_ms: u64| {
-        format!("{} ({} ago)", time(Timestamp(status.now_ms.saturating_sub_unsigned(age_ms))), time_span(age_ms))
-    };
-    let records = of.complete_age_ms.map(|ms| format!("complete up to {}; later ones may be lost", moment(ms)));
-    let missing =
-        of.missing_records.map(|count| format!("{} at the last contact with the source", plural(count, "offset")));
-    let groups = of.checkpoint_age_ms.map(|ms| format!("offsets of {}; groups repeat their work since", moment(ms)));
-    let mut lines = vec![
-        format!("records: {}", records.as_deref().unwrap_or("not known to be complete at any time; any may be lost")),
-        format!("missing: {}", missing.as_deref().unwrap_or("unknown")),
-        format!(
-            "groups:  {}",
-            groups.as_deref().unwrap_or("no complete checkpoint; check the offsets with `ottla group lag`")
-        ),
-    ];
-    lines.extend(warnings(status));
-    lines.push(format!("note: {}", uncopied_parts(status)));
-    lines.join("\n")
-}
-
-/// Returns a line for each reason why groups may skip work after a failover, or work differently.
-fn warnings(LinkStatus { mirrors, report, .. }: &LinkStatus) -> impl Iterator<Item = String> {
-    const SKIPS: &str = "; groups may skip their writes to these";
-    let topics = |is_wanted: fn(&MirrorStatus) -> bool| -> Vec<_> {
-        mirrors.iter().filter(|of| is_wanted(of)).map(|of| Arc::clone(&of.mirror.name)).collect()
-    };
-    let line = |label: &str, names: &[Arc<str>], rest: &str| {
-        (!names.is_empty()).then(|| format!("{label}: {}{rest}", on_one_line(&listed(names))))
-    };
-    let mut left_out = topics(|of| of.mirror.stop.is_some() && !is_lost(of));
-    left_out.extend(report.skipped.iter().map(|note| Arc::clone(&note.topic)));
-    let unchecked = topics(|of| of.partitions.iter().any(|one| one.end.0 < 0));
-    let lines = [
-        line("records lost in this cluster", &topics(is_lost), SKIPS),
-        line("without a leader", &unchecked, "; if their replicas have lost records, groups may skip work"),
-        line("stopped or without a mirror", &left_out, SKIPS),
-        line(
-            "own offsets",
-            &report.local_groups,
-            "; these groups skip what they have read here, unless you run `ottla group reset`",
-        ),
-        line("share groups in only one cluster", &report.conflicting_groups, "; they lack the source's offsets"),
-        line(
-            "no start at the source",
-            &report.unstarted_share_groups,
-            "; these share groups may read partitions from the beginning",
-        ),
-        line("offsets that the link may not read", &report.denied_groups, ""),
-        line("check the configs of these share groups", &report.differing_share_groups, ""),
-        (!report.has_listed_topics)
-            .then(|| "unknown: whether topics lack a mirror, and whether groups have read here".to_owned()),
-    ];
-    lines.into_iter().flatten()
-}
-
-fn is_lost(of: &MirrorStatus) -> bool {
-    of.has_lost_records() || of.mirror.stop.as_ref().is_some_and(|stop| &*stop.kind == stop_kind::LOST)
 }
 
 /// Waits until the link has caught up, meets the rules of a `promotion`, or has ended. Fails at once if only an

@@ -1,0 +1,77 @@
+//! The text that says what a failover may lose.
+
+use std::sync::Arc;
+
+use admin::escape::on_one_line;
+use admin::formatting::{plural, time};
+use admin::links::problems::listed;
+use admin::links::summary::{LinkSummary, is_damaged, is_unchecked, mirror_names, uncopied_parts};
+use client::Timestamp;
+use client::links::{LinkStatus, MirrorStatus, stop_kind};
+
+use super::status::time_span;
+
+/// Returns the lines that say how much the mirrors may lack.
+pub fn losses(status: &LinkStatus) -> String {
+    let of = LinkSummary::of(status);
+    let moment = |age_ms: u64| {
+        format!("{} ({} ago)", time(Timestamp(status.now_ms.saturating_sub_unsigned(age_ms))), time_span(age_ms))
+    };
+    let records = of.complete_age_ms.map(|ms| format!("complete up to {}; later ones may be lost", moment(ms)));
+    let missing =
+        of.missing_records.map(|count| format!("{} at the last contact with the source", plural(count, "offset")));
+    let groups = of.checkpoint_age_ms.map(|ms| format!("offsets of {}; groups repeat their work since", moment(ms)));
+    let mut lines = vec![
+        format!("records: {}", records.as_deref().unwrap_or("not known to be complete at any time; any may be lost")),
+        format!("missing: {}", missing.as_deref().unwrap_or("unknown")),
+        format!(
+            "groups:  {}",
+            groups.as_deref().unwrap_or("no complete checkpoint; check the offsets with `ottla group lag`")
+        ),
+    ];
+    lines.extend(warnings(status));
+    lines.push(format!("note: {}", uncopied_parts(status)));
+    lines.join("\n")
+}
+
+/// Returns a line for each reason why groups may skip work after a failover, or work differently.
+fn warnings(status: &LinkStatus) -> impl Iterator<Item = String> {
+    const SKIPS: &str = "; groups may skip their writes to these";
+    let (report, topics) = (&status.report, |is_wanted: fn(&MirrorStatus) -> bool| mirror_names(status, is_wanted));
+    let line = |label: &str, names: &[Arc<str>], rest: &str| {
+        (!names.is_empty()).then(|| format!("{label}: {}{rest}", on_one_line(&listed(names))))
+    };
+    let mut left_out = topics(|of| of.mirror.stop.is_some() && !is_lost(of));
+    left_out.extend(report.skipped.iter().map(|note| Arc::clone(&note.topic)));
+    let lines = [
+        line("records lost in this cluster", &topics(is_lost), SKIPS),
+        line(
+            "unchecked for lack of a leader",
+            &topics(is_unchecked),
+            "; after an unclean election, groups skip records unless you run `ottla group reset`",
+        ),
+        line("damaged segments", &topics(is_damaged), "; only another replica can bring their records back"),
+        line("deleted here since the checkpoint", &status.deleted_mirrors, SKIPS),
+        line("stopped or without a mirror", &left_out, SKIPS),
+        line(
+            "own offsets",
+            &report.local_groups,
+            "; these groups skip what they have read here, unless you run `ottla group reset`",
+        ),
+        line("share groups in only one cluster", &report.conflicting_groups, "; they lack the source's offsets"),
+        line(
+            "no start at the source",
+            &report.unstarted_share_groups,
+            "; these share groups read some partitions from the beginning, unless you run `ottla group reset`",
+        ),
+        line("offsets that the link may not read", &report.denied_groups, ""),
+        line("check the configs of these share groups", &report.differing_share_groups, ""),
+        (!report.has_listed_topics)
+            .then(|| "unknown: whether topics lack a mirror, and whether groups have read here".to_owned()),
+    ];
+    lines.into_iter().flatten()
+}
+
+fn is_lost(of: &MirrorStatus) -> bool {
+    of.has_lost_records() || of.mirror.stop.as_ref().is_some_and(|stop| &*stop.kind == stop_kind::LOST)
+}
