@@ -34,9 +34,7 @@ pub async fn find(
             // A cut also lacks the groups that the link may no longer describe.
             Err(error) if error.code() == Some(ErrorCode::GROUP_AUTHORIZATION_FAILED) => continue,
             Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Vec::new(),
-            // The source has no share groups.
-            Err(RequestError::Call(CallError::Unsupported { .. })) => Vec::new(),
-            Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => Vec::new(),
+            Err(error) if group.is_share && is_unsupported(&error) => Vec::new(),
             present => present?,
         };
         let present: HashSet<_> =
@@ -55,4 +53,9 @@ async fn partitions_at_source(admin: &Admin, group: &LinkedGroup) -> Result<Vec<
     } else {
         admin.last_committed_offsets(&group.group).await?.into_iter().map(|(name, _)| name).collect()
     })
+}
+
+fn is_unsupported(error: &RequestError) -> bool {
+    matches!(error, RequestError::Call(CallError::Unsupported { .. }))
+        || error.code() == Some(ErrorCode::UNSUPPORTED_VERSION)
 }

@@ -49,6 +49,9 @@ pub async fn list(cx: &Context, link: Uuid) -> Result<Listing, LinkError> {
 
 /// Moves the share groups that the link has put beyond `share_limits` back to them.
 pub async fn limit_shares(cx: &Context, link: Uuid, share_limits: Vec<LinkedOffset>) -> Result<(), LinkError> {
+    if share_limits.is_empty() {
+        return Ok(());
+    }
     let work = LinkWork { share_limits, ..Default::default() };
     let requests = coordinators(cx).into_iter().flatten().map(|broker| (broker, work.clone())).collect();
     brokers::sync_all(cx, link, requests).await.map(drop)

@@ -11,7 +11,8 @@ use harness::tools::output_of;
 use harness::{Broker, BrokerPlacement};
 
 use super::{
-    CREATE, Profiles, assert_refused, catch_up, commit, committed, on, pair, status, until_shown, values, write,
+    CREATE, PROMOTE, Profiles, assert_refused, catch_up, commit, committed, on, pair, status, until_shown, values,
+    write,
 };
 use crate::cli::ottla;
 use crate::cluster::ended;
@@ -137,10 +138,11 @@ fn a_damaged_mirror_is_neither_complete_nor_healthy() {
     on(&target, CREATE);
     (0..3).for_each(|_| write(&source, "orders", &"x".repeat(700_000)));
     catch_up(&target);
-    source.kill();
     target.kill();
     File::options().write(true).open(first_segment(&target, "orders")).unwrap().set_len(1000).unwrap();
     target.start_again_there();
+    assert_refused(&target, &format!("{PROMOTE} --timeout 3s"), "damaged segments in `orders`");
+    source.kill();
     assert_warns(&target, "damaged segments: `orders`");
     let said = format!("{:?}", ended(&target, &["cluster", "--check"]));
     assert!(said.contains("node 1 has 1 damaged segment"), "{said}");

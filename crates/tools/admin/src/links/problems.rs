@@ -1,9 +1,10 @@
 //! Finds what is wrong with a link, and the remedies.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use client::links::{LinkState, LinkStatus, MirrorPartition, NAME_TAKEN, stop_kind};
+use client::links::{LinkState, LinkStatus, MirrorPartition, MirrorStatus, NAME_TAKEN, stop_kind};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -105,13 +106,7 @@ fn remedy(kind: &str, link: &str, topic: &str) -> String {
 /// Returns the problems of a link that may go away by themselves.
 pub fn passing(status: &LinkStatus) -> Vec<LinkProblem> {
     const RETRIES: &str = "the link keeps trying";
-    let (report, mut problems) = (&status.report, Vec::new());
-    let lost = lost_records(status);
-    problems.extend(
-        lost.iter().map(|text| {
-            problem(text, "the link copies them again; after a failover before that, groups may skip work")
-        }),
-    );
+    let (report, mut problems) = (&status.report, losses(status));
     if status.link.state != LinkState::Running {
         return problems;
     }
@@ -121,7 +116,7 @@ pub fn passing(status: &LinkStatus) -> Vec<LinkProblem> {
         problems.push(problem(format!("it takes no checkpoints ({reason})"), RETRIES));
     } else if !report.has_listed_topics {
         problems.push(problem("it has not read the source's topics yet", RETRIES));
-    } else if lost.is_none() && age_ms.is_none_or(|age_ms| age_ms > due_ms) {
+    } else if age_ms.is_none_or(|age_ms| age_ms > due_ms) {
         let old = age_ms.map(|ms| format!("its last checkpoint is {} old", duration(Duration::from_millis(ms))));
         let remedy = open_transactions(status).map_or_else(
             || "the offsets of groups follow once all mirrors have caught up".to_owned(),
@@ -144,10 +139,32 @@ pub fn checkpoint_age_ms(status: &LinkStatus) -> Option<u64> {
     u64::try_from(status.report.checkpoint_age_ms).ok().into_iter().chain(stored).min()
 }
 
-/// Returns a sentence that names the running mirrors which lack records of the last checkpoint.
-fn lost_records(status: &LinkStatus) -> Option<String> {
-    let short: Vec<_> = status.mirrors.iter().filter(|of| of.has_lost_records()).map(|of| &of.mirror.name).collect();
-    (!short.is_empty()).then(|| format!("this cluster has lost records of the last checkpoint in {}", listed(&short)))
+/// Returns the problems of the mirrors that can't serve records which they had copied.
+fn losses(status: &LinkStatus) -> Vec<LinkProblem> {
+    let of = |names: Vec<Arc<str>>, text: &str, remedy: &str| {
+        (!names.is_empty()).then(|| problem(format!("this cluster has {text} in {}", listed(&names)), remedy))
+    };
+    let lost = of(
+        mirror_names(status, MirrorStatus::has_lost_records),
+        "lost records of the last checkpoint",
+        "the link copies them again; after a failover before that, groups may skip work",
+    );
+    let damaged = of(
+        mirror_names(status, is_damaged),
+        "damaged segments",
+        "a replica in sync repairs them; without one, delete the mirror while the source runs, for a new copy",
+    );
+    lost.into_iter().chain(damaged).collect()
+}
+
+/// Returns whether the leader of a partition has a damaged segment.
+pub fn is_damaged(of: &MirrorStatus) -> bool {
+    of.partitions.iter().any(|one| one.is_damaged)
+}
+
+/// Returns the names of the mirrors for which `is_wanted` returns `true`.
+pub fn mirror_names(status: &LinkStatus, is_wanted: fn(&MirrorStatus) -> bool) -> Vec<Arc<str>> {
+    status.mirrors.iter().filter(|of| is_wanted(of)).map(|of| Arc::clone(&of.mirror.name)).collect()
 }
 
 /// Returns a sentence that names the partitions which wait for a transaction at the source.

@@ -6,7 +6,7 @@ use client::links::{LinkState, LinkStatus, MirrorPartition, MirrorStatus};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::problems::{self, LinkProblem, listed};
+use super::problems::{self, LinkProblem, is_damaged, listed, mirror_names};
 
 /// A link to another cluster.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -154,16 +154,6 @@ pub fn is_unchecked(of: &MirrorStatus) -> bool {
     end_offsets(of).any(|end| end.is_none())
 }
 
-/// Returns whether the leader of a partition has a damaged segment.
-pub fn is_damaged(of: &MirrorStatus) -> bool {
-    of.partitions.iter().any(|one| one.is_damaged)
-}
-
-/// Returns the names of the mirrors for which `is_wanted` returns `true`.
-pub fn mirror_names(status: &LinkStatus, is_wanted: fn(&MirrorStatus) -> bool) -> Vec<Arc<str>> {
-    status.mirrors.iter().filter(|of| is_wanted(of)).map(|of| Arc::clone(&of.mirror.name)).collect()
-}
-
 /// Returns the offset up to which the link has filled each partition; `None` if unknown.
 fn end_offsets(MirrorStatus { mirror, partitions }: &MirrorStatus) -> impl Iterator<Item = Option<u64>> {
     partitions.iter().enumerate().map(|(index, one)| mirror.ends.get(index).unwrap_or(&one.end).0.try_into().ok())
@@ -200,7 +190,6 @@ fn notes(status: &LinkStatus) -> Vec<String> {
             &report.repeating_groups,
         ),
         named("these mirrors were deleted here since the last checkpoint", &status.deleted_mirrors),
-        named("these topics have damaged segments", &mirror_names(status, is_damaged)),
         named(
             "these topics had no leader when the link ended, and may have lost records",
             &mirror_names(status, is_unchecked),

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use admin::escape::on_one_line;
 use admin::formatting::{plural, time};
-use admin::links::problems::listed;
-use admin::links::summary::{LinkSummary, is_damaged, is_unchecked, mirror_names, uncopied_parts};
+use admin::links::problems::{is_damaged, listed, mirror_names};
+use admin::links::summary::{LinkSummary, is_unchecked, uncopied_parts};
 use client::Timestamp;
 use client::links::{LinkStatus, MirrorStatus, stop_kind};
 
@@ -66,7 +66,7 @@ fn warnings(status: &LinkStatus) -> impl Iterator<Item = String> {
         ),
         line("offsets that the link may not read", &report.denied_groups, ""),
         line("check the configs of these share groups", &report.differing_share_groups, ""),
-        (!report.has_listed_topics)
+        (!report.has_listed_topics || report.checkpoint_age_ms < 0)
             .then(|| "unknown: whether topics lack a mirror, and whether groups have read here".to_owned()),
     ];
     lines.into_iter().flatten()
