@@ -99,9 +99,11 @@ fn resume_mirrors(
     change: &mut LinkChange,
 ) -> Result<(), LinkError> {
     let mut unknown: std::collections::BTreeSet<_> = request.topics.iter().collect();
+    // The stored checkpoint lacks these mirrors, even if the coordinator's clock is ahead.
+    let running_since_ms = now_ms.max(change.link.checkpoint_ms.saturating_add(1));
     for old in links.mirrors_of(change.link.id).filter(|one| unknown.remove(&one.name) || request.topics.is_empty()) {
         let Some(stop) = &old.stop else { continue };
-        let mut mirror = MirrorRecord { stop: None, running_since_ms: now_ms, ..MirrorRecord::clone(old) };
+        let mut mirror = MirrorRecord { stop: None, running_since_ms, ..MirrorRecord::clone(old) };
         if let Some(starts) = starts.get(&mirror.source_id) {
             mirror.begins.iter_mut().zip(starts.clone()?).for_each(|(begin, start)| *begin = start.max(*begin));
         }

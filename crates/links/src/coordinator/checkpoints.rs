@@ -10,6 +10,7 @@ use std::sync::Arc;
 use backup::cut::{Cut, TopicCut, lost_logs};
 use client::{Admin, Topic, TopicPartition};
 use metadata::features::CHECKPOINT_ENDS;
+use metadata::image::Links;
 use record::{BrokerId, PartitionIndex, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
@@ -22,7 +23,7 @@ use super::share_progress::ShareProgress;
 use super::{deleted_offsets, quiet};
 use crate::brokers;
 use crate::commits::{self, Edit};
-use crate::decide::checkpoint::{Mirrors, is_unchanged, stored_every_ms};
+use crate::decide::checkpoint::{Mirrors, is_unchanged, only_seems_included, should_store_time};
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
@@ -151,20 +152,23 @@ impl<'c> Checkpoints<'c> {
         let local_groups = self.apply_offsets(&mirrors, &cut).await?;
         self.raise_starts(&mirrors, &cut.topics).await?;
         self.waiting.pop_front();
-        self.report(&cut, local_groups);
-
-        let stored_ms = status.link.checkpoint_ms;
-        let is_first = |since_ms| stored_ms < since_ms && since_ms <= cut.time_ms;
-        if cut.time_ms.abs_diff(stored_ms) >= stored_every_ms(&status.link.settings)
-            || status.mirrors.iter().any(|one| is_first(one.mirror.running_since_ms))
-        {
-            commits::change(&self.source.cx, status.link.id, &|_, request| {
-                request.link.checkpoint_ms = cut.time_ms;
-                Ok(())
-            })
-            .await?;
+        let included = mirrors.runs_in(&cut.topics);
+        let counts = |links: &Links| {
+            links.mirrors_of(status.link.id).all(|mirror| !only_seems_included(mirror, &included, cut.time_ms))
+        };
+        if counts(self.source.cx.image().links()) {
+            self.report(&cut, local_groups);
         }
-        Ok(())
+        if !should_store_time(&status, cut.time_ms) {
+            return Ok(());
+        }
+        let store_time: Edit<'_> = &|links, request| {
+            if counts(links) {
+                request.link.checkpoint_ms = cut.time_ms;
+            }
+            Ok(())
+        };
+        commits::change(&self.source.cx, status.link.id, store_time).await.map(drop)
     }
 
     /// Returns the position of the newest waiting cut that the leaders have on disk, and has them sync for later ones.

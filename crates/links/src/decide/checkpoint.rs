@@ -7,12 +7,15 @@ use backup::GroupOffset;
 use backup::cut::TopicCut;
 use backup::cut::decisions::{has_reached, held_offsets};
 use metadata::image::Links;
-use record::{Offset, PartitionIndex, Uuid};
-use wire::messages::commit_link::{CheckpointEndsRecord, LinkSettings, TopicNote};
+use record::{Offset, PartitionIndex, TopicId, Uuid};
+use wire::messages::commit_link::{CheckpointEndsRecord, LinkSettings, MirrorRecord, TopicNote};
 use wire::messages::describe_links::{LinkStatus, MirrorPartition, MirrorStatus};
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
 
 use super::topics::{is_in_first_run, is_repartition};
+
+/// Some running mirrors, each with the time at which it was created or resumed.
+pub type Runs = HashSet<(TopicId, i64)>;
 
 /// The mirrors of a link at one moment, by the names of their topics.
 pub struct Mirrors<'s> {
@@ -32,6 +35,14 @@ impl<'s> Mirrors<'s> {
     /// Returns the running mirror of a topic in a cut.
     pub fn of(&self, cut: &TopicCut) -> Option<&'s MirrorStatus> {
         self.running.get(&*cut.topic.name).copied().filter(|status| status.mirror.source_id == cut.topic.id)
+    }
+
+    /// Returns the running mirrors that `cut` includes.
+    pub fn runs_in(&self, cut: &[TopicCut]) -> Runs {
+        cut.iter()
+            .filter_map(|topic| self.of(topic))
+            .map(|of| (of.mirror.topic_id, of.mirror.running_since_ms))
+            .collect()
     }
 
     /// Returns whether the mirrors have all records of `cut`, whose last read was `age_ms` before their state.
@@ -134,6 +145,20 @@ pub fn stored_every_ms(settings: &LinkSettings) -> u64 {
     (12 * u64::from(settings.checkpoint_interval_ms.unsigned_abs())).min(60_000)
 }
 
+/// Returns whether the cluster metadata get the time of a checkpoint: it is due, or the first one of a mirror.
+pub fn should_store_time(LinkStatus { link, mirrors, .. }: &LinkStatus, time_ms: i64) -> bool {
+    let is_first = |since_ms| link.checkpoint_ms < since_ms && since_ms <= time_ms;
+    time_ms.abs_diff(link.checkpoint_ms) >= stored_every_ms(&link.settings)
+        || mirrors.iter().any(|one| is_first(one.mirror.running_since_ms))
+}
+
+/// Returns whether the time of a checkpoint would vouch for a `mirror` that it has not `included`. A cut that is read
+/// while a resumption waits for its commit is later than the resumption, and still lacks the mirror.
+pub fn only_seems_included(mirror: &MirrorRecord, included: &Runs, time_ms: i64) -> bool {
+    let since_ms = mirror.running_since_ms;
+    mirror.stop.is_none() && since_ms <= time_ms && !included.contains(&(mirror.topic_id, since_ms))
+}
+
 /// Removes the times of a checkpoint that no longer holds: a mirror has lost its records, or a failover has
 /// withdrawn it.
 pub fn without_lost_checkpoint(mut status: LinkStatus) -> LinkStatus {
@@ -200,6 +225,17 @@ pub fn in_portions(groups: Vec<LinkedGroup>, bytes_max: usize) -> Vec<Vec<Linked
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_checkpoint_vouches_for_a_resumed_mirror_only_if_it_has_that_run() {
+        let resumed = MirrorRecord { running_since_ms: 20, ..Default::default() };
+        let run = |since_ms| Runs::from([(resumed.topic_id, since_ms)]);
+        let cases = [(Runs::new(), 19), (Runs::new(), 20), (run(10), 21), (run(20), 21)];
+        assert_eq!(
+            cases.map(|(runs, time_ms)| only_seems_included(&resumed, &runs, time_ms)),
+            [false, true, true, false]
+        );
+    }
 
     #[test]
     fn portions_have_each_offset_once_and_no_empty_group() {
