@@ -91,15 +91,11 @@ pub(crate) fn first_unexpired(
 ) -> Result<Offset, ReadError> {
     for segment in overlapping(segments, range) {
         let end = segment.bytes_before(end);
-        // Records whose age is unknown stay until their whole segment expires.
-        let unknown = range.start.max(segment.base_offset);
-        if !segment.damage().is_empty() {
-            return Ok(unknown);
-        }
         match unexpired_in(segment, cutoff, range, end) {
             Ok(Some(found)) => return Ok(found),
             Ok(None) => {}
-            Err(error) if is_lost(&error) => return Ok(unknown),
+            // Records whose age is unknown stay until their whole segment expires.
+            Err(error) if is_lost(&error) => return Ok(range.start.max(segment.base_offset)),
             Err(error) => return Err(in_segment(segment)(error)),
         }
     }
@@ -212,7 +208,7 @@ fn unexpired_in(
 ) -> Result<Option<Offset>, BatchHeaderScanError> {
     let mut scan = segment.scan(start_at(segment, range.start, end)?, end);
     // A gap stays with the batch after it. A group whose offset lies in the gap would otherwise be outside the log.
-    let mut expired_end = range.start.max(segment.base_offset);
+    let (mut expired_end, mut position) = (range.start.max(segment.base_offset), 0);
     while let Some(batch) = next_in(&mut scan, range)? {
         if !cutoff.is_written_before(&batch.header) {
             return Ok(Some(expired_end));
@@ -222,9 +218,11 @@ fn unexpired_in(
         {
             return Ok(Some(if offset == batch.header.base_offset { expired_end } else { offset }));
         }
-        expired_end = batch.header.next_offset();
+        (expired_end, position) = (batch.header.next_offset(), batch.position);
     }
-    Ok(None)
+    // No later record shows the age of these damaged ones, so they stay until their whole segment expires.
+    let has_damage_left = segment.damage().iter().any(|damage| damage.position >= position);
+    Ok(has_damage_left.then(|| expired_end.min(range.end).max(range.start)))
 }
 
 /// Returns the largest timestamp of the segment's records in `range`, and the batch that has it. For a whole sealed
