@@ -200,7 +200,22 @@ impl<'c> Checkpoints<'c> {
     /// Gives the groups their offsets of `cut`, which is reached. Returns the groups that keep offsets of their own.
     async fn apply_offsets(&self, mirrors: &Mirrors<'_>, cut: &TimedCut) -> Result<LocalGroups, LinkError> {
         let mut groups = mirrors.group_offsets(&cut.topics, true);
-        let present = keys(&groups);
+        let mut deleted =
+            if cut.has_final_offsets { self.find_deleted(mirrors, cut, &groups).await? } else { Vec::new() };
+        groups.extend(deleted.extract_if(.., |group| !group.is_share));
+        lock(&self.progress.report).leftover_share_groups = deleted.into_iter().map(|one| one.group).collect();
+        // Also unchanged offsets, because an operator may have deleted or reset a group here.
+        groups::store(&self.source.cx, self.source.link.id, groups).await
+    }
+
+    /// Returns the deletions for the offsets in this cluster that are neither among `groups` nor at the source.
+    async fn find_deleted(
+        &self,
+        mirrors: &Mirrors<'_>,
+        cut: &TimedCut,
+        groups: &[LinkedGroup],
+    ) -> Result<Vec<LinkedGroup>, LinkError> {
+        let present = keys(groups);
         let running: HashSet<_> =
             cut.topics.iter().filter_map(|topic| Some(mirrors.of(topic)?.mirror.topic_id)).collect();
         let is_suspect = |of: &LinkedGroup, one: &LinkedOffset| {
@@ -208,12 +223,7 @@ impl<'c> Checkpoints<'c> {
                 && !present.contains(&key(&of.group, one))
                 && self.selection.has_group(&of.group)
         };
-        let mut deleted =
-            if cut.has_final_offsets { deleted_offsets::find(self.source, is_suspect).await? } else { Vec::new() };
-        groups.extend(deleted.extract_if(.., |group| !group.is_share));
-        lock(&self.progress.report).leftover_share_groups = deleted.into_iter().map(|one| one.group).collect();
-        // Also unchanged offsets, because an operator may have deleted or reset a group here.
-        groups::store(&self.source.cx, self.source.link.id, groups).await
+        deleted_offsets::find(self.source, is_suspect).await
     }
 
     fn report(&self, cut: &TimedCut, local: LocalGroups) {

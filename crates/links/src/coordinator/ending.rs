@@ -109,8 +109,8 @@ async fn final_status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
     }
 }
 
-/// Keeps the groups within their logs. One beyond its log withdraws the checkpoint, whose ends an older release may not
-/// have stored.
+/// Moves the groups that are beyond the ends of their mirrors back to those ends.
+/// Clears the link's checkpoint time if a consumer group was beyond an end, because records are then lost.
 async fn fit_groups(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     let mut linked = groups::list(cx, id).await?.consumers;
     if fit_to_ends(&mut linked, cx.image().links(), cx.link(id)?.gap) {

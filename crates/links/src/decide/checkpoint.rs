@@ -159,8 +159,7 @@ pub fn only_seems_included(mirror: &MirrorRecord, included: &Runs, time_ms: i64)
     mirror.stop.is_none() && since_ms <= time_ms && !included.contains(&(mirror.topic_id, since_ms))
 }
 
-/// Removes the times of a checkpoint that no longer holds: a mirror has lost its records, or a failover has
-/// withdrawn it.
+/// Returns `status` without its checkpoint times if a mirror has lost records, or if the metadata have no checkpoint.
 pub fn without_lost_checkpoint(mut status: LinkStatus) -> LinkStatus {
     if status.link.checkpoint_ms < 0 || status.mirrors.iter().any(MirrorStatus::has_lost_records) {
         (status.link.checkpoint_ms, status.report.checkpoint_age_ms) = (-1, -1);
