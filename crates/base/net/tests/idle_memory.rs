@@ -35,9 +35,12 @@ impl Service for SilentService {
 
 const PEERS: usize = 1000;
 
+/// Returns the resident memory without the program's code, of which the page cache decides how much is mapped.
+/// The kernel counts the pages for this file; the counters in `statm` are estimates.
 fn resident_bytes() -> usize {
-    let statm = std::fs::read_to_string("/proc/self/statm").unwrap();
-    statm.split(' ').nth(1).unwrap().parse::<usize>().unwrap() * 4096
+    let sizes = std::fs::read_to_string("/proc/self/smaps_rollup").unwrap();
+    let kib = sizes.lines().find_map(|line| line.strip_prefix("Anonymous:")?.strip_suffix("kB"));
+    kib.unwrap().trim().parse::<usize>().unwrap() << 10
 }
 
 fn connect(server: &Server) -> Vec<TcpStream> {
@@ -54,10 +57,14 @@ fn idle_peers_and_peers_that_declare_large_frames_cost_little() {
     let listener = bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
     let config = Config { idle: Duration::from_secs(3600), ..Config::default() };
     let server = Server::start(config, vec![listener.into()], Arc::new(SilentService)).unwrap();
+    // The event loop allocates its own memory on its thread, which may not have run yet.
+    let mut first = TcpStream::connect(server.local_addrs()[0]).unwrap();
+    first.write_all(&[0]).unwrap();
+    until(&server, |stats| stats.bytes_in.value() == 1);
     let before = resident_bytes();
 
     let idle = connect(&server);
-    until(&server, |stats| stats.connections_opened.value() == PEERS as u64);
+    until(&server, |stats| stats.connections_opened.value() == 1 + PEERS as u64);
     let per_idle = (resident_bytes() - before) / PEERS;
     assert!(per_idle <= 2 << 10, "an idle connection costs {per_idle} bytes");
 
@@ -65,7 +72,7 @@ fn idle_peers_and_peers_that_declare_large_frames_cost_little() {
     for peer in &mut declaring {
         peer.write_all(&(100_u32 << 20).to_be_bytes()).unwrap();
     }
-    until(&server, |stats| stats.bytes_in.value() == 4 * PEERS as u64);
+    until(&server, |stats| stats.bytes_in.value() == 1 + 4 * PEERS as u64);
     let cost = resident_bytes() - before;
     assert!(cost < 8 << 20, "{cost} bytes");
     drop(idle);
