@@ -14,6 +14,7 @@ use metadata::records::{LinkRecord, MirrorRecord};
 use tokio::time::timeout;
 use wire::messages::alter_link::{LinkAlteration, action};
 use wire::messages::commit_link::{LinkChange, LinkSettings, LinkState, stop_kind};
+use wire::messages::describe_links::LinkStatus;
 use wire::messages::sync_link::LinkWork;
 
 use crate::context::Context;
@@ -49,6 +50,7 @@ pub async fn alter(cx: &Rc<Context>, request: LinkAlteration, user: Arc<str>) ->
             return Ok(());
         }
         action::CONFIGURE => check_change(cx, link, &request.settings).await?,
+        action::DELETE if link.state.has_ended() => check_floors(&brokers::status(cx, link.id).await?)?,
         action::ACCEPT_GAP => starts = in_time(starts_of_expired(&Source::new(cx, Arc::clone(link)))).await?,
         _ => {}
     }
@@ -61,6 +63,18 @@ pub async fn alter(cx: &Rc<Context>, request: LinkAlteration, user: Arc<str>) ->
         Ok(())
     };
     commits::change(cx, link.id, &edit).await.map(drop)
+}
+
+/// Refuses to delete a link whose records must still tell a future leader which offsets to skip.
+fn check_floors(status: &LinkStatus) -> Result<(), LinkError> {
+    let Some(of) = status.mirrors.iter().find(|of| of.partitions.iter().any(|one| one.end.0 < 0)) else {
+        return Ok(());
+    };
+    Err(LinkError::new(format!(
+        "a partition of `{}` has no leader, and groups could skip its new records without the link; start its \
+         replicas, run `ottla cluster elect`, or delete the topic",
+        of.mirror.name
+    )))
 }
 
 fn change_link(request: &LinkAlteration, change: &mut LinkChange) -> Result<(), LinkError> {

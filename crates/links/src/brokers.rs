@@ -27,10 +27,7 @@ pub async fn sync(cx: &Context, link: Uuid, broker: BrokerId, request: LinkWork)
     if broker == request.sender {
         return local_part::sync(cx, request).await;
     }
-    let is_for_status = request.groups.is_empty()
-        && request.starts.is_empty()
-        && !request.leaves_gap
-        && request.share_limits.is_empty();
+    let is_for_status = request.groups.is_empty() && request.starts.is_empty() && !request.leaves_gap;
     let request = SyncLinkRequest { work: request.into() };
     let frame = if is_for_status {
         timeout(STATUS_WITHIN, cx.for_status.call_unlisted(broker, &request)).await.ok().flatten()

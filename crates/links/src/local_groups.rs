@@ -73,23 +73,6 @@ async fn store_offsets(node: &Node, linked: &LinkedGroup) -> Result<LinkedCommit
     }
 }
 
-/// Moves the share groups that have never had a member back to `limits`, if they are beyond them. The state of a group
-/// that has had members shows a truncation by its leader epoch.
-pub async fn limit_shares(node: &Node, limits: &[LinkedOffset]) -> Result<(), LinkError> {
-    if limits.is_empty() {
-        return Ok(());
-    }
-    let limits: HashMap<_, _> = limits.iter().map(|one| ((one.topic_id, one.index.0), one.offset)).collect();
-    for shard in node.coordinators.groups.shards() {
-        for LinkedGroup { group, offsets, .. } in shard.read(|state| state.unused_share_groups())?.value {
-            let ids = offsets.iter().map(|one| (one.topic_id, one.index.0));
-            let own = ids.filter_map(|id| Some((id, Some(*limits.get(&id)?)))).collect();
-            node.coordinators.share_groups.limit_linked(&group, own).await?;
-        }
-    }
-    Ok(())
-}
-
 /// Adds the offsets that `link` has stored to `part`, and all share groups.
 pub fn list(cx: &Context, link: Uuid, part: &mut LinkPart) -> Result<(), LinkError> {
     let image = cx.image();

@@ -9,7 +9,7 @@ use config::MirrorPhase;
 use deletion::Reason;
 use metadata::image::Links;
 use metadata::records::{LinkRecord, MirrorRecord};
-use record::{Offset, Timestamp, Uuid};
+use record::Uuid;
 use replica_runtime::partition::Partition;
 use replica_runtime::view::View;
 use wire::ErrorCode;
@@ -90,10 +90,9 @@ pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError
         leaves_gap,
         syncs,
         configured_groups,
-        share_limits,
     } = request;
     let view = cx.view();
-    let has_checkpoint = !groups.is_empty() || !starts.is_empty() || !share_limits.is_empty();
+    let has_checkpoint = !groups.is_empty() || !starts.is_empty();
     let Some(link) = view.image().links().by_id(link_id) else {
         // The epoch 0 shows that this broker doesn't know a new link yet.
         return if has_checkpoint || leaves_gap || lists_groups {
@@ -117,11 +116,10 @@ pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError
         configured_groups.into_iter().filter(|group| local_groups::is_unused(cx, group)).collect();
     let mut part = LinkPart { epoch: link.epoch, configurable_groups, ..Default::default() };
     local_groups::store(cx, &groups, &mut part).await?;
-    local_groups::limit_shares(&cx.node, &share_limits).await?;
     if !starts.is_empty() || leaves_gap {
         let (node, view, link) = (Arc::clone(&cx.node), Arc::clone(&view), Arc::clone(link));
         let work = move || {
-            if leaves_gap { leave_gap(&node, &view, &link) } else { raise_starts(&node, &view, &link, &starts) }
+            if leaves_gap { leave_gap(&view, &link) } else { raise_starts(&node, &view, &link, &starts) }
         };
         blocking(work).await??;
     }
@@ -161,16 +159,7 @@ fn raise_starts(node: &Node, view: &View, link: &LinkRecord, starts: &[LinkedOff
     Ok(())
 }
 
-/// Appends a marker that leaves `link.gap` offsets unused to each mirror partition that this broker leads. Blocks.
-/// The gap counts from the end that the failover has stored, so a repeated call adds no second gap.
-fn leave_gap(node: &Node, view: &View, link: &LinkRecord) -> Result<(), LinkError> {
-    for (mirror, log) in led_partitions(view, link.id) {
-        let Some(stored) = mirror.ends.get(log.index().0 as usize) else { continue };
-        let (end, wanted) = (log.reader().end().offset, stored.0.saturating_add(link.gap));
-        if end.0 < wanted {
-            let (mut marker, now) = (record::placeholder_marker(Offset(wanted - 1)), Timestamp(node.clock.stamp_ms()));
-            log.append_mirrored(MirrorPhase::Ending, end, &mut marker, now).map_err(LinkError::new)?;
-        }
-    }
-    Ok(())
+/// Leaves the gap of a failover in the partitions that have failed to do so when their ends were stored. Blocks.
+fn leave_gap(view: &View, link: &LinkRecord) -> Result<(), LinkError> {
+    led_partitions(view, link.id).try_for_each(|(_, log)| log.reach_offset_floor().map_err(LinkError::new))
 }

@@ -1,5 +1,7 @@
 //! Tests that damage in old segments is found, and repaired if another node has the records.
 
+mod all_replicas;
+
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;

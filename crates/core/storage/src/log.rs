@@ -22,6 +22,7 @@ mod open;
 mod prepend;
 mod quarantine;
 mod record_deletion;
+mod reuse_previous;
 mod set_aside_segments;
 mod snapshot_schedule;
 mod start_offset;

@@ -293,8 +293,8 @@ fn read_in(
     from: Offset,
     options: &ReadOptions,
 ) -> Result<Option<(LogPosition, FileSlice)>, ReadError> {
-    for segment in segments {
-        let end = segment.bytes_before(options.upper);
+    for (index, segment) in segments.iter().enumerate() {
+        let end = readable_bytes(&segments[index..], options)?;
         let found = match find(segment, from, end, options) {
             Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => continue,
             found => found?,
@@ -305,6 +305,19 @@ fn read_in(
         }
     }
     Ok(None)
+}
+
+/// Returns the number of bytes in the first of `segments` that lie before `options.upper`.
+#[inline]
+fn readable_bytes(segments: &[Arc<Segment>], ReadOptions { upper, mode, .. }: &ReadOptions) -> Result<u32, ReadError> {
+    let (segment, end) = (&segments[0], segments[0].bytes_before(*upper));
+    if !segment.is_compacted() || end == 0 || segments.get(1).is_none_or(|next| next.base_offset <= upper.offset) {
+        return Ok(end);
+    }
+    // An unclean repair also moves batches that are not committed or stable, so only the offset still holds.
+    let scan = segment.scan_for(upper.offset, end, *mode).map_err(BatchHeaderScanError::Io);
+    let batch = scan.and_then(|scan| scan.find_to_read(upper.offset)).map_err(|error| segment.scan_error(error))?;
+    Ok(batch.map_or(end, |batch| batch.position))
 }
 
 /// Returns the position of `batch`, which was found by a search for `offset`. If there are no records between the two,

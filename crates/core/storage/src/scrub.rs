@@ -9,6 +9,7 @@
 //!
 //! - Only sealed segments are checked, and only if they are on disk.
 //! - Nothing that can be read is given up, and no damaged file is deleted.
+//! - Only an [`unclean_repair`] continues without the records that no replica has.
 //! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own
 //!   ([`restore_records`]).
 //! - No deleted key comes back, even if no replica has its tombstone any more ([`lost_tombstones`]).
@@ -22,20 +23,24 @@ mod bad_sectors;
 mod damaged_ranges;
 mod error;
 mod intact_records;
+mod lost_markers;
 mod lost_tombstones;
 mod progress_checkpoint;
 mod repair;
 mod repair_options;
 mod replica_reader;
 mod restore_records;
+mod unclean_repair;
 
+use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use config_types::log::LogConfig;
 use host::DirectFile;
-use record::Offset;
+use record::{Offset, ProducerId};
 
 use crate::compaction::IoThrottle;
 use crate::files::{self, offset_gaps};
@@ -60,6 +65,8 @@ pub struct LogScrub {
     pub(crate) config: Arc<LogConfig>,
     pub(crate) last_batches: LastProducerBatches,
     pub(crate) epochs: LeaderEpochs,
+    /// The first offset of each producer's open transaction.
+    pub(crate) open_transactions: BTreeMap<ProducerId, Offset>,
 }
 
 /// A segment that takes no more batches, and whose records are all on disk.
@@ -85,6 +92,11 @@ impl LogReader {
             is_damaged: !segment.damage().is_empty(),
         };
         durable.map(describe).collect()
+    }
+
+    /// Returns whether the segment that takes the appends is known to be damaged.
+    pub fn has_damaged_active_segment(&self) -> bool {
+        self.segment_list().all().last().is_some_and(|active| !active.damage().is_empty())
     }
 
     /// Returns the number of segments that are known to be damaged.
@@ -122,6 +134,28 @@ impl LogScrub {
     pub fn repair(&self, base_offset: Offset, run: &SegmentRepairOptions<'_>) -> Result<PathBuf, SegmentRepairError> {
         // Records that are not committed may differ between the replicas.
         let found = self.find(base_offset).filter(|(_, end)| *end <= run.stable);
+        self.with_repair(found, run, |repair| repair.run())
+    }
+
+    /// Repairs like [`LogScrub::repair`], but leaves out the offsets for which `run.replica` fails with `NotFound`.
+    /// Also returns those offsets. The segment need not be committed, because its damage may hold up the followers.
+    ///
+    /// # Errors
+    /// Those of [`LogScrub::repair`].
+    pub fn repair_uncleanly(
+        &self,
+        base_offset: Offset,
+        run: &SegmentRepairOptions<'_>,
+    ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
+        self.with_repair(self.find(base_offset), run, |repair| unclean_repair::run(repair, &self.open_transactions))
+    }
+
+    fn with_repair<T>(
+        &self,
+        found: Option<(Arc<Segment>, Offset)>,
+        run: &SegmentRepairOptions<'_>,
+        work: impl FnOnce(&SegmentRepair<'_>) -> Result<T, SegmentRepairError>,
+    ) -> Result<T, SegmentRepairError> {
         let (segment, end) = found.ok_or(SegmentRepairError::GivenUp)?;
         let shared = self.reader.shared();
         // Read before the survey, so that the swap notices any truncation during the repair.
@@ -134,11 +168,22 @@ impl LogScrub {
         };
         // The result of the check may be old, and the damage may have grown.
         let survey = self.survey(&segment, end, run.pace)?.ok_or(SegmentRepairError::GivenUp)?;
-        let LogScrub { reader, dir, config, last_batches, epochs } = self;
+        let LogScrub { reader, dir, config, last_batches, epochs, .. } = self;
         let compacted_to = dir.compacted_to(&reader.log_name())?.unwrap_or_default();
         let (segment, lost) = (&segment, &survey.lost[..]);
-        SegmentRepair { reader, dir, config, last_batches, epochs, run, segment, end, lost, compacted_to, truncations }
-            .run()
+        work(&SegmentRepair {
+            reader,
+            dir,
+            config,
+            last_batches,
+            epochs,
+            run,
+            segment,
+            end,
+            lost,
+            compacted_to,
+            truncations,
+        })
     }
 
     /// Returns the sealed segment at `base_offset` with the base offset of the next one, if all its records are on

@@ -283,7 +283,7 @@ impl Segment {
         match self.base_offset.cmp(&upper.segment) {
             // A truncation after `upper` was loaded may have made this segment the active one again.
             std::cmp::Ordering::Less => self.sealed_size().unwrap_or(0),
-            // All records of a compacted segment were committed before it was written.
+            // The position may be one in the replaced file. Reads find their exact end by its offset.
             std::cmp::Ordering::Equal if self.is_compacted => self.sealed_size().unwrap_or(0),
             std::cmp::Ordering::Equal => upper.position,
             std::cmp::Ordering::Greater => 0,

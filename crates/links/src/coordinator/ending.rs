@@ -13,14 +13,14 @@ use metadata::records::MirrorRecord;
 use record::{Offset, Uuid};
 use tokio::time::{Instant, sleep, timeout};
 use wire::messages::commit_link::{LinkState, stop_kind};
-use wire::messages::describe_links::{LinkReport, LinkStatus};
+use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorStatus};
 use wire::messages::sync_link::LinkWork;
 
 use super::groups;
 use crate::brokers;
 use crate::commits::{self, Edit, replaced};
 use crate::context::Context;
-use crate::decide::checkpoint::{fit_to_ends, stopped_ends};
+use crate::decide::checkpoint::fit_to_ends;
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
@@ -38,6 +38,9 @@ pub async fn finish(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     store_ends(cx, &status).await?;
     if status.link.gap > 0 {
         leave_gap(cx, id).await?;
+    } else if status.mirrors.iter().any(MirrorStatus::has_lost_records) {
+        // The leaders skip the lost offsets. In a compacted topic, followers take such a gap only from a mirror.
+        final_status(cx, id).await?;
     }
     if status.link.state == LinkState::FailingOver {
         let attempts = async {
@@ -78,6 +81,9 @@ async fn store_ends(cx: &Context, status: &LinkStatus) -> Result<(), LinkError> 
             let mut mirror = MirrorRecord { ends, ..MirrorRecord::clone(stored) };
             if of.has_lost_records() {
                 mirror.stop = Some(stop(stop_kind::LOST, "this cluster has lost records of the last checkpoint"));
+            }
+            // After an unclean repair, nothing shows the damage either.
+            if of.partitions.iter().any(|one| one.has_lost_records || one.is_damaged) {
                 request.link.checkpoint_ms = -1;
             }
             request.mirrors.push(replaced(mirror));
@@ -109,19 +115,18 @@ async fn final_status(cx: &Context, id: Uuid) -> Result<LinkStatus, LinkError> {
     }
 }
 
-/// Moves the groups that are beyond the ends of their mirrors back to those ends.
+/// Moves the consumer groups at the ends of their mirrors past the unused offsets, which would count as their lag.
 /// Clears the link's checkpoint time if a consumer group was beyond an end, because records are then lost.
 async fn fit_groups(cx: &Context, id: Uuid) -> Result<(), LinkError> {
     let mut linked = groups::list(cx, id).await?.consumers;
-    if fit_to_ends(&mut linked, cx.image().links(), cx.link(id)?.gap) {
+    if fit_to_ends(&mut linked, cx.image().links()) {
         let withdraw: Edit<'_> = &|_, change| {
             change.link.checkpoint_ms = -1;
             Ok(())
         };
         commits::change(cx, id, withdraw).await?;
     }
-    groups::store(cx, id, linked).await?;
-    groups::limit_shares(cx, id, stopped_ends(cx.image().links(), id)).await
+    groups::store(cx, id, linked).await.map(drop)
 }
 
 async fn leave_gap(cx: &Context, id: Uuid) -> Result<(), LinkError> {

@@ -7,7 +7,7 @@ use api::topic_creation::create_internal_topic;
 use backup::cut::OFFSETS_TOPIC;
 use record::{BrokerId, Uuid};
 use wire::messages::commit_link::REQUEST_BYTES_MAX;
-use wire::messages::sync_link::{LinkWork, LinkedGroup, LinkedOffset};
+use wire::messages::sync_link::{LinkWork, LinkedGroup};
 
 use crate::brokers;
 use crate::context::Context;
@@ -45,16 +45,6 @@ pub async fn list(cx: &Context, link: Uuid) -> Result<Listing, LinkError> {
         listing.shares.extend(part.unused_share_groups);
     }
     Ok(listing)
-}
-
-/// Moves the share groups that the link has put beyond `share_limits` back to them.
-pub async fn limit_shares(cx: &Context, link: Uuid, share_limits: Vec<LinkedOffset>) -> Result<(), LinkError> {
-    if share_limits.is_empty() {
-        return Ok(());
-    }
-    let work = LinkWork { share_limits, ..Default::default() };
-    let requests = coordinators(cx).into_iter().flatten().map(|broker| (broker, work.clone())).collect();
-    brokers::sync_all(cx, link, requests).await.map(drop)
 }
 
 /// Returns those of `groups` that are known never to have had a member as a share group in this cluster.

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{FetchedLog, LogFetch, TopicPartition};
-use config::MirrorPhase;
 use metadata::Image;
 use metadata::records::{LinkRecord, MirrorRecord};
 use record::{LeaderEpoch, Offset, Timestamp};
@@ -217,7 +216,7 @@ fn append(
     batches: &mut [u8],
     now: Timestamp,
 ) -> Result<AckCondition, LinkError> {
-    match log.append_mirrored(MirrorPhase::Copying, offsets.start, batches, now) {
+    match log.append_mirrored(offsets.start, batches, now) {
         Ok((end, safe_at)) if end == offsets.end => Ok(safe_at),
         Ok(_) => Err(LinkError::new("the mirror's log has changed since the fetch")),
         Err(error) => {

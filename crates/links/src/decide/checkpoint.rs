@@ -7,7 +7,7 @@ use backup::GroupOffset;
 use backup::cut::TopicCut;
 use backup::cut::decisions::{has_reached, held_offsets};
 use metadata::image::Links;
-use record::{Offset, PartitionIndex, TopicId, Uuid};
+use record::{Offset, TopicId, Uuid};
 use wire::messages::commit_link::{CheckpointEndsRecord, LinkSettings, MirrorRecord, TopicNote};
 use wire::messages::describe_links::{LinkStatus, MirrorPartition, MirrorStatus};
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
@@ -177,28 +177,18 @@ pub fn is_unchanged(earlier: &[TopicCut], later: &[TopicCut]) -> bool {
 
 /// Moves the offsets of `groups` at or beyond the stored ends of their mirrors to where new records begin after
 /// a failover. Returns whether one was beyond, which shows that this cluster has lost records since the checkpoint.
-pub fn fit_to_ends(groups: &mut [LinkedGroup], links: &Links, gap: i64) -> bool {
+pub fn fit_to_ends(groups: &mut [LinkedGroup], links: &Links) -> bool {
     let mut has_lost = false;
     for one in groups.iter_mut().flat_map(|group| &mut group.offsets) {
         let end = links.mirror(one.topic_id).and_then(|mirror| mirror.ends.get(one.index.0 as usize));
-        if let Some(end) = end.filter(|end| (0..=one.offset.0).contains(&end.0)) {
-            let next = Offset(end.0.saturating_add(gap));
+        if let Some(end) = end.filter(|end| (0..=one.offset.0).contains(&end.0))
+            && let Some(next) = links.offset_floor(one.topic_id, one.index)
+        {
             has_lost |= ![*end, next].contains(&one.offset);
             one.offset = next;
         }
     }
     has_lost
-}
-
-/// Returns the known ends of the stopped mirrors of an ending `link`. Only these may end below a group's offset.
-pub fn stopped_ends(links: &Links, link: Uuid) -> Vec<LinkedOffset> {
-    let mut ends = Vec::new();
-    for mirror in links.mirrors_of(link).filter(|mirror| mirror.stop.is_some()) {
-        for (index, &offset) in (0..).map(PartitionIndex).zip(&mirror.ends).filter(|(_, end)| end.0 >= 0) {
-            ends.push(LinkedOffset { topic_id: mirror.topic_id, index, offset, ..Default::default() });
-        }
-    }
-    ends
 }
 
 /// Divides the offsets of `groups` into portions that take little more than `bytes_max` in a request.

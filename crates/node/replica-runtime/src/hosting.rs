@@ -409,6 +409,7 @@ impl HostedLogs {
             open.set_remote_log(image.remote_logs().of_topic(topic.id), &self.replication.remote_store);
             // Before `follow`, which would otherwise start the replication without the followers' progress.
             moved.into_iter().for_each(|moved| open.continue_from(moved));
+            open.set_offset_floor(image.links().offset_floor(topic.id, index).unwrap_or_default());
             open.follow(partition, self.broker, self.opener.clock.monotonic());
             HostedPartition::Open(open)
         };
@@ -458,6 +459,12 @@ impl HostedLogs {
             else {
                 continue;
             };
+            if !Arc::ptr_eq(image.links(), view.image().links()) {
+                // Before the settings, which may let producers in.
+                for open in hosted.open_partitions() {
+                    open.set_offset_floor(image.links().offset_floor(topic.id, open.index()).unwrap_or_default());
+                }
+            }
             let remote_log = image.remote_logs().of_topic(topic.id);
             let has_other_log = remote_log != view.image().remote_logs().of_topic(topic.id);
             if defaults_changed || has_other_log || topic.configs != before.configs {

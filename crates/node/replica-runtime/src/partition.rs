@@ -117,6 +117,8 @@ pub struct Partition {
     flush_failed_below: AtomicI64,
     /// The number of times that records were removed from the end of the log, because the leader doesn't have them.
     truncations: AtomicU64,
+    /// The lowest offset that a producer may get; 0 unless the topic was a mirror.
+    offset_floor: AtomicI64,
     traffic: PartitionTraffic,
     cached_bytes: PageCacheBytesGauge,
     cleaning: CleanerState,
@@ -198,6 +200,7 @@ impl Partition {
             syncing: Mutex::new(()),
             flush_failed_below: AtomicI64::new(i64::MIN),
             truncations: AtomicU64::new(0),
+            offset_floor: AtomicI64::new(0),
             traffic: PartitionTraffic::default(),
             cached_bytes: PageCacheBytesGauge::default(),
             cleaning: CleanerState::default(),
@@ -329,6 +332,7 @@ impl Partition {
                 return Err(PartitionAppendError::NotLeader);
             }
             self.check_writable()?;
+            self.skip_to_floor(log, epoch)?;
             let appended = log.append(batches, epoch, now, outcomes);
             self.traffic.appended(batches, outcomes[decided..].iter().map(storage::AppendOutcome::is_appended));
             // Also under the lock: the tenure must be the one in which the batches were written.
@@ -432,6 +436,10 @@ impl Partition {
 
     /// Applies changed settings of the topic, from the next batch on.
     pub fn set_config(&self, settings: Arc<TopicSettings>) {
+        if settings.topic.unclean_repair && !self.settings.load().topic.unclean_repair {
+            // Followers and consumers may have met damage that no check has found yet.
+            self.cleaning.suspect();
+        }
         // With `flush.messages=1` the high watermark is the durable end. It must never go back, so the log is made
         // durable first.
         let becomes_durable = settings.log.flush_messages == 1 && self.settings.load().log.flush_messages != 1;

@@ -77,7 +77,8 @@ fn assert_keeps_first_records_of_queue(source: &Broker, profiles: &Profiles) {
             .contains("at the source: `fresh`")
     });
     connection.call(SHARE, &member.heartbeat(LAST_EPOCH, &[]));
-    let notes = on(&target, PROMOTE)[0]["notes"].to_string();
+    assert_refused(&target, PROMOTE, "`fresh` have no stored start");
+    let notes = on(&target, &format!("{PROMOTE} --allow-repeats"))[0]["notes"].to_string();
     assert!(notes.contains("from the beginning: `fresh`") && !notes.contains("other configs"), "{notes}");
 
     let backup = profiles.path("backup").display().to_string();

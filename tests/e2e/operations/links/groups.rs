@@ -13,6 +13,7 @@ use super::{
 };
 use crate::cli::ottla;
 use crate::groups::member::Member;
+use crate::queues::records::worker::{ACCEPT, Jobs};
 
 /// Starts `ottla consume --follow` with the words of `options`, and waits until it is the member of a group.
 fn join(broker: &Broker, options: &str) -> BrokerProcess {
@@ -286,4 +287,21 @@ fn a_promotion_waits_for_members_without_a_commit_only_if_they_read_its_topics()
     assert_eq!(committed(&source, "fresh", "orders"), None);
     on(&target, "link create rest --source old --topics other");
     on(&target, "link promote rest --quiet-time 200ms");
+}
+
+#[test]
+fn a_promotion_is_refused_while_a_queue_would_repeat_finished_records() {
+    let (source, target, _profiles) = pair();
+    let jobs = Jobs::create(&source);
+    jobs.produce(&source, &[2]);
+    on(&source, &format!("consume {} --queue {}", jobs.topic, jobs.group));
+    jobs.produce(&source, &[2]);
+    let mut worker = jobs.worker(&source);
+    assert_eq!(worker.await_records(), [(2, 3, 1)]);
+    assert!(worker.acknowledge(&[(3, 3, ACCEPT)]).is_none());
+    on(&target, CREATE);
+    assert_refused(&target, PROMOTE, "finished records beyond their stored start");
+    assert!(worker.acknowledge(&[(2, 2, ACCEPT)]).is_none());
+    on(&target, PROMOTE);
+    assert_eq!(start_offset(&mut Connection::open(&target), &jobs.group, &jobs.topic, 0), Ok(4));
 }

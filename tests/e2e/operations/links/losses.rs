@@ -4,9 +4,7 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 
 use harness::batch::Record;
-use harness::connection::Connection;
 use harness::loop_filesystem::LoopFilesystem;
-use harness::share_calls::start_offset;
 use harness::tools::output_of;
 use harness::{Broker, BrokerPlacement};
 
@@ -176,6 +174,41 @@ fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs(
     fs::write(first_segment(&target, "cut"), "").unwrap();
     target.start_again_there();
     assert!(on(&target, "link failover old --gap 10")[0]["complete_age_ms"].is_null());
-    assert_eq!(committed(&target, "readers", "cut"), Some(10));
-    assert_eq!(start_offset(&mut Connection::open(&target), "workers", "cut", 0), Ok(0));
+    assert_eq!(committed(&target, "readers", "cut"), Some(12));
+    assert_groups_get_new_records(&target, "cut");
+}
+
+#[test]
+fn groups_skip_no_new_record_if_a_shorter_log_leads_after_the_failover() {
+    for has_leader in [false, true] {
+        let (mut source, mut target, _profiles) = with_checkpoint(BrokerPlacement::default());
+        commit(&source, "readers", "output", 2);
+        on(&source, "consume output --queue workers");
+        catch_up(&target);
+        source.kill();
+        if has_leader {
+            on(&target, "link failover old");
+        }
+        target.kill();
+        fs::remove_dir_all(target.partition_dir("output", 0)).unwrap();
+        // Without these, the node doesn't know where the log has ended.
+        for file in ["recovery-point-offset-checkpoint", "replication-offset-checkpoint"] {
+            fs::write(target.data_dir().join(file), "0\n1\noutput 0 0\n").unwrap();
+        }
+        target.start_again_there();
+        on(&target, "link failover old");
+        assert_refused(&target, "link delete old", "a partition of `output` has no leader");
+        on(&target, "cluster elect --topic output --yes");
+        assert_groups_get_new_records(&target, "output");
+        on(&target, "link delete old");
+    }
+}
+
+#[track_caller]
+fn assert_groups_get_new_records(target: &Broker, topic: &str) {
+    write(target, topic, "x y z");
+    for group in ["--group readers", "--queue workers"] {
+        let records = on(target, &format!("consume {topic} {group}"));
+        assert_eq!(Vec::from_iter(records.iter().map(|one| &one["value"])), ["x", "y", "z"], "{group}");
+    }
 }

@@ -291,6 +291,12 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .internal()
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.tiering.is_downloading, boolean(v)))
         .doc("Has all replicas of a tiered topic get their records back from the store. ottla tier download sets it."),
+    flag("ottla.unclean.repair.enable")
+        .default("false")
+        .scope(ConfigUpdateMode::RunTime)
+        .internal()
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.unclean_repair, boolean(v)))
+        .doc("Lets a leader give up damaged records that no running replica has, so that consumers and followers get on."),
     text("ottla.mirror")
         .scope(ConfigUpdateMode::RunTime)
         .internal()

@@ -15,8 +15,7 @@ pub struct SyncLinkRequest<'a> {
     pub work: Deferred<'a, LinkWork>,
 }
 
-/// The work for one broker. Only the link's coordinator may send `groups`, `starts`, `leaves_gap` and
-/// `share_limits`.
+/// The work for one broker. Only the link's coordinator may send `groups`, `starts` and `leaves_gap`.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct LinkWork {
     pub link_id: Uuid,
@@ -39,9 +38,6 @@ pub struct LinkWork {
     /// The groups that the broker coordinates, and whose configs the link wants to set.
     #[kafka(tag = 1)]
     pub configured_groups: Vec<Arc<str>>,
-    /// The ends of stopped mirrors at a failover. Share groups that have never had a member move back to them.
-    #[kafka(tag = 2)]
-    pub share_limits: Vec<LinkedOffset>,
 }
 
 /// The offsets of one group in mirrors.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use record::{Offset, TopicId, Uuid};
+use record::{Offset, PartitionIndex, TopicId, Uuid};
 
 use crate::Record;
 use crate::records::{CheckpointEndsRecord, LinkRecord, MirrorRecord};
@@ -55,6 +55,15 @@ impl Links {
     /// Returns the end of each partition of a mirror at the last checkpoint; none if they are not stored.
     pub fn checkpoint_ends(&self, topic: TopicId) -> &[Offset] {
         self.checkpoint_ends.get(&topic).map_or(&[], |record| &record.ends)
+    }
+
+    /// Returns the lowest offset that a producer may get in a former mirror; `None` until its ends are stored.
+    /// Groups may have passed all offsets below, even if the leader has lost their records.
+    pub fn offset_floor(&self, topic: TopicId, index: PartitionIndex) -> Option<Offset> {
+        let (mirror, at) = (self.mirror(topic)?, index.0 as usize);
+        let others = mirror.begins.get(at).into_iter().chain(self.checkpoint_ends(topic).get(at));
+        let end = others.fold(mirror.ends.get(at)?, Ord::max);
+        Some(Offset(end.0.saturating_add(self.by_id(mirror.link_id)?.gap)))
     }
 
     /// Returns the records of a link's last checkpoint whose mirrors were deleted before the link ended.

@@ -73,9 +73,8 @@ impl Log {
         self.refusable(settled)
     }
 
-    /// Moves the old segments to `quarantine`, because the directory of the log is given up. Returns their new
-    /// directory, if there are any.
-    pub(crate) fn quarantine_previous(&self) -> io::Result<Option<PathBuf>> {
+    /// Moves the old segments to `quarantine`, and returns their new directory if there are any.
+    pub fn quarantine_previous(&self) -> io::Result<Option<PathBuf>> {
         self.previous_dir().map(|dir| self.dir.watch(self.quarantine_from(&dir))).transpose()
     }
 
@@ -189,7 +188,7 @@ impl OffsetRangeBeforeRecopy {
 }
 
 /// Returns the names of the files of batches in `dir` with their first offsets, in the order of these.
-fn segments_in(disk: &Disk, dir: &Path) -> io::Result<Vec<(String, Offset)>> {
+pub(super) fn segments_in(disk: &Disk, dir: &Path) -> io::Result<Vec<(String, Offset)>> {
     let names = disk.read_dir(dir)?.into_iter().filter(|entry| DirKind::SetAside.has(entry)).map(|entry| entry.name);
     let first = |name: &str| name.strip_suffix(".log")?.get(..20)?.parse().ok().map(Offset);
     let mut segments: Vec<_> = names.filter_map(|name| first(&name).map(|first| (name, first))).collect();

@@ -197,7 +197,16 @@ impl Log {
     /// Returns the log as checks and repairs of its old segments need it. They run without the lock on the log.
     pub fn scrub(&self) -> LogScrub {
         let (reader, dir, config) = (self.reader(), Arc::clone(&self.dir), Arc::clone(&self.config));
-        LogScrub { reader, dir, config, last_batches: self.producers.last_batches(), epochs: self.epochs.clone() }
+        let open_transactions =
+            self.active_producers().filter_map(|one| Some((one.id, one.transaction_start?))).collect();
+        LogScrub {
+            reader,
+            dir,
+            config,
+            open_transactions,
+            last_batches: self.producers.last_batches(),
+            epochs: self.epochs.clone(),
+        }
     }
 
     /// Returns the log directory that holds the log.

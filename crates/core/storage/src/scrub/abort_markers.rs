@@ -7,7 +7,7 @@
 
 use std::collections::VecDeque;
 
-use record::{Batch, BatchHeader, Offset, ProducerEpoch, Timestamp, TransactionMarker, TransactionResult};
+use record::{Batch, BatchHeader, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult};
 
 use super::error::SegmentRepairError;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
@@ -40,7 +40,9 @@ impl<'a> AbortMarkers<'a> {
         output: &mut CleanedSegmentWriter<'_>,
     ) -> Result<(), SegmentRepairError> {
         while let Some(transaction) = self.expected.pop_front_if(|next| next.last_offset < offset) {
-            output.replace(&self.marker(&transaction))?;
+            // The epoch 0 never counts, because the producer has a later one or the same.
+            let marker = new_marker(TransactionResult::Abort, (transaction.producer_id, ProducerEpoch(0)), self.now);
+            output.replace(&placed(marker, transaction.last_offset, self.epochs))?;
         }
         Ok(())
     }
@@ -51,16 +53,21 @@ impl<'a> AbortMarkers<'a> {
         self.expected.front().is_some_and(|next| next.last_offset == batch.header().base_offset)
             && TransactionMarker::read(batch).is_none()
     }
+}
 
-    /// Returns a new marker. Its epochs of the producer and of the coordinator are 0, because nobody knows them any
-    /// more. They never count, because the producer has later epochs or the same ones.
-    fn marker(&self, transaction: &AbortedTransaction) -> Vec<u8> {
-        let marker = TransactionMarker { result: TransactionResult::Abort, coordinator_epoch: 0 };
-        let mut bytes = marker.to_batch(transaction.producer_id, ProducerEpoch(0), self.now);
-        let base_offset = transaction.last_offset;
-        let header = Batch::parse(&bytes).expect("the batch was just built").header().to_owned();
-        let header = BatchHeader { base_offset, partition_leader_epoch: self.epochs.at(base_offset), ..header };
-        bytes[..record::HEADER_LEN].copy_from_slice(&header.encode());
-        bytes
-    }
+/// Returns a marker in place of a lost one. Its coordinator epoch is 0, because nobody knows it any more.
+pub(super) fn new_marker(
+    result: TransactionResult,
+    (id, epoch): (ProducerId, ProducerEpoch),
+    now: Timestamp,
+) -> Vec<u8> {
+    TransactionMarker { result, coordinator_epoch: 0 }.to_batch(id, epoch, now)
+}
+
+/// Returns a new `batch` with `base_offset`, and with the leader epoch that the log has there.
+pub(super) fn placed(mut batch: Vec<u8>, base_offset: Offset, epochs: &LeaderEpochs) -> Vec<u8> {
+    let header = Batch::parse(&batch).expect("the batch was just built").header().to_owned();
+    let header = BatchHeader { base_offset, partition_leader_epoch: epochs.at(base_offset), ..header };
+    batch[..record::HEADER_LEN].copy_from_slice(&header.encode());
+    batch
 }

@@ -19,6 +19,9 @@ pub enum SegmentRepairError {
     /// The other replica can't help. Another one may.
     #[error("{0}")]
     Replica(String),
+    /// No replica has the records at an offset.
+    #[error("no replica has the records")]
+    Nowhere,
     /// The lost records of a compacted log have so many keys that it is unknown which of them are the last ones.
     #[error("the lost records have more keys than log.cleaner.dedupe.buffer.size has room for")]
     TooManyKeys,

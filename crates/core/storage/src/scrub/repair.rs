@@ -174,7 +174,7 @@ impl SegmentRepair<'_> {
 
     /// Replaces a segment by the batches that `write` adds, unless they are the same. Returns the path at which the old
     /// file is kept.
-    fn replace(
+    pub(super) fn replace(
         &self,
         segment: &Arc<Segment>,
         write: impl FnOnce(&mut CleanedSegmentWriter<'_>) -> Result<(), SegmentRepairError>,

@@ -42,6 +42,7 @@ impl<'a> ReplicaBatchReader<'a> {
         }
         let mut records = (self.replica)(next).map_err(|error| match error.kind() {
             io::ErrorKind::Interrupted => SegmentRepairError::GivenUp,
+            io::ErrorKind::NotFound => SegmentRepairError::Nowhere,
             _ => SegmentRepairError::Replica(error.to_string()),
         })?;
         let found = ReplicatedBatches::check(&records.batches)

@@ -136,6 +136,28 @@ fn each_flipped_bit_is_found_and_only_its_batch_is_lost_until_it_is_repaired() {
     assert!(flipped > 400, "{flipped}");
 }
 
+#[test]
+fn an_unclean_repair_gives_up_only_the_damaged_batch_and_outlasts_a_crash() {
+    let healthy = SimDisk::new();
+    let ((good, batches), mut position) = (filled(&healthy), 0);
+    for lost in batches.iter().take_while(|batch| batch.base < good.reader().sealed_segments()[1].base_offset.0) {
+        let sim = healthy.fork_after_process_crash();
+        let log = open(&sim, small(), LastShutdown::ProcessCrash);
+        position += lost.bytes.len() as u64;
+        overwrite(&sim, position - 1, |byte| !byte, 1);
+        check_all(&log);
+        let nobody = |_| Err(io::ErrorKind::NotFound.into());
+        let (_, given_up) = log.scrub().repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW)).unwrap();
+        assert_eq!(given_up, Vec::from_iter(Some(Offset(lost.base)..Offset(lost.next))));
+        for log in [log, open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash)] {
+            let read = read_all(&log.reader()).unwrap();
+            assert!(read.iter().filter(|one| one.next != lost.next).eq(batches.iter().filter(|one| *one != lost)));
+            assert_eq!((check_all(&log), log.damage()), (vec![], vec![]));
+        }
+    }
+    assert!(position > 0);
+}
+
 /// Without another replica, the log keeps what it has. The next start knows the damage.
 #[test]
 fn damage_without_another_replica_is_known_after_a_restart() {

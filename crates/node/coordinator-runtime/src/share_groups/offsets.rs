@@ -84,20 +84,6 @@ impl ShareGroupOperations {
         self.exclusively(group, follow).await
     }
 
-    /// Applies [`Self::follow_link`] to those of `limits` that the group's start offsets exceed.
-    ///
-    /// # Errors
-    /// The error of the whole change, or that of one partition.
-    pub async fn limit_linked(self: &Arc<Self>, group: &Arc<str>, mut limits: StartOffsets) -> Result<(), KafkaError> {
-        let calls: Vec<_> = limits.keys().map(|id| (*id, self.states.summary(&key_of(group, *id)))).collect();
-        for (id, call) in calls {
-            if call.await?.start <= limits[&id] {
-                limits.remove(&id);
-            }
-        }
-        self.follow_link(group, limits).await.map(drop)
-    }
-
     /// Deletes the offsets of a share group without members in `topics`. Returns a result for each of them in which the
     /// group had offsets.
     ///

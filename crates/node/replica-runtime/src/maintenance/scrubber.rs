@@ -14,9 +14,12 @@
 mod failed_repairs;
 mod remote_replicas;
 mod schedule;
+mod unclean_source;
 mod uploaded_records;
 
+use std::cell::RefCell;
 use std::io;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -28,7 +31,7 @@ use config::{CleanerConfig, effective_settings};
 use host::{Clock, Rng};
 use metrics::{Metrics, ThreadExitFlagGuard};
 use record::{BrokerId, Offset, Timestamp};
-use storage::{CompactionMemory, LogDir, LostRecords, SegmentRepairError, SegmentRepairOptions};
+use storage::{CompactionMemory, LogDir, LogScrub, LostRecords, SegmentRepairError, SegmentRepairOptions};
 
 use crate::broker_connections::BrokerConnectOptions;
 use crate::partition::Partition;
@@ -38,6 +41,7 @@ use crate::view::View;
 use failed_repairs::{FailedSegmentRepairs, SegmentKey};
 use remote_replicas::RepairReplicas;
 use schedule::ScrubWindow;
+use unclean_source::UncleanSource;
 use uploaded_records::{read_uploaded, with_upload_of};
 
 /// The running thread of the scrubber.
@@ -168,6 +172,9 @@ impl Scrubber {
             let log = partition.reader().log_name();
             // A compaction or a repair has found damage that it could not locate, or not all of it.
             let is_suspect = partition.cleaning().take_suspicion();
+            if is_suspect && partition.allows_unclean_repair() {
+                partition.seal_for_scrub();
+            }
             for segment in partition.reader().sealed_segments() {
                 bytes += u64::from(segment.bytes);
                 let at = window.due_at(&log, segment.base_offset).or(is_suspect.then_some(now));
@@ -182,7 +189,7 @@ impl Scrubber {
         // In the order of time, so that one timestamp says which segments are done, also after a restart.
         due.sort_by_key(|(at, ..)| *at);
         for (at, partition, base_offset) in due {
-            if self.check(&partition, base_offset, failures).is_err() {
+            if self.check(&partition, base_offset, failures, interval).is_err() {
                 return at;
             }
             self.note_progress(at);
@@ -201,9 +208,24 @@ impl Scrubber {
     ///
     /// # Errors
     /// The node stops.
-    fn check(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedSegmentRepairs) -> io::Result<()> {
+    fn check(
+        &self,
+        partition: &Partition,
+        base_offset: Offset,
+        failures: &mut FailedSegmentRepairs,
+        interval: Duration,
+    ) -> io::Result<()> {
         let Some(scrub) = partition.scrub() else { return Ok(()) };
-        match scrub.check(base_offset, &|bytes| self.pace(bytes, &self.checks)) {
+        let throttle = if partition.allows_unclean_repair() { &self.repairs } else { &self.checks };
+        let shared_failures = RefCell::new(&mut *failures);
+        let pace = |bytes| {
+            // One check may take a quarter of an hour, and clients may wait for a repair.
+            if self.clock.monotonic() >= shared_failures.borrow().searched_at + SEARCH_INTERVAL_MAX {
+                self.repair_known(&mut shared_failures.borrow_mut(), interval);
+            }
+            self.pace(bytes, throttle)
+        };
+        match scrub.check(base_offset, &pace) {
             Ok(None) => {}
             Ok(Some(lost)) => {
                 self.report(partition, base_offset, &lost);
@@ -222,8 +244,7 @@ impl Scrubber {
     fn report(&self, partition: &Partition, base_offset: Offset, lost: &[LostRecords]) {
         let file =
             partition.dir().path().join(partition.reader().log_name()).join(format!("{:020}.log", base_offset.0));
-        let offsets = |LostRecords { offsets, .. }: &LostRecords| format!("{} to {}", offsets.start, offsets.end.0 - 1);
-        let offsets = lost.iter().map(offsets).collect::<Vec<_>>().join(", ");
+        let offsets = listed(lost.iter().map(|records| &records.offsets));
         let what_now = match (lost.is_empty(), !self.has_source(partition, base_offset)) {
             (true, _) => "the page cache still has all of it; the file is rewritten",
             (false, false) => "the records are fetched again from another broker or from tiered storage",
@@ -239,16 +260,26 @@ impl Scrubber {
     fn repair_known(&self, failures: &mut FailedSegmentRepairs, interval: Duration) {
         let mut known = Vec::new();
         for partition in self.partitions().into_iter().filter(|partition| partition.reader().damaged_segments() > 0) {
-            let damaged = partition.reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged);
+            let (reader, active) = (partition.reader(), partition.reader().end().segment);
+            if reader.has_damaged_active_segment() && self.can_repair(&partition, active) {
+                partition.seal_for_scrub();
+            }
+            let damaged = reader.sealed_segments().into_iter().filter(|segment| segment.is_damaged);
             known.extend(damaged.map(|segment| (key(&partition, segment.base_offset), Arc::clone(&partition))));
         }
         failures.keep_only(|key| known.iter().any(|(known, _)| known == key));
         for (key, partition) in known {
-            let is_due = failures.is_due(&key, self.clock.monotonic(), interval);
-            if is_due && self.has_source(&partition, key.2) && !self.stop.wait(Duration::ZERO) {
+            // An operator who allows an unclean repair waits for it.
+            let pause_max =
+                if partition.allows_unclean_repair() { interval.min(SEARCH_INTERVAL_MAX / 2) } else { interval };
+            if failures.is_due(&key, self.clock.monotonic(), pause_max)
+                && self.can_repair(&partition, key.2)
+                && !self.stop.wait(Duration::ZERO)
+            {
                 self.repair(&partition, key.2, failures);
             }
         }
+        failures.searched_at = self.clock.monotonic();
     }
 
     /// Repairs a segment, and logs the result unless it is that of the last attempt.
@@ -286,11 +317,10 @@ impl Scrubber {
         }
     }
 
-    /// Repairs a segment with the records of the first broker that has them all. Returns the path of the damaged file.
+    /// Repairs a segment, uncleanly if that is needed and allowed. Returns the path of the damaged file.
     fn repair_from_others(&self, partition: &Partition, base_offset: Offset) -> Result<PathBuf, SegmentRepairError> {
         let scrub = partition.scrub().ok_or(SegmentRepairError::GivenUp)?;
         let replicas = RepairReplicas::new(&self.route, &self.stop)?;
-        let partition_key = (partition.topic_id(), partition.index());
         let settings =
             effective_settings::cleaner_settings(&self.cleaner, self.published.load().image().as_ref(), self.broker);
         let mut secret = [0; 16];
@@ -311,6 +341,33 @@ impl Scrubber {
             secret,
             pace: &|bytes| self.pace(bytes, &self.repairs),
         };
+        match self.repair_cleanly(partition, (&scrub, base_offset), &replicas, run) {
+            Err(SegmentRepairError::Replica(_) | SegmentRepairError::GivenUp)
+                if partition.allows_unclean_repair() && with_upload_of(partition, base_offset).is_none() => {}
+            repaired => return repaired,
+        }
+        let source = UncleanSource::new(partition, &replicas, self.published.load().image(), self.broker);
+        let run = SegmentRepairOptions { replica: &|from| source.read(from), ..run };
+        let (kept, given_up) = scrub.repair_uncleanly(base_offset, &run)?;
+        if !given_up.is_empty() {
+            tracing::error!(
+                log = partition.reader().log_name(),
+                offsets = listed(given_up.iter()),
+                "damaged records were given up, as ottla.unclean.repair.enable allows"
+            );
+        }
+        Ok(kept)
+    }
+
+    /// Repairs a segment with the records of the first broker that has them all.
+    fn repair_cleanly(
+        &self,
+        partition: &Partition,
+        (scrub, base_offset): (&LogScrub, Offset),
+        replicas: &RepairReplicas<'_>,
+        run: SegmentRepairOptions<'_>,
+    ) -> Result<PathBuf, SegmentRepairError> {
+        let partition_key = (partition.topic_id(), partition.index());
         let mut refused = None;
         for broker in self.others(partition) {
             let replica = |from| {
@@ -329,6 +386,10 @@ impl Scrubber {
         }
         // Without another replica, the page cache may still have what the disk has lost.
         refused.map_or_else(|| scrub.repair(base_offset, &run), |reason| Err(SegmentRepairError::Replica(reason)))
+    }
+
+    fn can_repair(&self, partition: &Partition, base_offset: Offset) -> bool {
+        self.has_source(partition, base_offset) || partition.allows_unclean_repair() && partition.is_led_here()
     }
 
     fn has_source(&self, partition: &Partition, base_offset: Offset) -> bool {
@@ -355,6 +416,10 @@ impl Scrubber {
         }
         if is_stopping { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
     }
+}
+
+fn listed<'r>(ranges: impl Iterator<Item = &'r Range<Offset>>) -> String {
+    ranges.map(|offsets| format!("{} to {}", offsets.start, offsets.end.0 - 1)).collect::<Vec<_>>().join(", ")
 }
 
 fn key(partition: &Partition, base_offset: Offset) -> SegmentKey {

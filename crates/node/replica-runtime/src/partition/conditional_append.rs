@@ -34,6 +34,7 @@ impl Partition {
                 return Err(PartitionAppendError::NotLeader);
             }
             self.check_writable()?;
+            self.skip_to_floor(log, self.leader_epoch())?;
             if self.reader.end().offset != log_end {
                 return Ok(None);
             }

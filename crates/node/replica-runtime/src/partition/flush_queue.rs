@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard, PoisonError, Weak};
 
-use host::Pool;
+use host::{Clock, Pool};
 use metrics::Metrics;
 use record::sync::{AtomicU8, Mutex};
 
@@ -61,6 +61,11 @@ impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
     pub fn new(pool: &Arc<Pool>, metrics: Arc<Metrics>, flush: fn(&P)) -> FlushQueue<P> {
         let queue = Mutex::new(PendingFlushes { partitions: VecDeque::new(), workers: 0 });
         FlushQueue(Arc::new(SharedFlushQueue { pool: Arc::downgrade(pool), metrics, flush, queue }))
+    }
+
+    /// Returns the clock of the node.
+    pub(super) fn clock(&self) -> &Clock {
+        &self.0.metrics.clock
     }
 
     /// Requests a flush of everything that the partition's log holds now.

@@ -276,6 +276,27 @@ impl Partition {
         })
     }
 
+    /// Continues the log with the records that this follower has set aside, because the leader of `epoch` can't read
+    /// its own. If they don't help, they move to `quarantine/`, whose directory is returned: an unclean repair at the
+    /// leader must not delete a last copy.
+    pub fn pass_leaders_damage(
+        self: &Arc<Self>,
+        epoch: LeaderEpoch,
+        now: Timestamp,
+    ) -> Result<Option<PathBuf>, FollowerAppendError> {
+        let quarantined = self.change_copy(epoch, |log, copy| {
+            // A copy from scratch passes gaps, which may have had the tombstones for old values.
+            let is_from_scratch = copy.fresh.is_some() || self.reader.end().offset == self.log_start_offset();
+            let may_revive_keys = self.cleanup().compacts && is_from_scratch;
+            if !may_revive_keys && log.reuse_previous(epoch, now)? {
+                return Ok(None);
+            }
+            Ok(log.quarantine_previous().map_err(AppendError::from)?)
+        })?;
+        self.flush_copies();
+        Ok(quarantined)
+    }
+
     /// Removes everything from the first damaged record on, so that this follower copies it from its leader again. A
     /// fetch from the end of the log would acknowledge the lost records. Returns the files that are no longer needed.
     ///

@@ -44,9 +44,13 @@ impl Partition {
         }
         let is_being_added = assignment.adding_replicas().contains(&this) && !assignment.isr.contains(&this);
         self.is_being_added.store(is_being_added, Ordering::Relaxed);
-        let apply = |log: Option<&Log>| {
+        let apply = |log: Option<&mut Log>| {
             if is_replicated {
-                self.replicate(log, next, assignment, this, now);
+                self.replicate(log.as_deref(), next, assignment, this, now);
+            }
+            if let Some(log) = log.filter(|_| next.is_here) {
+                // Before a consumer finds its offset out of range. After a failure, each append tries again.
+                let _ = self.skip_to_floor(log, next.epoch);
             }
             // Stored last: `replicate` compares with the old leadership, and whoever sees the new one finds its state
             // ready.

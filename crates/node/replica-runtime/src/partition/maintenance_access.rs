@@ -47,6 +47,18 @@ impl Partition {
         self.log.with(|log| log.compaction().keeping_deletions(is_copied == Some(true))).ok()
     }
 
+    /// Returns whether damaged records may be given up. A mirror gives up none, because it would seem complete.
+    pub fn allows_unclean_repair(&self) -> bool {
+        self.settings.load().topic.unclean_repair && self.mirror_phase().is_none()
+    }
+
+    /// Seals and syncs the active segment, so that it can be checked and repaired. Blocks.
+    pub fn seal_for_scrub(&self) {
+        // On a full disk no repair would succeed either.
+        let _ = self.log.with(storage::Log::seal);
+        self.flush();
+    }
+
     /// Returns the log for checks and repairs of its old segments; `None` if the partition is out of service.
     pub fn scrub(&self) -> Option<LogScrub> {
         self.log.with(|log| log.scrub()).ok()

@@ -1,5 +1,7 @@
 //! A partition of a mirror, which takes records only from its link (ADR 45).
 
+mod offset_floor;
+
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -45,19 +47,18 @@ impl Partition {
         })
     }
 
-    /// Appends `batches` like [`Partition::append_restored`], if the mirror is in `phase` and its log ends at
-    /// `log_end`. Blocks.
+    /// Appends `batches` like [`Partition::append_restored`], if the mirror copies and ends at `log_end`. Blocks.
     ///
     /// # Errors
     /// The log is unchanged, except after an error of the disk.
     pub fn append_mirrored(
         self: &Arc<Self>,
-        phase: MirrorPhase,
         log_end: Offset,
         batches: &mut [u8],
         now: Timestamp,
     ) -> Result<(Offset, AckCondition), RestoreError> {
-        let check = || (self.mirror_phase() == Some(phase)).then_some(()).ok_or(RestoreError::NotMirroring);
+        let check =
+            || (self.mirror_phase() == Some(MirrorPhase::Copying)).then_some(()).ok_or(RestoreError::NotMirroring);
         self.append_at_own_offsets(log_end, batches, now, &check)
     }
 }

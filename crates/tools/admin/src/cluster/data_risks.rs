@@ -70,7 +70,8 @@ fn of_damage(status: &NodeStatus) -> Option<Finding> {
     let (id, count) = (status.node, status.damaged_segments);
     let text = format!("node {id} has {}", plural(count as u64, "damaged segment"));
     let remedy = "its log names the files, and it repairs them from a replica in sync. Without one, consumers and \
-                  followers stop there until `ottla topic delete-records` removes the records up to the damage";
+                  followers stop there until you give up the damaged records with `ottla topic alter TOPIC --set \
+                  ottla.unclean.repair.enable=true`";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 

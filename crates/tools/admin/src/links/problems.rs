@@ -152,7 +152,8 @@ fn losses(status: &LinkStatus) -> Vec<LinkProblem> {
     let damaged = of(
         mirror_names(status, is_damaged),
         "damaged segments",
-        "a replica in sync repairs them; without one, delete the mirror while the source runs, for a new copy",
+        "a replica in sync repairs them; without one, delete the mirror for a new copy, but only if the source \
+         still has all its records",
     );
     lost.into_iter().chain(damaged).collect()
 }

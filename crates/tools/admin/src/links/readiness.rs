@@ -43,3 +43,19 @@ pub fn unpromotable_because(status: &LinkStatus, waited: Duration, rules: Promot
     let is_still = is_quiet && partitions.all(|one| one.lag_records() == Some(0));
     behind_because(status, waited).or((!is_still).then(|| "clients may still write or commit at the source".to_owned()))
 }
+
+/// Returns why share groups would repeat records if a link were promoted now that its source is quiet.
+pub fn repeats_because(LinkStatus { report, .. }: &LinkStatus) -> Option<String> {
+    let reasons = [
+        (&report.repeating_groups, "may have finished records beyond their stored start", "let them finish the rest"),
+        (
+            &report.unstarted_share_groups,
+            "have no stored start in some partitions, and would read these from the beginning",
+            "give them a start with `ottla group reset`",
+        ),
+    ];
+    let found = reasons.into_iter().filter(|(groups, ..)| !groups.is_empty());
+    let texts = found
+        .map(|(groups, fault, remedy)| format!("the share groups {} {fault}: {remedy} at the source", listed(groups)));
+    texts.reduce(|first, second| format!("{first}; {second}"))
+}

@@ -84,7 +84,7 @@ structs! {
     SyncLinkRequest<'static> { work }
     SyncLinkResponse<'static> { error_code, error_message, part }
     LinkWork {
-        link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap, syncs, configured_groups, share_limits,
+        link_id, sender, hurries, wakes, lists_groups, groups, starts, leaves_gap, syncs, configured_groups,
     }
     LinkedGroup { group, is_share, only_missing, offsets }
     LinkedOffset { topic_id, index, offset, metadata }

@@ -10,7 +10,11 @@ pub type SegmentKey = (TopicId, PartitionIndex, Offset);
 
 /// The damaged segments whose last repair has failed.
 #[derive(Debug, Default)]
-pub struct FailedSegmentRepairs(HashMap<SegmentKey, FailedSegmentRepair>);
+pub struct FailedSegmentRepairs {
+    segments: HashMap<SegmentKey, FailedSegmentRepair>,
+    /// The time of the last search for repairs that are due, on the monotonic clock.
+    pub searched_at: Duration,
+}
 
 #[derive(Debug)]
 struct FailedSegmentRepair {
@@ -29,17 +33,17 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(3600);
 impl FailedSegmentRepairs {
     /// Notes a failure at `now` on the monotonic clock. Returns whether the reason is another one than the last time.
     pub fn note(&mut self, key: SegmentKey, reason: &str, now: Duration) -> bool {
-        let before = self.0.remove(&key);
+        let before = self.segments.remove(&key);
         let count = before.as_ref().map_or(0, |before| before.count) + 1;
         let is_update = before.is_none_or(|before| before.reason != reason);
-        self.0.insert(key, FailedSegmentRepair { reason: reason.to_owned(), count, at: now });
+        self.segments.insert(key, FailedSegmentRepair { reason: reason.to_owned(), count, at: now });
         is_update
     }
 
     /// Returns whether a segment may be repaired at `now`. No pause is longer than `interval`, in which the segment
     /// would be checked again.
     pub fn is_due(&self, key: &SegmentKey, now: Duration, interval: Duration) -> bool {
-        self.0.get(key).is_none_or(|failure| {
+        self.segments.get(key).is_none_or(|failure| {
             let pause = FIRST_PAUSE.saturating_mul(1_u32.checked_shl(failure.count - 1).unwrap_or(u32::MAX));
             now >= failure.at.saturating_add(pause.min(LONGEST_PAUSE).min(interval))
         })
@@ -47,12 +51,12 @@ impl FailedSegmentRepairs {
 
     /// Forgets the failures of a segment, because it was repaired.
     pub fn forget(&mut self, key: &SegmentKey) {
-        self.0.remove(key);
+        self.segments.remove(key);
     }
 
     /// Forgets the segments for which `is_damaged` is `false`: they have left their logs.
     pub fn keep_only(&mut self, is_damaged: impl Fn(&SegmentKey) -> bool) {
-        self.0.retain(|key, _| is_damaged(key));
+        self.segments.retain(|key, _| is_damaged(key));
     }
 }
 

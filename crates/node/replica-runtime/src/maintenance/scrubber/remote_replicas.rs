@@ -43,7 +43,8 @@ impl RepairReplicas<'_> {
     /// Reads the records that `broker` has of a partition from an offset on.
     ///
     /// # Errors
-    /// `Interrupted` if the node stops. Any other error is the reason why the broker can't help.
+    /// `Interrupted` if the node stops. Any other error is the reason why the broker can't help, and `InvalidData`
+    /// means that its records are damaged.
     pub fn read(&self, broker: BrokerId, key: PartitionKey, from: Offset) -> io::Result<RepairSourceRecords> {
         let records = self.fetch(broker, key, from, 1)?;
         // Only a fetch that waits for no bytes tells a gap from records that tiered storage has not sent yet.
@@ -94,7 +95,8 @@ fn records(response: &FetchResponse<'_>) -> io::Result<RepairSourceRecords> {
     let data = response.responses.iter().find_map(|topic| topic.partitions.iter().next());
     let code = data.as_ref().map_or(response.error_code, |data| data.error_code);
     let Some(data) = data.filter(|_| code == ErrorCode::NONE) else {
-        return Err(io::Error::other(format!("it responds {code}")));
+        let kind = if code == ErrorCode::CORRUPT_MESSAGE { io::ErrorKind::InvalidData } else { io::ErrorKind::Other };
+        return Err(io::Error::new(kind, format!("it responds {code}")));
     };
     let aborted = |aborted: fetch::AbortedTransaction| AbortedTransaction {
         producer_id: ProducerId(aborted.producer_id),

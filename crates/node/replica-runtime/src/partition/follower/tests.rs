@@ -229,6 +229,31 @@ fn a_damaged_replica_is_copied_from_the_damage_on_once_nobody_relies_on_it() {
     assert!(!has_previous(&sim));
 }
 
+#[test]
+fn a_follower_passes_the_damage_of_its_leader_with_its_own_records_or_keeps_them() {
+    for is_same_batch in [false, true] {
+        let (sim, leader) = (SimDisk::new(), TestReplica::leading(&[1, 1, 1, 1]));
+        let follower = TestReplica::new(&sim, TopicConfig::default(), Pool::inline());
+        follower.follow(1);
+        copy(&follower, &leader).unwrap();
+        drop(follower);
+        let (all, path) = (leader.records(Offset(0)), Path::new("/data/t-0/00000000000000000000.log"));
+        let batch = all.len() / 4;
+        let file = Disk::sim(sim.clone()).open(path, OpenMode::ReadWrite).unwrap();
+        file.write_all_at(&vec![0; batch], batch as u64).unwrap();
+        let (follower, assignment) =
+            (TestReplica::reopened(&sim), assignment(&[THIS, OTHER], &[OTHER], Some(OTHER), 1));
+        follow(&follower, &assignment);
+        follower.drop_damage(&assignment, BrokerId(THIS));
+        let readable = if is_same_batch { &[] } else { &all[batch..2 * batch] };
+        let bounds = LeaderOffsets { high_watermark: Offset(8), log_start: Offset(0) };
+        follower.append_copies(&follower.fetch_from().unwrap(), readable, bounds, Timestamp(0)).unwrap();
+        let quarantined = follower.pass_leaders_damage(LeaderEpoch(1), Timestamp(0)).unwrap();
+        assert_eq!(quarantined.is_some(), is_same_batch);
+        assert_eq!(follower.records(Offset(0)), if is_same_batch { &all[..batch] } else { &all });
+    }
+}
+
 fn has_previous(sim: &SimDisk) -> bool {
     Disk::sim(sim.clone()).exists(Path::new("/data/t-0/previous")).unwrap()
 }

@@ -48,7 +48,7 @@ fn warnings(status: &LinkStatus) -> impl Iterator<Item = String> {
         line(
             "unchecked for lack of a leader",
             &topics(is_unchecked),
-            "; after an unclean election, groups skip records unless you run `ottla group reset`",
+            "; if an unclean election loses records, groups may skip their writes to these",
         ),
         line("damaged segments", &topics(is_damaged), "; only another replica can bring their records back"),
         line("deleted here since the checkpoint", &status.deleted_mirrors, SKIPS),

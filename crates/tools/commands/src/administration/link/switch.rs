@@ -10,7 +10,7 @@ use admin::datetime;
 use admin::escape::on_one_line;
 use admin::formatting::plural;
 use admin::links::problems::{self, listed};
-use admin::links::readiness::{PromotionRules, behind_because, unpromotable_because};
+use admin::links::readiness::{PromotionRules, behind_because, repeats_because, unpromotable_because};
 use admin::links::summary::LinkSummary;
 use client::Admin;
 use client::links::{LinkAlteration, LinkReport, LinkState, LinkStatus, action};
@@ -49,6 +49,9 @@ pub struct LinkPromoteArgs {
     /// Promote although groups have members at the source, or are behind or of another kind here
     #[arg(long)]
     ignore_members: bool,
+    /// Promote although share groups may get records that they have finished or skipped at the source
+    #[arg(long)]
+    allow_repeats: bool,
     /// Time after which the command fails, and the link keeps running
     #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = datetime::parse_duration)]
     timeout: i64,
@@ -86,6 +89,10 @@ pub async fn promote(args: &LinkPromoteArgs, admin: &Admin, output: OutputFormat
     let quiet = Duration::from_millis(args.quiet_time.unsigned_abs());
     let before =
         until_ready(link, args.timeout, Some(PromotionRules { quiet, ignores_members: args.ignore_members })).await?;
+    if let Some(reason) = repeats_because(&before).filter(|_| !args.allow_repeats) {
+        let error = CommandError::failed(format!("link `{}` is not promoted: {}", link.name, on_one_line(&reason)));
+        return Err(error.with_hint(Some("--allow-repeats promotes the link all the same")));
+    }
     link.alter(action::PROMOTE, LinkAlteration::default()).await?;
     if until_ended(link).await?.link.state != LinkState::Promoted {
         return Err(CommandError::failed(format!("link `{}` is not promoted: a failover has ended it", link.name)));

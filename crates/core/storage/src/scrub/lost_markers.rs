@@ -1,0 +1,128 @@
+//! Makes new transaction markers for offsets that an unclean repair gives up.
+//!
+//! Followers and consumers learn the result of a transaction only from its marker. Without it the transaction would
+//! stay open, or get the result of its producer's next one. This log still knows the results: its index has the aborted
+//! transactions, its producer state has the open ones, and all others were committed.
+
+use std::collections::BTreeMap;
+use std::ops::{ControlFlow, Range};
+
+use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, TransactionResult};
+
+use super::abort_markers::new_marker;
+use super::error::SegmentRepairError;
+use super::repair::SegmentRepair;
+use crate::compaction::CompactionError;
+use crate::files::open_files::ReadMode;
+use crate::segment::Segment;
+use crate::segment::header_scan::LocatedBatch;
+use crate::transactions::AbortedTransaction;
+
+/// The transactions of a log at the offset up to which a repair has written its segment.
+pub(super) struct LostMarkers<'a> {
+    repair: &'a SegmentRepair<'a>,
+    /// The first offset of each transaction that is open at the end of the log.
+    still_open: &'a BTreeMap<ProducerId, Offset>,
+    aborted: Vec<AbortedTransaction>,
+    /// The latest batch of each transaction that has had no marker so far.
+    unended: BTreeMap<ProducerId, BatchHeader>,
+}
+
+impl<'a> LostMarkers<'a> {
+    /// Reads the batch headers in front of the damaged segment.
+    pub(super) fn new(
+        repair: &'a SegmentRepair<'a>,
+        still_open: &'a BTreeMap<ProducerId, Offset>,
+    ) -> Result<LostMarkers<'a>, CompactionError> {
+        let (reader, start) = (repair.reader, repair.reader.log_start_offset());
+        let aborted = reader.aborted_in(&reader.segment_list(), start, &(start..repair.end), ReadMode::MayBlock)?;
+        let mut markers = LostMarkers { repair, still_open, aborted, unended: BTreeMap::new() };
+        visit_batches(repair, start..repair.segment.base_offset, |_, batch| {
+            markers.see(&batch.header);
+            Ok(ControlFlow::Continue(()))
+        })?;
+        Ok(markers)
+    }
+
+    /// Takes note of the next batch.
+    pub(super) fn see(&mut self, header: &BatchHeader) {
+        if header.attributes.is_control() {
+            self.unended.remove(&header.producer_id);
+        } else if header.attributes.is_transactional() {
+            self.unended.insert(header.producer_id, *header);
+        }
+    }
+
+    /// Returns the abort markers that the index names in `gap`, by their offsets.
+    pub(super) fn aborts_in(&self, gap: &Range<Offset>) -> BTreeMap<Offset, Vec<u8>> {
+        let later = &self.aborted[self.aborted.partition_point(|one| one.last_offset < gap.start)..];
+        let inside = later.iter().take_while(|one| one.last_offset < gap.end);
+        inside.map(|one| (one.last_offset, self.marker(TransactionResult::Abort, one.producer_id))).collect()
+    }
+
+    /// Returns all markers for `gap` by their offsets. One takes its last offset, so that readers reach the end of a
+    /// log that ends with the gap.
+    pub(super) fn all_in(&self, gap: &Range<Offset>) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
+        let (mut markers, mut committed) = (self.aborts_in(gap), self.without_commit_marker(gap.end)?);
+        // Each commit must come before its producer's next abort.
+        let later_aborts = || self.aborted.iter().filter(|one| one.last_offset >= gap.start);
+        committed.sort_by_cached_key(|id| later_aborts().position(|one| one.producer_id == *id).unwrap_or(usize::MAX));
+        let free = (gap.start.0..gap.end.0).map(Offset).filter(|offset| !markers.contains_key(offset));
+        let commits = committed.into_iter().zip(free).map(|(id, at)| (at, self.marker(TransactionResult::Commit, id)));
+        markers.extend(commits.collect::<Vec<_>>());
+        markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_marker(*last));
+        Ok(markers)
+    }
+
+    /// Returns the producers whose transaction was committed, and whose next marker from `from` on doesn't say so.
+    fn without_commit_marker(&self, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
+        let committed = self.unended.values().filter(|latest| self.is_committed(latest));
+        let (lacking, sought): (Vec<&BatchHeader>, _) = committed.partition(|latest| self.aborts_before(latest, from));
+        let [mut lacking, mut sought] =
+            [lacking, sought].map(|all| Vec::from_iter(all.iter().map(|one| one.producer_id)));
+        visit_batches(self.repair, from..Offset(i64::MAX), |segment, batch| {
+            if let Some(at) = sought.iter().position(|id| *id == batch.header.producer_id)
+                && let Some(marker) = batch.marker(segment)?
+            {
+                lacking.extend(Some(sought.remove(at)).filter(|_| marker.result == TransactionResult::Abort));
+            }
+            Ok(if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        })?;
+        Ok([lacking, sought].concat())
+    }
+
+    fn is_committed(&self, batch: &BatchHeader) -> bool {
+        !crate::reader::batch_listing::is_aborted(batch, &self.aborted)
+            && self.still_open.get(&batch.producer_id).is_none_or(|first| *first > batch.base_offset)
+    }
+
+    /// Returns whether the producer of `batch` aborts a later transaction below `end`.
+    fn aborts_before(&self, batch: &BatchHeader, end: Offset) -> bool {
+        let offsets = batch.base_offset..end;
+        self.aborted.iter().any(|one| one.producer_id == batch.producer_id && offsets.contains(&one.last_offset))
+    }
+
+    fn marker(&self, result: TransactionResult, id: ProducerId) -> Vec<u8> {
+        let epoch = self.unended.get(&id).map_or(ProducerEpoch(0), |latest| latest.producer_epoch);
+        new_marker(result, (id, epoch), self.repair.run.now)
+    }
+}
+
+/// Calls `visit` with the intact batches at `offsets`, until it breaks. Reads only their headers.
+fn visit_batches(
+    repair: &SegmentRepair<'_>,
+    offsets: Range<Offset>,
+    mut visit: impl FnMut(&Segment, &LocatedBatch) -> Result<ControlFlow<()>, CompactionError>,
+) -> Result<(), CompactionError> {
+    let (end, list) = (repair.reader.end(), repair.reader.segment_list());
+    for segment in list.from(offsets.start).iter().take_while(|segment| segment.base_offset < offsets.end) {
+        let mut scan = segment.scan(0, segment.bytes_before(end));
+        while let Some(batch) = scan.next().map_err(|error| segment.scan_error(error))? {
+            (repair.run.pace)(record::HEADER_LEN as u64)?;
+            if batch.header.next_offset() > offsets.start && visit(segment, &batch)?.is_break() {
+                return Ok(());
+            }
+        }
+    }
+    Ok(())
+}

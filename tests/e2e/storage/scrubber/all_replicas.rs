@@ -1,0 +1,134 @@
+//! Damage that leaves a partition without a whole replica.
+
+use std::fs::{self, File};
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+
+use harness::Broker;
+use harness::batch::{self, Record};
+use harness::calls::fetch_request;
+use harness::connection::Connection;
+
+use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, large, options, until, write};
+use crate::operations::links::{self, on};
+use crate::replication::Nodes;
+use crate::transactions::writer::Writer;
+
+const ALLOW: &str = "--set ottla.unclean.repair.enable=true";
+
+/// Changes the last byte of the batches with these `numbers` in the first segment.
+fn damage(node: &Broker, topic: &str, numbers: Range<usize>) {
+    let (path, mut end) = (first_segment(node, topic), 0);
+    let (bytes, file) = (fs::read(&path).unwrap(), File::options().write(true).open(&path).unwrap());
+    for (number, batch) in batch::split(&bytes).into_iter().enumerate() {
+        end += batch.len();
+        if numbers.contains(&number) {
+            file.write_all_at(&[!bytes[end - 1]], end as u64 - 1).unwrap();
+        }
+    }
+}
+
+fn filled(nodes: &Nodes) -> String {
+    let topic = nodes.create("damaged", &["--partitions", "1"]);
+    write(&mut Connection::open(nodes.node(nodes.partitions(&topic)[0].leader)), &topic);
+    nodes.until_in_sync(&topic);
+    topic
+}
+
+/// Waits until all nodes serve all batches but those with the numbers `lost`, and checks that the topic takes writes.
+#[track_caller]
+fn assert_whole_except(nodes: &Nodes, topic: &str, lost: Range<usize>) {
+    nodes.until_in_sync(topic);
+    for id in 1..=3 {
+        let mut connection = Connection::open(nodes.node(id));
+        for number in 0..BATCHES {
+            let mut is_served = || {
+                let fetched = connection.fetch(topic, 0, (number * KEYS) as i64, 1);
+                fetched.error == "None" && (fetched.records.len() == large(number).len()) != lost.contains(&number)
+            };
+            assert_eventually!(is_served(), "batch {number} on node {id}");
+        }
+    }
+    links::write(nodes.running(), topic, "new");
+    assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), (BATCHES - lost.len()) * KEYS + 1);
+}
+
+#[test]
+fn replicas_with_damage_in_different_places_lose_nothing_and_others_only_what_the_operator_gives_up() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let (different, same) = ([(); 3].map(|()| filled(&nodes)), filled(&nodes));
+    let replicas = different.each_ref().map(|topic| nodes.partitions(topic).remove(0).replicas);
+    (1..=3).for_each(|id| nodes.node_mut(id).kill());
+    // The leader's damage may lie before, between or behind that of the followers.
+    for (shift, (topic, ids)) in different.iter().zip(replicas).enumerate() {
+        let numbers = [2, 4, 6].into_iter().cycle().skip(shift);
+        ids.iter().zip(numbers).for_each(|(id, number)| damage(nodes.node(*id), topic, number..number + 1));
+    }
+    for id in 1..=3 {
+        damage(nodes.node(id), &same, 3..5);
+        // As after a power failure, the next start verifies all batches.
+        fs::remove_file(nodes.node(id).data_dir().join(".ottla-session")).unwrap();
+    }
+    nodes.start_together(None);
+    different.iter().for_each(|topic| assert_whole_except(&nodes, topic, 0..0));
+
+    let leader = nodes.until_led_by_another(&same, 0, -1);
+    until("the damage stays", || {
+        Connection::open(nodes.node(leader)).fetch(&same, 0, 300, 1).error == "CorruptMessage"
+    });
+    on(nodes.running(), &format!("topic alter {same} {ALLOW}"));
+    assert_whole_except(&nodes, &same, 3..5);
+    assert!(has_logged(nodes.node(leader), &["given up", "300 to 499"]));
+    nodes.crash();
+    nodes.until_in_sync(&same);
+    nodes.assert_equal_logs(&same);
+}
+
+#[test]
+fn an_unclean_repair_keeps_what_any_replica_in_sync_has() {
+    let nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let topic = filled(&nodes);
+    let leader = nodes.partitions(&topic)[0].leader;
+    let ids = [vec![leader], nodes.others(leader)].concat();
+    // No check reads the active segment, so no node repairs its damage before the others have theirs.
+    ids.iter().zip([1..8, 4..8, 1..5]).for_each(|(id, numbers)| damage(nodes.node(*id), &topic, numbers));
+    on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
+    assert_whole_except(&nodes, &topic, 4..5);
+}
+
+#[test]
+fn transactions_keep_their_results_on_a_new_replica_if_their_markers_are_given_up() {
+    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
+    let topic = nodes.create("transactions", &["--partitions", "1"]);
+    let start = |id| Writer::start(nodes.node(1), id, 600_000);
+    let [mut once, mut commits, mut aborts, mut open] = ["once", "commits", "aborts", "open"].map(start);
+    let send = |writer: &mut Writer, value: &str| writer.write(&topic, 0, &[Record::of(value)]);
+    send(&mut once, "a");
+    send(&mut commits, "b");
+    send(&mut aborts, "aborted");
+    once.commit();
+    commits.commit();
+    aborts.abort();
+    links::write(nodes.node(1), &topic, &"lost".repeat(500));
+    send(&mut commits, "aborted");
+    commits.abort();
+    send(&mut aborts, "c");
+    aborts.commit();
+    send(&mut open, "open");
+    damage(nodes.node(1), &topic, 3..7);
+    on(nodes.node(1), &format!("topic alter {topic} {ALLOW}"));
+    until("the records are given up", || has_logged(nodes.node(1), &["given up", "3 to 6"]));
+    let records = on(nodes.node(1), &format!("consume {topic} --read-committed"));
+    assert_eq!(Vec::from_iter(records.iter().map(|one| &one["value"])), ["a", "b", "c"]);
+
+    nodes.add(Broker::own(&["--join", &nodes.addresses()]));
+    on(nodes.node(1), &format!("topic replicas 2 {topic}"));
+    for id in [1, 2] {
+        let request = fetch_request(&topic, 0, 0, 1 << 20).with_isolation_level(1);
+        let fetch = || Connection::open(nodes.node(id)).call(12, &request).responses.remove(0).partitions.remove(0);
+        until("only the last transaction is open", || fetch().last_stable_offset == 11);
+        let aborted = fetch().aborted_transactions.unwrap();
+        assert_eq!(Vec::from_iter(aborted.iter().map(|one| one.first_offset)), [2, 7], "node {id}");
+        assert_eq!(batch::split(&fetch().records.unwrap()).pop().map(batch::base_offset), Some(10), "node {id}");
+    }
+}
