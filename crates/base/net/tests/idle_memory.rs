@@ -44,7 +44,13 @@ fn resident_bytes() -> usize {
 }
 
 fn connect(server: &Server) -> Vec<TcpStream> {
-    (0..PEERS).map(|_| TcpStream::connect(server.local_addrs()[0]).unwrap()).collect()
+    let (mut peers, before) = (Vec::new(), server.stats().next().unwrap().connections_opened.value());
+    // A few at a time, so that no queue of the server grows by the luck of the scheduler.
+    while peers.len() < PEERS {
+        peers.extend((0..10).map(|_| TcpStream::connect(server.local_addrs()[0]).unwrap()));
+        until(server, |stats| stats.connections_opened.value() == before + peers.len() as u64);
+    }
+    peers
 }
 
 fn until(server: &Server, condition: impl Fn(&EventLoopStats) -> bool) {
@@ -64,7 +70,6 @@ fn idle_peers_and_peers_that_declare_large_frames_cost_little() {
     let before = resident_bytes();
 
     let idle = connect(&server);
-    until(&server, |stats| stats.connections_opened.value() == 1 + PEERS as u64);
     let per_idle = (resident_bytes() - before) / PEERS;
     assert!(per_idle <= 2 << 10, "an idle connection costs {per_idle} bytes");
 

@@ -114,7 +114,7 @@ impl LogScrub {
     /// page cache still has what the disk has lost. In any case [`LogScrub::repair`] is the next step.
     pub fn check(&self, base_offset: Offset, pace: IoThrottle<'_>) -> io::Result<Option<Vec<LostRecords>>> {
         let Some((segment, end)) = self.find(base_offset) else { return Ok(None) };
-        let SegmentDamageReport { mut on_disk, lost } = match self.survey(&segment, end, pace) {
+        let SegmentDamageReport { mut on_disk, lost, wrong_epoch } = match self.survey(&segment, end, pace) {
             Ok(Some(survey)) => survey,
             Ok(None) => return Ok(None),
             // Somebody has removed the file. Reads report that.
@@ -123,7 +123,7 @@ impl LogScrub {
         };
         let start = self.reader.log_start_offset();
         on_disk.retain(|records| records.offsets.end > start);
-        Ok((!on_disk.is_empty() && self.mark(&segment, &lost)).then_some(lost))
+        Ok(((!on_disk.is_empty() || wrong_epoch.is_some()) && self.mark(&segment, &lost)).then_some(lost))
     }
 
     /// Writes the segment at `base_offset` again: with all batches that can still be read, and those of another replica
@@ -181,6 +181,7 @@ impl LogScrub {
             segment,
             end,
             lost,
+            wrong_epoch: survey.wrong_epoch,
             compacted_to,
             truncations,
         })
@@ -213,7 +214,7 @@ impl LogScrub {
             DirectFile::open(disk, &files::path(log, segment.base_offset, files::LOG))?
         };
         let may_have_gaps = offset_gaps::are_allowed(disk, log)?;
-        SegmentDamageReport::of(segment, end, &file, may_have_gaps, pace).map(Some)
+        SegmentDamageReport::of(segment, end, &file, may_have_gaps, &self.epochs, pace).map(Some)
     }
 
     /// Notes which records of a segment are lost, for readers and for the next start. Returns `false` if the segment

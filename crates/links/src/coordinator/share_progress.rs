@@ -19,7 +19,7 @@ pub struct ShareProgress {
     /// The finished offsets from the stored start offset on, for each share partition without lag.
     finished: HashMap<(String, TopicId, PartitionIndex), Range<Offset>>,
     /// The groups that have finished some records beyond their start offsets, but not all. Also those that may have,
-    /// because Kafka before 4.2 reports no lag.
+    /// because Kafka before 4.2 reports no lag, or because the request has failed.
     pub repeating: BTreeSet<Arc<str>>,
 }
 
@@ -35,6 +35,7 @@ impl ShareProgress {
                 groups.iter().zip(join_all(groups.iter().map(|group| admin.share_group_lag(group))).await)
             {
                 // The next cut sends the same request, and reports its failure.
+                progress.repeating.extend(lags.is_err().then(|| Arc::from(*group)));
                 for lag in lags.unwrap_or_default() {
                     topics.get(&*lag.partition.topic).into_iter().for_each(|cut| progress.add(group, cut, &lag));
                 }

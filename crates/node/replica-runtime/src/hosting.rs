@@ -406,6 +406,10 @@ impl HostedLogs {
             let alterations = self.replication.alterations.clone();
             let open = Partition::new(index, topic.id, Arc::clone(settings), log, flush_queue, alterations);
             let open = Arc::new(open);
+            if open.allows_unclean_repair() {
+                // A restart may have interrupted the check.
+                open.cleaning().suspect();
+            }
             open.set_remote_log(image.remote_logs().of_topic(topic.id), &self.replication.remote_store);
             // Before `follow`, which would otherwise start the replication without the followers' progress.
             moved.into_iter().for_each(|moved| open.continue_from(moved));

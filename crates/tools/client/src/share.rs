@@ -140,6 +140,11 @@ impl ShareConsumer {
         self.shared.state().leaders.assignment()
     }
 
+    /// Returns whether the last fetch of a partition has failed, so that a lack of records says nothing about it.
+    pub fn is_retrying(&self) -> bool {
+        self.shared.state().leaders.is_retrying()
+    }
+
     /// Returns the id of the member, which stays the same for the life of the consumer.
     pub fn member_id(&self) -> &str {
         &self.shared.member_id

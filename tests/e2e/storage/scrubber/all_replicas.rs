@@ -8,9 +8,12 @@ use harness::Broker;
 use harness::batch::{self, Record};
 use harness::calls::fetch_request;
 use harness::connection::Connection;
+use ottla_client::ErrorCode;
 
 use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, large, options, until, write};
+use crate::cluster::ended;
 use crate::operations::links::{self, on};
+use crate::queues::records::worker::{FOR_EVER, Jobs, RELEASE};
 use crate::replication::Nodes;
 use crate::transactions::writer::Writer;
 
@@ -20,8 +23,8 @@ const ALLOW: &str = "--set ottla.unclean.repair.enable=true";
 fn damage(node: &Broker, topic: &str, numbers: Range<usize>) {
     let (path, mut end) = (first_segment(node, topic), 0);
     let (bytes, file) = (fs::read(&path).unwrap(), File::options().write(true).open(&path).unwrap());
-    for (number, batch) in batch::split(&bytes).into_iter().enumerate() {
-        end += batch.len();
+    for (number, batch) in record::batches(&bytes).enumerate() {
+        end += batch.unwrap().bytes().len();
         if numbers.contains(&number) {
             file.write_all_at(&[!bytes[end - 1]], end as u64 - 1).unwrap();
         }
@@ -131,4 +134,90 @@ fn transactions_keep_their_results_on_a_new_replica_if_their_markers_are_given_u
         assert_eq!(Vec::from_iter(aborted.iter().map(|one| one.first_offset)), [2, 7], "node {id}");
         assert_eq!(batch::split(&fetch().records.unwrap()).pop().map(batch::base_offset), Some(10), "node {id}");
     }
+}
+
+#[test]
+fn markers_that_are_damaged_before_a_crash_keep_their_results() {
+    let mut broker = Broker::own(&options(&SCRUBBING));
+    on(&broker, "topic create t");
+    let mut writer = Writer::start(&broker, "writer", 600_000);
+    for value in ["a", "aborted", "b"] {
+        writer.write("t", 0, &[Record::of(value)]);
+        if value == "aborted" { writer.abort() } else { writer.commit() }
+    }
+    broker.kill();
+    [1..2, 3..4].into_iter().for_each(|marker| damage(&broker, "t", marker));
+    broker.start_again();
+    on(&broker, &format!("topic alter t {ALLOW}"));
+    until("the markers are given up", || has_logged(&broker, &["given up", "1 to 1, 3 to 3"]));
+    for _ in 0..2 {
+        assert_eq!(
+            Vec::from_iter(on(&broker, "consume t --read-committed").iter().map(|one| &one["value"])),
+            ["a", "b"]
+        );
+        // Without the index only the new markers count, as on a new replica.
+        broker.kill();
+        fs::remove_file(first_segment(&broker, "t").with_extension("txnindex")).unwrap();
+        broker.start_again();
+    }
+}
+
+#[test]
+fn a_follower_that_has_set_its_records_aside_wins_no_election() {
+    // No checkpoint has a high watermark that would show the loss.
+    let mut nodes = Nodes::start_with(3, &options(&["replica.high.watermark.checkpoint.interval.ms=3600000"]));
+    let topic = filled(&nodes);
+    (1..=3).for_each(|id| nodes.node_mut(id).kill());
+    for id in 1..=3 {
+        damage(nodes.node(id), &topic, 3..4);
+        fs::remove_file(first_segment(nodes.node(id), &topic).with_extension("index")).unwrap();
+    }
+    nodes.start_together(None);
+    let has_set_aside = |id: &i32| nodes.node(*id).partition_dir(&topic, 0).join("previous").exists();
+    until("the followers have set their records aside", || (1..=3).filter(has_set_aside).count() >= 2);
+    let longest = (1..=3).find(|id| !has_set_aside(id)).expect("one replica keeps its records");
+    nodes.node_mut(longest).kill();
+    nodes.until(&topic, "nobody leads", |all| all[0].leader < 0);
+    nodes.start_together(None);
+    assert_eq!(nodes.until_led_by_another(&topic, 0, -1), longest);
+}
+
+#[test]
+fn unknown_damage_takes_no_last_delivery_of_a_queue_and_a_requested_check_is_reported() {
+    let broker = Broker::own(&options(&["ottla.scrub.interval.ms=0", "group.share.delivery.count.limit=2"]));
+    let jobs = Jobs::create(&broker);
+    jobs.create_group(&broker, 0);
+    jobs.produce(&broker, &[2]);
+    let mut worker = jobs.worker(&broker);
+    assert_eq!(worker.await_records(), [(0, 1, 1)]);
+    damage(&broker, &jobs.topic, 0..1);
+    assert!(worker.acknowledge(&[(0, 1, RELEASE)]).is_none());
+    assert_eq!(
+        worker.fetch_with(&[], |request| request.max_wait_ms = FOR_EVER).partition_error,
+        ErrorCode::CORRUPT_MESSAGE
+    );
+    on(&broker, &format!("topic alter {} {ALLOW}", jobs.topic));
+    assert!(format!("{:?}", ended(&broker, &["cluster", "--check"])).contains("has yet to check 1 log"));
+    // The same change again restores the byte.
+    damage(&broker, &jobs.topic, 0..1);
+    assert_eq!(worker.await_records(), [(0, 1, 2)]);
+}
+
+#[test(long)]
+fn a_queue_whose_state_was_given_up_fails_until_it_is_reset() {
+    const STATES: &str = "__share_group_state";
+    let mut broker = Broker::own(&options(SCRUBBING.iter().chain(&["share.coordinator.state.topic.num.partitions=1"])));
+    let reset = |group| format!("group reset {group} --type share --topic t --to-earliest --execute");
+    on(&broker, "topic create t");
+    links::write(&broker, "t", "a b");
+    ["lost", "other"].into_iter().for_each(|group| drop(on(&broker, &reset(group))));
+    damage(&broker, STATES, 0..1);
+    on(&broker, &format!("topic alter {STATES} {ALLOW}"));
+    until("the state is given up", || has_logged(&broker, &["given up", STATES]));
+    broker.stop();
+    broker.start_again();
+    let said = format!("{:?}", ended(&broker, &["consume", "t", "--queue", "lost"]));
+    assert!(said.contains("has no state for the partition"), "{said}");
+    on(&broker, &reset("lost"));
+    assert_eq!(on(&broker, "consume t --queue lost").len(), 2);
 }

@@ -160,6 +160,9 @@ pub struct NodeStatus<'a> {
     /// The number of segments on this node that are known to be damaged.
     #[kafka(tag = 19)]
     pub damaged_segments: i32,
+    /// The number of logs that wait for the check before an unclean repair.
+    #[kafka(tag = 20)]
+    pub unchecked_logs: i32,
 }
 
 /// A log that the node keeps and doesn't serve.

@@ -23,6 +23,8 @@ use crate::segment::removed_batches::TruncatedBatchesDir;
 
 const PREVIOUS: &str = "previous";
 const RANGE: &str = "range";
+/// The noted leader epoch of old records that no copy replaces.
+const IRREPLACEABLE: LeaderEpoch = LeaderEpoch(i32::MAX);
 
 /// The old records in the directory `previous`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,9 +75,17 @@ impl Log {
         self.refusable(settled)
     }
 
-    /// Moves the old segments to `quarantine`, and returns their new directory if there are any.
+    /// Moves the old segments to `quarantine`, because the copy has ended early. Returns their new directory.
     pub fn quarantine_previous(&self) -> io::Result<Option<PathBuf>> {
         self.previous_dir().map(|dir| self.dir.watch(self.quarantine_from(&dir))).transpose()
+    }
+
+    /// Notes durably that the old segments go to `quarantine` in the end, because the leader may give up records.
+    pub fn preserve_previous(&mut self) -> Result<(), AppendError> {
+        let (Some(dir), disk) = (self.previous_dir(), self.dir.disk()) else { return Ok(()) };
+        let note = |old| OffsetRangeBeforeRecopy { epoch: IRREPLACEABLE, ..old }.store(disk, &dir);
+        let noted = OffsetRangeBeforeRecopy::load(disk, &dir).and_then(|old| old.map_or(Ok(()), note));
+        self.refusable(noted)
     }
 
     /// Calls `truncate`, which removes the records from `from` on, with the directory that keeps them.
@@ -115,7 +125,7 @@ impl Log {
             Some(old) if self.next_offset < old.end && self.epochs.latest() <= old.epoch && !has_all => {
                 return self.make_room(dir, old).map(|()| SegmentsBeforeRecopy::Needed);
             }
-            Some(old) => self.has_copied(old)?,
+            Some(old) => old.epoch != IRREPLACEABLE && self.has_copied(old)?,
             None => false,
         };
         if !is_copied && !segments_in(disk, dir)?.is_empty() {
@@ -143,7 +153,7 @@ impl Log {
 
     /// Removes the old segments that the log has passed, if the disk has no space for another segment.
     fn make_room(&self, dir: &Path, old: OffsetRangeBeforeRecopy) -> io::Result<()> {
-        if self.dir.take_space(u64::from(self.config.segment_bytes)).is_ok() {
+        if old.epoch == IRREPLACEABLE || self.dir.take_space(u64::from(self.config.segment_bytes)).is_ok() {
             return Ok(());
         }
         let (disk, segments) = (self.dir.disk(), segments_in(self.dir.disk(), dir)?);

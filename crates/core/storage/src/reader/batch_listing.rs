@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use host::FileSlice;
-use record::{BatchHeader, Offset};
+use record::{Batch, BatchHeader, Offset};
 
 use super::{LogReader, ReadOptions};
 use crate::log_position::LogPosition;
@@ -67,6 +67,20 @@ impl BatchListing {
         let (batches, (_, listed)) = (self.batches.get(indexes)?, self.source.as_ref()?);
         let (position, end) = (batches.first()?.position, batches.last()?.end());
         Some(FileSlice { position: position.into(), len: end - position, ..listed.clone() })
+    }
+
+    /// Reads the batches, and fails with [`ReadError::Corrupt`] at a wrong checksum. Blocks.
+    pub fn verify(&self) -> Result<(), ReadError> {
+        let mut bytes = Vec::new();
+        let all = (0..self.batches.len()).filter_map(|index| self.slice(index..index + 1).zip(self.position(index)));
+        for (slice, LogPosition { segment, position, .. }) in all {
+            bytes.clear();
+            slice.read_into(&mut bytes)?;
+            if !Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok()) {
+                return Err(ReadError::Corrupt { segment, position });
+            }
+        }
+        Ok(())
     }
 
     /// Returns the position of the batch with this index, as a hint for a later read.

@@ -130,15 +130,21 @@ pub(super) fn rebuild(
     let mut epochs = loaded.clone().unwrap_or_default();
     // An epoch is noted before its first batch, which may never have reached the disk.
     epochs.truncate_from(ends.end);
-    let mut has_markers = false;
+    let (mut has_markers, mut unconfirmed) = (false, None);
     replay(segments, last_size, producers_from.min(epochs_from), |segment, batch| {
         let header = &batch.header;
         if header.base_offset >= producers_from {
             has_markers |= update(&mut producers, segment, batch)?;
         }
-        epochs.assign(header.partition_leader_epoch, header.base_offset);
+        // No checksum covers an epoch. A flipped bit must not give a later one to all batches that follow.
+        if let Some((epoch, offset)) = unconfirmed.replace((header.partition_leader_epoch, header.base_offset)) {
+            epochs.assign(epoch.min(header.partition_leader_epoch), offset);
+        }
         Ok(())
     })?;
+    if let Some((epoch, offset)) = unconfirmed {
+        epochs.assign(epoch, offset);
+    }
     // If only the process died, everything that it wrote is in the page cache, except perhaps the last entry of an
     // index.
     if has_markers || opening.durable_below < ends.end {

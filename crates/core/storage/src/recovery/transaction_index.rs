@@ -1,6 +1,7 @@
 //! Checks and restores the indexes of aborted transactions. Somebody may have removed or damaged them, and a crash may
 //! have taken their last entries.
 
+use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -9,11 +10,12 @@ use record::Offset;
 
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
+use crate::files::open_files::ReadMode;
 use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::reader::aborted_transactions::{self, TransactionReplay};
 use crate::segment::Segment;
 use crate::segment::header_replay::replay;
-use crate::transactions::is_loss;
+use crate::transactions::{AbortedTransaction, is_loss};
 
 /// Checks the indexes of all segments that have an index or a note about one, and rebuilds those that have lost
 /// entries. The last segment has `last_size` bytes, and `end` is the log end offset.
@@ -75,11 +77,11 @@ pub(super) fn restore(
     ends: Range<Offset>,
     durable: Offset,
 ) -> io::Result<()> {
-    let known = durable.min(ends.end);
-    let snapshots = listing.snapshots.iter().copied().filter(|offset| *offset <= known);
+    let snapshots = listing.snapshots.iter().copied().filter(|offset| *offset <= durable.min(ends.end));
     let NewestProducerSnapshot { producers, from, .. } =
         NewestProducerSnapshot::load(opening.disk(), opening.path, snapshots)?;
     let first = segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
+    let mut known = entries_despite_damage(&segments[first..], from..ends.end);
     // Entries behind the snapshot may be missing or torn, so all of them are written again from the batches.
     for segment in &segments[first..] {
         match segment.transactions.truncate(from) {
@@ -90,8 +92,15 @@ pub(super) fn restore(
     }
     let mut transactions = TransactionReplay::new(producers);
     replay(segments, last_size, from, |segment, batch| {
-        transactions.see(segment, batch)?.map_or(Ok(()), |aborted| segment.transactions.append(aborted))
+        let (replayed, offset) = (transactions.see(segment, batch)?, batch.header.base_offset);
+        let mut is_known = false;
+        while let Some((of, entry)) = known.pop_front_if(|(_, entry)| entry.last_offset <= offset) {
+            of.transactions.append(entry)?;
+            is_known = entry.last_offset == offset;
+        }
+        replayed.filter(|_| !is_known).map_or(Ok(()), |aborted| segment.transactions.append(aborted))
     })?;
+    known.into_iter().try_for_each(|(of, entry)| of.transactions.append(entry))?;
     for segment in &segments[first..] {
         segment.transactions.write_note_if_changed()?;
         if let Some(file) = segment.transactions.take_unsynced()? {
@@ -99,4 +108,20 @@ pub(super) fn restore(
         }
     }
     Ok(())
+}
+
+/// Returns the index entries with markers at `offsets`, from the first damaged one of `segments` on. They count more
+/// than the batches: a transaction whose marker is damaged would get the result of its producer's next one.
+fn entries_despite_damage(
+    segments: &[Arc<Segment>],
+    offsets: Range<Offset>,
+) -> VecDeque<(&Segment, AbortedTransaction)> {
+    let mut all = VecDeque::new();
+    for segment in segments.iter().skip_while(|segment| segment.damage().is_empty()) {
+        let mut entries = Vec::new();
+        // The batches stand in for the part of an index that can't be read.
+        let _ = segment.transactions.collect(&offsets, ReadMode::MayBlock, &mut entries);
+        all.extend(entries.into_iter().filter(|one| one.last_offset < offsets.end).map(|entry| (&**segment, entry)));
+    }
+    all
 }

@@ -64,9 +64,9 @@ pub(super) fn new_marker(
     TransactionMarker { result, coordinator_epoch: 0 }.to_batch(id, epoch, now)
 }
 
-/// Returns a new `batch` with `base_offset`, and with the leader epoch that the log has there.
+/// Returns a valid `batch` with `base_offset`, and with the leader epoch that the log has there.
 pub(super) fn placed(mut batch: Vec<u8>, base_offset: Offset, epochs: &LeaderEpochs) -> Vec<u8> {
-    let header = Batch::parse(&batch).expect("the batch was just built").header().to_owned();
+    let header = Batch::parse(&batch).expect("the batch is valid").header().to_owned();
     let header = BatchHeader { base_offset, partition_leader_epoch: epochs.at(base_offset), ..header };
     batch[..record::HEADER_LEN].copy_from_slice(&header.encode());
     batch

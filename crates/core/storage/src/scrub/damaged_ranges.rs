@@ -4,11 +4,12 @@ use std::io;
 use std::ops::Range;
 
 use host::DirectFile;
-use record::Offset;
+use record::{BatchHeader, LeaderEpoch, Offset};
 
 use super::bad_sectors::BadSectorReader;
 use crate::compaction::IoThrottle;
 use crate::files::segment_byte_source::ReadAt;
+use crate::leader_epochs::LeaderEpochs;
 use crate::recovery::find_batches;
 use crate::segment::Segment;
 
@@ -28,6 +29,9 @@ pub(super) struct SegmentDamageReport {
     pub(super) on_disk: Vec<LostRecords>,
     /// The records among them that the page cache doesn't have either.
     pub(super) lost: Vec<LostRecords>,
+    /// The base offset of the only batch whose leader epoch contradicts the log's. No checksum covers it, and followers
+    /// refuse it. Several such batches would speak against the log's epochs instead.
+    pub(super) wrong_epoch: Option<Offset>,
 }
 
 impl SegmentDamageReport {
@@ -37,33 +41,42 @@ impl SegmentDamageReport {
         end: Offset,
         file: &DirectFile,
         may_have_gaps: bool,
+        epochs: &LeaderEpochs,
         pace: IoThrottle<'_>,
     ) -> io::Result<SegmentDamageReport> {
         let size = segment.sealed_size().unwrap_or_default();
         let whole = LostRecords { positions: 0..size, offsets: segment.base_offset..end };
         let from_disk = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
+        let (mut wrong_epoch, mut wrong_count) = (None, 0_u32);
+        let check_epoch = |header: &BatchHeader| {
+            let both = [header.partition_leader_epoch, epochs.at(header.base_offset)];
+            if both[0] != both[1] && !both.contains(&LeaderEpoch::NONE) {
+                (wrong_epoch, wrong_count) = (Some(header.base_offset), wrong_count + 1);
+            }
+        };
         // The disk is read first, because the page cache may hide that the disk has lost something.
-        let on_disk = lost_in(segment, &whole, may_have_gaps, &from_disk)?;
+        let on_disk = lost_in(segment, &whole, may_have_gaps, &from_disk, check_epoch)?;
         let mut lost = Vec::new();
         // Only what the page cache lacks, too, must come from another replica.
         if !on_disk.is_empty() {
             let file = segment.log()?;
             let cached = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
             for part in &on_disk {
-                lost.extend(lost_in(segment, part, may_have_gaps, &cached)?);
+                lost.extend(lost_in(segment, part, may_have_gaps, &cached, |_| ())?);
             }
         }
-        Ok(SegmentDamageReport { on_disk, lost })
+        Ok(SegmentDamageReport { on_disk, lost, wrong_epoch: wrong_epoch.filter(|_| wrong_count == 1) })
     }
 }
 
 /// Returns the records that are lost in `part` of a segment, according to `bytes`. Before and behind the part are valid
-/// batches.
+/// batches. Calls `see` with each valid batch.
 fn lost_in(
     segment: &Segment,
     part: &LostRecords,
     may_have_gaps: bool,
     bytes: &dyn ReadAt,
+    mut see: impl FnMut(&BatchHeader),
 ) -> io::Result<Vec<LostRecords>> {
     // Where recovery has found that batches are missing, no byte is damaged.
     let is_marked = |position| segment.damage().iter().any(|damage| damage.position == position);
@@ -78,6 +91,7 @@ fn lost_in(
     };
     let end = (part.positions.end, part.offsets.end);
     find_batches(bytes, part.positions.start, end.0, part.offsets.clone(), may_have_gaps, |header, position| {
+        see(header);
         pass((position, header.base_offset), (position + header.total_len() as u32, header.next_offset()));
     })?;
     pass(end, end);

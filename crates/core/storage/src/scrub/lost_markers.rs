@@ -14,8 +14,7 @@ use super::error::SegmentRepairError;
 use super::repair::SegmentRepair;
 use crate::compaction::CompactionError;
 use crate::files::open_files::ReadMode;
-use crate::segment::Segment;
-use crate::segment::header_scan::LocatedBatch;
+use crate::reader::batch_listing::is_aborted;
 use crate::transactions::AbortedTransaction;
 
 /// The transactions of a log at the offset up to which a repair has written its segment.
@@ -35,11 +34,12 @@ impl<'a> LostMarkers<'a> {
         still_open: &'a BTreeMap<ProducerId, Offset>,
     ) -> Result<LostMarkers<'a>, CompactionError> {
         let (reader, start) = (repair.reader, repair.reader.log_start_offset());
-        let aborted = reader.aborted_in(&reader.segment_list(), start, &(start..repair.end), ReadMode::MayBlock)?;
+        let aborted =
+            reader.aborted_in(&reader.segment_list(), start, &(start..reader.end().offset), ReadMode::MayBlock)?;
         let mut markers = LostMarkers { repair, still_open, aborted, unended: BTreeMap::new() };
-        visit_batches(repair, start..repair.segment.base_offset, |_, batch| {
-            markers.see(&batch.header);
-            Ok(ControlFlow::Continue(()))
+        visit_batches(repair, start..repair.segment.base_offset, |header| {
+            markers.see(header);
+            ControlFlow::Continue(())
         })?;
         Ok(markers)
     }
@@ -76,23 +76,22 @@ impl<'a> LostMarkers<'a> {
 
     /// Returns the producers whose transaction was committed, and whose next marker from `from` on doesn't say so.
     fn without_commit_marker(&self, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
-        let committed = self.unended.values().filter(|latest| self.is_committed(latest));
-        let (lacking, sought): (Vec<&BatchHeader>, _) = committed.partition(|latest| self.aborts_before(latest, from));
-        let [mut lacking, mut sought] =
-            [lacking, sought].map(|all| Vec::from_iter(all.iter().map(|one| one.producer_id)));
-        visit_batches(self.repair, from..Offset(i64::MAX), |segment, batch| {
-            if let Some(at) = sought.iter().position(|id| *id == batch.header.producer_id)
-                && let Some(marker) = batch.marker(segment)?
+        let (mut sought, mut lacking) = (self.unended.clone(), Vec::new());
+        sought.retain(|_, latest| self.is_committed(latest));
+        visit_batches(self.repair, from..Offset(i64::MAX), |header| {
+            if header.attributes.is_control()
+                && let Some(latest) = sought.remove(&header.producer_id)
+                && self.aborts_before(&latest, header.next_offset())
             {
-                lacking.extend(Some(sought.remove(at)).filter(|_| marker.result == TransactionResult::Abort));
+                lacking.push(header.producer_id);
             }
-            Ok(if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+            if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
-        Ok([lacking, sought].concat())
+        Ok(lacking.into_iter().chain(sought.into_keys()).collect())
     }
 
     fn is_committed(&self, batch: &BatchHeader) -> bool {
-        !crate::reader::batch_listing::is_aborted(batch, &self.aborted)
+        !is_aborted(batch, &self.aborted)
             && self.still_open.get(&batch.producer_id).is_none_or(|first| *first > batch.base_offset)
     }
 
@@ -112,14 +111,14 @@ impl<'a> LostMarkers<'a> {
 fn visit_batches(
     repair: &SegmentRepair<'_>,
     offsets: Range<Offset>,
-    mut visit: impl FnMut(&Segment, &LocatedBatch) -> Result<ControlFlow<()>, CompactionError>,
+    mut visit: impl FnMut(&BatchHeader) -> ControlFlow<()>,
 ) -> Result<(), CompactionError> {
     let (end, list) = (repair.reader.end(), repair.reader.segment_list());
     for segment in list.from(offsets.start).iter().take_while(|segment| segment.base_offset < offsets.end) {
         let mut scan = segment.scan(0, segment.bytes_before(end));
         while let Some(batch) = scan.next().map_err(|error| segment.scan_error(error))? {
             (repair.run.pace)(record::HEADER_LEN as u64)?;
-            if batch.header.next_offset() > offsets.start && visit(segment, &batch)?.is_break() {
+            if batch.header.next_offset() > offsets.start && visit(&batch.header).is_break() {
                 return Ok(());
             }
         }

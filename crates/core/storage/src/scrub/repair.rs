@@ -7,7 +7,7 @@ use std::sync::Arc;
 use config_types::log::LogConfig;
 use record::Offset;
 
-use super::abort_markers::AbortMarkers;
+use super::abort_markers::{AbortMarkers, placed};
 use super::damaged_ranges::LostRecords;
 use super::error::SegmentRepairError;
 use super::intact_records::IntactRecords;
@@ -42,6 +42,8 @@ pub(super) struct SegmentRepair<'a> {
     pub(super) end: Offset,
     /// The records that the segment has lost, in ascending order.
     pub(super) lost: &'a [LostRecords],
+    /// The base offset of an intact batch with a damaged leader epoch.
+    pub(super) wrong_epoch: Option<Offset>,
     /// The offset up to which the log is compacted.
     pub(super) compacted_to: Offset,
     /// The number of truncations of the log before the repair began.
@@ -107,7 +109,7 @@ impl SegmentRepair<'_> {
         let segments = list.from(self.reader.log_start_offset());
         for segment in segments.iter().take_while(|segment| segment.base_offset < end) {
             let kept = self.replace(segment, |output| {
-                copy(
+                self.copy(
                     SegmentBatchReader::open(segment, 0, self.run.memory.buffer_bytes, self.run.pace)?,
                     deleted,
                     output,
@@ -142,11 +144,11 @@ impl SegmentRepair<'_> {
         let intact = |positions| SegmentBatchReader::part(segment, positions, run.memory.buffer_bytes, run.pace);
         let mut position = 0;
         for records in self.lost {
-            copy(intact(position..records.positions.start)?, deleted, output)?;
+            self.copy(intact(position..records.positions.start)?, deleted, output)?;
             restore.write(&records.offsets, output)?;
             position = records.positions.end;
         }
-        copy(intact(position..segment.sealed_size().unwrap_or_default())?, deleted, output)?;
+        self.copy(intact(position..segment.sealed_size().unwrap_or_default())?, deleted, output)?;
         if restore.has_gaps {
             let (disk, log) = (self.dir.disk(), segment.files().dir());
             // In a log that has no gaps, a missing record means that the other replica has lost it, too.
@@ -196,19 +198,23 @@ impl SegmentRepair<'_> {
         segment_swap::replace(self.dir, self.reader.shared(), replaced, written, self.truncations, set_aside)?;
         Ok(kept)
     }
-}
 
-/// Copies intact batches without the records of deleted keys.
-fn copy(
-    mut source: SegmentBatchReader<'_>,
-    deleted: &LastOffsetsByKey,
-    output: &mut CleanedSegmentWriter<'_>,
-) -> Result<(), SegmentRepairError> {
-    while let Some(batch) = source.next()? {
-        match deleted.remove_from(&batch).map_err(unreadable)? {
-            Some(bytes) => output.replace(&bytes)?,
-            None => output.keep(&batch)?,
+    /// Copies intact batches without the records of deleted keys.
+    fn copy(
+        &self,
+        mut source: SegmentBatchReader<'_>,
+        deleted: &LastOffsetsByKey,
+        output: &mut CleanedSegmentWriter<'_>,
+    ) -> Result<(), SegmentRepairError> {
+        while let Some(batch) = source.next()? {
+            match deleted.remove_from(&batch).map_err(unreadable)? {
+                Some(bytes) => output.replace(&bytes)?,
+                None if self.wrong_epoch == Some(batch.header().base_offset) => {
+                    output.replace(&placed(batch.bytes().to_vec(), batch.header().base_offset, self.epochs))?;
+                }
+                None => output.keep(&batch)?,
+            }
         }
+        Ok(())
     }
-    Ok(())
 }

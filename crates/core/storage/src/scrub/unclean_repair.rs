@@ -12,6 +12,7 @@ use std::path::PathBuf;
 
 use record::{Batch, Offset, ProducerId};
 
+use super::abort_markers::placed;
 use super::error::SegmentRepairError;
 use super::lost_markers::LostMarkers;
 use super::repair::SegmentRepair;
@@ -54,7 +55,10 @@ impl Writer<'_, '_> {
         let SegmentRepair { segment, run, .. } = *self.repair;
         let mut source = SegmentBatchReader::part(segment, positions, run.memory.buffer_bytes, run.pace)?;
         while let Some(batch) = source.next()? {
-            self.keep(&batch)?;
+            match self.repair.wrong_epoch.filter(|offset| *offset == batch.header().base_offset) {
+                Some(offset) => self.place([(offset, batch.bytes().to_vec())].into())?,
+                None => self.keep(&batch)?,
+            }
         }
         Ok(())
     }
@@ -87,7 +91,7 @@ impl Writer<'_, '_> {
                 if to > lost.end || from < lost.start && lost.start > self.repair.reader.log_start_offset() {
                     return Err(SegmentRepairError::Replica(format!("its batch at offset {from} belongs elsewhere")));
                 }
-                self.write_markers(self.markers.aborts_in(&(lost.start..from)))?;
+                self.place(self.markers.aborts_in(&(lost.start..from)))?;
                 self.keep(&batch)?;
                 lost.start = to;
             }
@@ -110,13 +114,13 @@ impl Writer<'_, '_> {
     }
 
     fn skip(&mut self, gap: Range<Offset>) -> Result<(), SegmentRepairError> {
-        if gap.is_empty() { Ok(()) } else { self.write_markers(self.markers.all_in(&gap)?) }
+        if gap.is_empty() { Ok(()) } else { self.place(self.markers.all_in(&gap)?) }
     }
 
-    fn write_markers(&mut self, markers: BTreeMap<Offset, Vec<u8>>) -> Result<(), SegmentRepairError> {
-        markers.into_iter().try_for_each(|(offset, marker)| {
-            let marker = super::abort_markers::placed(marker, offset, self.repair.epochs);
-            self.keep(&Batch::parse(&marker).expect("the batch was just built"))
+    /// Writes `batches` at their offsets, with the leader epochs that the log has there.
+    fn place(&mut self, batches: BTreeMap<Offset, Vec<u8>>) -> Result<(), SegmentRepairError> {
+        batches.into_iter().try_for_each(|(offset, batch)| {
+            self.keep(&Batch::parse(&placed(batch, offset, self.repair.epochs)).expect("the batch is valid"))
         })
     }
 

@@ -158,6 +158,21 @@ fn an_unclean_repair_gives_up_only_the_damaged_batch_and_outlasts_a_crash() {
     assert!(position > 0);
 }
 
+#[test]
+fn a_flipped_leader_epoch_spreads_to_no_other_batch_and_is_repaired_without_help() {
+    let healthy = SimDisk::new();
+    let (good, batches) = filled(&healthy);
+    for position in [0, batches[0].bytes.len() as u64] {
+        let sim = healthy.fork_after_process_crash();
+        overwrite(&sim, position + 13, |byte| byte ^ 1, 1);
+        let log = open(&sim, small(), LastShutdown::ProcessCrash);
+        assert_eq!((log.epochs(), check_all(&log)), (good.epochs(), vec![(Offset(0), vec![])]));
+        let nobody = |_| Err(io::Error::other("there is no other replica"));
+        log.scrub().repair(Offset(0), &repair_run(&log, &nobody, NOW)).unwrap();
+        assert_eq!(read_all(&log.reader()).unwrap(), batches);
+    }
+}
+
 /// Without another replica, the log keeps what it has. The next start knows the damage.
 #[test]
 fn damage_without_another_replica_is_known_after_a_restart() {

@@ -91,7 +91,11 @@ pub fn read_all(
         };
         bytes.clear();
         slice.read_into(&mut bytes)?;
-        at = take_batches(&bytes, at, &mut scratch, &mut take)?;
+        at = take_batches(&bytes, at, &mut scratch, &mut take).inspect_err(|error| {
+            if matches!(error, ShardLoadError::Checksum { .. } | ShardLoadError::Batch { .. }) {
+                partition.cleaning().suspect();
+            }
+        })?;
     }
     Ok(())
 }

@@ -8,11 +8,11 @@
 //! ```
 //!
 //! [`storage`] does the work, without the lock on the log. This module decides which segments are due (`schedule`),
-//! keeps the reads within their budget, reads other replicas (`remote_replicas`), and remembers failed repairs
-//! (`failed_repairs`).
+//! keeps the reads within their budget, and passes the damaged segments to `repairs`.
 
 mod failed_repairs;
 mod remote_replicas;
+mod repairs;
 mod schedule;
 mod unclean_source;
 mod uploaded_records;
@@ -20,7 +20,6 @@ mod uploaded_records;
 use std::cell::RefCell;
 use std::io;
 use std::ops::Range;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::thread::{self, JoinHandle};
@@ -31,18 +30,15 @@ use config::{CleanerConfig, effective_settings};
 use host::{Clock, Rng};
 use metrics::{Metrics, ThreadExitFlagGuard};
 use record::{BrokerId, Offset, Timestamp};
-use storage::{CompactionMemory, LogDir, LogScrub, LostRecords, SegmentRepairError, SegmentRepairOptions};
+use storage::{LogDir, LostRecords};
 
 use crate::broker_connections::BrokerConnectOptions;
 use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::stop_signal::StopSignal;
 use crate::view::View;
-use failed_repairs::{FailedSegmentRepairs, SegmentKey};
-use remote_replicas::RepairReplicas;
+use failed_repairs::FailedSegmentRepairs;
 use schedule::ScrubWindow;
-use unclean_source::UncleanSource;
-use uploaded_records::{read_uploaded, with_upload_of};
 
 /// The running thread of the scrubber.
 pub struct ScrubberThread {
@@ -87,10 +83,6 @@ const SEARCH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 const CHECK_RATE_MIN: u64 = 1 << 20;
 /// The limit on the bytes per second that repairs read and write. They are rare, and consumers wait for them.
 const REPAIR_RATE: u64 = 32 << 20;
-/// The size of the reads and writes of a repair in bytes.
-const BUFFER_BYTES: u32 = 256 << 10;
-/// The reason for a failed repair if no other broker can help.
-const NO_REPLICA: &str = "no other broker has the partition in sync";
 
 impl ScrubberThread {
     /// Starts the thread of the scrubber.
@@ -167,12 +159,13 @@ impl Scrubber {
     ) -> Timestamp {
         let now = Timestamp(self.clock.now_ms());
         let window = ScrubWindow::new(checked_until, now, interval);
-        let (mut due, mut bytes) = (Vec::new(), 0);
+        let (mut due, mut suspects, mut bytes) = (Vec::new(), Vec::new(), 0);
         for partition in self.partitions() {
             let log = partition.reader().log_name();
-            // A compaction or a repair has found damage that it could not locate, or not all of it.
+            // Somebody has met damage, and could not locate all of it.
             let is_suspect = partition.cleaning().take_suspicion();
-            if is_suspect && partition.allows_unclean_repair() {
+            if is_suspect {
+                suspects.push(Arc::clone(&partition));
                 partition.seal_for_scrub();
             }
             for segment in partition.reader().sealed_segments() {
@@ -194,6 +187,7 @@ impl Scrubber {
             }
             self.note_progress(at);
         }
+        suspects.iter().for_each(|partition| partition.cleaning().note_checked());
         now
     }
 
@@ -216,7 +210,7 @@ impl Scrubber {
         interval: Duration,
     ) -> io::Result<()> {
         let Some(scrub) = partition.scrub() else { return Ok(()) };
-        let throttle = if partition.allows_unclean_repair() { &self.repairs } else { &self.checks };
+        let throttle = if partition.cleaning().awaits_check() { &self.repairs } else { &self.checks };
         let shared_failures = RefCell::new(&mut *failures);
         let pace = |bytes| {
             // One check may take a quarter of an hour, and clients may wait for a repair.
@@ -246,7 +240,7 @@ impl Scrubber {
             partition.dir().path().join(partition.reader().log_name()).join(format!("{:020}.log", base_offset.0));
         let offsets = listed(lost.iter().map(|records| &records.offsets));
         let what_now = match (lost.is_empty(), !self.has_source(partition, base_offset)) {
-            (true, _) => "the page cache still has all of it; the file is rewritten",
+            (true, _) => "no record is lost; the file is rewritten",
             (false, false) => "the records are fetched again from another broker or from tiered storage",
             (false, true) => {
                 "no other broker has the partition in sync, so consumers get CORRUPT_MESSAGE there; all other \
@@ -254,156 +248,6 @@ impl Scrubber {
             }
         };
         tracing::error!(file = %file.display(), offsets, "the disk has damaged a segment: {what_now}");
-    }
-
-    /// Tries again to repair segments that are known to be damaged, unless no other broker could help.
-    fn repair_known(&self, failures: &mut FailedSegmentRepairs, interval: Duration) {
-        let mut known = Vec::new();
-        for partition in self.partitions().into_iter().filter(|partition| partition.reader().damaged_segments() > 0) {
-            let (reader, active) = (partition.reader(), partition.reader().end().segment);
-            if reader.has_damaged_active_segment() && self.can_repair(&partition, active) {
-                partition.seal_for_scrub();
-            }
-            let damaged = reader.sealed_segments().into_iter().filter(|segment| segment.is_damaged);
-            known.extend(damaged.map(|segment| (key(&partition, segment.base_offset), Arc::clone(&partition))));
-        }
-        failures.keep_only(|key| known.iter().any(|(known, _)| known == key));
-        for (key, partition) in known {
-            // An operator who allows an unclean repair waits for it.
-            let pause_max =
-                if partition.allows_unclean_repair() { interval.min(SEARCH_INTERVAL_MAX / 2) } else { interval };
-            if failures.is_due(&key, self.clock.monotonic(), pause_max)
-                && self.can_repair(&partition, key.2)
-                && !self.stop.wait(Duration::ZERO)
-            {
-                self.repair(&partition, key.2, failures);
-            }
-        }
-        failures.searched_at = self.clock.monotonic();
-    }
-
-    /// Repairs a segment, and logs the result unless it is that of the last attempt.
-    fn repair(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedSegmentRepairs) {
-        // A compaction of the same log would write files of the same names.
-        if !partition.cleaning().claim_for_repair() {
-            return;
-        }
-        let repaired = self.repair_from_others(partition, base_offset);
-        partition.cleaning().release();
-        let (log, key) = (partition.reader().log_name(), key(partition, base_offset));
-        match repaired {
-            Ok(kept) => {
-                failures.forget(&key);
-                partition.cleaning().note_repaired();
-                self.metrics.repaired_segments.fetch_add(1, Relaxed);
-                let kept = kept.display();
-                tracing::warn!(log, %base_offset, %kept, "a damaged segment was repaired; the damaged file is kept");
-            }
-            Err(error) => {
-                let reason = error.to_string();
-                let is_update = failures.note(key, &reason, self.clock.monotonic());
-                if is_update && matches!(error, SegmentRepairError::MoreDamage { .. }) {
-                    partition.cleaning().suspect();
-                }
-                if is_update && !matches!(error, SegmentRepairError::GivenUp) && reason != NO_REPLICA {
-                    tracing::error!(
-                        log,
-                        %base_offset,
-                        reason,
-                        "a damaged segment can't be repaired yet; the broker tries again"
-                    );
-                }
-            }
-        }
-    }
-
-    /// Repairs a segment, uncleanly if that is needed and allowed. Returns the path of the damaged file.
-    fn repair_from_others(&self, partition: &Partition, base_offset: Offset) -> Result<PathBuf, SegmentRepairError> {
-        let scrub = partition.scrub().ok_or(SegmentRepairError::GivenUp)?;
-        let replicas = RepairReplicas::new(&self.route, &self.stop)?;
-        let settings =
-            effective_settings::cleaner_settings(&self.cleaner, self.published.load().image().as_ref(), self.broker);
-        let mut secret = [0; 16];
-        self.rng.fill(&mut secret);
-        let memory = CompactionMemory {
-            map_bytes: usize::try_from(settings.dedupe_bytes).unwrap_or(usize::MAX),
-            load_factor: settings.load_factor,
-            buffer_bytes: BUFFER_BYTES,
-        };
-        let run = SegmentRepairOptions {
-            replica: &|_| Err(io::Error::other(NO_REPLICA)),
-            stable: partition.last_stable().offset,
-            is_compacted: partition.cleanup().compacts,
-            delete_retention_ms: partition.compaction_rules().delete_retention_ms,
-            memory,
-            now: Timestamp(self.clock.stamp_ms()),
-            is_clock_in_doubt: self.clock.doubt().is_some(),
-            secret,
-            pace: &|bytes| self.pace(bytes, &self.repairs),
-        };
-        match self.repair_cleanly(partition, (&scrub, base_offset), &replicas, run) {
-            Err(SegmentRepairError::Replica(_) | SegmentRepairError::GivenUp)
-                if partition.allows_unclean_repair() && with_upload_of(partition, base_offset).is_none() => {}
-            repaired => return repaired,
-        }
-        let source = UncleanSource::new(partition, &replicas, self.published.load().image(), self.broker);
-        let run = SegmentRepairOptions { replica: &|from| source.read(from), ..run };
-        let (kept, given_up) = scrub.repair_uncleanly(base_offset, &run)?;
-        if !given_up.is_empty() {
-            tracing::error!(
-                log = partition.reader().log_name(),
-                offsets = listed(given_up.iter()),
-                "damaged records were given up, as ottla.unclean.repair.enable allows"
-            );
-        }
-        Ok(kept)
-    }
-
-    /// Repairs a segment with the records of the first broker that has them all.
-    fn repair_cleanly(
-        &self,
-        partition: &Partition,
-        (scrub, base_offset): (&LogScrub, Offset),
-        replicas: &RepairReplicas<'_>,
-        run: SegmentRepairOptions<'_>,
-    ) -> Result<PathBuf, SegmentRepairError> {
-        let partition_key = (partition.topic_id(), partition.index());
-        let mut refused = None;
-        for broker in self.others(partition) {
-            let replica = |from| {
-                let records = replicas.read(broker, partition_key, from)?;
-                self.pace(records.batches.len() as u64, &self.repairs).map(|()| records)
-            };
-            match scrub.repair(base_offset, &SegmentRepairOptions { replica: &replica, ..run }) {
-                // Only this replica can't help, so the next one is tried.
-                Err(SegmentRepairError::Replica(reason)) => refused = Some(format!("broker {broker}: {reason}")),
-                repaired => return repaired,
-            }
-        }
-        if let Some(tiered) = with_upload_of(partition, base_offset) {
-            let replica = |from| read_uploaded(&tiered, from, &self.stop);
-            return scrub.repair(base_offset, &SegmentRepairOptions { replica: &replica, ..run });
-        }
-        // Without another replica, the page cache may still have what the disk has lost.
-        refused.map_or_else(|| scrub.repair(base_offset, &run), |reason| Err(SegmentRepairError::Replica(reason)))
-    }
-
-    fn can_repair(&self, partition: &Partition, base_offset: Offset) -> bool {
-        self.has_source(partition, base_offset) || partition.allows_unclean_repair() && partition.is_led_here()
-    }
-
-    fn has_source(&self, partition: &Partition, base_offset: Offset) -> bool {
-        !self.others(partition).is_empty() || with_upload_of(partition, base_offset).is_some()
-    }
-
-    /// Returns the other brokers that have the partition in sync, its leader first.
-    fn others(&self, partition: &Partition) -> Vec<BrokerId> {
-        let view = self.published.load();
-        let topic = view.image().topic_by_id(partition.topic_id());
-        let Some(assigned) = topic.and_then(|topic| topic.partition(partition.index())) else { return Vec::new() };
-        let mut others: Vec<BrokerId> = assigned.isr.iter().copied().filter(|broker| *broker != self.broker).collect();
-        others.sort_by_key(|broker| Some(*broker) != assigned.leader);
-        others
     }
 
     /// Counts `bytes` that are read or written, and waits until they fit into the limit `throttle`.
@@ -420,8 +264,4 @@ impl Scrubber {
 
 fn listed<'r>(ranges: impl Iterator<Item = &'r Range<Offset>>) -> String {
     ranges.map(|offsets| format!("{} to {}", offsets.start, offsets.end.0 - 1)).collect::<Vec<_>>().join(", ")
-}
-
-fn key(partition: &Partition, base_offset: Offset) -> SegmentKey {
-    (partition.topic_id(), partition.index(), base_offset)
 }

@@ -1,6 +1,6 @@
 //! Keeps what the log cleaner knows about a partition's log.
 
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -18,6 +18,8 @@ pub struct CleanerState {
     failure: Mutex<Option<FailedCompaction>>,
     /// `true` after a compaction has failed because of the log's content, until the scrubber has checked the log.
     is_suspect: AtomicBool,
+    /// `true` while the scrubber checks the whole log because it was suspect.
+    is_being_checked: AtomicBool,
     dirty_bytes: AtomicU64,
     /// The end of the last complete compaction in milliseconds since the Unix epoch, or -1.
     compacted_at_ms: AtomicI64,
@@ -48,6 +50,7 @@ impl Default for CleanerState {
             is_claimed: AtomicBool::new(false),
             failure: Mutex::default(),
             is_suspect: AtomicBool::new(false),
+            is_being_checked: AtomicBool::new(false),
             dirty_bytes: AtomicU64::new(0),
             compacted_at_ms: AtomicI64::new(-1),
             mirror_limit: AtomicI64::new(0),
@@ -116,7 +119,19 @@ impl CleanerState {
     /// Returns whether the scrubber must check the whole log for damage, and clears that request. A compaction that
     /// fails for a new reason makes the request, and so does [`CleanerState::suspect`].
     pub fn take_suspicion(&self) -> bool {
-        self.is_suspect.swap(false, Relaxed)
+        let is_suspect = self.is_suspect.load(SeqCst);
+        self.is_being_checked.store(is_suspect, SeqCst);
+        is_suspect && self.is_suspect.swap(false, SeqCst)
+    }
+
+    /// Notes that the scrubber has checked the whole log.
+    pub fn note_checked(&self) {
+        self.is_being_checked.store(false, SeqCst);
+    }
+
+    /// Returns whether a check of the whole log is requested or running.
+    pub fn awaits_check(&self) -> bool {
+        self.is_suspect.load(SeqCst) || self.is_being_checked.load(SeqCst)
     }
 
     /// Lets the log be compacted again, because a part of it was repaired.

@@ -277,24 +277,28 @@ impl Partition {
     }
 
     /// Continues the log with the records that this follower has set aside, because the leader of `epoch` can't read
-    /// its own. If they don't help, they move to `quarantine/`, whose directory is returned: an unclean repair at the
-    /// leader must not delete a last copy.
+    /// its own. If they don't help, they are kept for good: an unclean repair must not delete a last copy.
     pub fn pass_leaders_damage(
         self: &Arc<Self>,
         epoch: LeaderEpoch,
         now: Timestamp,
-    ) -> Result<Option<PathBuf>, FollowerAppendError> {
-        let quarantined = self.change_copy(epoch, |log, copy| {
-            // A copy from scratch passes gaps, which may have had the tombstones for old values.
-            let is_from_scratch = copy.fresh.is_some() || self.reader.end().offset == self.log_start_offset();
-            let may_revive_keys = self.cleanup().compacts && is_from_scratch;
-            if !may_revive_keys && log.reuse_previous(epoch, now)? {
-                return Ok(None);
+    ) -> Result<(), FollowerAppendError> {
+        self.change_copy(epoch, |log, copy| {
+            let end = self.reader.end().offset;
+            if copy.stuck_at == Some(end) {
+                return Ok(());
             }
-            Ok(log.quarantine_previous().map_err(AppendError::from)?)
+            // A copy from scratch passes gaps, which may have had the tombstones for old values.
+            let is_from_scratch = copy.fresh.is_some() || end == self.log_start_offset();
+            let may_revive_keys = self.cleanup().compacts && is_from_scratch;
+            if may_revive_keys || !log.reuse_previous(epoch, now)? {
+                log.preserve_previous()?;
+                copy.stuck_at = Some(end);
+            }
+            Ok(())
         })?;
         self.flush_copies();
-        Ok(quarantined)
+        Ok(())
     }
 
     /// Removes everything from the first damaged record on, so that this follower copies it from its leader again. A

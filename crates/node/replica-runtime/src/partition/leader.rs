@@ -91,7 +91,7 @@ impl Partition {
             return replication.stop_leading();
         }
         if let Some(log) = log.filter(|_| next != self.leadership.load()) {
-            report_previous(log, &mut replication.follower_state());
+            abandon_recopy(log, &mut replication.follower_state());
         }
         // A leader that gets its first followers has committed everything so far on its own.
         let epoch_start = match next == self.leadership.load() {
@@ -389,11 +389,13 @@ impl Partition {
     }
 }
 
-/// Logs an error if a replica leads that has not finished copying its log again. Only an unclean election does that.
-fn report_previous(log: &Log, copy: &mut FollowerState) {
+/// Ends the copy of a replica that leads before it has copied its log again. Only an unclean election does that.
+fn abandon_recopy(log: &Log, copy: &mut FollowerState) {
     let previous = copy.may_have_previous.then(|| log.previous_dir()).flatten();
     copy.may_have_previous = previous.is_some();
     if let Some(previous) = previous {
+        // In later elections this log must count as a whole one.
+        let previous = log.quarantine_previous().ok().flatten().unwrap_or(previous);
         tracing::error!(log = log.name(), kept = %previous.display(),
             "a replica leads although it has not copied its log to the end; its old segments have more records");
     }

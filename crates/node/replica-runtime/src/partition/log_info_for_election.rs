@@ -16,16 +16,20 @@ impl Partition {
     /// Describes the log of this replica, which `broker` has; `None` if the log is out of service.
     pub fn describe_log(&self, broker: &Broker, is_intact: bool) -> Option<ReplicaLog> {
         // Under the lock, the log belongs to the leader epoch: no copy of an earlier epoch is appended after its end.
-        let described = self.log.with(|log| ReplicaLog {
-            broker: broker.id,
-            broker_epoch: broker.epoch,
-            leader_epoch: self.leader_epoch(),
-            start: self.log_start_offset(),
-            end: self.reader.end().offset,
-            high_watermark: self.high_watermark().offset,
-            epochs: self.latest_epochs(log),
-            is_intact,
-            is_damaged: !log.damage().is_empty(),
+        let described = self.log.with(|log| {
+            // A log that is copied again has set committed records aside, and must not pass for a whole one.
+            let is_cut = log.previous_dir().is_some();
+            ReplicaLog {
+                broker: broker.id,
+                broker_epoch: broker.epoch,
+                leader_epoch: self.leader_epoch(),
+                start: self.log_start_offset(),
+                end: self.reader.end().offset,
+                high_watermark: self.high_watermark().offset,
+                epochs: self.latest_epochs(log),
+                is_intact: is_intact && !is_cut,
+                is_damaged: is_cut || !log.damage().is_empty(),
+            }
         });
         described.ok()
     }

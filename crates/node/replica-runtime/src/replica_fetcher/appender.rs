@@ -85,10 +85,7 @@ impl FollowerAppender {
                 Ok(FetchOutcome::refused(wire::ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE))
             }
             LeaderResponse::Refused(code @ wire::ErrorCode::CORRUPT_MESSAGE) => {
-                if let Some(kept) = partition.pass_leaders_damage(fetched.epoch, Timestamp(self.clock().now_ms()))? {
-                    tracing::warn!(log = partition.reader().log_name(), offset = %fetched.end, kept = %kept.display(),
-                        "the leader's records are damaged, too; this replica's later ones are in quarantine");
-                }
+                partition.pass_leaders_damage(fetched.epoch, Timestamp(self.clock().now_ms()))?;
                 Ok(FetchOutcome::refused(code))
             }
             LeaderResponse::Refused(code) => Ok(FetchOutcome::refused(code)),

@@ -64,13 +64,19 @@ pub struct ColdListing {
     offsets: Range<Offset>,
     options: ReadOptions,
     finds_aborted: bool,
+    /// `true` if the checksums must be right. Records must not use up their deliveries on damage that can be repaired.
+    verifies: bool,
 }
 
 impl ColdListing {
     /// Lists the batches. Blocks.
     pub fn read(self) -> Result<BatchListing, ReadError> {
         let options = ReadOptions { mode: ReadMode::MayBlock, ..self.options };
-        self.partition.list_batches(self.offsets, options, self.finds_aborted)
+        let listing = self.partition.list_batches(self.offsets, options, self.finds_aborted)?;
+        if self.verifies {
+            listing.verify().inspect_err(|_| self.partition.cleaning().suspect())?;
+        }
+        Ok(listing)
     }
 }
 
@@ -147,8 +153,11 @@ impl HostedSharePartition {
             let hint = last_sent.filter(|(_, end)| offsets.start <= *end).map(|(position, _)| position);
             let (max_bytes, mode) = (limits.max_bytes, ReadMode::CachedOnly);
             let options = ReadOptions { upper, max_bytes, at_least_one_batch: true, hint, mode };
-            let listed =
-                from_disk.take().unwrap_or_else(|| partition.list_batches(offsets.clone(), options, finds_aborted));
+            let verifies = records.has_last_delivery_in(&offsets);
+            let listed = from_disk.take().unwrap_or_else(|| match verifies {
+                true => Err(ReadError::NotCached),
+                false => partition.list_batches(offsets.clone(), options, finds_aborted),
+            });
             let listing = match listed {
                 Ok(listing) if listing.bytes() > max_bytes && !limits.is_first => return PartitionAttempt::Nothing,
                 Ok(listing) => listing,
@@ -158,6 +167,7 @@ impl HostedSharePartition {
                         offsets,
                         options,
                         finds_aborted,
+                        verifies,
                     });
                 }
                 Err(ReadError::Downloading | ReadError::StoreUnavailable(_)) => return PartitionAttempt::AwaitsStore,

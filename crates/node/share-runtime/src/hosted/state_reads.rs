@@ -155,7 +155,8 @@ impl HostedSharePartition {
             ErrorCode::FENCED_LEADER_EPOCH => self.close_with(state, ErrorCode::NOT_LEADER_OR_FOLLOWER.into()),
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => self.close_with(state, error.code.into()),
             ErrorCode::INVALID_REQUEST | ErrorCode::GROUP_ID_NOT_FOUND => {
-                let message = "The group has no state for the partition, which no member was assigned.";
+                let message = "The group has no state for the partition: no member was assigned it, or the state \
+                               is lost and the group needs a reset.";
                 self.close_with(state, KafkaError::new(ErrorCode::UNKNOWN_SERVER_ERROR, message));
             }
             // Both pass within moments: a reset that overtook the first write, and the election of this leader.

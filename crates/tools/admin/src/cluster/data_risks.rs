@@ -27,7 +27,7 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
     };
     let of_node =
         of_clock(status).into_iter().chain(of_denied_checks(status)).chain(of_tiering(status)).chain(of_damage(status));
-    of_node.chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
+    of_node.chain(of_unchecked_logs(status)).chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
 }
 
 /// Removes the leader of each partition that waits for its log on the node of `status`. Other nodes still name it.
@@ -64,6 +64,13 @@ pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
             status.node
         )
     })
+}
+
+fn of_unchecked_logs(status: &NodeStatus) -> Option<Finding> {
+    let (id, count) = (status.node, status.unchecked_logs);
+    let text = format!("node {id} has yet to check {} for damage", plural(count as u64, "log"));
+    let remedy = "wait, and keep ottla.unclean.repair.enable until then; ottla.scrub.interval.ms must not be 0";
+    (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 
 fn of_damage(status: &NodeStatus) -> Option<Finding> {

@@ -54,6 +54,10 @@ impl Leaders {
         }
     }
 
+    pub(super) fn is_retrying(&self) -> bool {
+        self.partitions.values().any(|partition| partition.retries.not_before().is_some())
+    }
+
     pub(super) fn assignment(&self) -> Vec<TopicPartition> {
         self.partitions.iter().filter_map(|(id, partition)| Some(id.named(partition.topic.as_ref()?))).collect()
     }

@@ -26,6 +26,9 @@ pub struct RepairReplicas<'a> {
     stop: &'a StopSignal,
 }
 
+/// The responses of a replica that doesn't have the requested records.
+const LACKS_RECORDS: [ErrorCode; 3] =
+    [ErrorCode::CORRUPT_MESSAGE, ErrorCode::OFFSET_OUT_OF_RANGE, ErrorCode::KAFKA_STORAGE_ERROR];
 /// The size of one response in bytes, unless a single batch is larger.
 const READ_BYTES: i32 = 1 << 20;
 /// The longest time in milliseconds for which a replica waits until its high watermark has passed the requested offset.
@@ -44,7 +47,7 @@ impl RepairReplicas<'_> {
     ///
     /// # Errors
     /// `Interrupted` if the node stops. Any other error is the reason why the broker can't help, and `InvalidData`
-    /// means that its records are damaged.
+    /// means that it lacks the records.
     pub fn read(&self, broker: BrokerId, key: PartitionKey, from: Offset) -> io::Result<RepairSourceRecords> {
         let records = self.fetch(broker, key, from, 1)?;
         // Only a fetch that waits for no bytes tells a gap from records that tiered storage has not sent yet.
@@ -95,7 +98,7 @@ fn records(response: &FetchResponse<'_>) -> io::Result<RepairSourceRecords> {
     let data = response.responses.iter().find_map(|topic| topic.partitions.iter().next());
     let code = data.as_ref().map_or(response.error_code, |data| data.error_code);
     let Some(data) = data.filter(|_| code == ErrorCode::NONE) else {
-        let kind = if code == ErrorCode::CORRUPT_MESSAGE { io::ErrorKind::InvalidData } else { io::ErrorKind::Other };
+        let kind = if LACKS_RECORDS.contains(&code) { io::ErrorKind::InvalidData } else { io::ErrorKind::Other };
         return Err(io::Error::new(kind, format!("it responds {code}")));
     };
     let aborted = |aborted: fetch::AbortedTransaction| AbortedTransaction {

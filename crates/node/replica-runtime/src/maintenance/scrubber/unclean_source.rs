@@ -30,7 +30,7 @@ impl<'a> UncleanSource<'a> {
     /// Returns the records from `from` on of the first replica that has them.
     ///
     /// # Errors
-    /// `NotFound` if the records are to be given up. Only the leader decides that, and not while a replica in sync may
+    /// `NotFound` if the records are to be given up. Only the leader decides that, and not while a running replica may
     /// still send them.
     pub fn read(&self, from: Offset) -> io::Result<RepairSourceRecords> {
         let partition = self.partition;
@@ -38,9 +38,10 @@ impl<'a> UncleanSource<'a> {
         for &(broker, is_in_sync) in &self.brokers {
             let reason = match self.replicas.read(broker, (partition.topic_id(), partition.index()), from) {
                 // A replica shows no records behind an open transaction.
-                Ok(records) if records.batches.is_empty() => (records.end <= from
-                    && from < partition.high_watermark().offset)
-                    .then(|| "its records are not stable yet".to_owned()),
+                Ok(records) if records.batches.is_empty() => {
+                    (is_in_sync && records.end <= from && from < partition.high_watermark().offset)
+                        .then(|| "its records are not stable yet".to_owned())
+                }
                 Ok(mut records) => {
                     records.batches.truncate(self.usable_len(&records.batches));
                     if !records.batches.is_empty() {
@@ -51,7 +52,7 @@ impl<'a> UncleanSource<'a> {
                 Err(error) if error.kind() == ErrorKind::Interrupted => return Err(error),
                 Err(error) => (error.kind() != ErrorKind::InvalidData).then(|| error.to_string()),
             };
-            doubt = doubt.or(reason.filter(|_| is_in_sync).map(|reason| format!("broker {broker}: {reason}")));
+            doubt = doubt.or(reason.map(|reason| format!("broker {broker}: {reason}")));
         }
         let may_give_up = partition.is_led_here() && partition.allows_unclean_repair();
         let doubt = doubt.or((!may_give_up).then(|| "the leader has not given up the records".to_owned()));

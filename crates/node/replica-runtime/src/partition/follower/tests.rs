@@ -248,10 +248,21 @@ fn a_follower_passes_the_damage_of_its_leader_with_its_own_records_or_keeps_them
         let readable = if is_same_batch { &[] } else { &all[batch..2 * batch] };
         let bounds = LeaderOffsets { high_watermark: Offset(8), log_start: Offset(0) };
         follower.append_copies(&follower.fetch_from().unwrap(), readable, bounds, Timestamp(0)).unwrap();
-        let quarantined = follower.pass_leaders_damage(LeaderEpoch(1), Timestamp(0)).unwrap();
-        assert_eq!(quarantined.is_some(), is_same_batch);
+        follower.pass_leaders_damage(LeaderEpoch(1), Timestamp(0)).unwrap();
         assert_eq!(follower.records(Offset(0)), if is_same_batch { &all[..batch] } else { &all });
+        assert_eq!(copy(&follower, &leader).unwrap().quarantined.is_some(), is_same_batch);
     }
+}
+
+#[test]
+fn the_offsets_that_a_new_leader_skips_belong_to_its_own_epoch() {
+    let replica = TestReplica::leading(&[1]);
+    replica.follow(2);
+    replica.set_offset_floor(Offset(100));
+    assert_eq!(replica.end(), Offset(2));
+    follow(&replica, &assignment(&[THIS, OTHER], &[THIS], Some(THIS), 3));
+    assert_eq!(replica.end(), Offset(100));
+    assert_eq!(replica.end_of_epoch(LeaderEpoch(1)).unwrap(), Some((LeaderEpoch(1), Offset(2))));
 }
 
 fn has_previous(sim: &SimDisk) -> bool {

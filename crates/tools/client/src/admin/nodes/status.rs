@@ -91,6 +91,8 @@ pub struct NodeStatus {
     pub tiering_problems: Vec<String>,
     /// The number of segments on the node that are known to be damaged. Nodes before 0.28 report none.
     pub damaged_segments: usize,
+    /// The number of logs that wait for the check before an unclean repair.
+    pub unchecked_logs: usize,
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -232,6 +234,7 @@ impl NodeStatus {
             topics_in_transactions: status.topics_in_transactions.iter().map(str::to_owned).collect(),
             has_hidden_transactions: status.has_hidden_transactions,
             tiering_problems: status.tiering_problems.iter().map(str::to_owned).collect(),
+            unchecked_logs: usize::try_from(status.unchecked_logs).unwrap_or(0),
             damaged_segments: usize::try_from(status.damaged_segments).unwrap_or(0),
             denied_transaction_checks: usize::try_from(status.denied_transaction_checks).unwrap_or(0),
         }

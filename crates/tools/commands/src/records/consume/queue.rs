@@ -105,6 +105,7 @@ impl QueueWorker<'_> {
             if let Some(drain) = &mut self.drain
                 && !self.member.signals.is_stopping
                 && drain.is_drained(records.is_empty() && is_assigned).await?
+                && !self.member.consumer.is_retrying()
             {
                 break;
             }
