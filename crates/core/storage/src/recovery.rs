@@ -29,6 +29,7 @@
 mod batch_scan;
 mod closed_log;
 mod context;
+mod epoch_replay;
 mod file_listing;
 mod last_segment;
 mod lost_writes;

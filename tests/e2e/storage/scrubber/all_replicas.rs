@@ -221,3 +221,18 @@ fn a_queue_whose_state_was_given_up_fails_until_it_is_reset() {
     on(&broker, &reset("lost"));
     assert_eq!(on(&broker, "consume t --queue lost").len(), 2);
 }
+
+#[test]
+fn a_flipped_leader_epoch_in_the_last_batch_counts_for_nothing_and_holds_up_no_follower() {
+    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
+    let topic = nodes.create("epoch", &["--partitions", "1"]);
+    links::write(nodes.node(1), &topic, "a");
+    nodes.node_mut(1).kill();
+    let path = first_segment(nodes.node(1), &topic);
+    let intact = fs::read(&path).unwrap();
+    File::options().write(true).open(&path).unwrap().write_all_at(&[1], 13).unwrap();
+    nodes.start_together(None);
+    nodes.add(Broker::own(&["--join", &nodes.addresses()]));
+    on(nodes.node(1), &format!("topic replicas 2 {topic}"));
+    assert_eq!(fs::read(first_segment(nodes.node(2), &topic)).unwrap(), intact);
+}

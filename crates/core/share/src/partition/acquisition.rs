@@ -44,10 +44,10 @@ impl SharePartition {
         Some(from..until)
     }
 
-    /// Returns whether a record at `offsets` has failed before, and has only one delivery left.
-    pub fn has_last_delivery_in(&self, offsets: &Range<Offset>) -> bool {
+    /// Returns whether a record at `offsets` has failed twice, or once if only one delivery is left.
+    pub fn keeps_failing_in(&self, offsets: &Range<Offset>) -> bool {
         let mut again = self.runs.available().take_while(|run| run.offsets.start < offsets.end);
-        again.any(|run| run.delivery_count >= (self.settings.delivery_count_limit - 1).max(1))
+        again.any(|run| run.delivery_count >= (self.settings.delivery_count_limit - 1).clamp(1, 2))
     }
 
     /// Locks available records of `log` for `member`, and archives the offsets that it passes without finding a record

@@ -9,6 +9,7 @@ use deletion::Reason;
 use record::Offset;
 
 use super::context::RecoveryContext;
+use super::epoch_replay::EpochReplay;
 use super::file_listing::LogFileListing;
 use super::transaction_index;
 use crate::files::io_errors::is_storage_full;
@@ -130,21 +131,15 @@ pub(super) fn rebuild(
     let mut epochs = loaded.clone().unwrap_or_default();
     // An epoch is noted before its first batch, which may never have reached the disk.
     epochs.truncate_from(ends.end);
-    let (mut has_markers, mut unconfirmed) = (false, None);
+    let (mut has_markers, mut replayed) = (false, EpochReplay::new(opening, epochs));
     replay(segments, last_size, producers_from.min(epochs_from), |segment, batch| {
         let header = &batch.header;
         if header.base_offset >= producers_from {
             has_markers |= update(&mut producers, segment, batch)?;
         }
-        // No checksum covers an epoch. A flipped bit must not give a later one to all batches that follow.
-        if let Some((epoch, offset)) = unconfirmed.replace((header.partition_leader_epoch, header.base_offset)) {
-            epochs.assign(epoch.min(header.partition_leader_epoch), offset);
-        }
-        Ok(())
+        replayed.see(header)
     })?;
-    if let Some((epoch, offset)) = unconfirmed {
-        epochs.assign(epoch, offset);
-    }
+    let epochs = replayed.finish()?;
     // If only the process died, everything that it wrote is in the page cache, except perhaps the last entry of an
     // index.
     if has_markers || opening.durable_below < ends.end {

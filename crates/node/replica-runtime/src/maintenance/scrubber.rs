@@ -14,6 +14,7 @@ mod failed_repairs;
 mod remote_replicas;
 mod repairs;
 mod schedule;
+mod stuck_followers;
 mod unclean_source;
 mod uploaded_records;
 
@@ -39,6 +40,7 @@ use crate::stop_signal::StopSignal;
 use crate::view::View;
 use failed_repairs::FailedSegmentRepairs;
 use schedule::ScrubWindow;
+use stuck_followers::StuckFollowers;
 
 /// The running thread of the scrubber.
 pub struct ScrubberThread {
@@ -112,7 +114,7 @@ impl ScrubberThread {
 impl Scrubber {
     fn run(&self) {
         let mut checked_until = self.resume();
-        let mut failures = FailedSegmentRepairs::default();
+        let (mut failures, mut stuck) = (FailedSegmentRepairs::default(), StuckFollowers::default());
         self.repairs.set_rate(REPAIR_RATE);
         loop {
             let interval =
@@ -123,6 +125,7 @@ impl Scrubber {
             }
             if !interval.is_zero() {
                 self.repair_known(&mut failures, interval);
+                stuck.suspect_damage(&self.partitions(), |bytes| self.pace(bytes, &self.repairs).is_ok());
                 checked_until = self.check_due(checked_until, interval, &mut failures);
             }
         }

@@ -285,7 +285,7 @@ impl Partition {
     ) -> Result<(), FollowerAppendError> {
         self.change_copy(epoch, |log, copy| {
             let end = self.reader.end().offset;
-            if copy.stuck_at == Some(end) {
+            if copy.stuck_at == Some((epoch, end)) {
                 return Ok(());
             }
             // A copy from scratch passes gaps, which may have had the tombstones for old values.
@@ -293,7 +293,7 @@ impl Partition {
             let may_revive_keys = self.cleanup().compacts && is_from_scratch;
             if may_revive_keys || !log.reuse_previous(epoch, now)? {
                 log.preserve_previous()?;
-                copy.stuck_at = Some(end);
+                copy.stuck_at = Some((epoch, end));
             }
             Ok(())
         })?;

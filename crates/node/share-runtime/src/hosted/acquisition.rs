@@ -153,7 +153,7 @@ impl HostedSharePartition {
             let hint = last_sent.filter(|(_, end)| offsets.start <= *end).map(|(position, _)| position);
             let (max_bytes, mode) = (limits.max_bytes, ReadMode::CachedOnly);
             let options = ReadOptions { upper, max_bytes, at_least_one_batch: true, hint, mode };
-            let verifies = records.has_last_delivery_in(&offsets);
+            let verifies = records.keeps_failing_in(&offsets);
             let listed = from_disk.take().unwrap_or_else(|| match verifies {
                 true => Err(ReadError::NotCached),
                 false => partition.list_batches(offsets.clone(), options, finds_aborted),

@@ -18,8 +18,8 @@ pub struct FollowerState {
     pub is_in_sync: bool,
     /// `false` once the log is known to have no old segments that wait for a new copy.
     pub may_have_previous: bool,
-    /// The offset of damage at the leader for which the old segments were searched in vain.
-    pub stuck_at: Option<Offset>,
+    /// The epoch and the offset of damage at the leader for which the old segments were searched in vain.
+    pub stuck_at: Option<(LeaderEpoch, Offset)>,
     /// The broker that leads the partition, for which this replica deletes records; -1 without one.
     pub leader: BrokerId,
     /// The leader epoch that began with the partition's latest doubtful election; [`LeaderEpoch::NONE`] without one.
