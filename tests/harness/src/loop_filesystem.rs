@@ -65,6 +65,9 @@ impl LoopFilesystem {
     /// open on it.
     pub fn reboot(&mut self) {
         self.unmount().expect("no file is open on the filesystem");
+        // Another test's mount namespace may have a copy of the mount, and the next mount would then get the same
+        // failed filesystem. Removing the mount point ends all copies.
+        std::fs::remove_dir(self.mount_point()).and_then(|()| std::fs::create_dir(self.mount_point())).unwrap();
         self.mount_again().expect("the filesystem can be mounted again");
     }
 

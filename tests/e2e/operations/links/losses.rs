@@ -1,7 +1,9 @@
 //! A standby that loses power, or records that it had copied.
 
 use std::fs::{self, File};
+use std::io::Read;
 use std::path::PathBuf;
+use std::process::{Command, Stdio};
 
 use harness::batch::Record;
 use harness::loop_filesystem::LoopFilesystem;
@@ -54,10 +56,16 @@ fn a_power_cut_keeps_the_output_of_the_offsets_that_it_keeps() {
     for topic in ["input", "__consumer_offsets"] {
         File::open(first_segment(&target, topic)).unwrap().sync_all().unwrap();
     }
+    // Tests that run at the same time may have such a copy of all mounts.
+    let mut unshare = Command::new("unshare");
+    unshare.args(["--mount", "sh", "-c", "echo; cat"]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut namespace = unshare.spawn().unwrap();
+    namespace.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
     disk.cut_power(|| ());
     target.kill();
     source.kill();
     disk.reboot();
+    namespace.wait().unwrap();
     target.start_again_there();
     assert!(on(&target, "link failover old")[0]["complete_age_ms"].is_u64());
     assert_eq!((committed(&target, "job", "input"), values(&target, "output")), (Some(2), "a b".to_owned()));
