@@ -3,7 +3,8 @@
 use std::process::Stdio;
 
 use client::{BrokerId, PartitionIndex, TopicPartition};
-use harness::Broker;
+use harness::{Broker, signal};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::load::Load;
@@ -161,4 +162,18 @@ pub fn balances_without_a_balancer(nodes: &Nodes) {
     }
     let waited = shown(nodes.node(1), &["cluster", "wait", "--allow-outage"]);
     assert!(waited["accepted_outages"].to_string().contains("too-few-replicas"), "{waited}");
+}
+
+#[test(long)]
+fn a_node_that_hangs_during_a_move_does_not_hang_the_overview() {
+    // The node is not fenced, so clients keep its address.
+    let nodes = Nodes::start_with(4, &["--set", "broker.session.timeout.ms=300000"]);
+    let topic = nodes.create("moving", &["--partitions", "1", "--replication-factor", "1"]);
+    set(&nodes, &[&format!("{RATE}=1")]);
+    nodes.ottla(&["produce", &topic], &format!("{}\n", "x".repeat(500_000)).repeat(20));
+    nodes.ottla(&["topic", "replicas", "4", &topic, "--no-wait"], "");
+    signal(nodes.node(4), Signal::STOP);
+    let said = format!("{:?}", ended(nodes.node(1), &["cluster", "--check"]));
+    signal(nodes.node(4), Signal::CONT);
+    assert!(said.contains("1 moving partition") && said.contains("node 4"), "{said}");
 }
