@@ -141,7 +141,7 @@ impl LogScrub {
     /// Also returns those offsets. The segment need not be committed, because its damage may hold up the followers.
     ///
     /// # Errors
-    /// Those of [`LogScrub::repair`].
+    /// A replica fails in another way, the segment has changed, or the disk fails. The segment is then as before.
     pub fn repair_uncleanly(
         &self,
         base_offset: Offset,

@@ -22,7 +22,7 @@ impl Log {
     /// whether there were any.
     ///
     /// # Errors
-    /// Those of [`Log::append_as_follower`].
+    /// The log can't be written, for example because the disk is full. It may then have some of the batches.
     pub fn reuse_previous(&mut self, latest: LeaderEpoch, now: Timestamp) -> Result<bool, AppendAsFollowerError> {
         let end = self.next_offset;
         // An old segment that can't be read is no reason to fail the log directory.

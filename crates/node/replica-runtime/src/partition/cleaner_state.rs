@@ -16,7 +16,7 @@ pub struct CleanerState {
     is_claimed: AtomicBool,
     /// The reason why the last compaction has failed, if the content of the log is to blame.
     failure: Mutex<Option<FailedCompaction>>,
-    /// `true` after a compaction has failed because of the log's content, until the scrubber has checked the log.
+    /// `true` from the request for a check of the whole log until the scrubber begins it.
     is_suspect: AtomicBool,
     /// `true` while the scrubber checks the whole log because it was suspect.
     is_being_checked: AtomicBool,
