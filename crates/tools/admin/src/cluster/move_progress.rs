@@ -5,15 +5,14 @@ use std::time::Duration;
 
 use client::{Admin, BrokerId, Reassignment, Replica, RequestError, TopicPartition};
 use serde_json::{Value, json};
-use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use crate::formatting::{duration, plural, size};
 
 /// The time between two checks of the progress.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The time after which a check continues without the sizes from a broker.
-const SIZES_WITHIN: Duration = Duration::from_secs(3);
+pub const SIZES_WITHIN: Duration = Duration::from_secs(3);
 /// The time over which the rate of copying is measured.
 const RATE_OVER: Duration = Duration::from_secs(10);
 
@@ -62,7 +61,7 @@ impl ReassignmentProgress {
         let mut brokers: Vec<BrokerId> = moving.iter().flat_map(|found| found.replicas.iter().copied()).collect();
         brokers.sort_unstable();
         brokers.dedup();
-        let replicas = describe_replicas(brokers, &partitions, admin).await;
+        let replicas = admin.describe_replicas_within(&brokers, Some(&partitions), SIZES_WITHIN).await;
         self.note(begun.elapsed(), partitions.into_iter().collect(), copies(&moving, &replicas));
         Ok(())
     }
@@ -146,20 +145,6 @@ pub fn copies(
         }));
     }
     copies
-}
-
-/// Asks all `brokers` at once, so that one that hangs hides nothing of the others.
-async fn describe_replicas(
-    brokers: Vec<BrokerId>,
-    partitions: &[TopicPartition],
-    admin: &Admin,
-) -> BTreeMap<(TopicPartition, BrokerId), Replica> {
-    let mut tasks = JoinSet::new();
-    for broker in brokers {
-        let (admin, partitions) = (admin.clone(), partitions.to_vec());
-        tasks.spawn(async move { timeout(SIZES_WITHIN, admin.describe_replicas(&[broker], Some(&partitions))).await });
-    }
-    tasks.join_all().await.into_iter().flat_map(Result::unwrap_or_default).collect()
 }
 
 #[cfg(test)]

@@ -51,7 +51,7 @@ impl ReplicationSummary {
     /// Adds the lag of all followers as `brokers` report it, the moves, and the state of the balancer.
     pub(super) async fn add_reports(&mut self, brokers: &[BrokerId], topics: &[Topic], admin: &Admin) {
         if topics.iter().flat_map(|topic| &topic.partitions).any(|partition| partition.replicas.len() > 1) {
-            let replicas = timeout(REPORTS_WITHIN, admin.describe_replicas(brokers, None)).await.unwrap_or_default();
+            let replicas = admin.describe_replicas_within(brokers, None, REPORTS_WITHIN).await;
             for follower in replicas.values().flat_map(|replica| &replica.followers) {
                 if let Some(behind) = FollowerLag::of(follower) {
                     let sum = self.behind.entry(follower.broker).or_default();

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use record::{BrokerId, PartitionIndex, Timestamp};
+use tokio::time::timeout;
 use wire::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse, FollowerProgress,
 };
@@ -88,9 +90,21 @@ impl Admin {
         brokers: &[BrokerId],
         partitions: Option<&[TopicPartition]>,
     ) -> BTreeMap<(TopicPartition, BrokerId), Replica> {
+        self.describe_replicas_within(brokers, partitions, Duration::MAX).await
+    }
+
+    /// Returns the replicas like [`Admin::describe_replicas`], without the brokers that take longer than `time_limit`.
+    /// All are asked at once, so one that hangs hides nothing of the others.
+    pub async fn describe_replicas_within(
+        &self,
+        brokers: &[BrokerId],
+        partitions: Option<&[TopicPartition]>,
+        time_limit: Duration,
+    ) -> BTreeMap<(TopicPartition, BrokerId), Replica> {
+        let asked = brokers.iter().map(|broker| timeout(time_limit, self.replicas_of_broker(*broker, partitions)));
         let mut described = BTreeMap::new();
-        for &broker in brokers {
-            if let Ok(replicas) = self.replicas_of_broker(broker, partitions).await {
+        for (answer, &broker) in join_all(asked).await.into_iter().zip(brokers) {
+            if let Ok(Ok(replicas)) = answer {
                 described.extend(replicas.into_iter().map(|(partition, replica)| ((partition, broker), replica)));
             }
         }

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use admin::cluster::data_risks::clear_waiting_leaders;
+use admin::cluster::move_progress::SIZES_WITHIN;
 use admin::follower_lag::FollowerLag;
 use admin::formatting::{or_dash, plural};
 use admin::topics::configs::TopicConfigs;
@@ -163,7 +164,7 @@ impl PartitionReportsByTopic {
         let leader_of: HashMap<TopicPartition, BrokerId> =
             reported.iter().map(|(topic, partition)| (named(topic, partition), partition.leader)).collect();
         let named: Vec<TopicPartition> = leader_of.keys().cloned().collect();
-        let replicas = admin.describe_replicas(&leaders, Some(&named)).await;
+        let replicas = admin.describe_replicas_within(&leaders, Some(&named), SIZES_WITHIN).await;
         let of_leaders =
             replicas.into_iter().filter(|((partition, broker), _)| leader_of.get(partition) == Some(broker));
         partitions.leaders = of_leaders.map(|((partition, _), replica)| (partition, replica)).collect();

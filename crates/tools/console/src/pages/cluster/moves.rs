@@ -1,12 +1,9 @@
 //! The running moves of replicas, whichever tool has begun them.
 
-use std::collections::BTreeMap;
-
 use admin::cluster::move_progress::{CopyProgressByReplica, copies};
 use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::count;
 use client::{BrokerId, Reassignment, TopicPartition};
-use futures_util::future::join_all;
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -56,11 +53,7 @@ impl RunningMoves {
         let partitions: Vec<TopicPartition> = moving.iter().map(|one| one.partition.clone()).collect();
         let mut brokers = survey::brokers(status);
         brokers.retain(|id| survey::is_serving(status, *id) && moving.iter().any(|one| one.replicas.contains(id)));
-        let ask = async |id: BrokerId| {
-            let asked = status.admin.describe_replicas(std::slice::from_ref(&id), Some(&partitions));
-            tokio::time::timeout(PART_DEADLINE, asked).await.unwrap_or_default()
-        };
-        let replicas: BTreeMap<_, _> = join_all(brokers.into_iter().map(ask)).await.into_iter().flatten().collect();
+        let replicas = status.admin.describe_replicas_within(&brokers, Some(&partitions), PART_DEADLINE).await;
         let mut progress = copies(&moving, &replicas);
         progress.retain(|replica, _| replicas.contains_key(replica));
         let with_size = |one: &Reassignment| {
