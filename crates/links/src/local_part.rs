@@ -159,7 +159,7 @@ fn raise_starts(node: &Node, view: &View, link: &LinkRecord, starts: &[LinkedOff
     Ok(())
 }
 
-/// Leaves the gap of a failover in the partitions that have failed to do so when their ends were stored. Blocks.
+/// Leaves the gap of a failover in the partitions that this node leads. Blocks.
 fn leave_gap(view: &View, link: &LinkRecord) -> Result<(), LinkError> {
     led_partitions(view, link.id).try_for_each(|(_, log)| log.reach_offset_floor().map_err(LinkError::new))
 }

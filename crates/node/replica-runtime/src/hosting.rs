@@ -25,6 +25,7 @@ use config::{ThrottledRates, TopicConfig, cordoned_log_dirs, effective_settings}
 use deletion::Reason;
 use host::Pool;
 use metadata::decide::may_have_moved;
+use metadata::image::Links;
 use metadata::topic_copy::check_support;
 use metadata::{Configs, Image, Topic};
 use record::{BrokerId, PartitionIndex};
@@ -463,12 +464,8 @@ impl HostedLogs {
             else {
                 continue;
             };
-            if !Arc::ptr_eq(image.links(), view.image().links()) {
-                // Before the settings, which may let producers in.
-                for open in hosted.open_partitions() {
-                    open.set_offset_floor(image.links().offset_floor(topic.id, open.index()).unwrap_or_default());
-                }
-            }
+            // Before the settings, which may let producers in.
+            update_offset_floors(hosted, view.image().links(), image.links());
             let remote_log = image.remote_logs().of_topic(topic.id);
             let has_other_log = remote_log != view.image().remote_logs().of_topic(topic.id);
             if defaults_changed || has_other_log || topic.configs != before.configs {
@@ -704,6 +701,24 @@ fn is_unchanged(view: &View, topic: &Arc<Topic>) -> bool {
 
 fn pairs(configs: &Configs) -> impl Iterator<Item = (&str, &str)> {
     configs.iter().map(|(key, value)| (&**key, &**value))
+}
+
+/// Gives the partitions of a topic that is or was a mirror the lowest offsets for producers.
+fn update_offset_floors(topic: &HostedTopic, before: &Arc<Links>, links: &Arc<Links>) {
+    let has_floors = |links: &Links| links.mirror(topic.id).is_some_and(|mirror| !mirror.ends.is_empty());
+    if Arc::ptr_eq(before, links) || !has_floors(before) && !has_floors(links) {
+        return;
+    }
+    // A gap takes a sync in every partition, for which the changes of leaders on this thread must not wait.
+    let link_leaves_gap = links.filling(topic.id).is_some_and(|link| link.gap > 0);
+    for open in topic.open_partitions() {
+        let floor = links.offset_floor(topic.id, open.index()).unwrap_or_default();
+        open.set_offset_floor(floor);
+        if !link_leaves_gap && open.is_led_here() && open.reader().end().offset < floor {
+            // After a failure, each append tries again and reports the error.
+            let _ = open.reach_offset_floor();
+        }
+    }
 }
 
 #[cfg(test)]

@@ -110,7 +110,7 @@ impl Partition {
 }
 
 /// Gives each batch in `bytes` the leader epoch `epoch`, and refuses batches that don't belong in a restored log.
-fn stamp_all(mut bytes: &mut [u8], epoch: LeaderEpoch) -> Result<(), RestoreError> {
+pub(super) fn stamp_all(mut bytes: &mut [u8], epoch: LeaderEpoch) -> Result<(), RestoreError> {
     while !bytes.is_empty() {
         let header = *Batch::parse(bytes).map_err(|_| RestoreError::Incomplete)?.header();
         let BatchHeader { base_offset, attributes, producer_id, .. } = header;

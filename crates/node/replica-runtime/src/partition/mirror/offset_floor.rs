@@ -5,18 +5,16 @@
 
 use std::sync::atomic::Ordering;
 
-use record::{Batch, LeaderEpoch, Offset, ReplicatedBatches, STAMP_LEN, Timestamp};
+use record::{LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 use storage::{AppendAsFollowerError, Log};
 
+use crate::partition::restore::stamp_all;
 use crate::partition::{Partition, PartitionAppendError};
 
 impl Partition {
-    /// Sets the lowest offset that a producer may get. A leader whose log ends below it skips to there. Blocks.
+    /// Sets the lowest offset that a producer may get.
     pub fn set_offset_floor(&self, floor: Offset) {
-        if self.offset_floor.swap(floor.0, Ordering::Relaxed) != floor.0 {
-            // After a failure, each append tries again and reports the error.
-            let _ = self.reach_offset_floor();
-        }
+        self.offset_floor.store(floor.0, Ordering::Relaxed);
     }
 
     /// Skips the offsets up to the floor if this node leads the partition. Blocks.
@@ -53,8 +51,7 @@ impl Partition {
 #[cold]
 fn append_marker(log: &mut Log, at: Offset, epoch: LeaderEpoch, now: Timestamp) -> Result<(), PartitionAppendError> {
     let mut marker = record::placeholder_marker(at);
-    let stamp = record::stamp(Batch::parse(&marker).expect("the batch was just built").header(), at, epoch);
-    marker[..STAMP_LEN].copy_from_slice(&stamp);
+    stamp_all(&mut marker, epoch).expect("a placeholder fits into every log");
     // Only an offset that no log can have is invalid.
     let batches = ReplicatedBatches::check(&marker).map_err(|_| PartitionAppendError::MirrorEnding)?;
     log.append_as_follower(&batches, now).map_err(|error| match error {
