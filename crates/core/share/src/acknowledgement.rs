@@ -1,6 +1,6 @@
 //! The acknowledgements that a request has for one partition, and the reasons to refuse them.
 
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use record::Offset;
 use wire::messages::share_fetch::AcknowledgementBatch;
@@ -44,6 +44,8 @@ pub enum AcknowledgeError {
 pub struct Acknowledgements<'r, 'a> {
     batches: &'r Array<'a, AcknowledgementBatch<'a>>,
     renews: bool,
+    /// The offsets at which a rejection counts as a release.
+    spared: Option<&'r Range<Offset>>,
 }
 
 impl AcknowledgeType {
@@ -86,7 +88,28 @@ impl<'r, 'a> Acknowledgements<'r, 'a> {
             }
             previous_last = last_offset;
         }
-        if renews && !may_renew { Err(AcknowledgeError::Malformed) } else { Ok(Acknowledgements { batches, renews }) }
+        if renews && !may_renew {
+            Err(AcknowledgeError::Malformed)
+        } else {
+            Ok(Acknowledgements { batches, renews, spared: None })
+        }
+    }
+
+    /// Returns the offsets from the first rejected record to the last one.
+    pub fn rejected(&self) -> Option<RangeInclusive<Offset>> {
+        let mut all: Option<RangeInclusive<Offset>> = None;
+        self.for_each_sent_run(|offsets, kind| {
+            if kind == AcknowledgeType::Reject {
+                all = Some(*all.as_ref().unwrap_or(&offsets).start()..=*offsets.end());
+            }
+        });
+        all
+    }
+
+    /// Makes the rejections at `offsets` count as releases, because the member has never seen the true records.
+    #[must_use]
+    pub fn sparing(self, offsets: Option<&'r Range<Offset>>) -> Acknowledgements<'r, 'a> {
+        Acknowledgements { spared: offsets, ..self }
     }
 
     /// Returns whether a lock is to be renewed.
@@ -101,6 +124,21 @@ impl<'r, 'a> Acknowledgements<'r, 'a> {
 
     /// Calls `apply` for each run of offsets with the same type, in ascending order.
     pub(crate) fn for_each_run(&self, mut apply: impl FnMut(RangeInclusive<Offset>, AcknowledgeType)) {
+        self.for_each_sent_run(|offsets, kind| {
+            let Some(spared) = self.spared.filter(|_| kind == AcknowledgeType::Reject) else {
+                return apply(offsets, kind);
+            };
+            let (first, last) = offsets.into_inner();
+            let parts = [
+                (first..=last.min(spared.start + -1), kind),
+                (first.max(spared.start)..=last.min(spared.end + -1), AcknowledgeType::Release),
+                (first.max(spared.end)..=last, kind),
+            ];
+            parts.into_iter().filter(|(part, _)| !part.is_empty()).for_each(|(part, kind)| apply(part, kind));
+        });
+    }
+
+    fn for_each_sent_run(&self, mut apply: impl FnMut(RangeInclusive<Offset>, AcknowledgeType)) {
         for batch in self.batches.iter() {
             let mut types = batch.acknowledge_types.iter().filter_map(AcknowledgeType::from_code);
             let mut first = Offset(batch.first_offset);

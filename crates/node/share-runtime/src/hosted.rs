@@ -5,6 +5,7 @@
 //! the tasks that follow from it:
 //!
 //! - `acquisition` reads batch headers and acquires records for a fetch.
+//! - `deliveries` finds out whether rejected records were damaged.
 //! - `state_reads` loads the stored state, and reads it again to notice that the group's offsets were reset.
 //! - `lost_records` corrects a stored state after the log has lost its tail.
 //! - `state_writes` applies acknowledgements, and stores all changes.
@@ -12,6 +13,7 @@
 //! - `reports` returns the figures for metrics.
 
 mod acquisition;
+mod deliveries;
 mod giving_up;
 mod lost_records;
 mod reports;
@@ -189,6 +191,7 @@ impl HostedSharePartition {
             background.spawn(Arc::clone(self).read_state());
         }
         let Some(records) = &state.records else { return };
+        state.deliveries.forget_ended(records);
         if begins(records.is_write_due(), &mut state.running.submission) {
             self.context.spawn_write(Arc::clone(self).write_state());
         }

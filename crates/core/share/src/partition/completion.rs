@@ -48,6 +48,11 @@ impl SharePartition {
         }
     }
 
+    /// Returns whether a member holds a record.
+    pub fn is_any_held(&self) -> bool {
+        self.runs.counts().acquired > 0
+    }
+
     /// Returns whether records wait for their dead letters.
     pub fn has_given_up(&self) -> bool {
         self.runs.counts().given_up > 0

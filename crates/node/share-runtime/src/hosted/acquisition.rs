@@ -12,10 +12,11 @@ use record::Offset;
 use replica_runtime::error_codes::read_failure;
 use replica_runtime::partition::Partition;
 use share::{AcquireLimits, Acquired, LogBatch, LogExcerpt, Now, SharePartition};
-use storage::{BatchListing, LogPosition, ReadError, ReadMode, ReadOptions};
+use storage::{BatchListing, ReadError, ReadMode, ReadOptions};
 use wire::{ErrorCode, KafkaError};
 
 use super::HostedSharePartition;
+use super::deliveries::Deliveries;
 use super::state::HostedState;
 use crate::waiting::Fetcher;
 
@@ -99,7 +100,7 @@ impl HostedSharePartition {
                 }
                 _ if !self.still_leads() => PartitionAttempt::Unconfirmed,
                 (None, Some(records)) if fetcher.is_admitted() => {
-                    self.acquire_from(records, &mut state.last_sent, member, limits, from_disk)
+                    self.acquire_from(records, &mut state.deliveries, member, limits, from_disk)
                 }
                 (None, _) => PartitionAttempt::Loading,
             };
@@ -134,7 +135,7 @@ impl HostedSharePartition {
     fn acquire_from(
         &self,
         records: &mut SharePartition,
-        last_sent: &mut Option<(LogPosition, Offset)>,
+        deliveries: &mut Deliveries,
         member: &Arc<str>,
         limits: PartitionLimits,
         mut from_disk: Option<Result<BatchListing, ReadError>>,
@@ -150,10 +151,10 @@ impl HostedSharePartition {
                 offsets.end = offsets.end.max(offsets.start + SKIPPED_AT_ONCE);
             }
             // A hint far before the offset would be slower than the index.
-            let hint = last_sent.filter(|(_, end)| offsets.start <= *end).map(|(position, _)| position);
+            let hint = deliveries.last_sent.filter(|(_, end)| offsets.start <= *end).map(|(position, _)| position);
             let (max_bytes, mode) = (limits.max_bytes, ReadMode::CachedOnly);
             let options = ReadOptions { upper, max_bytes, at_least_one_batch: true, hint, mode };
-            let verifies = records.keeps_failing_in(&offsets);
+            let verifies = records.keeps_failing_in(&offsets) || deliveries.is_suspect(&offsets);
             let listed = from_disk.take().unwrap_or_else(|| match verifies {
                 true => Err(ReadError::NotCached),
                 false => partition.list_batches(offsets.clone(), options, finds_aborted),
@@ -181,7 +182,10 @@ impl HostedSharePartition {
             let acquired = acquire_listed(records, &listing, member, limits.records, upper.offset, now);
             if let Some(batches) = listing.slice(acquired.batches.clone()) {
                 let last = acquired.batches.end - 1;
-                *last_sent = listing.position(last).map(|position| (position, listing.batches[last].offsets.end));
+                let sent = listing.batches[acquired.batches.start].offsets.start..listing.batches[last].offsets.end;
+                deliveries.add(member, sent, &batches);
+                deliveries.last_sent =
+                    listing.position(last).map(|position| (position, listing.batches[last].offsets.end));
                 self.partition.traffic().fetched(batches.len.into());
                 return PartitionAttempt::Acquired(AcquiredRecords { batches, acquired });
             }

@@ -4,14 +4,14 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use net::wake::Wake;
-use record::{LeaderEpoch, Offset};
+use record::LeaderEpoch;
 use replica_runtime::partition::OffsetWaiterId;
 use share::{DeliveryTotals, Locks, SharePartition, StateVersion};
-use storage::LogPosition;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::AbortHandle;
 use wire::KafkaError;
 
+use super::deliveries::Deliveries;
 use crate::waiting::Fetcher;
 
 /// The time without a read or a write after which a share partition with sessions counts as idle.
@@ -49,8 +49,7 @@ pub struct HostedState {
     pub start_watch: Option<OffsetWaiterId>,
     /// The locks that wait for the next load, after the log has moved to another log directory.
     pub kept_locks: Option<KeptLocks>,
-    /// The position and the end offset of the last batch that was sent. The next fetch mostly begins in it or after it.
-    pub last_sent: Option<(LogPosition, Offset)>,
+    pub deliveries: Deliveries,
 }
 
 /// The locks of a share partition whose log was closed, with the epochs in which they hold.
@@ -86,6 +85,7 @@ impl HostedState {
             self.earlier_totals = records.totals;
         }
         self.generation += 1;
+        self.deliveries = Deliveries::default();
         self.wake_store_waiters();
     }
 

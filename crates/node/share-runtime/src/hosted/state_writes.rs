@@ -61,7 +61,12 @@ impl HostedSharePartition {
             };
             let now = self.context.clock.monotonic();
             records.pass_time(now);
-            let acknowledged = records.acknowledge(member, acknowledgements, now);
+            let damaged =
+                acknowledgements.rejected().and_then(|rejected| state.deliveries.damage_near(member, &rejected));
+            if damaged.is_some() {
+                self.partition.cleaning().suspect();
+            }
+            let acknowledged = records.acknowledge(member, acknowledgements.sparing(damaged.as_ref()), now);
             // Other members need not wait for the write: if it is lost, the records are only delivered again.
             self.call_fetcher(state);
             Ok(PendingAcknowledgements {
