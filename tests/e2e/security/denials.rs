@@ -394,5 +394,6 @@ fn of_links() -> Vec<DeniedRequest> {
         denied!(CLUSTER: commit_link::CommitLinkRequest -> CommitLinkResponse, 0),
         denied!(CLUSTER: describe_links::DescribeLinksRequest -> DescribeLinksResponse, 0),
         denied!(CLUSTER: sync_link::SyncLinkRequest -> SyncLinkResponse, 0),
+        denied!(CLUSTER: salvage_batches::SalvageBatchesRequest -> SalvageBatchesResponse, 0),
     ]
 }

@@ -352,6 +352,8 @@ pub static MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     balancer::BalancerResponse
     restore_batches::RestoreBatchesRequest
     restore_batches::RestoreBatchesResponse
+    salvage_batches::SalvageBatchesRequest
+    salvage_batches::SalvageBatchesResponse
     streams_group_describe::StreamsGroupDescribeRequest
     streams_group_describe::StreamsGroupDescribeResponse
     streams_group_heartbeat::StreamsGroupHeartbeatRequest

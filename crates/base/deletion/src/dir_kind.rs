@@ -39,7 +39,8 @@ pub enum DirKind {
 }
 
 /// The extensions of a log's files whose names begin with an offset.
-const EXTENSIONS: &[&str] = &["log", "index", "timeindex", "txnindex", "snapshot", "aborted", "damage", "windows"];
+const EXTENSIONS: &[&str] =
+    &["log", "index", "timeindex", "txnindex", "txnjournal", "snapshot", "aborted", "damage", "windows"];
 /// The suffixes of such files while they enter or leave their log.
 const STATES: &[&str] = &["cleaned", "swap", "deleted", "previous", "part", "tmp"];
 /// The other files of a log.

@@ -108,6 +108,7 @@ pub mod report_logs;
 pub mod report_sizes;
 pub mod report_stall;
 pub mod restore_batches;
+pub mod salvage_batches;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
 pub mod schema_registry;

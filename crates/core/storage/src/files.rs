@@ -31,6 +31,8 @@ pub(crate) const WINDOWS: &str = "windows";
 pub(crate) const TXN_INDEX: &str = "txnindex";
 /// The extension of files that tell how many aborted transactions a segment's index has; written by Ottla only.
 pub(crate) const TXN_NOTE: &str = "aborted";
+/// The extension of the file with the latest starts and ends of transactions; written by Ottla only.
+pub(crate) const TXN_JOURNAL: &str = "txnjournal";
 /// The extension of files with the damage that recovery found in a segment; written by Ottla only.
 pub(crate) const DAMAGE: &str = "damage";
 /// The suffix in the names of files that have left a log and will be removed soon.
@@ -57,6 +59,7 @@ pub(crate) enum SegmentFileKind {
     TimeIndex,
     /// The index of aborted transactions, which only segments with such transactions have.
     TransactionIndex,
+    TransactionJournal,
 }
 
 impl SegmentFileKind {
@@ -66,6 +69,7 @@ impl SegmentFileKind {
             SegmentFileKind::OffsetIndex => OFFSET_INDEX,
             SegmentFileKind::TimeIndex => TIME_INDEX,
             SegmentFileKind::TransactionIndex => TXN_INDEX,
+            SegmentFileKind::TransactionJournal => TXN_JOURNAL,
         }
     }
 }

@@ -33,7 +33,7 @@
 //!
 //! All files are in Apache Kafka's formats, byte for byte. What Ottla stores in addition lies in separate files:
 //! `.windows` beside each producer snapshot, `.damage` beside a damaged segment, `.aborted` beside an index of aborted
-//! transactions, `append-times` and `partition.metadata.copy` in the directory of a log; `quarantine/`,
+//! transactions, `.txnjournal`, `append-times` and `partition.metadata.copy` in the directory of a log; `quarantine/`,
 //! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets`, `.ottla-kept-*` and `.ottla-scrubbed` in the log
 //! directory. A batch is stored as the producer sent it, except for the base offset and leader epoch that
 //! [`record::stamp`] puts in front. Reads look at batch headers only. Only lookups by timestamp, compactions and
@@ -103,7 +103,8 @@ pub use reader::page_cache_residency::PageCacheResidency;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;
 pub use scrub::{
-    LogScrub, LostRecords, ReadReplica, RepairSourceRecords, SealedSegment, SegmentRepairError, SegmentRepairOptions,
+    LogScrub, LostRecords, ReadReplica, RepairSourceRecords, SalvageReplicas, SealedSegment, SegmentRepairError,
+    SegmentRepairOptions,
 };
 pub use segment::Damage;
 pub use transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, TxnVerificationGuard};

@@ -9,7 +9,7 @@ pub(crate) mod snapshot;
 
 use std::collections::BTreeMap;
 
-use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, Timestamp};
+use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker};
 
 use crate::transactions::{StaleMarkerError, TransactionEnd};
 
@@ -241,6 +241,14 @@ impl ProducerStates {
             self.forget_idle(producer_id_limit::LOG_IDS_MAX);
         }
         change
+    }
+
+    /// Updates the state of the producer for a batch of the log, which may have a `marker`.
+    pub(crate) fn replay_with(&mut self, header: &BatchHeader, marker: Option<TransactionMarker>) {
+        self.replay(header, header.base_offset);
+        if let Some(marker) = marker {
+            self.note_coordinator(header.producer_id, marker.coordinator_epoch);
+        }
     }
 
     /// Returns the state of all idempotent producers, ordered by id.

@@ -14,6 +14,7 @@
 //!   behind such a gap is then in `quarantine/`.
 //! - Bytes that are no valid batch although valid batches follow are [`Damage`]. They stay in the log, and reading them
 //!   is an error. Nothing else in the log is given up for them.
+//! - Damaged transaction markers are written again from their journal (`journal_replay`).
 //! - Indexes are completed or rebuilt.
 //! - Everything that remains is made durable before anybody sees it, names of files included. So a second crash takes
 //!   nothing that was read after the first one. [`RecoverySyncMode`] tells who does that. The exception is the death of
@@ -26,11 +27,11 @@
 //! The steps are `file_listing`, `unfinished_files`, `last_segment`, `sealed_segments` and `producers_and_epochs`.
 //! `closed_log` skips them for a log that a clean shutdown has described.
 
-mod batch_scan;
 mod closed_log;
 mod context;
 mod epoch_replay;
 mod file_listing;
+mod journal_replay;
 mod last_segment;
 mod lost_writes;
 mod producers_and_epochs;
@@ -66,12 +67,12 @@ use crate::segment::Segment;
 use crate::segment::active::ActiveSegment;
 use context::RecoveryContext;
 use file_listing::LogFileListing;
+use journal_replay::JournalReplay;
 use last_segment::LastSegment;
 use lost_writes::{CrashRecoveryAssumptions, LostWriteGap};
 use producers_and_epochs::ProducersAndLeaderEpochs;
 use verification_start::TrustedSegmentPrefix;
 
-pub(crate) use batch_scan::find_batches;
 pub(crate) use context::RecoverySyncMode;
 pub(crate) use producers_and_epochs::needs_none_to_close;
 pub(crate) use recovered_log::{LogDurability, RecoveredLog};
@@ -297,6 +298,7 @@ impl RecoveryContext<'_> {
         // Without a recovery point nobody knows what was synced, so no record is given up.
         let may_have_gaps = stop == LastShutdown::PowerFailure && self.has_recovery_point;
         let crash = CrashRecoveryAssumptions { recovery_point, may_have_gaps };
+        let journal = JournalReplay::restore_markers(self, listing, *last_base)?;
         let last = match last_segment::verify(self, listing, *last_base, trusted, &crash)? {
             Ok(last) => last,
             Err(gap) => return Ok(Err(gap)),
@@ -329,7 +331,7 @@ impl RecoveryContext<'_> {
             segments.push(Arc::new(last.segment));
             return self.begin_at(listing, segments, self.start).map(Ok);
         }
-        self.assemble_rebuilt(listing, segments, last).map(Ok)
+        self.assemble_rebuilt(listing, segments, last, journal).map(Ok)
     }
 
     /// Begins a new, empty segment at `offset` after `segments`, and returns the opened log.
@@ -340,7 +342,7 @@ impl RecoveryContext<'_> {
         offset: Offset,
     ) -> io::Result<RecoveredLog> {
         let segment = Segment::create(self.files, offset)?;
-        self.assemble_rebuilt(listing, segments, LastSegment::empty(segment, self.config))
+        self.assemble_rebuilt(listing, segments, LastSegment::empty(segment, self.config), JournalReplay::default())
     }
 
     fn assemble_rebuilt(
@@ -348,9 +350,10 @@ impl RecoveryContext<'_> {
         listing: &LogFileListing,
         segments: Vec<Arc<Segment>>,
         last: LastSegment,
+        journal: JournalReplay,
     ) -> io::Result<RecoveredLog> {
         let recovered = self.assemble(segments, last, |segments, size, ends| {
-            producers_and_epochs::rebuild(self, listing, segments, size, ends).map(Some)
+            producers_and_epochs::rebuild(self, listing, segments, size, ends, journal).map(Some)
         })?;
         Ok(recovered.expect("the closure returns a state"))
     }

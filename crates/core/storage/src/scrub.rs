@@ -30,6 +30,7 @@ mod repair;
 mod repair_options;
 mod replica_reader;
 mod restore_records;
+mod salvage;
 mod unclean_repair;
 
 use std::collections::BTreeMap;
@@ -55,7 +56,7 @@ use repair::SegmentRepair;
 
 pub use damaged_ranges::LostRecords;
 pub use error::SegmentRepairError;
-pub use repair_options::{ReadReplica, RepairSourceRecords, SegmentRepairOptions};
+pub use repair_options::{ReadReplica, RepairSourceRecords, SalvageReplicas, SegmentRepairOptions};
 
 /// A log whose old segments are to be checked and repaired. [`crate::Log::scrub`] creates it.
 #[derive(Debug)]
@@ -133,12 +134,15 @@ impl LogScrub {
     /// The segment is as before after any error. After an error of a write the log directory has failed.
     pub fn repair(&self, base_offset: Offset, run: &SegmentRepairOptions<'_>) -> Result<PathBuf, SegmentRepairError> {
         // Records that are not committed may differ between the replicas.
-        let found = self.find(base_offset).filter(|(_, end)| *end <= run.stable);
-        self.with_repair(found, run, |repair| repair.run())
+        self.with_repair(base_offset, run, |repair| match repair.lost.last() {
+            Some(lost) if lost.offsets.end > run.stable => Err(SegmentRepairError::Unstable),
+            _ => repair.run(),
+        })
     }
 
-    /// Repairs like [`LogScrub::repair`], but leaves out the offsets for which `run.replica` fails with `NotFound`.
-    /// Also returns those offsets. The segment need not be committed, because its damage may hold up the followers.
+    /// Repairs like [`LogScrub::repair`], but calls `salvage` where `run.replica` fails with `NotFound`, and leaves
+    /// out what that doesn't find. Also returns those offsets. The records need not be committed, because their damage
+    /// may hold up the followers.
     ///
     /// # Errors
     /// A replica fails in another way, the segment has changed, or the disk fails. The segment is then as before.
@@ -146,17 +150,18 @@ impl LogScrub {
         &self,
         base_offset: Offset,
         run: &SegmentRepairOptions<'_>,
+        salvage: SalvageReplicas<'_>,
     ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
-        self.with_repair(self.find(base_offset), run, |repair| unclean_repair::run(repair, &self.open_transactions))
+        self.with_repair(base_offset, run, |repair| unclean_repair::run(repair, salvage, &self.open_transactions))
     }
 
     fn with_repair<T>(
         &self,
-        found: Option<(Arc<Segment>, Offset)>,
+        base_offset: Offset,
         run: &SegmentRepairOptions<'_>,
         work: impl FnOnce(&SegmentRepair<'_>) -> Result<T, SegmentRepairError>,
     ) -> Result<T, SegmentRepairError> {
-        let (segment, end) = found.ok_or(SegmentRepairError::GivenUp)?;
+        let (segment, end) = self.find(base_offset).ok_or(SegmentRepairError::GivenUp)?;
         let shared = self.reader.shared();
         // Read before the survey, so that the swap notices any truncation during the repair.
         let truncations = {

@@ -8,6 +8,7 @@
 //!   truncation must not lose.
 
 pub(crate) mod active;
+pub(crate) mod batch_scan;
 pub(crate) mod header_replay;
 pub(crate) mod header_scan;
 pub(crate) mod index;

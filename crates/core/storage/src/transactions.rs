@@ -4,6 +4,7 @@
 mod aborted_index;
 mod end_marker;
 mod index_checksum;
+mod journal;
 mod last_stable_offset;
 mod verification;
 
@@ -11,6 +12,7 @@ pub use aborted_index::AbortedTransaction;
 pub(crate) use aborted_index::{TransactionIndex, encode as encode_aborted, is_loss, pick};
 pub use end_marker::{StaleMarkerError, TransactionEnd};
 pub(crate) use index_checksum::TxnIndexChecksum;
+pub(crate) use journal::{JournalEntry, TransactionJournal};
 pub(crate) use last_stable_offset::UnstableTransactions;
 pub(crate) use verification::TransactionVerifications;
 pub use verification::TxnVerificationGuard;

@@ -84,6 +84,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         report_sizes::ReportSizesResponse
         report_stall::ReportStallResponse
         stage_replicas::StageReplicasResponse
+        salvage_batches::SalvageBatchesResponse
         sync_link::SyncLinkResponse
         update_raft_voter::UpdateRaftVoterResponse
     }

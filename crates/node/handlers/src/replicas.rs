@@ -12,3 +12,4 @@ pub mod list_partition_reassignments;
 pub mod report_logs;
 pub mod report_sizes;
 pub mod report_stall;
+pub mod salvage_batches;

@@ -181,6 +181,7 @@ pub const TABLE: &[Api] = &[
     api!(links::describe_links::DescribeLinksRequest),
     api!(between nodes links::commit_link::CommitLinkRequest),
     api!(links::sync_link::SyncLinkRequest),
+    api!(replicas::salvage_batches::SalvageBatchesRequest),
 ];
 
 #[cfg(test)]

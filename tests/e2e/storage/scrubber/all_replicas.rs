@@ -13,7 +13,7 @@ use ottla_client::ErrorCode;
 use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, large, options, until, write};
 use crate::cluster::ended;
 use crate::operations::links::{self, on};
-use crate::queues::records::worker::{FOR_EVER, Jobs, RELEASE};
+use crate::queues::records::worker::{FOR_EVER, Jobs, REJECT, RELEASE};
 use crate::replication::Nodes;
 use crate::transactions::writer::Writer;
 
@@ -137,7 +137,7 @@ fn transactions_keep_their_results_on_a_new_replica_if_their_markers_are_given_u
 }
 
 #[test]
-fn markers_that_are_damaged_before_a_crash_keep_their_results() {
+fn markers_that_are_damaged_before_a_crash_keep_their_results_also_without_their_journal() {
     let mut broker = Broker::own(&options(&SCRUBBING));
     on(&broker, "topic create t");
     let mut writer = Writer::start(&broker, "writer", 600_000);
@@ -147,6 +147,7 @@ fn markers_that_are_damaged_before_a_crash_keep_their_results() {
     }
     broker.kill();
     [1..2, 3..4].into_iter().for_each(|marker| damage(&broker, "t", marker));
+    fs::remove_file(first_segment(&broker, "t").with_extension("txnjournal")).unwrap();
     broker.start_again();
     on(&broker, &format!("topic alter t {ALLOW}"));
     until("the markers are given up", || has_logged(&broker, &["given up", "1 to 1, 3 to 3"]));
@@ -235,4 +236,80 @@ fn a_flipped_leader_epoch_in_the_last_batch_counts_for_nothing_and_holds_up_no_f
     nodes.add(Broker::own(&["--join", &nodes.addresses()]));
     on(nodes.node(1), &format!("topic replicas 2 {topic}"));
     assert_eq!(fs::read(first_segment(nodes.node(2), &topic)).unwrap(), intact);
+}
+
+#[test]
+fn an_unclean_repair_takes_the_records_that_stopped_followers_have_set_aside() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let topic = filled(&nodes);
+    (1..=3).for_each(|id| nodes.node_mut(id).kill());
+    // Whichever node leads, it has two more damaged ranges behind the common one, and one needs both followers.
+    for (id, own) in (1..=3).zip([[6..7, 10..12], [7..8, 11..13], [10..11, 12..14]]) {
+        damage(nodes.node(id), &topic, 3..4);
+        own.into_iter().for_each(|numbers| damage(nodes.node(id), &topic, numbers));
+        fs::remove_file(nodes.node(id).data_dir().join(".ottla-session")).unwrap();
+    }
+    nodes.start_together(None);
+    let has_set_aside = |id: &i32| nodes.node(*id).partition_dir(&topic, 0).join("previous").exists();
+    until("the followers have set their records aside", || (1..=3).filter(has_set_aside).count() == 2);
+    on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
+    assert_whole_except(&nodes, &topic, 3..4);
+}
+
+#[test]
+fn last_markers_that_are_damaged_before_a_crash_need_no_operator() {
+    let mut broker = Broker::own(&[]);
+    on(&broker, "topic create t");
+    for value in ["a", "aborted", "b"] {
+        let mut writer = Writer::start(&broker, value, 600_000);
+        writer.write("t", 0, &[Record::of(value)]);
+        if value == "aborted" { writer.abort() } else { writer.commit() }
+    }
+    until("the last marker is written", || on(&broker, "consume t --read-committed").len() == 2);
+    broker.kill();
+    let intact = fs::read(first_segment(&broker, "t")).unwrap();
+    [1..2, 3..4, 5..6].into_iter().for_each(|marker| damage(&broker, "t", marker));
+    broker.start_again();
+    assert_eq!(Vec::from_iter(on(&broker, "consume t --read-committed").iter().map(|one| &one["value"])), ["a", "b"]);
+    assert!(fs::read(first_segment(&broker, "t")).unwrap().starts_with(&intact));
+}
+
+#[test]
+fn a_queue_keeps_the_records_of_a_damaged_batch_that_a_worker_rejects() {
+    let broker = Broker::own(&options(&["ottla.scrub.interval.ms=0"]));
+    let jobs = Jobs::create(&broker);
+    jobs.create_group(&broker, 0);
+    jobs.produce(&broker, &[2, 2, 2]);
+    let mut worker = jobs.worker(&broker);
+    assert_eq!(worker.await_records(), [(0, 5, 1)]);
+    // Only now, because this worker takes no wrong checksum. The broker can't tell when it happened.
+    damage(&broker, &jobs.topic, 1..2);
+    assert!(worker.acknowledge(&[(0, 5, REJECT)]).is_none());
+    assert_eq!(jobs.stored(&broker), (2, 2));
+    assert_eq!(
+        worker.fetch_with(&[], |request| request.max_wait_ms = FOR_EVER).partition_error,
+        ErrorCode::CORRUPT_MESSAGE
+    );
+    // The same change again restores the byte.
+    damage(&broker, &jobs.topic, 1..2);
+    assert_eq!(worker.await_records(), [(2, 3, 2)]);
+    assert!(worker.acknowledge(&[(2, 3, REJECT)]).is_none());
+    assert_eq!(jobs.stored(&broker), (6, 0));
+}
+
+#[test]
+fn a_check_that_fails_stays_pending_and_is_repeated() {
+    let broker = Broker::own(&options(&SCRUBBING));
+    on(&broker, "topic create t");
+    links::write(&broker, "t", "a");
+    let (path, moved) = (first_segment(&broker, "t"), broker.data_dir().join("moved"));
+    // Only a check opens the file again.
+    fs::rename(&path, &moved).unwrap();
+    std::os::unix::fs::symlink(&path, &path).unwrap();
+    on(&broker, &format!("topic alter t {ALLOW}"));
+    until("the check fails", || has_logged(&broker, &["could not be checked"]));
+    let is_pending = || format!("{:?}", ended(&broker, &["cluster", "--check"])).contains("has yet to check 1 log");
+    assert!(is_pending());
+    fs::rename(&moved, &path).unwrap();
+    until("the check is done", || !is_pending());
 }

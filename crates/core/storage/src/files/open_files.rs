@@ -232,9 +232,10 @@ impl OpenFileEvictionQueues {
     fn of(&mut self, kind: SegmentFileKind) -> &mut EvictionQueue {
         match kind {
             SegmentFileKind::Log => &mut self.logs,
-            SegmentFileKind::OffsetIndex | SegmentFileKind::TimeIndex | SegmentFileKind::TransactionIndex => {
-                &mut self.indexes
-            }
+            SegmentFileKind::OffsetIndex
+            | SegmentFileKind::TimeIndex
+            | SegmentFileKind::TransactionIndex
+            | SegmentFileKind::TransactionJournal => &mut self.indexes,
         }
     }
 

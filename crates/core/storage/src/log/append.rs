@@ -118,7 +118,12 @@ impl Log {
         if self.next_offset > before {
             self.unflushed.appended(now);
             self.limit_producers(now);
-            self.snapshot_if_due();
+            if let Some(journal) = &mut self.journal {
+                journal.write();
+            }
+            if self.last_snapshot.is_due(self.active.end(self.next_offset).position) {
+                self.take_snapshot();
+            }
         }
     }
 
@@ -293,22 +298,23 @@ impl Log {
         self.shared.segments.rcu(|list| list.with(Arc::clone(&segment)));
         self.active = ActiveSegment::empty(segment, &self.config);
         self.last_snapshot.rolled(self.next_offset);
+        // A recovery removes the file if this fails.
+        let _ = self.remove_journal();
         Ok(())
     }
 
-    /// Takes a snapshot of the producers' state if one is due. If that fails, the next attempt follows after another 64
-    /// MiB of appended batches.
-    fn snapshot_if_due(&mut self) {
-        if !self.last_snapshot.is_due(self.active.end(self.next_offset).position) {
-            return;
-        }
-        let (disk, path) = (self.dir.disk(), self.path());
+    /// Takes a snapshot of the producers' state. If that fails, a start reads more batch headers.
+    pub(super) fn take_snapshot(&mut self) {
+        let (dir, path) = (Arc::clone(&self.dir), self.path());
+        let disk = dir.disk();
         let stored = self
             .note_aborted()
-            .and_then(|()| snapshot::store(&self.producers, disk, &path, self.next_offset, Durable::No));
+            .and_then(|()| snapshot::store(&self.producers, disk, &path, self.next_offset, Durable::No))
+            .and_then(|()| self.remove_journal());
         // The old snapshot goes only when the new one is there.
         if stored.is_ok()
             && let Some(replaced) = self.last_snapshot.replace(self.next_offset)
+            && replaced != self.next_offset
         {
             // A recovery removes the files if this fails.
             let _ = files::delete(disk, &path, replaced, &[files::SNAPSHOT, files::WINDOWS], &Reason::Outdated);

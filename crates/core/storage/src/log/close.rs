@@ -46,6 +46,7 @@ impl Log {
         }
         self.active.finish()?;
         self.note_aborted()?;
+        self.remove_journal()?;
         let (disk, path) = (self.dir.disk(), self.path());
         if LeaderEpochs::load(disk, &path)?.unwrap_or_default() != self.epochs {
             self.epochs.store(disk, &path, Durable::No)?;

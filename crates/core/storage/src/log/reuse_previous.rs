@@ -9,10 +9,10 @@ use std::ops::Range;
 use host::{File, OpenMode};
 use record::{LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 
-use super::set_aside_segments::segments_in;
 use super::{AppendAsFollowerError, Log};
 use crate::files::offset_gaps;
-use crate::recovery::find_batches;
+use crate::segment::batch_scan::find_batches;
+use crate::segment::removed_batches::segments_in;
 
 /// The size from which on batches are divided among several appends, in bytes.
 const APPEND_BYTES: u32 = 1 << 20;

@@ -19,9 +19,8 @@ use record::{LeaderEpoch, Offset};
 use super::{AppendError, Log};
 use crate::files;
 use crate::files::{checkpoint, offset_gaps};
-use crate::segment::removed_batches::TruncatedBatchesDir;
+use crate::segment::removed_batches::{PREVIOUS, TruncatedBatchesDir, segments_in};
 
-const PREVIOUS: &str = "previous";
 const RANGE: &str = "range";
 /// The noted leader epoch of old records that no copy replaces.
 const IRREPLACEABLE: LeaderEpoch = LeaderEpoch(i32::MAX);
@@ -195,13 +194,4 @@ impl OffsetRangeBeforeRecopy {
         let numbers = [self.from.0, self.end.0, self.epoch.0.into()];
         disk.write_atomic(&dir.join(RANGE), &checkpoint::with_checksum(&checkpoint::encode(numbers.iter())))
     }
-}
-
-/// Returns the names of the files of batches in `dir` with their first offsets, in the order of these.
-pub(super) fn segments_in(disk: &Disk, dir: &Path) -> io::Result<Vec<(String, Offset)>> {
-    let names = disk.read_dir(dir)?.into_iter().filter(|entry| DirKind::SetAside.has(entry)).map(|entry| entry.name);
-    let first = |name: &str| name.strip_suffix(".log")?.get(..20)?.parse().ok().map(Offset);
-    let mut segments: Vec<_> = names.filter_map(|name| first(&name).map(|first| (name, first))).collect();
-    segments.sort_unstable();
-    Ok(segments)
 }

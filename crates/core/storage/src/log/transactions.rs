@@ -16,7 +16,10 @@ use crate::producers::{SequenceCheckResult, SequenceError, TransactionChange};
 use crate::read_error::ReadError;
 use crate::reader::aborted_transactions;
 use crate::reader::{LogReader, ReadOptions};
-use crate::transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, TxnVerificationGuard, is_loss};
+use crate::transactions::{
+    AbortedTransaction, JournalEntry, StaleMarkerError, TransactionEnd, TransactionJournal, TxnVerificationGuard,
+    is_loss,
+};
 
 /// The error of ending a transaction in a log.
 #[derive(Debug, thiserror::Error)]
@@ -151,7 +154,17 @@ impl Log {
                 }
             }
         }
+        let header = BatchHeader { base_offset: at.offset, partition_leader_epoch: self.epochs.latest(), ..*header };
+        let journal = self
+            .journal
+            .get_or_insert_with(|| Box::new(TransactionJournal::new(self.active.segment().files(), at.segment)));
+        journal.add(&JournalEntry { position: at.position, header, marker });
         Ok(())
+    }
+
+    /// Removes the journal of transactions, because a snapshot covers its entries or a truncation outdates them.
+    pub(super) fn remove_journal(&mut self) -> io::Result<()> {
+        self.journal.take().map_or(Ok(()), |journal| journal.remove())
     }
 
     /// Adds an aborted transaction to the index of the active segment. If the index has lost entries, rebuilds it

@@ -21,6 +21,7 @@ use crate::reader::aborted_transactions;
 use crate::reader::timestamp_lookup;
 use crate::retention::append_times::AppendTimes;
 use crate::segment::active::{ActiveSegment, unless_dispensable};
+use crate::segment::header_replay::replay;
 use crate::segment::header_scan::{BatchHeaderScan, LocatedBatch};
 use crate::segment::index::TimeIndexEntry;
 use crate::segment::indexer::SegmentIndexer;
@@ -123,13 +124,16 @@ impl Log {
         self.refusable(offset_gaps::truncate(self.dir.disk(), &self.path(), cut.end.offset))?;
         self.dir.watch(AppendTimes::truncate_file(self.dir.disk(), &self.path(), cut.end.offset, Durable::Yes))?;
         let had_damage = !self.shared.segments.load().all()[cut.index].damage().is_empty();
-        let segment = cut.end.segment;
+        let (segment, had_journal) = (cut.end.segment, self.journal.is_some());
         let retired = Arc::clone(&self.dir).change_whole(|| {
             let retired = self.cut(cut, keep)?;
             // Durable before the next append. Otherwise a power failure could mix removed batches with new ones.
             self.make_cut_durable()?;
             if had_damage && self.damage().iter().all(|damage| damage.segment != segment) {
                 self.forget_damage(segment)?;
+            }
+            if had_journal && !self.active.is_empty() {
+                self.take_snapshot();
             }
             Ok(retired)
         });
@@ -291,6 +295,7 @@ impl Log {
         self.shared.segments.store(Arc::new(SegmentList::new(kept)));
         // These snapshots must be gone before the producers are rebuilt, and before other batches get their offsets.
         self.remove_snapshots_above(end.offset)?;
+        self.remove_journal()?;
         list.all()[index + 1..].iter().for_each(|segment| segment.mark_retired());
         // The newest segment goes first, so that a crash leaves a log without a hole.
         let retired = retire_keeping(dir.disk(), &path, RetiredSegmentRange::From(end.segment + 1), keep)?;
@@ -344,18 +349,9 @@ impl Log {
         let snapshots = files::offsets(disk, &path, files::SNAPSHOT)?.into_iter();
         let NewestProducerSnapshot { mut producers, from, without_windows } =
             NewestProducerSnapshot::load(disk, &path, snapshots)?;
-        for segment in list.from(from) {
-            let end = segment.sealed_size().unwrap_or_else(|| self.active.end(from).position);
-            scan(segment, end, |batch| {
-                if batch.header.base_offset >= from {
-                    producers.replay(&batch.header, batch.header.base_offset);
-                    if let Some(marker) = batch.marker(segment)? {
-                        producers.note_coordinator(batch.header.producer_id, marker.coordinator_epoch);
-                    }
-                }
-                Ok(())
-            })?;
-        }
+        replay(list.all(), self.active.end(from).position, from, |segment, batch| {
+            batch.marker(segment).map(|marker| producers.replay_with(&batch.header, marker))
+        })?;
         producers.adopt(without_windows);
         Ok(producers)
     }
@@ -383,6 +379,7 @@ impl Log {
         keep: Option<&TruncatedBatchesDir>,
         mut producers: ProducerStates,
     ) -> io::Result<Vec<PathBuf>> {
+        self.remove_journal()?;
         let (disk, path, shared) = (self.dir.disk(), self.path(), Arc::clone(&self.shared));
         let end = LogPosition { offset, segment: offset, position: 0 };
         // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.

@@ -21,7 +21,7 @@ use crate::scrub::LogScrub;
 use crate::segment::Damage;
 use crate::segment::active::ActiveSegment;
 use crate::shared_log::{SegmentList, SharedLog};
-use crate::transactions::TransactionVerifications;
+use crate::transactions::{TransactionJournal, TransactionVerifications};
 
 /// The writer of one partition's log, which also truncates and flushes it. There is only one per log, and callers keep
 /// it behind a mutex.
@@ -36,6 +36,8 @@ pub struct Log {
     producer_ids: LogProducerIdCount,
     /// The producers that may begin a transaction in the log.
     pub(super) verifications: TransactionVerifications,
+    /// `None` if no transaction has begun or ended since the last snapshot of the producers.
+    pub(super) journal: Option<Box<TransactionJournal>>,
     pub(super) epochs: LeaderEpochs,
     pub(super) epoch_reader: EpochReader,
     pub(super) unflushed: UnflushedState,
@@ -84,6 +86,7 @@ impl Log {
             producers,
             producer_ids,
             verifications: TransactionVerifications::default(),
+            journal: None,
             epoch_reader: EpochReader::new(&epochs),
             epochs,
             unflushed,

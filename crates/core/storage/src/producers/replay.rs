@@ -23,10 +23,7 @@ impl ProducerReplay {
     }
 
     pub fn see(&mut self, batch: &Batch<'_>) {
-        self.0.replay(batch.header(), batch.header().base_offset);
-        if let Some(marker) = TransactionMarker::read(batch) {
-            self.0.note_coordinator(batch.header().producer_id, marker.coordinator_epoch);
-        }
+        self.0.replay_with(batch.header(), TransactionMarker::read(batch));
     }
 
     /// Returns the producers with an open transaction, ordered by id.

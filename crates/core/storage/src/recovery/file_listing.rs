@@ -19,6 +19,8 @@ pub(super) struct LogFileListing {
     pub(super) aborted: Vec<Offset>,
     /// The segments with a note about such an index.
     pub(super) noted: Vec<Offset>,
+    /// The segments with a journal of transactions.
+    pub(super) journals: Vec<Offset>,
     /// `true` if the log has the file `offset-gaps`: there may be gaps between its batches.
     pub(super) has_gaps: bool,
     /// The offset below which a compaction may have removed batches. All others there were synced before.
@@ -55,6 +57,7 @@ impl LogFileListing {
             (files::DAMAGE, &mut self.damage),
             (files::TXN_INDEX, &mut self.aborted),
             (files::TXN_NOTE, &mut self.noted),
+            (files::TXN_JOURNAL, &mut self.journals),
         ];
         for (extension, offsets) in kinds {
             if let Some(offset) = files::offset_of(&name, extension) {

@@ -30,12 +30,12 @@ use deletion::{Reason, delete_end};
 use host::File;
 use record::{BatchHeader, HEADER_LEN, Offset};
 
-use super::batch_scan::DamagedBytes;
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::quarantine;
 use super::segment_verification::VerifiedSegment;
 use crate::segment::Segment;
+use crate::segment::batch_scan::DamagedBytes;
 use crate::segment::header_scan::is_plausible;
 
 /// The offset below which a log was synced before a crash, and whether the crash may have taken later writes out of its

@@ -11,6 +11,7 @@ use record::Offset;
 use super::context::RecoveryContext;
 use super::epoch_replay::EpochReplay;
 use super::file_listing::LogFileListing;
+use super::journal_replay::JournalReplay;
 use super::transaction_index;
 use crate::files::io_errors::is_storage_full;
 use crate::files::{self, Durable};
@@ -81,7 +82,7 @@ fn closed_without(
     if !needs_none_to_close(last_size, snapshot_position) {
         return Ok(None);
     }
-    replay(segments, last_size, from, |segment, batch| update(&mut producers, segment, batch).map(drop))?;
+    replay(segments, last_size, from, |segment, batch| update(&mut producers, segment, batch))?;
     producers.adopt(without_windows);
     Ok(Some(ProducersAndLeaderEpochs { producers, epochs, snapshot_position }))
 }
@@ -112,6 +113,7 @@ pub(super) fn rebuild(
     segments: &[Arc<Segment>],
     last_size: u32,
     ends: Range<Offset>,
+    mut journal: JournalReplay,
 ) -> io::Result<ProducersAndLeaderEpochs> {
     remove_unused_snapshots(opening, listing, segments, ends.end)?;
     // Before the snapshots are loaded and the batches are replayed, which add to these indexes.
@@ -131,14 +133,19 @@ pub(super) fn rebuild(
     let mut epochs = loaded.clone().unwrap_or_default();
     // An epoch is noted before its first batch, which may never have reached the disk.
     epochs.truncate_from(ends.end);
+    journal.limit_to(&(producers_from..ends.end));
     let (mut has_markers, mut replayed) = (false, EpochReplay::new(opening, epochs));
     replay(segments, last_size, producers_from.min(epochs_from), |segment, batch| {
         let header = &batch.header;
         if header.base_offset >= producers_from {
-            has_markers |= update(&mut producers, segment, batch)?;
+            has_markers |= header.attributes.is_control();
+            if journal.advance(&mut producers, segment, batch)? {
+                update(&mut producers, segment, batch)?;
+            }
         }
         replayed.see(header)
     })?;
+    journal.finish(&mut producers);
     let epochs = replayed.finish()?;
     // If only the process died, everything that it wrote is in the page cache, except perhaps the last entry of an
     // index.
@@ -147,13 +154,17 @@ pub(super) fn rebuild(
     }
     producers.adopt(without_windows);
     let mut snapshot_position = position_in_last(segments, last_size, producers_from)?;
-    if producers_from < ends.end && is_worth_a_snapshot(last_size, snapshot_position) {
+    if producers_from < ends.end && (is_worth_a_snapshot(last_size, snapshot_position) || !listing.journals.is_empty())
+    {
         match snapshot::store(&producers, opening.disk(), opening.path, ends.end, Durable::No) {
             Ok(()) => snapshot_position = Some(last_size),
             // Without the snapshot the next start reads these headers again.
             Err(error) if is_storage_full(&error) => {}
             Err(error) => return Err(error),
         }
+    }
+    for segment in &listing.journals {
+        files::delete(opening.disk(), opening.path, *segment, &[files::TXN_JOURNAL], &Reason::Outdated)?;
     }
     if loaded.unwrap_or_default() != epochs {
         epochs.store(opening.disk(), opening.path, Durable::Yes)?;
@@ -225,14 +236,9 @@ fn is_as_new_as(epochs: &LeaderEpochs, segments: &[Arc<Segment>], last_size: u32
     }
 }
 
-/// Updates the state of the producer for its batch in `segment`. Returns whether the batch is a transaction marker.
-fn update(producers: &mut ProducerStates, segment: &Segment, batch: &LocatedBatch) -> io::Result<bool> {
-    producers.replay(&batch.header, batch.header.base_offset);
-    let marker = batch.marker(segment)?;
-    if let Some(marker) = marker {
-        producers.note_coordinator(batch.header.producer_id, marker.coordinator_epoch);
-    }
-    Ok(marker.is_some())
+/// Updates the state of the producer for its batch in `segment`.
+fn update(producers: &mut ProducerStates, segment: &Segment, batch: &LocatedBatch) -> io::Result<()> {
+    batch.marker(segment).map(|marker| producers.replay_with(&batch.header, marker))
 }
 
 /// Returns the last batch in `segments` up to the one with the number `index`, which has `size` bytes. A compaction may

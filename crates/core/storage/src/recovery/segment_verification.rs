@@ -4,11 +4,11 @@ use std::io;
 
 use record::Offset;
 
-use super::batch_scan::{DamagedBytes, ValidBatchExtent, find_batches};
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::stored_damage;
 use super::verification_start::{SegmentVerificationStart, TrustedSegmentPrefix};
+use crate::segment::batch_scan::{DamagedBytes, ValidBatchExtent, find_batches};
 use crate::segment::index::{IndexEntry, OffsetIndexEntry, SparseIndex, TimeIndexEntry};
 use crate::segment::indexer::SegmentIndexer;
 use crate::segment::{Damage, Segment};

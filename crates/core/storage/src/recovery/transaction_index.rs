@@ -1,7 +1,7 @@
 //! Checks and restores the indexes of aborted transactions. Somebody may have removed or damaged them, and a crash may
 //! have taken their last entries.
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -14,6 +14,7 @@ use crate::files::open_files::ReadMode;
 use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::reader::aborted_transactions::{self, TransactionReplay};
 use crate::segment::Segment;
+use crate::segment::batch_scan::find_batches;
 use crate::segment::header_replay::replay;
 use crate::transactions::{AbortedTransaction, is_loss};
 
@@ -81,7 +82,11 @@ pub(super) fn restore(
     let NewestProducerSnapshot { producers, from, .. } =
         NewestProducerSnapshot::load(opening.disk(), opening.path, snapshots)?;
     let first = segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
-    let mut known = entries_despite_damage(&segments[first..], from..ends.end);
+    let (mut transactions, mut entries) = (TransactionReplay::new(producers), Entries::new());
+    replay(segments, last_size, from, |segment, batch| {
+        transactions.see(segment, batch).map(|aborted| entries.extend(aborted.map(|one| (one.last_offset, one))))
+    })?;
+    entries.append(&mut entries_despite_damage(&segments[first..], last_size, from..ends.end, &entries)?);
     // Entries behind the snapshot may be missing or torn, so all of them are written again from the batches.
     for segment in &segments[first..] {
         match segment.transactions.truncate(from) {
@@ -90,17 +95,10 @@ pub(super) fn restore(
             truncated => truncated?,
         }
     }
-    let mut transactions = TransactionReplay::new(producers);
-    replay(segments, last_size, from, |segment, batch| {
-        let (replayed, offset) = (transactions.see(segment, batch)?, batch.header.base_offset);
-        let mut is_known = false;
-        while let Some((of, entry)) = known.pop_front_if(|(_, entry)| entry.last_offset <= offset) {
-            of.transactions.append(entry)?;
-            is_known = entry.last_offset == offset;
-        }
-        replayed.filter(|_| !is_known).map_or(Ok(()), |aborted| segment.transactions.append(aborted))
-    })?;
-    known.into_iter().try_for_each(|(of, entry)| of.transactions.append(entry))?;
+    for (offset, entry) in entries.range(..ends.end) {
+        let at = segments.partition_point(|segment| segment.base_offset <= *offset).saturating_sub(1);
+        segments[at].transactions.append(*entry)?;
+    }
     for segment in &segments[first..] {
         segment.transactions.write_note_if_changed()?;
         if let Some(file) = segment.transactions.take_unsynced()? {
@@ -110,18 +108,36 @@ pub(super) fn restore(
     Ok(())
 }
 
+/// Aborted transactions by the offsets of their markers.
+type Entries = BTreeMap<Offset, AbortedTransaction>;
+
 /// Returns the index entries with markers at `offsets`, from the first damaged one of `segments` on. They count more
-/// than the batches: a transaction whose marker is damaged would get the result of its producer's next one.
+/// than the `replayed` ones: a transaction whose marker is damaged would get the result of its producer's next one.
 fn entries_despite_damage(
     segments: &[Arc<Segment>],
+    last_size: u32,
     offsets: Range<Offset>,
-) -> VecDeque<(&Segment, AbortedTransaction)> {
-    let mut all = VecDeque::new();
-    for segment in segments.iter().skip_while(|segment| segment.damage().is_empty()) {
-        let mut entries = Vec::new();
+    replayed: &Entries,
+) -> io::Result<Entries> {
+    let mut stored = Vec::new();
+    for segment in segments {
         // The batches stand in for the part of an index that can't be read.
-        let _ = segment.transactions.collect(&offsets, ReadMode::MayBlock, &mut entries);
-        all.extend(entries.into_iter().filter(|one| one.last_offset < offsets.end).map(|entry| (&**segment, entry)));
+        let _ = segment.transactions.collect(&offsets, ReadMode::MayBlock, &mut stored);
     }
-    all
+    let identity = |one: &AbortedTransaction| (one.producer_id, one.first_offset);
+    stored.retain(|one| offsets.contains(&one.last_offset));
+    let differs = stored.iter().any(|one| replayed.get(&one.last_offset).map(identity) != Some(identity(one)));
+    for segment in segments {
+        // A difference shows that either the index or the log is damaged. Only the log has checksums that tell.
+        if !segment.damage().is_empty() || differs && is_damaged(segment, segment.sealed_size().unwrap_or(last_size))? {
+            let behind = stored.iter().filter(|one| one.last_offset >= segment.base_offset);
+            return Ok(behind.map(|one| (one.last_offset, *one)).collect());
+        }
+    }
+    Ok(Entries::new())
+}
+
+fn is_damaged(segment: &Segment, size: u32) -> io::Result<bool> {
+    let valid = find_batches(&*segment.log()?, 0, size, segment.base_offset..segment.offset_limit(), true, |_, _| ())?;
+    Ok(!valid.damage.is_empty() || valid.end < size)
 }

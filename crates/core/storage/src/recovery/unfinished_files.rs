@@ -18,10 +18,10 @@ use deletion::Reason;
 use host::OpenMode;
 use record::Offset;
 
-use super::batch_scan::find_batches;
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use crate::files;
+use crate::segment::batch_scan::find_batches;
 
 /// Finishes or removes the files of operations that a crash interrupted. Returns whether there were any.
 pub(super) fn settle(opening: RecoveryContext<'_>, listing: &LogFileListing) -> io::Result<bool> {

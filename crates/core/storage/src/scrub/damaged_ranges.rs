@@ -10,8 +10,8 @@ use super::bad_sectors::BadSectorReader;
 use crate::compaction::IoThrottle;
 use crate::files::segment_byte_source::ReadAt;
 use crate::leader_epochs::LeaderEpochs;
-use crate::recovery::find_batches;
 use crate::segment::Segment;
+use crate::segment::batch_scan::find_batches;
 
 /// Records that a segment has lost to damage.
 #[derive(Clone, Debug, PartialEq, Eq)]

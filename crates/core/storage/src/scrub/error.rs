@@ -9,10 +9,15 @@ use crate::compaction::CompactionError;
 /// The reason why a segment could not be repaired. The segment is as before.
 #[derive(Debug, thiserror::Error)]
 pub enum SegmentRepairError {
-    /// The caller has stopped the repair, or the segment has changed or is not committed yet. A later attempt may
-    /// succeed.
+    /// The caller has stopped the repair, or the segment has changed. A later attempt may succeed.
     #[error("the repair was given up")]
     GivenUp,
+    /// The lost records lie above the last stable offset, so other replicas may have different ones.
+    #[error("the records are not committed yet, or lie behind an open transaction")]
+    Unstable,
+    /// The other replica was compacted meanwhile. A later attempt may succeed.
+    #[error("it has removed tombstones during the repair")]
+    TombstonesRemoved,
     /// The disk has no space for another copy of the segment.
     #[error("the disk has no space for the repaired segment")]
     StorageFull,
@@ -36,6 +41,17 @@ pub enum SegmentRepairError {
     /// An I/O error.
     #[error(transparent)]
     Io(io::Error),
+}
+
+impl SegmentRepairError {
+    /// Converts the error of a function that reads other replicas.
+    pub(super) fn of_replica(error: io::Error) -> SegmentRepairError {
+        match error.kind() {
+            io::ErrorKind::Interrupted => SegmentRepairError::GivenUp,
+            io::ErrorKind::NotFound => SegmentRepairError::Nowhere,
+            _ => SegmentRepairError::Replica(error.to_string()),
+        }
+    }
 }
 
 impl From<CompactionError> for SegmentRepairError {

@@ -64,7 +64,7 @@ impl SegmentRepair<'_> {
             if before.tombstones > 0
                 && RepairRecordCounts::count(self.run, &uncompacted)?.tombstones < before.tombstones
             {
-                return Err(SegmentRepairError::Replica("it has removed tombstones during the repair".to_owned()));
+                return Err(SegmentRepairError::TombstonesRemoved);
             }
             Ok(())
         })?;

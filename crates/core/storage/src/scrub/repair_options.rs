@@ -1,6 +1,7 @@
 //! Describes one repair: its settings, and the way to the records of another replica.
 
 use std::io;
+use std::ops::Range;
 
 use record::{Offset, Timestamp};
 
@@ -46,3 +47,6 @@ pub struct RepairSourceRecords {
 /// A function that reads the records of another replica from an offset on. Its error `Interrupted` ends the repair.
 /// After any other error the caller may try another replica.
 pub type ReadReplica<'a> = &'a dyn Fn(Offset) -> io::Result<RepairSourceRecords>;
+
+/// A function that returns the earliest result of [`crate::LogScrub::salvage`] among all other replicas.
+pub type SalvageReplicas<'a> = &'a dyn Fn(&Range<Offset>) -> io::Result<Vec<u8>>;

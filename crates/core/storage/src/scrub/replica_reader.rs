@@ -1,6 +1,5 @@
 //! Reads the batches of another replica, and checks them.
 
-use std::io;
 use std::ops::Range;
 
 use record::{Batch, Offset, RecordError, ReplicatedBatches, batches};
@@ -40,11 +39,7 @@ impl<'a> ReplicaBatchReader<'a> {
         if next >= end {
             return Ok(None);
         }
-        let mut records = (self.replica)(next).map_err(|error| match error.kind() {
-            io::ErrorKind::Interrupted => SegmentRepairError::GivenUp,
-            io::ErrorKind::NotFound => SegmentRepairError::Nowhere,
-            _ => SegmentRepairError::Replica(error.to_string()),
-        })?;
+        let mut records = (self.replica)(next).map_err(SegmentRepairError::of_replica)?;
         let found = ReplicatedBatches::check(&records.batches)
             .map_err(|error| SegmentRepairError::Replica(error.to_string()))?;
         let Some(last) = found.last() else {

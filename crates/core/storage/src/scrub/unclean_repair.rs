@@ -10,12 +10,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 
-use record::{Batch, Offset, ProducerId};
+use record::{Batch, Offset, ProducerId, ReplicatedBatches};
 
 use super::abort_markers::placed;
 use super::error::SegmentRepairError;
 use super::lost_markers::LostMarkers;
 use super::repair::SegmentRepair;
+use super::repair_options::SalvageReplicas;
 use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
@@ -24,13 +25,14 @@ use crate::files::offset_gaps;
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
 pub(super) fn run(
     repair: &SegmentRepair<'_>,
+    salvage: SalvageReplicas<'_>,
     open_transactions: &BTreeMap<ProducerId, Offset>,
 ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
     let SegmentRepair { dir, segment, reader, .. } = *repair;
     let mut given_up = Vec::new();
     let kept = repair.replace(segment, |output| {
         output.differ()?;
-        let mut writer = Writer { repair, markers: LostMarkers::new(repair, open_transactions)?, output };
+        let mut writer = Writer { repair, salvage, markers: LostMarkers::new(repair, open_transactions)?, output };
         let mut position = 0;
         for lost in repair.lost {
             writer.copy_intact(position..lost.positions.start)?;
@@ -46,6 +48,7 @@ pub(super) fn run(
 
 struct Writer<'a, 'o> {
     repair: &'a SegmentRepair<'a>,
+    salvage: SalvageReplicas<'a>,
     markers: LostMarkers<'a>,
     output: &'a mut CleanedSegmentWriter<'o>,
 }
@@ -67,50 +70,46 @@ impl Writer<'_, '_> {
     fn fill(&mut self, mut lost: Range<Offset>) -> Result<Vec<Range<Offset>>, SegmentRepairError> {
         let mut given_up = Vec::new();
         while !lost.is_empty() {
-            let end = match self.copy_from_others(&mut lost) {
-                Err(SegmentRepairError::Nowhere) => {
-                    let end = self.next_readable(lost.clone())?;
-                    given_up.push(lost.start..end);
-                    end
-                }
-                copied => copied.map(|()| lost.end)?,
-            };
-            self.skip(lost.start..end)?;
-            lost.start = end;
+            match self.copy_from_others(&mut lost) {
+                Err(SegmentRepairError::Nowhere) => given_up.extend(self.copy_salvaged(&mut lost)?),
+                copied => return copied.and_then(|()| self.skip(lost)).map(|()| given_up),
+            }
         }
         Ok(given_up)
     }
 
-    /// Copies the batches of other replicas, and takes their offsets out of `lost`.
+    /// Copies the batches that other replicas serve, and takes their offsets out of `lost`.
     fn copy_from_others(&mut self, lost: &mut Range<Offset>) -> Result<(), SegmentRepairError> {
         let mut source = ReplicaBatchReader::new(self.repair.run.replica, lost.clone());
         while let Some(batches) = source.next()? {
-            for batch in batches.iter() {
-                let (from, to) = (batch.header().base_offset, batch.header().next_offset());
-                // Records can be deleted up to the middle of a batch.
-                if to > lost.end || from < lost.start && lost.start > self.repair.reader.log_start_offset() {
-                    return Err(SegmentRepairError::Replica(format!("its batch at offset {from} belongs elsewhere")));
-                }
-                self.place(self.markers.aborts_in(&(lost.start..from)))?;
-                self.keep(&batch)?;
-                lost.start = to;
-            }
+            batches.iter().try_for_each(|batch| self.copy(&batch, lost))?;
         }
         Ok(())
     }
 
-    /// Returns an offset in `lost` from which on a replica has records again, or its end. None has the first offset.
-    fn next_readable(&self, lost: Range<Offset>) -> Result<Offset, SegmentRepairError> {
-        let (mut missing, mut readable, mut step) = (lost.start, lost.end, 1_i64);
-        while readable - missing > 1 {
-            // Growing steps find the end of a small damage also if the replica has more of it later.
-            let probe = missing + step.min((readable - missing) / 2);
-            match ReplicaBatchReader::new(self.repair.run.replica, probe..lost.end).next() {
-                Err(SegmentRepairError::Nowhere) => (missing, step) = (probe, step.saturating_mul(2)),
-                found => readable = found.map(|_| probe)?,
-            }
+    /// Copies the next batches that any replica has intact. Takes their offsets out of `lost`, and also those in front
+    /// of them, which it returns.
+    fn copy_salvaged(&mut self, lost: &mut Range<Offset>) -> Result<Option<Range<Offset>>, SegmentRepairError> {
+        let bytes = (self.salvage)(lost).map_err(SegmentRepairError::of_replica)?;
+        let batches =
+            ReplicatedBatches::check(&bytes).map_err(|error| SegmentRepairError::Replica(error.to_string()))?;
+        let gap = lost.start..batches.first().map_or(lost.end, |first| first.base_offset.clamp(lost.start, lost.end));
+        self.skip(gap.clone())?;
+        lost.start = gap.end;
+        batches.iter().try_for_each(|batch| self.copy(&batch, lost))?;
+        Ok(Some(gap).filter(|gap| !gap.is_empty()))
+    }
+
+    fn copy(&mut self, batch: &Batch<'_>, lost: &mut Range<Offset>) -> Result<(), SegmentRepairError> {
+        let (from, to) = (batch.header().base_offset, batch.header().next_offset());
+        // Records can be deleted up to the middle of a batch.
+        if to > lost.end || to <= lost.start || from < lost.start && lost.start > self.repair.reader.log_start_offset()
+        {
+            return Err(SegmentRepairError::Replica(format!("its batch at offset {from} belongs elsewhere")));
         }
-        Ok(readable)
+        self.place(self.markers.aborts_in(&(lost.start..from)))?;
+        lost.start = to;
+        self.keep(batch)
     }
 
     fn skip(&mut self, gap: Range<Offset>) -> Result<(), SegmentRepairError> {

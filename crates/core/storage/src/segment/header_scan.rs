@@ -29,9 +29,17 @@ impl LocatedBatch {
         if !self.header.attributes.is_control() {
             return Ok(None);
         }
+        Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(TransactionMarker::read))
+    }
+
+    /// Reads the batch in `segment`, and returns whether its checksum is right.
+    pub(crate) fn is_intact(&self, segment: &Segment) -> io::Result<bool> {
+        Ok(Batch::parse(&self.bytes(segment)?).is_ok_and(|batch| batch.crc_ok()))
+    }
+
+    fn bytes(&self, segment: &Segment) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; self.header.total_len()];
-        segment.read_log(&mut bytes, u64::from(self.position), ReadMode::MayBlock)?;
-        Ok(Batch::parse(&bytes).ok().as_ref().and_then(TransactionMarker::read))
+        segment.read_log(&mut bytes, u64::from(self.position), ReadMode::MayBlock).map(|()| bytes)
     }
 }
 

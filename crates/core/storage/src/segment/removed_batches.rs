@@ -20,6 +20,9 @@ use crate::files;
 
 pub(crate) const QUARANTINE: &str = "quarantine";
 
+/// The directory in that of a log which has its old segments while a follower copies them again.
+pub(crate) const PREVIOUS: &str = "previous";
+
 /// A directory that takes the batches which a truncation removes.
 #[derive(Clone, Debug)]
 pub(crate) struct TruncatedBatchesDir {
@@ -130,4 +133,13 @@ pub(crate) fn crc_of(log: &File, position: u32, len: u32) -> io::Result<u32> {
         Ok(())
     })?;
     Ok(crc32c(&sums))
+}
+
+/// Returns the names of the files of batches in `dir` with their first offsets, in the order of these.
+pub(crate) fn segments_in(disk: &Disk, dir: &Path) -> io::Result<Vec<(String, Offset)>> {
+    let names = disk.read_dir(dir)?.into_iter().filter(|entry| DirKind::SetAside.has(entry)).map(|entry| entry.name);
+    let first = |name: &str| name.strip_suffix(".log")?.get(..20)?.parse().ok().map(Offset);
+    let mut segments: Vec<_> = names.filter_map(|name| first(&name).map(|first| (name, first))).collect();
+    segments.sort_unstable();
+    Ok(segments)
 }

@@ -147,7 +147,8 @@ fn an_unclean_repair_gives_up_only_the_damaged_batch_and_outlasts_a_crash() {
         overwrite(&sim, position - 1, |byte| !byte, 1);
         check_all(&log);
         let nobody = |_| Err(io::ErrorKind::NotFound.into());
-        let (_, given_up) = log.scrub().repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW)).unwrap();
+        let (_, given_up) =
+            log.scrub().repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Vec::new())).unwrap();
         assert_eq!(given_up, Vec::from_iter(Some(Offset(lost.base)..Offset(lost.next))));
         for log in [log, open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash)] {
             let read = read_all(&log.reader()).unwrap();

@@ -2,6 +2,7 @@
 //! transactions, after a restart or a crash, and on followers.
 
 mod aborted_indexes;
+mod journal;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

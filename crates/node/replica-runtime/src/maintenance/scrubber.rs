@@ -19,6 +19,7 @@ mod unclean_source;
 mod uploaded_records;
 
 use std::cell::RefCell;
+use std::collections::HashSet;
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -38,7 +39,7 @@ use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::stop_signal::StopSignal;
 use crate::view::View;
-use failed_repairs::FailedSegmentRepairs;
+use failed_repairs::{FailedSegmentRepairs, SegmentKey, key};
 use schedule::ScrubWindow;
 use stuck_followers::StuckFollowers;
 
@@ -115,6 +116,7 @@ impl Scrubber {
     fn run(&self) {
         let mut checked_until = self.resume();
         let (mut failures, mut stuck) = (FailedSegmentRepairs::default(), StuckFollowers::default());
+        let mut unchecked = HashSet::new();
         self.repairs.set_rate(REPAIR_RATE);
         loop {
             let interval =
@@ -126,7 +128,7 @@ impl Scrubber {
             if !interval.is_zero() {
                 self.repair_known(&mut failures, interval);
                 stuck.suspect_damage(&self.partitions(), |bytes| self.pace(bytes, &self.repairs).is_ok());
-                checked_until = self.check_due(checked_until, interval, &mut failures);
+                checked_until = self.check_due(checked_until, interval, &mut failures, &mut unchecked);
             }
         }
     }
@@ -153,12 +155,13 @@ impl Scrubber {
     }
 
     /// Checks the segments that have become due since `checked_until`, the earliest first. Returns the time up to which
-    /// all were checked.
+    /// all were checked. `unchecked` has the segments whose last check has failed, which are due again.
     fn check_due(
         &self,
         checked_until: Timestamp,
         interval: Duration,
         failures: &mut FailedSegmentRepairs,
+        unchecked: &mut HashSet<SegmentKey>,
     ) -> Timestamp {
         let now = Timestamp(self.clock.now_ms());
         let window = ScrubWindow::new(checked_until, now, interval);
@@ -168,12 +171,13 @@ impl Scrubber {
             // Somebody has met damage, and could not locate all of it.
             let is_suspect = partition.cleaning().take_suspicion();
             if is_suspect {
-                suspects.push(Arc::clone(&partition));
                 partition.seal_for_scrub();
             }
+            suspects.extend(partition.cleaning().awaits_check().then(|| Arc::clone(&partition)));
             for segment in partition.reader().sealed_segments() {
                 bytes += u64::from(segment.bytes);
-                let at = window.due_at(&log, segment.base_offset).or(is_suspect.then_some(now));
+                let is_due = is_suspect || unchecked.contains(&key(&partition, segment.base_offset));
+                let at = window.due_at(&log, segment.base_offset).or(is_due.then_some(now));
                 if let Some(at) = at.filter(|_| !segment.is_damaged) {
                     due.push((at, Arc::clone(&partition), segment.base_offset));
                 }
@@ -184,9 +188,19 @@ impl Scrubber {
         self.checks.set_rate(u64::try_from(2 * needed).unwrap_or(u64::MAX).max(CHECK_RATE_MIN));
         // In the order of time, so that one timestamp says which segments are done, also after a restart.
         due.sort_by_key(|(at, ..)| *at);
+        let failed_before = std::mem::take(unchecked);
         for (at, partition, base_offset) in due {
-            if self.check(&partition, base_offset, failures, interval).is_err() {
-                return at;
+            match self.check(&partition, base_offset, failures, interval) {
+                Ok(()) => {}
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => return at,
+                Err(error) => {
+                    let (log, key) = (partition.reader().log_name(), key(&partition, base_offset));
+                    if !failed_before.contains(&key) {
+                        tracing::warn!(log, %base_offset, %error, "a segment could not be checked for damage yet");
+                    }
+                    unchecked.insert(key);
+                    suspects.retain(|suspect| !Arc::ptr_eq(suspect, &partition));
+                }
             }
             self.note_progress(at);
         }
@@ -204,7 +218,7 @@ impl Scrubber {
     /// Checks a segment, and repairs it if it is damaged.
     ///
     /// # Errors
-    /// The node stops.
+    /// `Interrupted` if the node stops. After any other error it is unknown whether the segment is damaged.
     fn check(
         &self,
         partition: &Partition,
@@ -222,17 +236,9 @@ impl Scrubber {
             }
             self.pace(bytes, throttle)
         };
-        match scrub.check(base_offset, &pace) {
-            Ok(None) => {}
-            Ok(Some(lost)) => {
-                self.report(partition, base_offset, &lost);
-                self.repair(partition, base_offset, failures);
-            }
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Err(error),
-            Err(error) => {
-                let log = partition.reader().log_name();
-                tracing::warn!(log, %base_offset, %error, "a segment could not be checked for damage");
-            }
+        if let Some(lost) = scrub.check(base_offset, &pace)? {
+            self.report(partition, base_offset, &lost);
+            self.repair(partition, base_offset, failures);
         }
         Ok(())
     }

@@ -120,7 +120,7 @@ impl CleanerState {
     /// fails for a new reason makes the request, and so does [`CleanerState::suspect`].
     pub fn take_suspicion(&self) -> bool {
         let is_suspect = self.is_suspect.load(SeqCst);
-        self.is_being_checked.store(is_suspect, SeqCst);
+        self.is_being_checked.fetch_or(is_suspect, SeqCst);
         is_suspect && self.is_suspect.swap(false, SeqCst)
     }
 

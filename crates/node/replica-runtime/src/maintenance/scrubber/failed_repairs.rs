@@ -5,8 +5,15 @@ use std::time::Duration;
 
 use record::{Offset, PartitionIndex, TopicId};
 
+use crate::partition::Partition;
+
 /// The partition of a segment, and the segment's base offset.
 pub type SegmentKey = (TopicId, PartitionIndex, Offset);
+
+/// Returns the key of the segment at `base_offset`.
+pub fn key(partition: &Partition, base_offset: Offset) -> SegmentKey {
+    (partition.topic_id(), partition.index(), base_offset)
+}
 
 /// The damaged segments whose last repair has failed.
 #[derive(Debug, Default)]

@@ -2,17 +2,20 @@
 //!
 //! The requests are those of a consumer of committed records. Every replica answers them from Fetch 11 on (KIP-392),
 //! whether it leads the partition or not, up to the high watermark that it knows. That holds for Apache Kafka's
-//! brokers, too.
+//! brokers, too. Only an unclean repair also sends SalvageBatches.
 
 use std::io;
+use std::ops::Range;
 use std::time::Duration;
 
+use net::outgoing::ResponseFrame;
 use record::{BrokerId, Offset, ProducerId};
 use storage::{AbortedTransaction, RepairSourceRecords};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::sleep;
 use wire::ErrorCode;
 use wire::messages::fetch::{self, FetchPartition, FetchRequest, FetchResponse, FetchTopic};
+use wire::messages::salvage_batches::{SalvageBatchesRequest, SalvageBatchesResponse};
 
 use crate::broker_connections::{BrokerConnectOptions, BrokerConnections};
 use crate::fetch::READ_COMMITTED;
@@ -75,15 +78,40 @@ impl RepairReplicas<'_> {
             topics: vec![FetchTopic { topic: "", topic_id, partitions: vec![partition].into() }].into(),
             ..FetchRequest::default()
         };
-        let frame = self.runtime.block_on(async {
+        let frame = self.response(self.links.call(broker, &request), "it doesn't respond")?;
+        records(&frame.read().map_err(io::Error::other)?)
+    }
+
+    /// Returns the first intact batches that `broker` has at `offsets`, also those that it serves to no consumer.
+    ///
+    /// # Errors
+    /// `Interrupted` if the node stops. After any other error it is unknown what the broker has.
+    pub fn salvage(
+        &self,
+        broker: BrokerId,
+        (topic_id, index): PartitionKey,
+        offsets: &Range<Offset>,
+    ) -> io::Result<Vec<u8>> {
+        let (start_offset, end_offset) = (offsets.start.0, offsets.end.0);
+        let request = SalvageBatchesRequest { topic_id, partition_index: index.0, start_offset, end_offset };
+        let silence = "it doesn't respond, or runs Apache Kafka or a version of Ottla before 0.29";
+        let frame = self.response(self.links.call_unlisted(broker, &request), silence)?;
+        let response: SalvageBatchesResponse<'_> = frame.read().map_err(io::Error::other)?;
+        match response.error_code {
+            // A replica on a failed disk counts as little as one on a stopped node.
+            ErrorCode::NONE | ErrorCode::KAFKA_STORAGE_ERROR => Ok(response.batches.to_vec()),
+            code => Err(io::Error::other(format!("it responds {code}"))),
+        }
+    }
+
+    /// Blocks until `call` has ended, or the node stops. `silence` is the error without a response.
+    fn response(&self, call: impl Future<Output = Option<ResponseFrame>>, silence: &str) -> io::Result<ResponseFrame> {
+        self.runtime.block_on(async {
             tokio::select! {
-                frame = self.links.call(broker, &request) => {
-                    frame.ok_or_else(|| io::Error::other("it doesn't respond"))
-                }
+                frame = call => frame.ok_or_else(|| io::Error::other(silence)),
                 () = self.stopped() => Err(io::ErrorKind::Interrupted.into()),
             }
-        })?;
-        records(&frame.read().map_err(io::Error::other)?)
+        })
     }
 
     async fn stopped(&self) {

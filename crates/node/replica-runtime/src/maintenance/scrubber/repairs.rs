@@ -1,5 +1,6 @@
 //! Chooses the time and the source for the repair of each damaged segment.
 
+use std::cell::Cell;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use config::effective_settings;
 use record::{BrokerId, Offset, Timestamp};
 use storage::{CompactionMemory, LogScrub, SegmentRepairError, SegmentRepairOptions};
 
-use super::failed_repairs::{FailedSegmentRepairs, SegmentKey};
+use super::failed_repairs::{FailedSegmentRepairs, key};
 use super::remote_replicas::RepairReplicas;
 use super::unclean_source::UncleanSource;
 use super::uploaded_records::{read_uploaded, with_upload_of};
@@ -72,7 +73,10 @@ impl Scrubber {
                 if is_update && matches!(error, SegmentRepairError::MoreDamage { .. }) {
                     partition.cleaning().suspect();
                 }
-                if is_update && !matches!(error, SegmentRepairError::GivenUp) && reason != NO_REPLICA {
+                if is_update
+                    && !matches!(error, SegmentRepairError::GivenUp | SegmentRepairError::Unstable)
+                    && reason != NO_REPLICA
+                {
                     tracing::error!(
                         log,
                         %base_offset,
@@ -109,13 +113,13 @@ impl Scrubber {
             pace: &|bytes| self.pace(bytes, &self.repairs),
         };
         match self.repair_cleanly(partition, (&scrub, base_offset), &replicas, run) {
-            Err(SegmentRepairError::Replica(_) | SegmentRepairError::GivenUp)
+            Err(SegmentRepairError::Replica(_) | SegmentRepairError::Unstable)
                 if partition.allows_unclean_repair() && with_upload_of(partition, base_offset).is_none() => {}
             repaired => return repaired,
         }
         let source = UncleanSource::new(partition, &replicas, self.published.load().image(), self.broker);
         let run = SegmentRepairOptions { replica: &|from| source.read(from), ..run };
-        let (kept, given_up) = scrub.repair_uncleanly(base_offset, &run)?;
+        let (kept, given_up) = scrub.repair_uncleanly(base_offset, &run, &|offsets| source.salvage(offsets))?;
         if !given_up.is_empty() {
             tracing::error!(
                 log = partition.reader().log_name(),
@@ -135,14 +139,19 @@ impl Scrubber {
         run: SegmentRepairOptions<'_>,
     ) -> Result<PathBuf, SegmentRepairError> {
         let partition_key = (partition.topic_id(), partition.index());
-        let mut refused = None;
+        let (mut refused, mut silent, is_silent) = (None, None, Cell::new(false));
         for broker in self.others(partition) {
             let replica = |from| {
-                let records = replicas.read(broker, partition_key, from)?;
+                let records = replicas
+                    .read(broker, partition_key, from)
+                    .inspect_err(|error| is_silent.set(error.kind() != io::ErrorKind::InvalidData))?;
                 self.pace(records.batches.len() as u64, &self.repairs).map(|()| records)
             };
             match scrub.repair(base_offset, &SegmentRepairOptions { replica: &replica, ..run }) {
                 // Only this replica can't help, so the next one is tried.
+                Err(SegmentRepairError::Replica(reason)) if is_silent.take() => {
+                    silent = Some(format!("broker {broker}: {reason}"))
+                }
                 Err(SegmentRepairError::Replica(reason)) => refused = Some(format!("broker {broker}: {reason}")),
                 repaired => return repaired,
             }
@@ -150,6 +159,10 @@ impl Scrubber {
         if let Some(tiered) = with_upload_of(partition, base_offset) {
             let replica = |from| read_uploaded(&tiered, from, &self.stop);
             return scrub.repair(base_offset, &SegmentRepairOptions { replica: &replica, ..run });
+        }
+        // That broker may have all records, so this is no case for an unclean repair.
+        if let Some(reason) = silent {
+            return Err(SegmentRepairError::Io(io::Error::other(reason)));
         }
         // Without another replica, the page cache may still have what the disk has lost.
         refused.map_or_else(|| scrub.repair(base_offset, &run), |reason| Err(SegmentRepairError::Replica(reason)))
@@ -172,8 +185,4 @@ impl Scrubber {
         others.sort_by_key(|broker| Some(*broker) != assigned.leader);
         others
     }
-}
-
-fn key(partition: &Partition, base_offset: Offset) -> SegmentKey {
-    (partition.topic_id(), partition.index(), base_offset)
 }

@@ -1,6 +1,7 @@
 //! Asks all running replicas for the records of an unclean repair, and decides when they are lost for good.
 
 use std::io::{self, ErrorKind};
+use std::ops::Range;
 
 use metadata::Image;
 use record::{Batch, BrokerId, Offset, ReplicatedBatches};
@@ -8,13 +9,14 @@ use storage::RepairSourceRecords;
 
 use super::remote_replicas::RepairReplicas;
 use crate::partition::Partition;
+use crate::replica_fetcher::PartitionKey;
 
 /// The other replicas of a partition, read as one.
 pub struct UncleanSource<'a> {
     partition: &'a Partition,
     replicas: &'a RepairReplicas<'a>,
-    /// The other brokers with a replica that are not fenced, each with whether it is in sync.
-    brokers: Vec<(BrokerId, bool)>,
+    /// The other brokers with a replica that are not fenced, or are in sync.
+    brokers: Vec<BrokerId>,
 }
 
 impl<'a> UncleanSource<'a> {
@@ -23,49 +25,75 @@ impl<'a> UncleanSource<'a> {
         let assigned = image.topic_by_id(partition.topic_id()).and_then(|topic| topic.partition(partition.index()));
         let all = assigned.into_iter().flat_map(|of| of.replicas.iter().map(|id| (*id, of.isr.contains(id))));
         let runs = |id| image.broker(id).is_some_and(|broker| broker.is_active());
-        let brokers = all.filter(|(id, is_in_sync)| *id != this && (*is_in_sync || runs(*id))).collect();
+        let brokers =
+            all.filter(|(id, is_in_sync)| *id != this && (*is_in_sync || runs(*id))).map(|(id, _)| id).collect();
         UncleanSource { partition, replicas, brokers }
     }
 
-    /// Returns the records from `from` on of the first replica that has them.
+    /// Returns the records from `from` on of the first replica that serves them.
     ///
     /// # Errors
-    /// `NotFound` if the records are to be given up. Only the leader decides that, and not while a running replica may
-    /// still send them.
+    /// `NotFound` if none does, and `Interrupted` if the node stops.
     pub fn read(&self, from: Offset) -> io::Result<RepairSourceRecords> {
-        let partition = self.partition;
-        let mut doubt = None;
-        for &(broker, is_in_sync) in &self.brokers {
-            let reason = match self.replicas.read(broker, (partition.topic_id(), partition.index()), from) {
-                // A replica shows no records behind an open transaction.
-                Ok(records) if records.batches.is_empty() => {
-                    (is_in_sync && records.end <= from && from < partition.high_watermark().offset)
-                        .then(|| "its records are not stable yet".to_owned())
-                }
+        for broker in &self.brokers {
+            match self.replicas.read(*broker, self.key(), from) {
                 Ok(mut records) => {
-                    records.batches.truncate(self.usable_len(&records.batches));
+                    records.batches = self.usable(record::batches(&records.batches).map_while(Result::ok));
                     if !records.batches.is_empty() {
                         return Ok(records);
                     }
-                    None
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => return Err(error),
-                Err(error) => (error.kind() != ErrorKind::InvalidData).then(|| error.to_string()),
-            };
-            doubt = doubt.or(reason.map(|reason| format!("broker {broker}: {reason}")));
+                // Nothing is given up before `salvage` has an answer of this broker.
+                Err(_) => {}
+            }
         }
-        let may_give_up = partition.is_led_here() && partition.allows_unclean_repair();
-        let doubt = doubt.or((!may_give_up).then(|| "the leader has not given up the records".to_owned()));
-        Err(doubt.map_or_else(|| ErrorKind::NotFound.into(), io::Error::other))
+        Err(ErrorKind::NotFound.into())
     }
 
-    /// Returns the size of the first batches that are intact and of this log's history. A replica may not know its
-    /// damage yet, and one that is out of sync may have other records at the same offsets.
-    fn usable_len(&self, bytes: &[u8]) -> usize {
-        let is_usable = |batch: &Batch<'_>| {
-            batch.header().partition_leader_epoch == self.partition.epoch_at(batch.header().last_offset())
-                && ReplicatedBatches::check(batch.bytes()).is_ok()
-        };
-        record::batches(bytes).map_while(Result::ok).take_while(is_usable).map(|batch| batch.bytes().len()).sum()
+    /// Returns the first intact batches that any replica has at `offsets`. The offsets before them are lost for good.
+    ///
+    /// # Errors
+    /// This node may not decide that, or a replica has not answered.
+    pub fn salvage(&self, offsets: &Range<Offset>) -> io::Result<Vec<u8>> {
+        let may_give_up = || self.partition.is_led_here() && self.partition.allows_unclean_repair();
+        let mut found = Vec::new();
+        for broker in self.brokers.iter().take_while(|_| may_give_up()) {
+            let named = |error: io::Error| io::Error::new(error.kind(), format!("broker {broker}: {error}"));
+            found.push(self.salvage_from(*broker, offsets.clone()).map_err(named)?);
+        }
+        if !may_give_up() {
+            return Err(io::Error::other("the leader has not given up the records"));
+        }
+        let first = |bytes: &Vec<u8>| Batch::parse(bytes).map_or(offsets.end, |batch| batch.header().base_offset);
+        Ok(found.into_iter().min_by_key(first).unwrap_or_default())
+    }
+
+    fn salvage_from(&self, broker: BrokerId, mut offsets: Range<Offset>) -> io::Result<Vec<u8>> {
+        loop {
+            let bytes = self.replicas.salvage(broker, self.key(), &offsets)?;
+            let batches = || record::batches(&bytes).map_while(Result::ok);
+            let usable = self.usable(batches().skip_while(|batch| !self.is_usable(batch)));
+            match batches().last().map(|last| last.header().next_offset()) {
+                Some(next) if usable.is_empty() && offsets.start < next && next < offsets.end => offsets.start = next,
+                _ => return Ok(usable),
+            }
+        }
+    }
+
+    /// Returns the bytes of `batches` up to the first one that is not usable.
+    fn usable<'b>(&self, batches: impl Iterator<Item = Batch<'b>>) -> Vec<u8> {
+        batches.take_while(|batch| self.is_usable(batch)).map(|batch| batch.bytes()).collect::<Vec<_>>().concat()
+    }
+
+    /// Returns whether `batch` is intact and of this log's history. A replica may not know its damage yet, and one that
+    /// is out of sync may have other records at the same offsets.
+    fn is_usable(&self, batch: &Batch<'_>) -> bool {
+        ReplicatedBatches::check(batch.bytes()).is_ok()
+            && batch.header().partition_leader_epoch == self.partition.epoch_at(batch.header().last_offset())
+    }
+
+    fn key(&self) -> PartitionKey {
+        (self.partition.topic_id(), self.partition.index())
     }
 }

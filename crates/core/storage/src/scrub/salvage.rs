@@ -1,0 +1,104 @@
+//! Finds intact batches for the unclean repair of another replica, also those that no fetch gets: behind damage, above
+//! the high watermark, and in the directory `previous`.
+
+use std::cell::Cell;
+use std::io::{self, ErrorKind};
+use std::ops::Range;
+use std::sync::Arc;
+
+use host::{FileSlice, OpenMode};
+use record::Offset;
+
+use super::LogScrub;
+use super::bad_sectors::BadSectorReader;
+use crate::files::offset_gaps;
+use crate::files::open_files::ReadMode;
+use crate::segment::batch_scan::find_batches;
+use crate::segment::removed_batches::{PREVIOUS, segments_in};
+
+/// The size in bytes from which on no further batch is added to the result.
+const RESULT_BYTES: u32 = 8 << 20;
+
+/// Adjacent intact batches, and the base offset of the first one.
+type IntactRun = (Offset, FileSlice);
+
+impl LogScrub {
+    /// Returns the first intact batch with records at `offsets`, and those that follow it without damage in between.
+    /// Returns no bytes if this replica has none. Blocks, and may read whole segments.
+    ///
+    /// # Errors
+    /// A file can't be read, or has changed meanwhile.
+    pub fn salvage(&self, offsets: &Range<Offset>) -> io::Result<Vec<u8>> {
+        let has_gaps = offset_gaps::are_allowed(self.dir.disk(), &self.dir.path().join(self.reader.log_name()))?;
+        // In this order, because segments may move from the log to `previous` meanwhile.
+        let runs = [self.run_in_log(offsets, has_gaps)?, self.run_in_previous(offsets, has_gaps)?];
+        let mut bytes = Vec::new();
+        if let Some((_, slice)) = runs.into_iter().flatten().min_by_key(|(first, _)| *first) {
+            slice.read_into(&mut bytes)?;
+        }
+        Ok(bytes)
+    }
+
+    fn run_in_log(&self, offsets: &Range<Offset>, has_gaps: bool) -> io::Result<Option<IntactRun>> {
+        let (end, list) = (self.reader.end(), self.reader.segment_list());
+        for segment in list.from(offsets.start).iter().take_while(|segment| segment.base_offset < offsets.end) {
+            let Some(file) = unless_missing(segment.log())? else { continue };
+            let size = segment.bytes_before(end).min(file.len()? as u32);
+            let near = segment.scan_for(offsets.start.max(segment.base_offset), size, ReadMode::MayBlock);
+            let near = near.ok().filter(|scan| scan.position() > 0).and_then(|mut scan| scan.next().ok()?);
+            let (position, first) =
+                near.map_or((0, segment.base_offset), |batch| (batch.position, batch.header.base_offset));
+            let part = FileSlice { file, position: position.into(), len: size - position };
+            if let Some(run) = first_run(&part, first, offsets, has_gaps)? {
+                return Ok(Some(run));
+            }
+        }
+        Ok(None)
+    }
+
+    fn run_in_previous(&self, offsets: &Range<Offset>, has_gaps: bool) -> io::Result<Option<IntactRun>> {
+        let (disk, dir) = (self.dir.disk(), self.dir.path().join(self.reader.log_name()).join(PREVIOUS));
+        let segments = unless_missing(segments_in(disk, &dir))?.unwrap_or_default();
+        let from = segments.iter().map(|(_, first)| *first).rfind(|first| *first <= offsets.start).unwrap_or_default();
+        for (name, first) in segments.iter().filter(|(_, first)| (from..offsets.end).contains(first)) {
+            let file = Arc::new(disk.open(&dir.join(name), OpenMode::Read)?);
+            let whole = FileSlice { position: 0, len: file.len()? as u32, file };
+            if let Some(run) = first_run(&whole, *first, offsets, has_gaps)? {
+                return Ok(Some(run));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Returns the first intact batches with records at `offsets` in `part`, whose own offsets begin at `first`.
+fn first_run(
+    part: &FileSlice,
+    first: Offset,
+    offsets: &Range<Offset>,
+    has_gaps: bool,
+) -> io::Result<Option<IntactRun>> {
+    let (mut run, is_done, start) = (None::<IntactRun>, Cell::new(false), part.position as u32);
+    let bytes = BadSectorReader {
+        read: &|buffer, position| part.file.read_exact_at(buffer, position),
+        pace: &|_| if is_done.get() { Err(ErrorKind::Interrupted.into()) } else { Ok(()) },
+    };
+    let scanned =
+        find_batches(&bytes, start, start + part.len, first..Offset(i64::MAX), has_gaps, |header, position| {
+            let (position, len) = (u64::from(position), header.total_len() as u32);
+            match &mut run {
+                _ if header.next_offset() <= offsets.start => {}
+                _ if header.base_offset >= offsets.end => is_done.set(true),
+                None => run = Some((header.base_offset, FileSlice { position, len, ..part.clone() })),
+                Some((_, run)) if run.position + u64::from(run.len) == position && run.len < RESULT_BYTES => {
+                    run.len += len
+                }
+                Some(_) => is_done.set(true),
+            }
+        });
+    if is_done.get() { Ok(run) } else { scanned.map(|_| run) }
+}
+
+fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    result.map(Some).or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(None) } else { Err(error) })
+}
