@@ -14,6 +14,7 @@ mod append;
 mod append_as_follower;
 pub(crate) mod bulk_operations;
 mod close;
+mod doubtful_epoch;
 mod epoch_reader;
 mod flush;
 mod flush_tracking;

@@ -175,6 +175,7 @@ pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result
     let state = ProducersAndLeaderEpochs {
         producers: ProducerStates::default(),
         epochs: LeaderEpochs::default(),
+        overruled_epoch: None,
         snapshot_position: 0,
     };
     opening.assemble(vec![], last, |_, _, _| Ok(Some(state))).map(|created| {
@@ -370,7 +371,7 @@ impl RecoveryContext<'_> {
         segments.push(Arc::clone(&segment));
         let log_start_offset = self.start.max(segments[0].base_offset);
         let Some(state) = state(&segments, size, log_start_offset..next_offset)? else { return Ok(None) };
-        let ProducersAndLeaderEpochs { producers, epochs, snapshot_position } = state;
+        let ProducersAndLeaderEpochs { producers, epochs, overruled_epoch, snapshot_position } = state;
         let active = ActiveSegment::new(segment, size, indexer, first_timestamp);
         Ok(Some(RecoveredLog {
             segments,
@@ -379,6 +380,7 @@ impl RecoveryContext<'_> {
             next_offset,
             producers,
             epochs,
+            overruled_epoch,
             snapshot_position,
             durability: LogDurability::All,
         }))

@@ -78,7 +78,7 @@ pub struct Partition {
     /// The leader epoch, and whether this node leads the partition. It changes only while `log` is locked.
     leadership: SharedLeadership,
     /// The latest leader epoch in the log when it was opened.
-    opened_epoch: LeaderEpoch,
+    opened_epoch: AtomicI64,
     /// The followers' progress and the high watermark. It is missing as long as the partition has had no other replica.
     replication: OnceLock<Box<ReplicationState>>,
     /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`.
@@ -178,7 +178,7 @@ impl Partition {
             index,
             topic_id,
             leadership: SharedLeadership::default(),
-            opened_epoch: log.latest_epoch(),
+            opened_epoch: AtomicI64::new(log.latest_epoch().0.into()),
             replication: OnceLock::new(),
             exempts_adding: AtomicBool::new(false),
             is_being_added: AtomicBool::new(false),

@@ -153,6 +153,15 @@ impl View {
         self.topics().flat_map(|topic| topic.open_partitions()).any(|open| open.leads_in_outdated_epoch())
     }
 
+    /// Corrects the leader epochs that a recovery has doubted, and that no leader has had. The metadata of this view
+    /// must be newer than the start of the node.
+    pub fn refute_damaged_epochs(&self) {
+        for open in self.topics().flat_map(|topic| topic.open_partitions()) {
+            let assigned = self.image().topic_by_id(open.topic_id()).and_then(|topic| topic.partition(open.index()));
+            assigned.inspect(|assigned| open.refute_epoch_above(assigned.leader_epoch));
+        }
+    }
+
     /// Returns the number of replicas on this node whose logs could not be opened.
     pub fn offline_replicas(&self) -> usize {
         let partitions = self.topics().flat_map(|topic| &topic.partitions);

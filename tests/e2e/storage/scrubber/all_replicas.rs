@@ -313,3 +313,25 @@ fn a_check_that_fails_stays_pending_and_is_repeated() {
     fs::rename(&moved, &path).unwrap();
     until("the check is done", || !is_pending());
 }
+
+#[test]
+fn a_flipped_leader_epoch_wins_no_election_after_a_power_failure() {
+    let mut nodes = Nodes::start_with(3, &options(&["replica.high.watermark.checkpoint.interval.ms=3600000"]));
+    let topic = nodes.create("epoch", &["--partitions", "1"]);
+    links::write(nodes.running(), &topic, "a");
+    let behind = nodes.others(nodes.partitions(&topic)[0].leader)[0];
+    let others = nodes.others(behind);
+    nodes.node_mut(behind).kill();
+    links::write(nodes.running(), &topic, "b c");
+    others.into_iter().for_each(|id| nodes.node_mut(id).kill());
+    File::options()
+        .write(true)
+        .open(first_segment(nodes.node(behind), &topic))
+        .unwrap()
+        .write_all_at(&[1], 13)
+        .unwrap();
+    (1..=3).for_each(|id| fs::remove_file(nodes.node(id).data_dir().join(".ottla-session")).unwrap());
+    nodes.start_together(None);
+    nodes.until_in_sync(&topic);
+    assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), 3);
+}

@@ -39,6 +39,8 @@ pub struct Log {
     /// `None` if no transaction has begun or ended since the last snapshot of the producers.
     pub(super) journal: Option<Box<TransactionJournal>>,
     pub(super) epochs: LeaderEpochs,
+    /// The epoch of the checkpoint that the last batch has overruled in a recovery, and the end of that batch.
+    pub(super) overruled_epoch: Option<(LeaderEpoch, Offset)>,
     pub(super) epoch_reader: EpochReader,
     pub(super) unflushed: UnflushedState,
     pub(super) last_snapshot: LastProducerSnapshot,
@@ -87,6 +89,7 @@ impl Log {
             producer_ids,
             verifications: TransactionVerifications::default(),
             journal: None,
+            overruled_epoch: recovered.overruled_epoch.map(|epoch| (epoch, next_offset)),
             epoch_reader: EpochReader::new(&epochs),
             epochs,
             unflushed,

@@ -43,6 +43,7 @@ pub(super) fn resume(opening: RecoveryContext<'_>, closed: ClosedLogSummary) -> 
         next_offset: closed.next_offset,
         producers,
         epochs: LeaderEpochs::of(closed.epochs)?,
+        overruled_epoch: None,
         snapshot_position: closed.snapshot_position,
         durability: LogDurability::Closed,
     })

@@ -35,15 +35,14 @@ impl<'a> EpochReplay<'a> {
         Ok(())
     }
 
-    /// Returns the epochs of all batches.
-    pub(super) fn finish(mut self) -> io::Result<LeaderEpochs> {
-        if let Some((epoch, offset)) = self.unconfirmed {
-            // After a power failure the checkpoint may lack the last epoch.
-            let is_complete = self.opening.durable_below == Offset(i64::MAX);
-            let noted = self.checkpoint()?.filter(|_| is_complete).map_or(epoch, |all| all.latest());
-            self.epochs.assign(epoch.min(noted), offset);
-        }
-        Ok(self.epochs)
+    /// Returns the epochs of all batches, and the checkpoint's epoch for the last batch if either may be right.
+    pub(super) fn finish(mut self) -> io::Result<(LeaderEpochs, Option<LeaderEpoch>)> {
+        let Some((epoch, offset)) = self.unconfirmed else { return Ok((self.epochs, None)) };
+        let noted = self.checkpoint()?.map_or(epoch, |all| all.latest().min(epoch));
+        // After a power failure the checkpoint may lack the last epoch.
+        let is_doubtful = noted < epoch && self.opening.durable_below < Offset(i64::MAX);
+        self.epochs.assign(if is_doubtful { epoch } else { noted }, offset);
+        Ok((self.epochs, is_doubtful.then_some(noted)))
     }
 
     fn checkpoint(&self) -> io::Result<Option<LeaderEpochs>> {

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use deletion::Reason;
-use record::Offset;
+use record::{LeaderEpoch, Offset};
 
 use super::context::RecoveryContext;
 use super::epoch_replay::EpochReplay;
@@ -27,6 +27,8 @@ use crate::segment::header_scan::LocatedBatch;
 pub(super) struct ProducersAndLeaderEpochs {
     pub(super) producers: ProducerStates,
     pub(super) epochs: LeaderEpochs,
+    /// The leader epoch that the checkpoint had for the last batch, if the batch has another one and may be right.
+    pub(super) overruled_epoch: Option<LeaderEpoch>,
     /// The number of bytes of the last segment that a snapshot of the producers covers. The writer of the log decides
     /// by it when to take the next one.
     pub(super) snapshot_position: u32,
@@ -58,6 +60,7 @@ pub(super) fn closed(
     Ok(snapshot.map(|snapshot| ProducersAndLeaderEpochs {
         producers: snapshot.producers,
         epochs,
+        overruled_epoch: None,
         snapshot_position: last_size,
     }))
 }
@@ -84,7 +87,7 @@ fn closed_without(
     }
     replay(segments, last_size, from, |segment, batch| update(&mut producers, segment, batch))?;
     producers.adopt(without_windows);
-    Ok(Some(ProducersAndLeaderEpochs { producers, epochs, snapshot_position }))
+    Ok(Some(ProducersAndLeaderEpochs { producers, epochs, overruled_epoch: None, snapshot_position }))
 }
 
 /// Returns whether a log without producers can be closed without another snapshot. The newest snapshot covers
@@ -146,7 +149,7 @@ pub(super) fn rebuild(
         replayed.see(header)
     })?;
     journal.finish(&mut producers);
-    let epochs = replayed.finish()?;
+    let (epochs, overruled_epoch) = replayed.finish()?;
     // If only the process died, everything that it wrote is in the page cache, except perhaps the last entry of an
     // index.
     if has_markers || opening.durable_below < ends.end {
@@ -169,7 +172,12 @@ pub(super) fn rebuild(
     if loaded.unwrap_or_default() != epochs {
         epochs.store(opening.disk(), opening.path, Durable::Yes)?;
     }
-    Ok(ProducersAndLeaderEpochs { producers, epochs, snapshot_position: snapshot_position.unwrap_or_default() })
+    Ok(ProducersAndLeaderEpochs {
+        producers,
+        epochs,
+        overruled_epoch,
+        snapshot_position: snapshot_position.unwrap_or_default(),
+    })
 }
 
 /// Returns the position in the last segment at which the batches from `offset` on begin. Returns `None` if they begin

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use record::Offset;
+use record::{LeaderEpoch, Offset};
 
 use crate::leader_epochs::LeaderEpochs;
 use crate::producers::ProducerStates;
@@ -17,6 +17,8 @@ pub(crate) struct RecoveredLog {
     pub(crate) next_offset: Offset,
     pub(crate) producers: ProducerStates,
     pub(crate) epochs: LeaderEpochs,
+    /// The leader epoch that the checkpoint had for the last batch, if the batch has another one and may be right.
+    pub(crate) overruled_epoch: Option<LeaderEpoch>,
     /// The number of bytes of the active segment that a snapshot of the producers covers. The writer of the log decides
     /// by it when to take the next one.
     pub(crate) snapshot_position: u32,

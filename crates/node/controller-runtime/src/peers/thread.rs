@@ -86,7 +86,8 @@ impl Peers {
             self.runtime().spawn(stuck_followers::watch(lifecycle.led.clone()));
         }
         let published = Arc::clone(&lifecycle.replicas.published);
-        self.runtime().spawn(self.clone().report_logs(published, lifecycle.doubts.clone(), lifecycle.images.clone()));
+        let (incarnation, doubts) = (lifecycle.registration.incarnation, lifecycle.doubts.clone());
+        self.runtime().spawn(self.clone().report_logs(incarnation, published, doubts, lifecycle.images.clone()));
         self.runtime().spawn(async move {
             let end = keep_alive(&peers, lifecycle).await;
             if let LifecycleEnd::Refused(refusal) = end {

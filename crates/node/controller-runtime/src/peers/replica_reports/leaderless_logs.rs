@@ -8,7 +8,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use metadata::decide::{RecoverPartitions, ReplicaLog, ReplicaLogs};
 use metadata::{Image, MetadataOp};
-use record::{PartitionIndex, TopicId};
+use record::{PartitionIndex, TopicId, Uuid};
 use replica_runtime::hosting::{PossiblyIncompleteReplicas, refuted_elections};
 use replica_runtime::view::View;
 use tokio::sync::watch;
@@ -28,10 +28,14 @@ impl Peers {
     /// change of the published view.
     pub(in crate::peers) async fn report_logs(
         self,
+        incarnation: Uuid,
         published: Arc<ArcSwap<View>>,
         doubts: PossiblyIncompleteReplicas,
         mut images: watch::Receiver<Arc<Image>>,
     ) {
+        // From then on the metadata has every leader epoch of the time before this start.
+        self.in_service(incarnation, images.clone()).await;
+        published.load().refute_damaged_epochs();
         loop {
             // Before the view is read, so that a change during the report isn't missed.
             images.borrow_and_update();

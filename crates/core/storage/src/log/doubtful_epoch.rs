@@ -1,0 +1,25 @@
+//! Corrects the leader epoch of a log's last batch, on which a recovery could not decide.
+//!
+//! After a power failure, a last batch with a later epoch than the checkpoint has two explanations. The checkpoint was
+//! not synced, or the disk has changed the epoch, which no checksum covers. The cluster metadata can tell.
+
+use record::LeaderEpoch;
+
+use super::Log;
+use crate::files::Durable;
+
+impl Log {
+    /// Takes the checkpoint's epoch for such a batch if its own is above `highest`, the latest that any leader has had.
+    /// Returns whether it did. A repair then corrects the batch.
+    pub fn refute_epoch_above(&mut self, highest: LeaderEpoch) -> bool {
+        let overruled = self.overruled_epoch.take().filter(|(_, end)| *end == self.next_offset);
+        let impossible = self.epoch_starts().next_back().filter(|(epoch, _)| *epoch > highest);
+        let Some(((noted, _), (_, start))) = overruled.zip(impossible) else { return false };
+        self.epochs.truncate_from(start);
+        self.epochs.assign(noted, start);
+        self.epoch_reader.publish(&self.epochs);
+        // After a failure, closing the log stores the epochs.
+        let _ = self.dir.watch(self.epochs.store(self.dir.disk(), &self.path(), Durable::Yes));
+        true
+    }
+}
