@@ -11,7 +11,7 @@
 //!
 //! - Bytes after the last valid batch of the log come from a write that was cut short, and are removed. After a power
 //!   failure that may affect whole segments, because writes that were not synced reach the disk in any order. What lay
-//!   behind such a gap is then in `quarantine/`.
+//!   behind such a gap is then in `quarantine/`. In a log with transactions, bytes that a snapshot covers are damage.
 //! - Bytes that are no valid batch although valid batches follow are [`Damage`]. They stay in the log, and reading them
 //!   is an error. Nothing else in the log is given up for them.
 //! - Damaged transaction markers are written again from their journal (`journal_replay`).
@@ -326,11 +326,11 @@ impl RecoveryContext<'_> {
             }
             segments.push(Arc::new(segment));
         }
-        // A power failure took records that were deleted anyway. Their offsets must not be assigned again.
-        if last.next_offset < self.start {
+        // Damage has taken the last records, or they were deleted before a crash took them. Their offsets stay used.
+        if last.ends_in_damage || last.next_offset < self.start {
             last.segment.seal(last.size);
             segments.push(Arc::new(last.segment));
-            return self.begin_at(listing, segments, self.start).map(Ok);
+            return self.begin_at(listing, segments, self.start.max(last.next_offset)).map(Ok);
         }
         self.assemble_rebuilt(listing, segments, last, journal).map(Ok)
     }
@@ -365,7 +365,7 @@ impl RecoveryContext<'_> {
         last: LastSegment,
         state: impl FnOnce(&[Arc<Segment>], u32, Range<Offset>) -> io::Result<Option<ProducersAndLeaderEpochs>>,
     ) -> io::Result<Option<RecoveredLog>> {
-        let LastSegment { segment, size, next_offset, indexer } = last;
+        let LastSegment { segment, size, next_offset, indexer, .. } = last;
         let first_timestamp = segment.first_timestamp(size);
         let segment = Arc::new(segment);
         segments.push(Arc::clone(&segment));

@@ -100,6 +100,11 @@ impl LogReader {
         self.segment_list().all().last().is_some_and(|active| !active.damage().is_empty())
     }
 
+    /// Returns whether the segment at `base_offset` is known to be damaged.
+    pub fn has_known_damage(&self, base_offset: Offset) -> bool {
+        self.segment_list().from(base_offset).first().is_some_and(|segment| !segment.damage().is_empty())
+    }
+
     /// Returns the number of segments that are known to be damaged.
     pub fn damaged_segments(&self) -> usize {
         let list = self.shared().segments.load();

@@ -87,6 +87,7 @@ struct Findings {
     is_loading: bool,
     is_unconfirmed: bool,
     awaits_store: bool,
+    awaits_repair: bool,
     is_interrupted: bool,
     cold: Option<(usize, ColdListing)>,
 }
@@ -219,7 +220,7 @@ impl SessionRequest {
                 Attempt::NeedsDisk(position, listing)
             }
             None if found.is_interrupted => Attempt::Interrupted,
-            None if found.is_unconfirmed || found.awaits_store => {
+            None if found.is_unconfirmed || found.awaits_store || found.awaits_repair => {
                 self.session.stop_listening(&state);
                 Attempt::Polling
             }
@@ -238,10 +239,14 @@ impl SessionRequest {
         let (first, mut listing) = from_disk
             .map_or((state.fetch_count.wrapping_sub(1) % count, None), |(first, listing)| (first, Some(listing)));
         let mut left = PartitionLimits { records: limits.records, max_bytes: limits.max_bytes, is_first: true };
-        let mut found = Findings::default();
+        let (mut found, clock) = (Findings::default(), &self.sessions.partitions.context.clock);
         for position in (first..count).chain(0..first) {
             let (partition, listing) = (&mut state.partitions[position], listing.take());
             let Some(attachment) = &partition.attachment else { continue };
+            if partition.damage.is_some_and(|pause| pause.lasts(clock.monotonic())) {
+                found.awaits_repair = true;
+                continue;
+            }
             match attachment.hosted.acquire(&attachment.fetcher, &self.session.member, left, listing) {
                 PartitionAttempt::Acquired(records) => {
                     left.records.max_records -= records.acquired.count;
@@ -258,6 +263,13 @@ impl SessionRequest {
                     return Findings { cold: Some((position, cold)), ..found };
                 }
                 PartitionAttempt::NeedsDisk(_) => {}
+                PartitionAttempt::Damaged(error)
+                    if partition.damage.get_or_insert_default().begin(clock.monotonic()) =>
+                {
+                    tracing::warn!(share_partition = %attachment.hosted.key, %error, "a queue waits for a repair");
+                    (partition.error, found.has_failure) = (Some(ErrorCode::CORRUPT_MESSAGE.into()), true);
+                }
+                PartitionAttempt::Damaged(_) => found.awaits_repair = true,
                 PartitionAttempt::Failed(error) => {
                     (partition.attachment, partition.error, found.has_failure) = (None, Some(error), true);
                 }

@@ -12,6 +12,7 @@
 //! waiting fetchers, the signal of a session. None is held while a thread blocks or the share coordinator is called.
 
 mod context;
+mod damage_pause;
 pub mod dead_letters;
 mod discovery;
 mod fetch;

@@ -9,6 +9,7 @@ use replica_runtime::view::View;
 use share::{Acknowledgements, FINAL_EPOCH, SessionError, ShareSessions};
 use wire::{ErrorCode, KafkaError};
 
+use crate::damage_pause::DamagePause;
 use crate::hosted::PendingAcknowledgements;
 use crate::table::{Attachment, PartitionId, SharePartitionTable};
 use crate::waiting::{FetchSignal, lock};
@@ -52,6 +53,8 @@ pub struct SessionPartition {
     pub error: Option<KafkaError>,
     /// `true` if the next response lists the partition even without records: it is new, or had an error.
     pub must_be_listed: bool,
+    /// `None` unless the session has met damaged records in the partition.
+    pub damage: Option<DamagePause>,
 }
 
 /// The share sessions that a connection has opened. Dropping this value closes them.
@@ -155,9 +158,14 @@ impl SessionRequest {
     ) -> Result<(), SessionError> {
         let Some(mut state) = self.current_state() else { return Ok(()) };
         let partitions = &mut state.partitions;
-        added.retain(|id| partitions.binary_search_by_key(id, |partition| partition.id).is_err());
+        added.retain(|id| {
+            let known = partitions.binary_search_by_key(id, |partition| partition.id);
+            // A member that names a partition again asks for its present state.
+            known.inspect(|at| partitions[*at].damage = None).is_err()
+        });
         if !added.is_empty() {
             partitions.extend(added.iter().map(|&id| SessionPartition {
+                damage: None,
                 id,
                 attachment: None,
                 error: None,

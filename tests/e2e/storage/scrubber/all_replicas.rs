@@ -335,3 +335,58 @@ fn a_flipped_leader_epoch_wins_no_election_after_a_power_failure() {
     nodes.until_in_sync(&topic);
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), 3);
 }
+
+#[test]
+fn a_queue_skips_no_record_for_a_damaged_header_and_tells_a_worker_once() {
+    let broker = Broker::own(&options(&["ottla.scrub.interval.ms=0"]));
+    // The base offset, the magic byte and the last offset delta, in the second or the last batch.
+    let changes = [(5, 1), (7, 2), (7, 1), (7, 4), (16, 1), (24, 1), (26, 4), (26, 8)];
+    for (number, (at, mask)) in [1, 2].into_iter().flat_map(|number| changes.map(|change| (number, change))) {
+        let jobs = Jobs::create(&broker);
+        jobs.create_group(&broker, 0);
+        jobs.produce(&broker, &[5, 5, 5]);
+        let path = first_segment(&broker, &jobs.topic);
+        let (bytes, file) = (fs::read(&path).unwrap(), File::options().write(true).open(&path).unwrap());
+        let position = batch::split(&bytes)[..number].concat().len() + at;
+        file.write_all_at(&[bytes[position] ^ mask], position as u64).unwrap();
+        let (mut worker, mut got) = (jobs.worker(&broker), Vec::new());
+        let case = format!("byte {at} of batch {number}, mask {mask}");
+        until(&case, || {
+            let fetched = worker.fetch_with(&[], |_| ());
+            got.extend(fetched.ranges);
+            fetched.partition_error == ErrorCode::CORRUPT_MESSAGE
+        });
+        assert_eq!(worker.fetch_with(&[], |request| request.topics = Vec::new().into()).succeeded(), [], "{case}");
+        file.write_all_at(&[bytes[position]], position as u64).unwrap();
+        got.extend(worker.await_records());
+        assert!(got.iter().flat_map(|(first, last, _)| *first..=*last).eq(0..15), "{case}: {got:?}");
+    }
+}
+
+#[test]
+fn an_unclean_repair_waits_for_a_replica_that_is_down_until_it_returns_or_is_removed() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let (kept, reduced) = (filled(&nodes), filled(&nodes));
+    nodes.node_mut(3).stop();
+    for topic in [&kept, &reduced] {
+        let leader = nodes.until_led_by_another(topic, 0, 3);
+        (1..=2).for_each(|id| damage(nodes.node(id), topic, 3..4));
+        on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
+        until("the repair waits", || has_logged(nodes.node(leader), &[topic, "broker 3 is down"]));
+    }
+    on(nodes.running(), &format!("topic replicas 2 {reduced}"));
+    until("the records are given up", || (1..=2).any(|id| has_logged(nodes.node(id), &[&reduced, "were given up"])));
+    nodes.start_together(None);
+    assert_whole_except(&nodes, &kept, 0..0);
+}
+
+#[test(long)]
+fn a_command_that_reads_a_queue_fails_at_lasting_damage() {
+    let broker = Broker::own(&options(&["ottla.scrub.interval.ms=0"]));
+    on(&broker, "topic create t");
+    ["a", "b"].into_iter().for_each(|value| links::write(&broker, "t", value));
+    on(&broker, "group reset q --type share --topic t --to-earliest --execute");
+    File::options().write(true).open(first_segment(&broker, "t")).unwrap().write_all_at(&[9], 16).unwrap();
+    let said = format!("{:?}", ended(&broker, &["consume", "t", "--queue", "q"]));
+    assert!(said.contains("CORRUPT_MESSAGE"), "{said}");
+}

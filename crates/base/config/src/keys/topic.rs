@@ -296,7 +296,7 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .scope(ConfigUpdateMode::RunTime)
         .internal()
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.unclean_repair, boolean(v)))
-        .doc("Lets a leader give up damaged records that no running replica has, so that consumers and followers get on."),
+        .doc("Lets a leader give up damaged records that no replica has, so that consumers and followers get on."),
     text("ottla.mirror")
         .scope(ConfigUpdateMode::RunTime)
         .internal()

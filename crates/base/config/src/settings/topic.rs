@@ -101,7 +101,7 @@ pub struct TopicConfig {
     pub tiering: TopicTiering,
     /// The phase of a topic that a link fills (`ottla.mirror`); `None` for other topics.
     pub mirror: Option<MirrorPhase>,
-    /// `true` if damaged records that no running replica has are given up (`ottla.unclean.repair.enable`).
+    /// `true` if damaged records that no replica has are given up (`ottla.unclean.repair.enable`).
     pub unclean_repair: bool,
 }
 

@@ -69,15 +69,30 @@ impl BatchListing {
         Some(FileSlice { position: position.into(), len: end - position, ..listed.clone() })
     }
 
-    /// Reads the batches, and fails with [`ReadError::Corrupt`] at a wrong checksum. Blocks.
+    /// Returns whether each listed offset has one record. Otherwise the log has gaps, or a header is damaged.
+    pub fn is_regular(&self) -> bool {
+        let mut next = self.offsets.start;
+        self.batches.iter().all(|batch| {
+            let Range { start, end } = batch.offsets;
+            let follows = start <= std::mem::replace(&mut next, end);
+            follows && !batch.is_cut() && end - start == i64::from(batch.header.record_count)
+        })
+    }
+
+    /// Reads the batches, and checks their checksums and their offsets, which those don't cover. Blocks.
+    ///
+    /// # Errors
+    /// [`ReadError::Corrupt`] at the first wrong one, or an I/O error.
     pub fn verify(&self) -> Result<(), ReadError> {
+        let Some((segment, file)) = &self.source else { return Ok(()) };
+        let corrupt = |batch: &ListedBatch| ReadError::Corrupt { segment: *segment, position: batch.position };
         let mut bytes = Vec::new();
-        let all = (0..self.batches.len()).filter_map(|index| self.slice(index..index + 1).zip(self.position(index)));
-        for (slice, LogPosition { segment, position, .. }) in all {
+        for batch in &self.batches {
             bytes.clear();
-            slice.read_into(&mut bytes)?;
-            if !Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok()) {
-                return Err(ReadError::Corrupt { segment, position });
+            FileSlice { position: batch.position.into(), len: batch.end() - batch.position, ..file.clone() }
+                .read_into(&mut bytes)?;
+            if batch.is_cut() || !Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok()) {
+                return Err(corrupt(batch));
             }
         }
         Ok(())
@@ -91,6 +106,11 @@ impl BatchListing {
 }
 
 impl ListedBatch {
+    /// Returns whether the header claims offsets of the next batch, or beyond the end of the log.
+    fn is_cut(&self) -> bool {
+        self.offsets.end < self.header.next_offset()
+    }
+
     fn end(&self) -> u32 {
         self.position + self.header.total_len() as u32
     }
@@ -130,7 +150,7 @@ impl LogReader {
 }
 
 /// Returns the batches of `scan` up to the one that reaches the offset `until`, as far as they end at or before the
-/// position `end`. No batch has offsets from `upper` on.
+/// position `end`. No batch has offsets from `upper` on. Reads one more header, which shows damaged offsets.
 fn list_from(
     mut scan: BatchHeaderScan<'_>,
     end: u32,
@@ -154,11 +174,6 @@ fn list_from(
         }
         let offsets = header.base_offset..header.next_offset().min(upper);
         batches.push(ListedBatch { header, offsets, is_aborted: false, position: located.position });
-        // A batch with more offsets than records is compacted or damaged. The next header tells where it ends.
-        if header.next_offset() >= until && header.next_offset() - header.base_offset == i64::from(header.record_count)
-        {
-            return Ok(batches);
-        }
     }
 }
 

@@ -9,9 +9,11 @@ use record::Offset;
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::lost_writes::{self, CrashRecoveryAssumptions, LostWriteGap};
+use super::segment_verification::VerifiedSegment;
 use super::verification_start::TrustedSegmentPrefix;
 use super::{segment_verification, stored_damage};
 use crate::files;
+use crate::producers::snapshot;
 use crate::read_error::BatchHeaderScanError;
 use crate::reader::timestamp_lookup;
 use crate::segment::Segment;
@@ -24,13 +26,15 @@ pub(super) struct LastSegment {
     pub(super) size: u32,
     pub(super) next_offset: Offset,
     pub(super) indexer: SegmentIndexer,
+    /// `true` if the last batches are damaged, so that only the name of a new segment can tell where they end.
+    pub(super) ends_in_damage: bool,
 }
 
 impl LastSegment {
     pub(super) fn empty(segment: Segment, config: &LogConfig) -> LastSegment {
         let (next_offset, indexer) =
             (segment.base_offset, SegmentIndexer::new(segment.base_offset, config.index_interval_bytes));
-        LastSegment { segment, size: 0, next_offset, indexer }
+        LastSegment { segment, size: 0, next_offset, indexer, ends_in_damage: false }
     }
 }
 
@@ -44,12 +48,19 @@ pub(super) fn verify(
     trusted: TrustedSegmentPrefix,
     crash: &CrashRecoveryAssumptions,
 ) -> io::Result<Result<LastSegment, LostWriteGap>> {
-    let verified = segment_verification::read(opening, listing, base_offset, None, trusted)?;
+    let mut verified = segment_verification::read(opening, listing, base_offset, None, trusted)?;
     // Before anything is changed, because the log may end earlier than this segment's last batch.
     if let Some(gap) = lost_writes::find(opening, listing, crash, &verified, None)? {
         return Ok(Err(gap));
     }
-    let (size, next_offset) = (verified.extent.end, verified.extent.next_offset);
+    let damaged_end = damaged_end(opening, listing, &verified)?;
+    let (size, next_offset) = match damaged_end {
+        Some(end) => {
+            verified.seal_at(end);
+            (verified.len, end)
+        }
+        None => (verified.extent.end, verified.extent.next_offset),
+    };
     // The segment may have been sealed, and shared with a fork, before the crash took the segments behind it.
     verified.segment.unshare()?;
     let log = verified.segment.log()?;
@@ -64,7 +75,23 @@ pub(super) fn verify(
     }
     // Also without a change: the last process may have left the batches in the page cache only.
     opening.sync_data(&log)?;
-    Ok(Ok(LastSegment { segment, size, next_offset, indexer }))
+    Ok(Ok(LastSegment { segment, size, next_offset, indexer, ends_in_damage: damaged_end.is_some() }))
+}
+
+/// Returns the offset after the invalid bytes at the end of the segment if they must stay as damage. That is so if a
+/// snapshot proves that they were whole batches, and a marker may be among them: its transaction would be open again.
+fn damaged_end(
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
+    verified: &VerifiedSegment,
+) -> io::Result<Option<Offset>> {
+    let newest = listing.snapshots.iter().copied().rfind(|offset| *offset <= opening.durable_below);
+    let Some(end) = newest.filter(|end| *end > verified.extent.next_offset && verified.extent.end < verified.len)
+    else {
+        return Ok(None);
+    };
+    let snapshot = snapshot::load(opening.disk(), opening.path, end)?;
+    Ok(snapshot.is_some_and(|snapshot| snapshot.producers.had_transactions()).then_some(end))
 }
 
 /// Removes empty segments at the end of the log if the segment before them has lost its end, and returns the remaining
@@ -115,7 +142,7 @@ pub(super) fn resume(
         Ok((Some((next_offset, unindexed_bytes)), Some(largest))) => {
             let indexer = SegmentIndexer::new(base_offset, opening.config.index_interval_bytes);
             let indexer = indexer.resume(unindexed_bytes, largest, largest.timestamp);
-            Ok(Some(LastSegment { segment, size, next_offset, indexer }))
+            Ok(Some(LastSegment { segment, size, next_offset, indexer, ends_in_damage: false }))
         }
         Ok(_) | Err(BatchHeaderScanError::NoBatch { .. }) => Ok(None),
         Err(BatchHeaderScanError::Io(error)) => Err(error),

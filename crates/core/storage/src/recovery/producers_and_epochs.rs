@@ -44,6 +44,8 @@ pub(super) fn closed(
     ends: Range<Offset>,
 ) -> io::Result<Option<ProducersAndLeaderEpochs>> {
     transaction_index::check_all(opening, listing, segments, last_size, ends.end)?;
+    // Only a version that doesn't know them closes a log with journals.
+    remove_journals(opening, listing)?;
     let is_empty = segments.len() == 1 && last_size == 0;
     let epochs = match load_epochs(opening, segments, last_size, ends.clone())? {
         Some(epochs) => epochs,
@@ -166,9 +168,7 @@ pub(super) fn rebuild(
             Err(error) => return Err(error),
         }
     }
-    for segment in &listing.journals {
-        files::delete(opening.disk(), opening.path, *segment, &[files::TXN_JOURNAL], &Reason::Outdated)?;
-    }
+    remove_journals(opening, listing)?;
     if loaded.unwrap_or_default() != epochs {
         epochs.store(opening.disk(), opening.path, Durable::Yes)?;
     }
@@ -178,6 +178,13 @@ pub(super) fn rebuild(
         overruled_epoch,
         snapshot_position: snapshot_position.unwrap_or_default(),
     })
+}
+
+fn remove_journals(opening: RecoveryContext<'_>, listing: &LogFileListing) -> io::Result<()> {
+    for segment in &listing.journals {
+        files::delete(opening.disk(), opening.path, *segment, &[files::TXN_JOURNAL], &Reason::Outdated)?;
+    }
+    Ok(())
 }
 
 /// Returns the position in the last segment at which the batches from `offset` on begin. Returns `None` if they begin

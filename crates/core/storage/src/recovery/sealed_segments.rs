@@ -12,7 +12,7 @@ use super::segment_verification::VerifiedSegment;
 use super::verification_start::TrustedSegmentPrefix;
 use super::{segment_verification, stored_damage};
 use crate::read_error::BatchHeaderScanError;
-use crate::segment::{Damage, Segment};
+use crate::segment::Segment;
 
 /// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its last batch, its time
 /// index or its list of damage is wrong, the whole segment is verified.
@@ -95,8 +95,8 @@ pub(super) fn recover(
     }
 }
 
-/// Stores the damage and the missing index entries of a segment that was verified, and seals the segment. Bytes after
-/// its last valid batch count as damage, and so do batches that are missing below the offset `next`.
+/// Stores the damage and the missing index entries of a segment that was verified, and seals the segment. The next one
+/// begins at the offset `next`.
 fn settle(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -104,11 +104,7 @@ fn settle(
     next: Offset,
 ) -> io::Result<Segment> {
     let len = verified.len;
-    if verified.extent.end < len || verified.extent.next_offset < next {
-        let position = verified.extent.end;
-        verified.found.push(Damage { segment: verified.segment.base_offset, position, len: len - position });
-    }
-    verified.finish_times();
+    verified.seal_at(next);
     let (segment, _) = verified.settle(opening, listing)?;
     segment.seal(len);
     Ok(segment)

@@ -64,8 +64,13 @@ pub(super) fn read(
 }
 
 impl VerifiedSegment {
-    /// Adds the entry for the largest timestamp, with which the time index of every sealed segment ends.
-    pub(super) fn finish_times(&mut self) {
+    /// Notes that the next segment begins at the offset `next`. Bytes after the last valid batch then count as damage,
+    /// and so do missing batches. The time index gets the largest timestamp, like that of every sealed segment.
+    pub(super) fn seal_at(&mut self, next: Offset) {
+        let position = self.extent.end;
+        if position < self.len || self.extent.next_offset < next {
+            self.found.push(Damage { segment: self.segment.base_offset, position, len: self.len - position });
+        }
         self.times.extend(self.indexer.time_entry());
     }
 

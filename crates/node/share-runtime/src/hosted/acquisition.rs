@@ -56,6 +56,8 @@ pub enum PartitionAttempt {
     /// The attempt has passed many offsets without records, and the next one continues.
     Interrupted,
     NeedsDisk(ColdListing),
+    /// The next records are damaged. Nobody calls the fetch when they are repaired.
+    Damaged(ReadError),
     Failed(KafkaError),
 }
 
@@ -74,8 +76,8 @@ impl ColdListing {
     pub fn read(self) -> Result<BatchListing, ReadError> {
         let options = ReadOptions { mode: ReadMode::MayBlock, ..self.options };
         let listing = self.partition.list_batches(self.offsets, options, self.finds_aborted)?;
-        if self.verifies {
-            listing.verify().inspect_err(|_| self.partition.cleaning().suspect())?;
+        if self.verifies || !listing.is_regular() {
+            listing.verify()?;
         }
         Ok(listing)
     }
@@ -157,7 +159,10 @@ impl HostedSharePartition {
             let verifies = records.keeps_failing_in(&offsets) || deliveries.is_suspect(&offsets);
             let listed = from_disk.take().unwrap_or_else(|| match verifies {
                 true => Err(ReadError::NotCached),
-                false => partition.list_batches(offsets.clone(), options, finds_aborted),
+                // Offsets that a listing lacks are archived, so a damaged header must not pass for a compacted batch.
+                false => partition
+                    .list_batches(offsets.clone(), options, finds_aborted)
+                    .and_then(|listing| Some(listing).filter(BatchListing::is_regular).ok_or(ReadError::NotCached)),
             });
             let listing = match listed {
                 Ok(listing) if listing.bytes() > max_bytes && !limits.is_first => return PartitionAttempt::Nothing,
@@ -174,6 +179,12 @@ impl HostedSharePartition {
                 Err(ReadError::Downloading | ReadError::StoreUnavailable(_)) => return PartitionAttempt::AwaitsStore,
                 // Retention has just passed the offset.
                 Err(ReadError::OffsetOutOfRange { .. }) => continue,
+                Err(error @ ReadError::Corrupt { segment, .. }) => {
+                    if !partition.reader().has_known_damage(segment) && !partition.cleaning().awaits_check() {
+                        partition.cleaning().suspect();
+                    }
+                    return PartitionAttempt::Damaged(error);
+                }
                 Err(error) => {
                     tracing::warn!(share_partition = %self.key, %error, "the records of a share group cannot be read");
                     return PartitionAttempt::Failed(read_failure(&error).into());

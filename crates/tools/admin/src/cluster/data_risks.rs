@@ -59,7 +59,8 @@ pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
     (status.quarantines > 0 && !is_known).then(|| {
         format!(
             "since its start, node {} has moved records that a leader lacks to `quarantine/`, and whether they were \
-             acknowledged is unknown. After a crash, producers were still sending them. If other nodes were put back \
+             acknowledged is unknown. After a crash, producers were still sending them. After a repair, they may be \
+             the damaged copy. If other nodes were put back \
              to snapshots, read them with `ottla log dump`, and produce again what is missing",
             status.node
         )
@@ -78,7 +79,7 @@ fn of_damage(status: &NodeStatus) -> Option<Finding> {
     let text = format!("node {id} has {}", plural(count as u64, "damaged segment"));
     let remedy = "its log names the files, and it repairs them from a replica in sync. Without one, consumers and \
                   followers stop there until you give up the damaged records with `ottla topic alter TOPIC --set \
-                  ottla.unclean.repair.enable=true`";
+                  ottla.unclean.repair.enable=true`. The leader's log then names any replica that it waits for";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 

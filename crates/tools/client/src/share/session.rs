@@ -86,6 +86,8 @@ pub(super) struct ShareSession {
     epoch: i32,
     /// The partitions that the broker has in the session.
     partitions: BTreeSet<PartitionId>,
+    /// The partitions that have failed in the last fetch. The next one names them, so that it hears of lasting damage.
+    pub(super) failed: BTreeSet<PartitionId>,
     pub(super) held: BTreeMap<PartitionId, HeldRecords>,
     /// The time at which unsent acknowledgements no longer wait for a fetch.
     send_at: Option<Instant>,
@@ -149,7 +151,8 @@ impl ShareSession {
 
     fn plan_fetch(&mut self, partitions: NamedPartitions, limits: FetchLimits) -> FetchPlan {
         let wanted: BTreeSet<PartitionId> = partitions.keys().copied().collect();
-        let added = wanted.difference(&self.partitions).copied().collect();
+        let added =
+            wanted.iter().filter(|id| !self.partitions.contains(id) || self.failed.contains(id)).copied().collect();
         let forgotten = self.partitions.difference(&wanted).copied().collect();
         self.partitions = wanted;
         FetchPlan { limits, partitions, added, forgotten }

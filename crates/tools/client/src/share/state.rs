@@ -371,6 +371,7 @@ impl ShareState {
             }
         }
         plan.partitions.keys().filter(|id| !failed.contains(id)).for_each(|id| self.leaders.succeed(*id));
+        session.failed = failed;
         self.is_asked &= self.arrived.is_empty();
     }
 

@@ -89,3 +89,19 @@ fn the_journal_of_truncated_batches_overrules_no_intact_ones() {
     log.close().unwrap();
     assert!(!disk.exists(&path).unwrap());
 }
+
+#[test]
+fn a_damaged_last_marker_that_a_snapshot_covers_is_no_interrupted_write() {
+    let (sim, config) = (SimDisk::new(), LogConfig::default());
+    filled(&sim, &config).close().unwrap();
+    for (stop, back) in [LastShutdown::Clean, LastShutdown::ProcessCrash]
+        .into_iter()
+        .flat_map(|stop| (1..=78).map(move |back| (stop, back)))
+    {
+        let crashed = sim.fork_after_process_crash();
+        change(&crashed, "log", |bytes| *bytes.iter_mut().nth_back(back - 1).unwrap() ^= 1);
+        drop(open(&crashed, config.clone(), stop));
+        let log = open(&crashed.fork_after_process_crash(), config.clone(), LastShutdown::ProcessCrash);
+        assert_eq!(aborted_in_the_end(log), Some(vec![1..4, 7..10, 6..12]), "{stop:?}, {back} bytes before the end");
+    }
+}

@@ -85,7 +85,7 @@ impl RepairReplicas<'_> {
     /// Returns the first intact batches that `broker` has at `offsets`, also those that it serves to no consumer.
     ///
     /// # Errors
-    /// `Interrupted` if the node stops. After any other error it is unknown what the broker has.
+    /// `Interrupted` if the node stops, `InvalidData` if the replica is offline, and others without an answer.
     pub fn salvage(
         &self,
         broker: BrokerId,
@@ -98,8 +98,8 @@ impl RepairReplicas<'_> {
         let frame = self.response(self.links.call_unlisted(broker, &request), silence)?;
         let response: SalvageBatchesResponse<'_> = frame.read().map_err(io::Error::other)?;
         match response.error_code {
-            // A replica on a failed disk counts as little as one on a stopped node.
-            ErrorCode::NONE | ErrorCode::KAFKA_STORAGE_ERROR => Ok(response.batches.to_vec()),
+            ErrorCode::NONE => Ok(response.batches.to_vec()),
+            ErrorCode::KAFKA_STORAGE_ERROR => Err(io::Error::new(io::ErrorKind::InvalidData, "its replica is offline")),
             code => Err(io::Error::other(format!("it responds {code}"))),
         }
     }

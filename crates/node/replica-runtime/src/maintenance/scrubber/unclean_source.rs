@@ -1,4 +1,4 @@
-//! Asks all running replicas for the records of an unclean repair, and decides when they are lost for good.
+//! Asks all replicas for the records of an unclean repair, and decides when they are lost for good.
 
 use std::io::{self, ErrorKind};
 use std::ops::Range;
@@ -15,19 +15,24 @@ use crate::replica_fetcher::PartitionKey;
 pub struct UncleanSource<'a> {
     partition: &'a Partition,
     replicas: &'a RepairReplicas<'a>,
-    /// The other brokers with a replica that are not fenced, or are in sync.
+    /// The other brokers with a replica that are not fenced.
     brokers: Vec<BrokerId>,
+    /// A fenced broker, which may return with the only intact copy.
+    awaited: Option<BrokerId>,
+    /// The brokers whose replicas are being removed. They count only as long as they work.
+    removing: Vec<BrokerId>,
 }
 
 impl<'a> UncleanSource<'a> {
     /// Chooses the replicas in `image` besides that of the broker `this`.
     pub fn new(partition: &'a Partition, replicas: &'a RepairReplicas<'a>, image: &Image, this: BrokerId) -> Self {
         let assigned = image.topic_by_id(partition.topic_id()).and_then(|topic| topic.partition(partition.index()));
-        let all = assigned.into_iter().flat_map(|of| of.replicas.iter().map(|id| (*id, of.isr.contains(id))));
-        let runs = |id| image.broker(id).is_some_and(|broker| broker.is_active());
-        let brokers =
-            all.filter(|(id, is_in_sync)| *id != this && (*is_in_sync || runs(*id))).map(|(id, _)| id).collect();
-        UncleanSource { partition, replicas, brokers }
+        let removing = assigned.map_or_else(Vec::new, |of| of.removing_replicas().to_vec());
+        let others = assigned.into_iter().flat_map(|of| of.replicas.iter()).filter(|id| **id != this);
+        let others = others.filter_map(|id| image.broker(*id));
+        let awaited = others.clone().find(|one| one.fenced && !removing.contains(&one.id)).map(|one| one.id);
+        let brokers = others.filter(|one| !one.fenced).map(|one| one.id).collect();
+        UncleanSource { partition, replicas, brokers, awaited, removing }
     }
 
     /// Returns the records from `from` on of the first replica that serves them.
@@ -60,13 +65,20 @@ impl<'a> UncleanSource<'a> {
         let mut found = Vec::new();
         for broker in self.brokers.iter().take_while(|_| may_give_up()) {
             let named = |error: io::Error| io::Error::new(error.kind(), format!("broker {broker}: {error}"));
-            found.push(self.salvage_from(*broker, offsets.clone()).map_err(named)?);
+            match self.salvage_from(*broker, offsets.clone()) {
+                Err(error) if error.kind() == ErrorKind::InvalidData && self.removing.contains(broker) => {}
+                salvaged => found.push(salvaged.map_err(named)?),
+            }
         }
         if !may_give_up() {
             return Err(io::Error::other("the leader has not given up the records"));
         }
         let first = |bytes: &Vec<u8>| Batch::parse(bytes).map_or(offsets.end, |batch| batch.header().base_offset);
-        Ok(found.into_iter().min_by_key(first).unwrap_or_default())
+        let earliest = found.into_iter().min_by_key(first).unwrap_or_default();
+        match self.awaited.filter(|_| first(&earliest) > offsets.start) {
+            Some(broker) => Err(io::Error::other(format!("broker {broker} is down; start it, or remove its replica"))),
+            None => Ok(earliest),
+        }
     }
 
     fn salvage_from(&self, broker: BrokerId, mut offsets: Range<Offset>) -> io::Result<Vec<u8>> {
