@@ -60,8 +60,8 @@ pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
         format!(
             "since its start, node {} has moved records that a leader lacks to `quarantine/`, and whether they were \
              acknowledged is unknown. After a crash, producers were still sending them. After a repair, they may be \
-             the damaged copy. If other nodes were put back \
-             to snapshots, read them with `ottla log dump`, and produce again what is missing",
+             the damaged copy. If other nodes were put back to snapshots, read them with `ottla log dump`, and \
+             produce again what is missing",
             status.node
         )
     })
