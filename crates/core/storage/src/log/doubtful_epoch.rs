@@ -1,7 +1,8 @@
 //! Corrects the leader epoch of a log's last batch, on which a recovery could not decide.
 //!
 //! After a power failure, a last batch with a later epoch than the checkpoint has two explanations. The checkpoint was
-//! not synced, or the disk has changed the epoch, which no checksum covers. The cluster metadata can tell.
+//! not synced, or the disk has changed the epoch, which no checksum covers. The cluster metadata rules out the
+//! first one only if no leader has had that epoch.
 
 use record::LeaderEpoch;
 
@@ -9,8 +10,8 @@ use super::Log;
 use crate::files::Durable;
 
 impl Log {
-    /// Takes the checkpoint's epoch for such a batch if its own is above `highest`, the latest that any leader has had.
-    /// Returns whether it did. A repair then corrects the batch.
+    /// Takes the checkpoint's leader epoch for the last batch if the recovery has doubted the batch's own, and that is
+    /// above `highest`, the latest of any leader. Returns whether it did. A repair then corrects the batch.
     pub fn refute_epoch_above(&mut self, highest: LeaderEpoch) -> bool {
         let overruled = self.overruled_epoch.take().filter(|(_, end)| *end == self.next_offset);
         let impossible = self.epoch_starts().next_back().filter(|(epoch, _)| *epoch > highest);

@@ -59,7 +59,8 @@ impl<'a> UncleanSource<'a> {
     /// Returns the first intact batches that any replica has at `offsets`. The offsets before them are lost for good.
     ///
     /// # Errors
-    /// This node may not decide that, or a replica has not answered.
+    /// This node doesn't lead the partition, the topic allows no unclean repair, or a replica that may have the records
+    /// is down or has not answered.
     pub fn salvage(&self, offsets: &Range<Offset>) -> io::Result<Vec<u8>> {
         let may_give_up = || self.partition.is_led_here() && self.partition.allows_unclean_repair();
         let mut found = Vec::new();
