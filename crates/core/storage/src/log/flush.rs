@@ -27,7 +27,7 @@ pub enum CloseError {
 pub struct Flush {
     dir: Arc<LogDir>,
     files: Vec<Arc<File>>,
-    /// The directory of the log, which must be synced if the name of a new segment is not durable yet.
+    /// The directory of the log, which must be synced if the name of a new file is not durable yet.
     names: Option<Arc<LogFiles>>,
     end: LogPosition,
     truncations: u64,
@@ -88,9 +88,14 @@ impl Log {
         let mut files: Vec<_> = segments.iter().map(|segment| segment.log()).collect::<io::Result<_>>()?;
         // The entry of an aborted transaction must be as durable as its marker.
         for segment in segments {
+            // The last process may have written the entry, or another flush may still be syncing it.
+            if durable.offset < self.unflushed.aborts_below {
+                segment.transactions.mark_unsynced();
+            }
             files.extend(segment.transactions.take_unsynced()?);
         }
-        Ok(Flush { files, names: self.unflushed.names.then(|| Arc::clone(self.files())), ..self.begin_common_flush() })
+        let has_new_name = self.unflushed.names || durable.offset < self.unflushed.index_name_below;
+        Ok(Flush { files, names: has_new_name.then(|| Arc::clone(self.files())), ..self.begin_common_flush() })
     }
 
     /// Begins a flush that has no files to sync, because the caller syncs the whole filesystem with

@@ -169,8 +169,12 @@ impl Log {
 
     /// Adds an aborted transaction to the index of the active segment. If the index has lost entries, rebuilds it
     /// first.
-    fn index_aborted(&self, transaction: AbortedTransaction) -> io::Result<()> {
+    fn index_aborted(&mut self, transaction: AbortedTransaction) -> io::Result<()> {
         let index = &self.active.segment().transactions;
+        self.unflushed.aborts_below = transaction.last_offset + 1;
+        if !index.has_any().unwrap_or(false) {
+            self.unflushed.index_name_below = self.unflushed.aborts_below;
+        }
         match index.append(transaction) {
             Err(error) if is_loss(&error) => {
                 self.rebuild_aborted()?;

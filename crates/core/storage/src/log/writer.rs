@@ -72,7 +72,7 @@ impl Log {
         }
         let dir = Arc::clone(dir);
         let unflushed = match durability {
-            LogDurability::Below(_) => UnflushedState::unknown(),
+            LogDurability::Below(_) => UnflushedState::unknown(next_offset),
             LogDurability::Closed | LogDurability::All | LogDurability::AfterSync => UnflushedState::none(),
         };
         let (is_retiring, durable_start) = (false, Offset(0));

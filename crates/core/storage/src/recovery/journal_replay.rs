@@ -9,10 +9,11 @@ use record::Offset;
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::quarantine;
+use super::segment_verification::damage_in;
 use crate::files;
 use crate::producers::ProducerStates;
 use crate::segment::Segment;
-use crate::segment::batch_scan::{DamagedBytes, find_batches};
+use crate::segment::batch_scan::DamagedBytes;
 use crate::segment::header_scan::LocatedBatch;
 use crate::transactions::JournalEntry;
 
@@ -102,14 +103,6 @@ fn is_in(segment: &Segment, entry: &JournalEntry) -> io::Result<bool> {
     let mut found = vec![0; expected.len()];
     segment.log()?.read_exact_at(&mut found, entry.position.into())?;
     Ok(found == expected)
-}
-
-/// Returns all bytes of the segment that belong to no valid batch, also those at its end.
-fn damage_in(segment: &Segment, len: u32, has_gaps: bool) -> io::Result<Vec<DamagedBytes>> {
-    let offsets = segment.base_offset..segment.offset_limit();
-    let mut extent = find_batches(&*segment.log()?, 0, len, offsets, has_gaps, |_, _| ())?;
-    extent.damage.push(DamagedBytes { bytes: extent.end..len, offset: extent.next_offset });
-    Ok(extent.damage)
 }
 
 fn damage_around<'d>(damage: &'d [DamagedBytes], entry: &JournalEntry) -> Option<&'d DamagedBytes> {

@@ -63,6 +63,16 @@ pub(super) fn read(
     Ok(VerifiedSegment { segment, len, extent, found, indexer, offsets_kept, times_kept, offsets, times })
 }
 
+/// Returns all bytes of the segment that belong to no valid batch, also those at its end.
+pub(super) fn damage_in(segment: &Segment, len: u32, has_gaps: bool) -> io::Result<Vec<DamagedBytes>> {
+    let offsets = segment.base_offset..segment.offset_limit();
+    let mut extent = find_batches(&*segment.log()?, 0, len, offsets, has_gaps, |_, _| ())?;
+    extent
+        .damage
+        .extend((extent.end < len).then_some(DamagedBytes { bytes: extent.end..len, offset: extent.next_offset }));
+    Ok(extent.damage)
+}
+
 impl VerifiedSegment {
     /// Notes that the next segment begins at the offset `next`. Bytes after the last valid batch then count as damage,
     /// and so do missing batches. The time index gets the largest timestamp, like that of every sealed segment.

@@ -10,11 +10,11 @@ use record::Offset;
 
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
+use super::segment_verification::damage_in;
 use crate::files::open_files::ReadMode;
 use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::reader::aborted_transactions::{self, TransactionReplay};
 use crate::segment::Segment;
-use crate::segment::batch_scan::find_batches;
 use crate::segment::header_replay::replay;
 use crate::transactions::{AbortedTransaction, is_loss};
 
@@ -67,7 +67,7 @@ pub(super) fn check_last(segments: &[Arc<Segment>], size: u32, end: Offset) -> i
     Ok(())
 }
 
-/// Writes the index entries of all transactions again that were aborted behind the newest snapshot of the producers up
+/// Restores the index entries of all transactions that were aborted behind the newest snapshot of the producers up
 /// to `durable`. Below that offset the indexes are as they were written. The last segment has `last_size` bytes, and
 /// `ends` has the log start offset and the log end offset.
 pub(super) fn restore(
@@ -87,25 +87,40 @@ pub(super) fn restore(
         transactions.see(segment, batch).map(|aborted| entries.extend(aborted.map(|one| (one.last_offset, one))))
     })?;
     entries.append(&mut entries_despite_damage(&segments[first..], last_size, from..ends.end, &entries)?);
-    // Entries behind the snapshot may be missing or torn, so all of them are written again from the batches.
-    for segment in &segments[first..] {
-        match segment.transactions.truncate(from) {
-            // Only an index below the log start offset was not checked, and nobody reads there.
-            Err(error) if is_loss(&error) => segment.transactions.replace(&[])?,
-            truncated => truncated?,
-        }
-    }
-    for (offset, entry) in entries.range(..ends.end) {
-        let at = segments.partition_point(|segment| segment.base_offset <= *offset).saturating_sub(1);
-        segments[at].transactions.append(*entry)?;
-    }
-    for segment in &segments[first..] {
-        segment.transactions.write_note_if_changed()?;
-        if let Some(file) = segment.transactions.take_unsynced()? {
-            opening.sync_data(&file)?;
-        }
+    entries.retain(|offset, _| *offset < ends.end);
+    for segment in segments[first..].iter().rev() {
+        let own: Vec<_> = entries.split_off(&segment.base_offset).into_values().collect();
+        correct(opening, segment, from, &own)?;
     }
     Ok(())
+}
+
+/// Makes `entries` the only ones in the index of `segment` whose markers are at the offset `from` or above. Leaves
+/// those in place that are right, because they may be durable.
+fn correct(
+    opening: RecoveryContext<'_>,
+    segment: &Segment,
+    from: Offset,
+    entries: &[AbortedTransaction],
+) -> io::Result<()> {
+    let (index, mut stored) = (&segment.transactions, Vec::new());
+    match index.collect(&(from..Offset(i64::MAX)), ReadMode::MayBlock, &mut stored) {
+        // Only an index below the log start offset was not checked, and nobody reads there.
+        Err(error) if is_loss(&error) => index.replace(&stored)?,
+        collected => _ = collected?,
+    }
+    let right = stored.iter().zip(entries).take_while(|(stored, wanted)| stored == wanted).count();
+    let wrong_from = stored.get(right).into_iter().chain(entries.get(right)).map(|one| one.last_offset).min();
+    index.truncate(entries[..right].last().map_or(from, |last| last.last_offset + 1))?;
+    entries[right..].iter().try_for_each(|entry| index.append(*entry))?;
+    index.write_note_if_changed()?;
+    index.mark_unsynced();
+    let Some(file) = index.take_unsynced()? else { return Ok(()) };
+    // No start looks at these entries again once a snapshot covers them, and that may reach the disk first.
+    if wrong_from.is_some_and(|offset| offset < opening.durable_below) {
+        return opening.dir.watch_sync(file.sync_data().and_then(|()| opening.disk().sync_dir(opening.path)));
+    }
+    opening.sync_data(&file)
 }
 
 /// Aborted transactions by the offsets of their markers.
@@ -128,16 +143,12 @@ fn entries_despite_damage(
     stored.retain(|one| offsets.contains(&one.last_offset));
     let differs = stored.iter().any(|one| replayed.get(&one.last_offset).map(identity) != Some(identity(one)));
     for segment in segments {
+        let size = segment.sealed_size().unwrap_or(last_size);
         // A difference shows that either the index or the log is damaged. Only the log has checksums that tell.
-        if !segment.damage().is_empty() || differs && is_damaged(segment, segment.sealed_size().unwrap_or(last_size))? {
+        if !segment.damage().is_empty() || differs && !damage_in(segment, size, true)?.is_empty() {
             let behind = stored.iter().filter(|one| one.last_offset >= segment.base_offset);
             return Ok(behind.map(|one| (one.last_offset, *one)).collect());
         }
     }
     Ok(Entries::new())
-}
-
-fn is_damaged(segment: &Segment, size: u32) -> io::Result<bool> {
-    let valid = find_batches(&*segment.log()?, 0, size, segment.base_offset..segment.offset_limit(), true, |_, _| ())?;
-    Ok(!valid.damage.is_empty() || valid.end < size)
 }

@@ -315,6 +315,11 @@ impl TransactionIndex {
         Ok(crc32c(&sums))
     }
 
+    /// Makes the next [`TransactionIndex::take_unsynced`] return the file, if there is one.
+    pub(crate) fn mark_unsynced(&self) {
+        self.is_unsynced.fetch_or(!self.is_known_to_be_empty(), Ordering::Relaxed);
+    }
+
     /// Returns the index file if it must be synced, because entries were written since the last call.
     pub(crate) fn take_unsynced(&self) -> io::Result<Option<Arc<File>>> {
         if !self.is_unsynced.swap(false, Ordering::Relaxed) {

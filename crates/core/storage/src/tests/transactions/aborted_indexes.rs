@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use host::sim::DiskOperationKind;
+use host::sim::{DiskOperationKind, PowerLossOutcome};
 use host::{Disk, OpenMode, SimDisk};
 use record::TransactionResult::{Abort, Commit};
 
@@ -211,4 +211,48 @@ fn a_log_without_aborted_transactions_has_no_such_files() {
     let log = open(&sim, small(), LastShutdown::Clean);
     assert_eq!(committed(&log.reader()), model.expected());
     assert_eq!(sim.call_count(DiskOperationKind::Write), before);
+}
+
+/// Returns a log with an aborted transaction in its only segment.
+fn with_abort(sim: &SimDisk) -> Log {
+    let (mut log, mut model) = (create(sim, LogConfig::default()), TransactionModel::default());
+    [Action::Write(1), Action::End(1, Abort), Action::Plain].into_iter().for_each(|step| model.run(&mut log, step));
+    log
+}
+
+#[test]
+fn a_flush_makes_a_new_index_durable_also_that_of_the_last_process() {
+    for crashes in 0..3 {
+        let sim = SimDisk::new();
+        let mut log = with_abort(&sim);
+        log.dir().write_checkpoints().unwrap();
+        for _ in 0..crashes {
+            log = open(&sim, LogConfig::default(), LastShutdown::ProcessCrash);
+        }
+        log.flush().unwrap();
+        let left = Disk::sim(sim.power_failure(PowerLossOutcome::None)).read(&files(&sim, ".txnindex")[0]);
+        assert_eq!(left.ok().map(|bytes| bytes.len()), Some(34), "after {crashes} crashes");
+    }
+}
+
+#[test]
+fn no_power_failure_after_a_start_keeps_its_snapshot_without_the_aborts_below() {
+    for (stop, is_lost) in STOPS[1..].iter().flat_map(|stop| [(*stop, false), (*stop, true)]) {
+        let sim = SimDisk::new();
+        let mut log = with_abort(&sim);
+        log.flush().unwrap();
+        if is_lost {
+            lose(&sim, &files(&sim, ".txnindex")[0], |_| None);
+        }
+        log.dir().write_checkpoints().unwrap();
+        let sim = sim.power_failure(PowerLossOutcome::All);
+        drop(open(&sim, LogConfig::default(), stop));
+        for (ops, crashed) in sim.crash_points().enumerate() {
+            for seed in 0..20 {
+                let disk = crashed.power_failure(PowerLossOutcome::Random(ops as u64 * 20 + seed));
+                let log = open(&disk, LogConfig::default(), LastShutdown::PowerFailure);
+                assert_eq!(committed(&log.reader()), (vec![2], 3), "{stop:?}, lost: {is_lost}, {ops}, {seed}");
+            }
+        }
+    }
 }
