@@ -266,7 +266,8 @@ impl HostedSharePartition {
         state.closed = Some(error);
         if let Some(records) = state.records.as_ref().filter(|_| self.partition.is_retired()) {
             let (state_epoch, leader_epoch) = (state.state_epoch, self.partition.leader_epoch());
-            state.kept_locks = Some(KeptLocks { locks: records.locks(), state_epoch, leader_epoch });
+            let deliveries = std::mem::take(&mut state.deliveries);
+            state.kept_locks = Some(KeptLocks { locks: records.locks(), deliveries, state_epoch, leader_epoch });
         }
         state.drop_records();
         state.timer.take().inspect(|(_, timer)| timer.abort());

@@ -53,6 +53,11 @@ impl SharePartition {
         self.runs.counts().acquired > 0
     }
 
+    /// Returns whether `member` holds a record at `offsets`.
+    pub fn holds_any(&self, member: &str, offsets: Range<Offset>) -> bool {
+        self.runs.overlapping(offsets).any(|run| run.is_held_by(member))
+    }
+
     /// Returns whether records wait for their dead letters.
     pub fn has_given_up(&self) -> bool {
         self.runs.counts().given_up > 0

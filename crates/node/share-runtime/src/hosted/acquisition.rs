@@ -194,7 +194,7 @@ impl HostedSharePartition {
             if let Some(batches) = listing.slice(acquired.batches.clone()) {
                 let last = acquired.batches.end - 1;
                 let sent = listing.batches[acquired.batches.start].offsets.start..listing.batches[last].offsets.end;
-                deliveries.add(member, sent, &batches);
+                deliveries.add(member, sent, &batches, verifies);
                 deliveries.last_sent =
                     listing.position(last).map(|position| (position, listing.batches[last].offsets.end));
                 self.partition.traffic().fetched(batches.len.into());

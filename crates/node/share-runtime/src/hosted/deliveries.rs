@@ -1,7 +1,8 @@
 //! Remembers the bytes that members have got, to tell a rejection by the application from one of a damaged batch.
 //!
 //! Java's consumer rejects all records of a batch whose checksum is wrong. They would be finished, although a repair
-//! brings them back. Batches are sent unseen, so the first rejection in a delivery has its bytes verified.
+//! brings them back. Batches are sent unseen, so the first rejection in a delivery has its bytes verified. If they have
+//! left the page cache, the records are delivered once more, after a verification on the disk.
 
 use std::collections::VecDeque;
 use std::ops::{Range, RangeInclusive};
@@ -12,8 +13,8 @@ use record::Offset;
 use share::SharePartition;
 use storage::LogPosition;
 
-/// The number of deliveries that are remembered. A consumer rejects a damaged batch with its next requests.
-const DELIVERIES_MAX: usize = 1024;
+/// The number of deliveries below which no search for ended ones is worth its time.
+const SWEEP_MIN: usize = 64;
 
 /// The latest deliveries of a share partition.
 #[derive(Default)]
@@ -22,7 +23,9 @@ pub struct Deliveries {
     pub(super) last_sent: Option<(LogPosition, Offset)>,
     /// The deliveries that members may still reject, the oldest first.
     latest: VecDeque<Delivery>,
-    /// The offsets at which damage was delivered.
+    /// The number of deliveries that the last search for ended ones has left.
+    swept_len: usize,
+    /// The offsets at which damage may have been delivered.
     suspect: Option<Range<Offset>>,
 }
 
@@ -31,28 +34,33 @@ struct Delivery {
     offsets: Range<Offset>,
     /// The bytes that were sent, until they are verified. A repair may have replaced their file since.
     unverified: Option<FileSlice>,
+    /// `true` if the bytes were intact just before they were sent.
+    was_intact: bool,
+    /// The offsets whose rejection doesn't count.
     damaged: Option<Range<Offset>>,
 }
 
 impl Deliveries {
     /// Notes that `member` gets `batches` for its records at `offsets`.
-    pub(super) fn add(&mut self, member: &Arc<str>, offsets: Range<Offset>, batches: &FileSlice) {
-        if self.is_suspect(&offsets) {
+    pub(super) fn add(&mut self, member: &Arc<str>, offsets: Range<Offset>, batches: &FileSlice, was_intact: bool) {
+        if was_intact {
             // These bytes were verified, so the member's next rejection counts.
             let is_repeated = |damaged: &Range<Offset>| overlap(damaged, &offsets);
             self.latest.retain(|one| one.member != *member || !one.damaged.as_ref().is_some_and(is_repeated));
         }
-        if self.latest.len() == DELIVERIES_MAX {
-            self.latest.pop_front();
-        }
         let (member, unverified) = (Arc::clone(member), Some(batches.clone()));
-        self.latest.push_back(Delivery { member, offsets, unverified, damaged: None });
+        self.latest.push_back(Delivery { member, offsets, unverified, was_intact, damaged: None });
     }
 
     /// Forgets deliveries that nobody can reject any more, because they keep the files of removed segments open.
     pub(super) fn forget_ended(&mut self, records: &SharePartition) {
         let (start, is_any_held) = (records.start(), records.is_any_held());
         while self.latest.pop_front_if(|first| !is_any_held || first.offsets.end <= start).is_some() {}
+        // One slow record holds the start back, while thousands of later deliveries end.
+        if self.latest.len() > SWEEP_MIN.max(2 * self.swept_len) {
+            self.latest.retain(|one| records.holds_any(&one.member, one.offsets.clone()));
+            self.swept_len = self.latest.len();
+        }
         self.suspect.take_if(|suspect| suspect.end <= start);
     }
 
@@ -61,7 +69,7 @@ impl Deliveries {
         self.suspect.as_ref().is_some_and(|suspect| overlap(suspect, offsets))
     }
 
-    /// Returns the offsets of the damaged batches that `member` has got together with its `rejected` records.
+    /// Returns the offsets that `member` may have got in damaged batches, together with its `rejected` records.
     pub(super) fn damage_near(&mut self, member: &str, rejected: &RangeInclusive<Offset>) -> Option<Range<Offset>> {
         let rejected = *rejected.start()..Offset(rejected.end().0.saturating_add(1));
         let concerned = self.latest.iter_mut().filter(|one| *one.member == *member && overlap(&one.offsets, &rejected));
@@ -75,9 +83,11 @@ impl Delivery {
     fn damaged(&mut self) -> Option<Range<Offset>> {
         if let Some(sent) = self.unverified.take() {
             let mut bytes = vec![0; sent.len as usize];
-            // An event loop doesn't wait for the disk. Bytes that a consumer has just got are in the page cache.
+            // An event loop doesn't wait for the disk.
             if sent.file.read_cached_at(&mut bytes, sent.position).unwrap_or(false) {
                 self.damaged = damage_in(&bytes, self.offsets.clone());
+            } else if !self.was_intact {
+                self.damaged = Some(self.offsets.clone());
             }
         }
         self.damaged.clone()

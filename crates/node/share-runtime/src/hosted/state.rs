@@ -55,6 +55,7 @@ pub struct HostedState {
 /// The locks of a share partition whose log was closed, with the epochs in which they hold.
 pub struct KeptLocks {
     pub locks: Locks,
+    pub deliveries: Deliveries,
     pub state_epoch: i32,
     pub leader_epoch: LeaderEpoch,
 }

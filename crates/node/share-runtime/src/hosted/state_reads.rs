@@ -145,6 +145,9 @@ impl HostedSharePartition {
         records.totals = state.earlier_totals;
         if let Some(kept) = state.kept_locks.take().filter(|kept| kept.state_epoch == stored.state_epoch) {
             records.restore_locks(kept.locks);
+            state.deliveries = kept.deliveries;
+            // The copy of the log has other positions.
+            state.deliveries.last_sent = None;
         }
         (state.records, state.state_epoch) = (Some(records), stored.state_epoch);
     }

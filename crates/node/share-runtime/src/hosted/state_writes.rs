@@ -63,9 +63,6 @@ impl HostedSharePartition {
             records.pass_time(now);
             let damaged =
                 acknowledgements.rejected().and_then(|rejected| state.deliveries.damage_near(member, &rejected));
-            if damaged.is_some() {
-                self.partition.cleaning().suspect();
-            }
             let acknowledged = records.acknowledge(member, acknowledgements.sparing(damaged.as_ref()), now);
             // Other members need not wait for the write: if it is lost, the records are only delivered again.
             self.call_fetcher(state);
