@@ -1,6 +1,8 @@
 //! Tests that damage in old segments is found, and repaired if another node has the records.
 
 mod all_replicas;
+mod last_batch;
+mod queues;
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;

@@ -100,8 +100,10 @@ pub struct LogDir {
     /// The names of logs that could not be opened, and so were not closed. If there are any, a stop is not marked as
     /// clean.
     unopened: Mutex<BTreeSet<String>>,
-    /// The paths of the logs from whose end recovery has removed bytes.
+    /// The paths of the logs at whose end recovery has found invalid bytes.
     cut: Mutex<BTreeSet<PathBuf>>,
+    /// The paths of the logs that lack records at their end which no crash can have taken.
+    lost_ends: Mutex<BTreeSet<PathBuf>>,
     recovery_points: OffsetCheckpointFile,
     log_start_offsets: OffsetCheckpointFile,
     high_watermarks: OffsetCheckpointFile,
@@ -151,6 +153,7 @@ impl LogDir {
             claims_logs: AtomicBool::new(false),
             unopened: Mutex::default(),
             cut: Mutex::default(),
+            lost_ends: Mutex::default(),
             recovery_points: OffsetCheckpointFile::new(RECOVERY_POINTS),
             log_start_offsets: OffsetCheckpointFile::new(LOG_START_OFFSETS).with_copy(LOG_START_OFFSETS_COPY),
             high_watermarks: OffsetCheckpointFile::new(HIGH_WATERMARKS),
@@ -441,12 +444,12 @@ impl LogDir {
         }
     }
 
-    /// Returns whether recovery has removed bytes from the end of the log `name`.
+    /// Returns whether recovery has found invalid bytes at the end of the log `name`.
     pub fn has_cut(&self, name: &str) -> bool {
         lock(&self.cut).contains(&self.path.join(name))
     }
 
-    /// Notes that recovery removes bytes from the end of the log at `path`.
+    /// Notes that recovery has found invalid bytes at the end of the log at `path`.
     pub(crate) fn note_cut(&self, path: &Path) {
         lock(&self.cut).insert(path.to_path_buf());
     }

@@ -9,11 +9,11 @@
 //!
 //! What recovery does with its findings:
 //!
-//! - Bytes after the last valid batch of the log come from a write that was cut short, and are removed. After a power
-//!   failure that may affect whole segments, because writes that were not synced reach the disk in any order. What lay
-//!   behind such a gap is then in `quarantine/`. In a log with transactions, bytes that a snapshot covers are damage.
-//! - Bytes that are no valid batch although valid batches follow are [`Damage`]. They stay in the log, and reading them
-//!   is an error. Nothing else in the log is given up for them.
+//! - A write that was cut short is removed from the end of the log (`log_tail`). After a power failure that may affect
+//!   whole segments, because writes that were not synced reach the disk in any order. What lay behind such a gap is
+//!   then in `quarantine/`.
+//! - Other invalid batches are [`Damage`]. They stay in the log, and reading them is an error. Nothing else in the log
+//!   is given up for them.
 //! - Damaged transaction markers are written again from their journal (`journal_replay`).
 //! - Indexes are completed or rebuilt.
 //! - Everything that remains is made durable before anybody sees it, names of files included. So a second crash takes
@@ -33,6 +33,7 @@ mod epoch_replay;
 mod file_listing;
 mod journal_replay;
 mod last_segment;
+mod log_tail;
 mod lost_writes;
 mod producers_and_epochs;
 mod quarantine;
@@ -121,8 +122,18 @@ fn try_open(
     let has_recovery_point = recovery_point.is_some();
     let is_sure = matches!(stop, LastShutdown::Clean | LastShutdown::ProcessCrash);
     let durable_below = if is_sure { Offset(i64::MAX) } else { recovery_point.unwrap_or_default() };
-    let opening =
-        RecoveryContext { dir, path: &path, files: &files, config, syncs, start, has_recovery_point, durable_below };
+    let written_below = recovery_point.unwrap_or_default();
+    let opening = RecoveryContext {
+        dir,
+        path: &path,
+        files: &files,
+        config,
+        syncs,
+        start,
+        has_recovery_point,
+        durable_below,
+        written_below,
+    };
     if stop == LastShutdown::Clean
         && let Some(recovered) = dir.take_closed_log(name).and_then(|closed| closed_log::resume(opening, closed))
     {
@@ -131,6 +142,10 @@ fn try_open(
         dir.note_recovery_point(name, recovered.recovery_point())?;
         return Ok(recovered);
     }
+    // Otherwise a power failure may have taken records below the high watermark.
+    let has_committed = is_sure || config.syncs_before_roll();
+    let committed = if has_committed { dir.high_watermark(name)?.unwrap_or_default() } else { Offset(0) };
+    let opening = RecoveryContext { written_below: written_below.max(committed), ..opening };
     let recovered = match opening.open_soon_or_safely(stop, recovery_point) {
         // Somebody removed a file or the whole log. The disk is not to blame, so the log directory doesn't fail.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(error.into()),
@@ -159,7 +174,18 @@ pub(crate) fn open_aside(
     let Range { start, end: recovery_point } = durable;
     let files = LogFiles::new(dir.open_files(), path);
     let (syncs, has_recovery_point, durable_below) = (RecoverySyncMode::PerFile, true, recovery_point);
-    let opening = RecoveryContext { dir, path, files: &files, config, syncs, start, has_recovery_point, durable_below };
+    let written_below = durable_below;
+    let opening = RecoveryContext {
+        dir,
+        path,
+        files: &files,
+        config,
+        syncs,
+        start,
+        has_recovery_point,
+        durable_below,
+        written_below,
+    };
     opening.open(LastShutdown::PowerFailure, recovery_point)
 }
 
@@ -169,8 +195,18 @@ pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result
     let files = LogFiles::new(dir.open_files(), &path);
     let (syncs, start, has_recovery_point, durable_below) =
         (RecoverySyncMode::ByCaller, Offset(0), false, Offset(i64::MAX));
-    let opening =
-        RecoveryContext { dir, path: &path, files: &files, config, syncs, start, has_recovery_point, durable_below };
+    let written_below = start;
+    let opening = RecoveryContext {
+        dir,
+        path: &path,
+        files: &files,
+        config,
+        syncs,
+        start,
+        has_recovery_point,
+        durable_below,
+        written_below,
+    };
     let last = LastSegment::empty(Segment::create(&files, Offset(0))?, config);
     let state = ProducersAndLeaderEpochs {
         producers: ProducerStates::default(),
@@ -292,7 +328,7 @@ impl RecoveryContext<'_> {
             if is_process { TrustedSegmentPrefix::Indexed } else { TrustedSegmentPrefix::Below(recovery_point) };
         let logs = last_segment::drop_empty(self, listing, trusted, recovery_point.max(listing.compacted_below))?;
         let Some((last_base, sealed)) = logs.split_last() else {
-            return self.begin_at(listing, vec![], self.start).map(Ok);
+            return self.begin_at(listing, vec![], self.start, JournalReplay::default()).map(Ok);
         };
         // Everything was synced before a compaction began.
         let compacted_below = listing.compacted_below.min(listing.logs.last().copied().unwrap_or_default());
@@ -330,7 +366,7 @@ impl RecoveryContext<'_> {
         if last.ends_in_damage || last.next_offset < self.start {
             last.segment.seal(last.size);
             segments.push(Arc::new(last.segment));
-            return self.begin_at(listing, segments, self.start.max(last.next_offset)).map(Ok);
+            return self.begin_at(listing, segments, self.start.max(last.next_offset), journal).map(Ok);
         }
         self.assemble_rebuilt(listing, segments, last, journal).map(Ok)
     }
@@ -341,9 +377,10 @@ impl RecoveryContext<'_> {
         listing: &LogFileListing,
         segments: Vec<Arc<Segment>>,
         offset: Offset,
+        journal: JournalReplay,
     ) -> io::Result<RecoveredLog> {
         let segment = Segment::create(self.files, offset)?;
-        self.assemble_rebuilt(listing, segments, LastSegment::empty(segment, self.config), JournalReplay::default())
+        self.assemble_rebuilt(listing, segments, LastSegment::empty(segment, self.config), journal)
     }
 
     fn assemble_rebuilt(

@@ -8,19 +8,17 @@ use harness::Broker;
 use harness::batch::{self, Record};
 use harness::calls::fetch_request;
 use harness::connection::Connection;
-use ottla_client::ErrorCode;
 
 use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, large, options, until, write};
 use crate::cluster::ended;
 use crate::operations::links::{self, on};
-use crate::queues::records::worker::{FOR_EVER, Jobs, REJECT, RELEASE};
 use crate::replication::Nodes;
 use crate::transactions::writer::Writer;
 
-const ALLOW: &str = "--set ottla.unclean.repair.enable=true";
+pub(super) const ALLOW: &str = "--set ottla.unclean.repair.enable=true";
 
 /// Changes the last byte of the batches with these `numbers` in the first segment.
-fn damage(node: &Broker, topic: &str, numbers: Range<usize>) {
+pub(super) fn damage(node: &Broker, topic: &str, numbers: Range<usize>) {
     let (path, mut end) = (first_segment(node, topic), 0);
     let (bytes, file) = (fs::read(&path).unwrap(), File::options().write(true).open(&path).unwrap());
     for (number, batch) in record::batches(&bytes).enumerate() {
@@ -184,61 +182,6 @@ fn a_follower_that_has_set_its_records_aside_wins_no_election() {
 }
 
 #[test]
-fn unknown_damage_takes_no_last_delivery_of_a_queue_and_a_requested_check_is_reported() {
-    let broker = Broker::own(&options(&["ottla.scrub.interval.ms=0", "group.share.delivery.count.limit=2"]));
-    let jobs = Jobs::create(&broker);
-    jobs.create_group(&broker, 0);
-    jobs.produce(&broker, &[2]);
-    let mut worker = jobs.worker(&broker);
-    assert_eq!(worker.await_records(), [(0, 1, 1)]);
-    damage(&broker, &jobs.topic, 0..1);
-    assert!(worker.acknowledge(&[(0, 1, RELEASE)]).is_none());
-    assert_eq!(
-        worker.fetch_with(&[], |request| request.max_wait_ms = FOR_EVER).partition_error,
-        ErrorCode::CORRUPT_MESSAGE
-    );
-    on(&broker, &format!("topic alter {} {ALLOW}", jobs.topic));
-    assert!(format!("{:?}", ended(&broker, &["cluster", "--check"])).contains("has yet to check 1 log"));
-    // The same change again restores the byte.
-    damage(&broker, &jobs.topic, 0..1);
-    assert_eq!(worker.await_records(), [(0, 1, 2)]);
-}
-
-#[test(long)]
-fn a_queue_whose_state_was_given_up_fails_until_it_is_reset() {
-    const STATES: &str = "__share_group_state";
-    let mut broker = Broker::own(&options(SCRUBBING.iter().chain(&["share.coordinator.state.topic.num.partitions=1"])));
-    let reset = |group| format!("group reset {group} --type share --topic t --to-earliest --execute");
-    on(&broker, "topic create t");
-    links::write(&broker, "t", "a b");
-    ["lost", "other"].into_iter().for_each(|group| drop(on(&broker, &reset(group))));
-    damage(&broker, STATES, 0..1);
-    on(&broker, &format!("topic alter {STATES} {ALLOW}"));
-    until("the state is given up", || has_logged(&broker, &["given up", STATES]));
-    broker.stop();
-    broker.start_again();
-    let said = format!("{:?}", ended(&broker, &["consume", "t", "--queue", "lost"]));
-    assert!(said.contains("has no state for the partition"), "{said}");
-    on(&broker, &reset("lost"));
-    assert_eq!(on(&broker, "consume t --queue lost").len(), 2);
-}
-
-#[test]
-fn a_flipped_leader_epoch_in_the_last_batch_counts_for_nothing_and_holds_up_no_follower() {
-    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
-    let topic = nodes.create("epoch", &["--partitions", "1"]);
-    links::write(nodes.node(1), &topic, "a");
-    nodes.node_mut(1).kill();
-    let path = first_segment(nodes.node(1), &topic);
-    let intact = fs::read(&path).unwrap();
-    File::options().write(true).open(&path).unwrap().write_all_at(&[1], 13).unwrap();
-    nodes.start_together(None);
-    nodes.add(Broker::own(&["--join", &nodes.addresses()]));
-    on(nodes.node(1), &format!("topic replicas 2 {topic}"));
-    assert_eq!(fs::read(first_segment(nodes.node(2), &topic)).unwrap(), intact);
-}
-
-#[test]
 fn an_unclean_repair_takes_the_records_that_stopped_followers_have_set_aside() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let topic = filled(&nodes);
@@ -275,29 +218,6 @@ fn last_markers_that_are_damaged_before_a_crash_need_no_operator() {
 }
 
 #[test]
-fn a_queue_keeps_the_records_of_a_damaged_batch_that_a_worker_rejects() {
-    let broker = Broker::own(&options(&["ottla.scrub.interval.ms=0"]));
-    let jobs = Jobs::create(&broker);
-    jobs.create_group(&broker, 0);
-    jobs.produce(&broker, &[2, 2, 2]);
-    let mut worker = jobs.worker(&broker);
-    assert_eq!(worker.await_records(), [(0, 5, 1)]);
-    // Only now, because this worker takes no wrong checksum. The broker can't tell when it happened.
-    damage(&broker, &jobs.topic, 1..2);
-    assert!(worker.acknowledge(&[(0, 5, REJECT)]).is_none());
-    assert_eq!(jobs.stored(&broker), (2, 2));
-    assert_eq!(
-        worker.fetch_with(&[], |request| request.max_wait_ms = FOR_EVER).partition_error,
-        ErrorCode::CORRUPT_MESSAGE
-    );
-    // The same change again restores the byte.
-    damage(&broker, &jobs.topic, 1..2);
-    assert_eq!(worker.await_records(), [(2, 3, 2)]);
-    assert!(worker.acknowledge(&[(2, 3, REJECT)]).is_none());
-    assert_eq!(jobs.stored(&broker), (6, 0));
-}
-
-#[test]
 fn a_check_that_fails_stays_pending_and_is_repeated() {
     let broker = Broker::own(&options(&SCRUBBING));
     on(&broker, "topic create t");
@@ -315,55 +235,6 @@ fn a_check_that_fails_stays_pending_and_is_repeated() {
 }
 
 #[test]
-fn a_flipped_leader_epoch_wins_no_election_after_a_power_failure() {
-    let mut nodes = Nodes::start_with(3, &options(&["replica.high.watermark.checkpoint.interval.ms=3600000"]));
-    let topic = nodes.create("epoch", &["--partitions", "1"]);
-    links::write(nodes.running(), &topic, "a");
-    let behind = nodes.others(nodes.partitions(&topic)[0].leader)[0];
-    let others = nodes.others(behind);
-    nodes.node_mut(behind).kill();
-    links::write(nodes.running(), &topic, "b c");
-    others.into_iter().for_each(|id| nodes.node_mut(id).kill());
-    File::options()
-        .write(true)
-        .open(first_segment(nodes.node(behind), &topic))
-        .unwrap()
-        .write_all_at(&[1], 13)
-        .unwrap();
-    (1..=3).for_each(|id| fs::remove_file(nodes.node(id).data_dir().join(".ottla-session")).unwrap());
-    nodes.start_together(None);
-    nodes.until_in_sync(&topic);
-    assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), 3);
-}
-
-#[test]
-fn a_queue_skips_no_record_for_a_damaged_header_and_tells_a_worker_once() {
-    let broker = Broker::own(&options(&["ottla.scrub.interval.ms=0"]));
-    // The base offset, the magic byte and the last offset delta, in the second or the last batch.
-    let changes = [(5, 1), (7, 2), (7, 1), (7, 4), (16, 1), (24, 1), (26, 4), (26, 8)];
-    for (number, (at, mask)) in [1, 2].into_iter().flat_map(|number| changes.map(|change| (number, change))) {
-        let jobs = Jobs::create(&broker);
-        jobs.create_group(&broker, 0);
-        jobs.produce(&broker, &[5, 5, 5]);
-        let path = first_segment(&broker, &jobs.topic);
-        let (bytes, file) = (fs::read(&path).unwrap(), File::options().write(true).open(&path).unwrap());
-        let position = batch::split(&bytes)[..number].concat().len() + at;
-        file.write_all_at(&[bytes[position] ^ mask], position as u64).unwrap();
-        let (mut worker, mut got) = (jobs.worker(&broker), Vec::new());
-        let case = format!("byte {at} of batch {number}, mask {mask}");
-        until(&case, || {
-            let fetched = worker.fetch_with(&[], |_| ());
-            got.extend(fetched.ranges);
-            fetched.partition_error == ErrorCode::CORRUPT_MESSAGE
-        });
-        assert_eq!(worker.fetch_with(&[], |request| request.topics = Vec::new().into()).succeeded(), [], "{case}");
-        file.write_all_at(&[bytes[position]], position as u64).unwrap();
-        got.extend(worker.await_records());
-        assert!(got.iter().flat_map(|(first, last, _)| *first..=*last).eq(0..15), "{case}: {got:?}");
-    }
-}
-
-#[test]
 fn an_unclean_repair_waits_for_a_replica_that_is_down_until_it_returns_or_is_removed() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let (kept, reduced) = (filled(&nodes), filled(&nodes));
@@ -378,15 +249,4 @@ fn an_unclean_repair_waits_for_a_replica_that_is_down_until_it_returns_or_is_rem
     until("the records are given up", || (1..=2).any(|id| has_logged(nodes.node(id), &[&reduced, "were given up"])));
     nodes.start_together(None);
     assert_whole_except(&nodes, &kept, 0..0);
-}
-
-#[test(long)]
-fn a_command_that_reads_a_queue_fails_at_lasting_damage() {
-    let broker = Broker::own(&options(&["ottla.scrub.interval.ms=0"]));
-    on(&broker, "topic create t");
-    ["a", "b"].into_iter().for_each(|value| links::write(&broker, "t", value));
-    on(&broker, "group reset q --type share --topic t --to-earliest --execute");
-    File::options().write(true).open(first_segment(&broker, "t")).unwrap().write_all_at(&[9], 16).unwrap();
-    let said = format!("{:?}", ended(&broker, &["consume", "t", "--queue", "q"]));
-    assert!(said.contains("CORRUPT_MESSAGE"), "{said}");
 }

@@ -350,7 +350,7 @@ impl Log {
         let NewestProducerSnapshot { mut producers, from, without_windows } =
             NewestProducerSnapshot::load(disk, &path, snapshots)?;
         replay(list.all(), self.active.end(from).position, from, |segment, batch| {
-            batch.marker(segment).map(|marker| producers.replay_with(&batch.header, marker))
+            batch.replay_into(&mut producers, segment)
         })?;
         producers.adopt(without_windows);
         Ok(producers)

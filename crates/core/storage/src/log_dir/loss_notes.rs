@@ -27,7 +27,8 @@ pub enum LossKind {
     /// The log of an only replica was missing, and an operator has let an empty one continue. Backups still need to
     /// know that the records have not expired.
     Accepted,
-    /// The log of an only replica was put back to an older state. The records were at the note's offset and above.
+    /// The log of an only replica was put back to an older state, or has lost its end. The records were at the note's
+    /// offset and above.
     RolledBack,
 }
 
@@ -66,6 +67,12 @@ impl LogDir {
     /// Returns the notes about lost records that this process has read or written. Does no I/O.
     pub fn loss_notes(&self) -> Vec<LossNote> {
         lock(&self.losses).iter().cloned().collect()
+    }
+
+    /// Returns whether any note is about the log `name`. Does no I/O.
+    pub fn has_loss_note(&self, name: &str) -> bool {
+        let first = LossNote { log: name.to_owned(), kind: LossKind::Truncated, end: Offset(0) };
+        lock(&self.losses).range(first..).next().is_some_and(|note| note.log == name)
     }
 
     /// Returns whether the log `name` was lost, and an empty one has continued at `start`. Does no I/O.
@@ -130,15 +137,29 @@ impl LogDir {
         let note = |kind, end| LossNote { log: name.to_owned(), kind, end };
         let all = note(LossKind::Missing, Offset(0))..=note(LossKind::Accepted, Offset(i64::MAX));
         let disproved: Vec<LossNote> = lock(&self.losses).range(all).filter(|one| is_disproved(one)).cloned().collect();
-        for note in disproved {
-            let path = self.loss_note_path(&note);
-            if self.disk.exists(&path)? {
-                delete_file(&self.disk, DirKind::SetAside, &path, &Reason::Outdated)?;
-                self.disk.sync_dir(&self.path.join(QUARANTINE).join(name))?;
-            }
-            lock(&self.losses).remove(&note);
+        disproved.iter().try_for_each(|note| self.withdraw_loss(note))
+    }
+
+    /// Removes `note` durably, because the records are back.
+    pub fn withdraw_loss(&self, note: &LossNote) -> io::Result<()> {
+        let path = self.loss_note_path(note);
+        if self.disk.exists(&path)? {
+            delete_file(&self.disk, DirKind::SetAside, &path, &Reason::Outdated)?;
+            self.disk.sync_dir(&self.path.join(QUARANTINE).join(&note.log))?;
         }
+        lock(&self.losses).remove(note);
         Ok(())
+    }
+
+    /// Returns whether the recovery of the log `name` has missed records at its end that no crash can have taken. A
+    /// second call returns `false`.
+    pub fn take_lost_end(&self, name: &str) -> bool {
+        lock(&self.lost_ends).remove(&self.path.join(name))
+    }
+
+    /// Notes the answer of [`LogDir::take_lost_end`] for the log at `path`.
+    pub(crate) fn note_lost_end(&self, path: &Path) {
+        lock(&self.lost_ends).insert(path.to_path_buf());
     }
 }
 

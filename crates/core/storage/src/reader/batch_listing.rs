@@ -84,15 +84,13 @@ impl BatchListing {
     /// # Errors
     /// [`ReadError::Corrupt`] at the first wrong one, or an I/O error.
     pub fn verify(&self) -> Result<(), ReadError> {
-        let Some((segment, file)) = &self.source else { return Ok(()) };
-        let corrupt = |batch: &ListedBatch| ReadError::Corrupt { segment: *segment, position: batch.position };
         let mut bytes = Vec::new();
-        for batch in &self.batches {
+        for (index, batch) in self.batches.iter().enumerate() {
+            let Some((slice, at)) = self.slice(index..index + 1).zip(self.position(index)) else { break };
             bytes.clear();
-            FileSlice { position: batch.position.into(), len: batch.end() - batch.position, ..file.clone() }
-                .read_into(&mut bytes)?;
+            slice.read_into(&mut bytes)?;
             if batch.is_cut() || !Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok()) {
-                return Err(corrupt(batch));
+                return Err(ReadError::Corrupt { segment: at.segment, position: at.position });
             }
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! Opens the last segment of a log, the one that takes new batches, and finds its end.
 
 use std::io;
+use std::ops::Range;
 
 use config_types::log::LogConfig;
 use deletion::{Reason, delete_end};
@@ -8,12 +9,12 @@ use record::Offset;
 
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
+use super::log_tail::{self, LogTail};
 use super::lost_writes::{self, CrashRecoveryAssumptions, LostWriteGap};
-use super::segment_verification::VerifiedSegment;
 use super::verification_start::TrustedSegmentPrefix;
-use super::{segment_verification, stored_damage};
+use super::{quarantine, segment_verification, stored_damage};
 use crate::files;
-use crate::producers::snapshot;
+use crate::files::io_errors::is_storage_full;
 use crate::read_error::BatchHeaderScanError;
 use crate::reader::timestamp_lookup;
 use crate::segment::Segment;
@@ -38,7 +39,7 @@ impl LastSegment {
     }
 }
 
-/// Verifies the last segment, except for the part that `trusted` exempts. Removes invalid bytes at the end of the
+/// Verifies the last segment, except for the part that `trusted` exempts. Removes an interrupted write from the
 /// segment and completes its indexes. If the crash took a batch and left later ones, returns the gap, at which the log
 /// must end, instead of the segment.
 pub(super) fn verify(
@@ -53,45 +54,54 @@ pub(super) fn verify(
     if let Some(gap) = lost_writes::find(opening, listing, crash, &verified, None)? {
         return Ok(Err(gap));
     }
-    let damaged_end = damaged_end(opening, listing, &verified)?;
-    let (size, next_offset) = match damaged_end {
-        Some(end) => {
-            verified.seal_at(end);
-            (verified.len, end)
-        }
-        None => (verified.extent.end, verified.extent.next_offset),
-    };
+    let tail = log_tail::examine(opening, listing, &verified)?;
+    let (invalid, mut next_offset) = (verified.extent.end..verified.len, verified.extent.next_offset);
+    let ends_in_damage = matches!(tail, LogTail::Damaged(_));
+    let size = if ends_in_damage { invalid.end } else { invalid.start };
+    if let LogTail::Damaged(end) = tail {
+        verified.seal_at(end);
+        next_offset = end;
+    }
     // The segment may have been sealed, and shared with a fork, before the crash took the segments behind it.
     verified.segment.unshare()?;
     let log = verified.segment.log()?;
-    let torn_bytes = verified.len - size;
     let (segment, indexer) = verified.settle(opening, listing)?;
-    // Removed now. Once later batches follow, these bytes would count as damage.
-    if torn_bytes > 0 {
-        tracing::warn!(log = %opening.path.display(), segment = base_offset.0, bytes = torn_bytes,
-            "a crash interrupted the last write to the log; its bytes were removed");
+    if !invalid.is_empty() {
+        // Damage may hide more offsets than a checkpoint knows.
         opening.dir.note_cut(opening.path);
-        delete_end(&log, opening.path, u64::from(size), &Reason::Unfinished)?;
+        // Removed now. Once later batches follow, these bytes would count as damage.
+        if !ends_in_damage {
+            remove_tail(opening, &segment, invalid, tail)?;
+        }
+    }
+    if tail == LogTail::Unexplained || next_offset.max(opening.start) < opening.written_below {
+        opening.dir.note_lost_end(opening.path);
     }
     // Also without a change: the last process may have left the batches in the page cache only.
     opening.sync_data(&log)?;
-    Ok(Ok(LastSegment { segment, size, next_offset, indexer, ends_in_damage: damaged_end.is_some() }))
+    Ok(Ok(LastSegment { segment, size, next_offset, indexer, ends_in_damage }))
 }
 
-/// Returns the offset after the invalid bytes at the end of the segment if they must stay as damage. That is so if a
-/// snapshot proves that they were whole batches, and a marker may be among them: its transaction would be open again.
-fn damaged_end(
+/// Removes the last bytes of `segment`, at `positions`. Keeps a copy if they may have been records.
+fn remove_tail(
     opening: RecoveryContext<'_>,
-    listing: &LogFileListing,
-    verified: &VerifiedSegment,
-) -> io::Result<Option<Offset>> {
-    let newest = listing.snapshots.iter().copied().rfind(|offset| *offset <= opening.durable_below);
-    let Some(end) = newest.filter(|end| *end > verified.extent.next_offset && verified.extent.end < verified.len)
-    else {
-        return Ok(None);
-    };
-    let snapshot = snapshot::load(opening.disk(), opening.path, end)?;
-    Ok(snapshot.is_some_and(|snapshot| snapshot.producers.had_transactions()).then_some(end))
+    segment: &Segment,
+    positions: Range<u32>,
+    tail: LogTail,
+) -> io::Result<()> {
+    let (file, base_offset, bytes) = (segment.log()?, segment.base_offset, positions.len());
+    let log = opening.path.display();
+    match (tail != LogTail::Unfinished).then(|| quarantine::copy(opening, &file, base_offset, positions.clone())) {
+        None => tracing::warn!(%log, segment = base_offset.0, bytes,
+            "a crash interrupted the last write to the log; its bytes were removed"),
+        Some(Ok(())) => tracing::warn!(%log, segment = base_offset.0, bytes,
+            "the log ended with bytes that are no batch; they were moved to quarantine/"),
+        // A node must start on a full disk, so that somebody can make room.
+        Some(Err(error)) if is_storage_full(&error) => tracing::warn!(%log, segment = base_offset.0, bytes,
+            "the log ended with bytes that are no batch; they were removed, and the disk has no space for a copy"),
+        Some(Err(error)) => return Err(error),
+    }
+    delete_end(&file, opening.path, positions.start.into(), &Reason::Unfinished)
 }
 
 /// Removes empty segments at the end of the log if the segment before them has lost its end, and returns the remaining
@@ -113,7 +123,7 @@ pub(super) fn drop_empty<'l>(
         && opening.segment(*last)?.file_len()? == 0
     {
         let verified = segment_verification::read(opening, listing, *before, Some(*last), trusted)?;
-        if verified.extent.next_offset == *last || !verified.found.is_empty() {
+        if verified.extent.next_offset == *last || !verified.found.is_empty() || !verified.segment.damage().is_empty() {
             break;
         }
         tracing::warn!(log = %opening.path.display(), segment = last.0,
@@ -140,6 +150,10 @@ pub(super) fn resume(
     let segment = segment.with_damage(known);
     match find_end(&segment, size).and_then(|end| Ok((end, largest(&segment, size)?))) {
         Ok((Some((next_offset, unindexed_bytes)), Some(largest))) => {
+            // The checkpoints of a clean shutdown have the end of the log, so a header or the file has changed.
+            if opening.written_below > Offset(0) && next_offset != opening.written_below {
+                return Ok(None);
+            }
             let indexer = SegmentIndexer::new(base_offset, opening.config.index_interval_bytes);
             let indexer = indexer.resume(unindexed_bytes, largest, largest.timestamp);
             Ok(Some(LastSegment { segment, size, next_offset, indexer, ends_in_damage: false }))

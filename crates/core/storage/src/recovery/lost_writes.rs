@@ -243,6 +243,6 @@ fn is_sectors(len: u32) -> bool {
 }
 
 /// The number of bytes that a disk writes as a whole or not at all. Pages are multiples of it.
-const SECTOR_BYTES: u64 = 512;
+pub(super) const SECTOR_BYTES: u64 = 512;
 /// The number of bytes that are read at a time to look for zeros, a multiple of [`SECTOR_BYTES`].
 const READ_BYTES: u64 = 1 << 16;

@@ -87,7 +87,7 @@ fn closed_without(
     if !needs_none_to_close(last_size, snapshot_position) {
         return Ok(None);
     }
-    replay(segments, last_size, from, |segment, batch| update(&mut producers, segment, batch))?;
+    replay(segments, last_size, from, |segment, batch| batch.replay_into(&mut producers, segment))?;
     producers.adopt(without_windows);
     Ok(Some(ProducersAndLeaderEpochs { producers, epochs, overruled_epoch: None, snapshot_position }))
 }
@@ -145,7 +145,7 @@ pub(super) fn rebuild(
         if header.base_offset >= producers_from {
             has_markers |= header.attributes.is_control();
             if journal.advance(&mut producers, segment, batch)? {
-                update(&mut producers, segment, batch)?;
+                batch.replay_into(&mut producers, segment)?;
             }
         }
         replayed.see(header)
@@ -249,11 +249,6 @@ fn is_as_new_as(epochs: &LeaderEpochs, segments: &[Arc<Segment>], last_size: u32
         Err(BatchHeaderScanError::NoBatch { .. }) => Ok(false),
         Err(BatchHeaderScanError::Io(error)) => Err(error),
     }
-}
-
-/// Updates the state of the producer for its batch in `segment`.
-fn update(producers: &mut ProducerStates, segment: &Segment, batch: &LocatedBatch) -> io::Result<()> {
-    batch.marker(segment).map(|marker| producers.replay_with(&batch.header, marker))
 }
 
 /// Returns the last batch in `segments` up to the one with the number `index`, which has `size` bytes. A compaction may

@@ -40,5 +40,15 @@ fn opened<'a>(dir: &'a LogDir, config: &'a LogConfig, segment: &'a Segment) -> R
     let files = segment.files();
     let (syncs, start, has_recovery_point, durable_below) =
         (RecoverySyncMode::PerFile, Offset(0), true, Offset(i64::MAX));
-    RecoveryContext { dir, path: files.dir(), files, config, syncs, start, has_recovery_point, durable_below }
+    RecoveryContext {
+        dir,
+        path: files.dir(),
+        files,
+        config,
+        syncs,
+        start,
+        has_recovery_point,
+        durable_below,
+        written_below: start,
+    }
 }

@@ -24,6 +24,9 @@ pub enum SegmentRepairError {
     /// The other replica can't help. Another one may.
     #[error("{0}")]
     Replica(String),
+    /// A replica has not answered. It may have all records, so this is no case for an unclean repair.
+    #[error("{0}")]
+    SilentReplica(String),
     /// No replica has the records at an offset.
     #[error("no replica has the records")]
     Nowhere,

@@ -6,6 +6,7 @@ use record::{Batch, BatchHeader, HEADER_LEN, MAGIC, Offset, TransactionMarker};
 
 use super::Segment;
 use crate::files::open_files::ReadMode;
+use crate::producers::ProducerStates;
 use crate::read_error::BatchHeaderScanError;
 
 /// A batch header with its position in the segment.
@@ -30,6 +31,11 @@ impl LocatedBatch {
             return Ok(None);
         }
         Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(TransactionMarker::read))
+    }
+
+    /// Updates the state of the producer for this batch of `segment`.
+    pub(crate) fn replay_into(&self, producers: &mut ProducerStates, segment: &Segment) -> io::Result<()> {
+        self.marker(segment).map(|marker| producers.replay_with(&self.header, marker))
     }
 
     /// Reads the batch in `segment`, and returns whether its checksum is right.

@@ -2,6 +2,7 @@
 
 mod corrupt_files;
 mod crash_points;
+mod damaged_ends;
 mod full_disk;
 mod io_errors;
 mod lost_writes;

@@ -68,9 +68,8 @@ fn after_a_process_crash_only_what_follows_the_last_index_entry_is_verified() {
     );
     assert_eq!(open(&flip(first_body), config.clone(), LastShutdown::PowerFailure).damage().len(), 1);
     let last = Disk::sim(sim.clone()).metadata_len(&log_file).unwrap() - 1;
-    for stop in [LastShutdown::ProcessCrash, LastShutdown::PowerFailure] {
-        assert_eq!(open(&flip(last), config.clone(), stop).reader().end().offset, Offset(22), "{stop:?}");
-    }
+    assert_eq!(open(&flip(last), config.clone(), LastShutdown::ProcessCrash).damage().len(), 1);
+    assert_eq!(open(&flip(last), config.clone(), LastShutdown::PowerFailure).reader().end().offset, Offset(22));
 }
 
 #[test]

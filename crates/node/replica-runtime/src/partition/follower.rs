@@ -185,6 +185,11 @@ impl Partition {
             // Also after a full disk has refused the batches, because it may make space.
             let settled = truncated_records::settle(log, copy, has_all);
             appended?;
+            if truncated_records::withdraw_loss(log, copy, &batches) {
+                self.replication.get().inspect(|of| of.refuted_epoch.store(LeaderEpoch::NONE.0, Ordering::Relaxed));
+                tracing::warn!(log = log.name(), offset = %end,
+                    "the leader has the quarantined batch after all, with another leader epoch; nothing is lost");
+            }
             self.traffic.copied(batches.bytes().len() as u64);
             Ok(settled?)
         })?;

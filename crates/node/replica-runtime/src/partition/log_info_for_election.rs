@@ -44,7 +44,8 @@ impl Partition {
                 leader_epoch: self.leader_epoch(),
                 start: self.log_start_offset(),
                 end: self.reader.end().offset,
-                high_watermark: self.high_watermark().offset,
+                // A leader epoch that may be damaged must not prove that the records of other replicas are uncommitted.
+                high_watermark: log.doubtful_epoch_start().into_iter().fold(self.high_watermark().offset, Ord::min),
                 epochs: self.latest_epochs(log),
                 is_intact: is_intact && !is_cut,
                 is_damaged: is_cut || !log.damage().is_empty(),

@@ -148,8 +148,8 @@ fn of_loss(id: BrokerId, loss: &RecordLoss) -> Finding {
         RecordLossKind::RolledBack => Finding::warning(
             Node(id),
             format!(
-                "{partition} may have lost records from offset {end} on, because node {id} has an older disk state, or \
-                 a copy that was made without a clean shutdown"
+                "{partition} may have lost records from offset {end} on, because node {id} has an older disk state, \
+                 a copy that was made without a clean shutdown, or a disk that has lost the end of the log"
             ),
             format!(
                 "reset the groups that have read beyond that offset, and remove the file {note_path} on that node; \

@@ -67,6 +67,16 @@ impl ReplicaLog {
         self.rank() > other.rank() && (continues || has_committed_others)
     }
 
+    /// Returns whether this log has committed records of an earlier epoch where the last epoch of `other` begins, and
+    /// is at least as long. Without an unclean election, that epoch was never committed, or the disk has changed it.
+    pub(super) fn disproves_last_epoch_of(&self, other: &ReplicaLog) -> bool {
+        other.epochs.first().is_some_and(|last| {
+            self.epochs.first().is_some_and(|own| own.epoch < last.epoch)
+                && self.high_watermark > last.start
+                && self.end >= other.end
+        })
+    }
+
     pub(super) fn last_epoch(&self) -> LeaderEpoch {
         self.epochs.first().map_or(LeaderEpoch::NONE, |range| range.epoch)
     }

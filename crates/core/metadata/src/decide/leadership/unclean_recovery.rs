@@ -264,7 +264,9 @@ impl<'a> ReplicaLogComparison<'a> {
     /// Returns the best of the logs that `is_candidate` accepts. Of equal logs, the first in the assignment is the
     /// best.
     fn best(&self, is_candidate: impl Fn(&ReplicaLog) -> bool) -> Option<&'a ReplicaLog> {
-        let candidates = || self.logs.iter().copied().filter(|log| is_candidate(log));
+        let witnesses = || self.logs.iter().filter(|log| self.had_all_records(log.broker));
+        let is_disproved = |log: &ReplicaLog| witnesses().any(|witness| witness.disproves_last_epoch_of(log));
+        let candidates = || self.logs.iter().copied().filter(|log| is_candidate(log) && !is_disproved(log));
         // A log whose records have all expired has no epoch, so its rank is too low.
         let is_superseded = |log: &ReplicaLog| candidates().any(|other| other.supersedes(log));
         // A log with an earlier start may have missed a deletion, and would bring the records back.

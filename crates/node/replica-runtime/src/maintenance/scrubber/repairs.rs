@@ -160,9 +160,8 @@ impl Scrubber {
             let replica = |from| read_uploaded(&tiered, from, &self.stop);
             return scrub.repair(base_offset, &SegmentRepairOptions { replica: &replica, ..run });
         }
-        // That broker may have all records, so this is no case for an unclean repair.
         if let Some(reason) = silent {
-            return Err(SegmentRepairError::Io(io::Error::other(reason)));
+            return Err(SegmentRepairError::SilentReplica(reason));
         }
         // Without another replica, the page cache may still have what the disk has lost.
         refused.map_or_else(|| scrub.repair(base_offset, &run), |reason| Err(SegmentRepairError::Replica(reason)))

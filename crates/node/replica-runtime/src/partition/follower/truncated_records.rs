@@ -15,7 +15,7 @@ use deletion::Reason;
 use record::planted::{self, Bug};
 use record::{LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 use replica::{InitialReplicaCopy, has_gap};
-use storage::{AppendError, CompactionSettings, Log, LossKind, LossNote, SegmentsBeforeRecopy};
+use storage::{AppendError, CompactionSettings, Log, LossKind, LossNote, ReadOptions, SegmentsBeforeRecopy};
 
 use crate::partition::replication::FollowerState;
 
@@ -57,6 +57,9 @@ pub fn truncate(
         // A leader that was in sync has all committed records, so only these others can have lost any.
         let is_loss = first < high_watermark.min(end) || first < committed && epoch < copy.doubtful_epoch;
         let (dir, files) = if is_loss {
+            // After an earlier truncation, more than this batch is lost.
+            let is_first = !log.dir().has_loss_note(log.name());
+            copy.lost_batch = only_batch(log, first).filter(|_| is_first);
             let note = LossNote { log: log.name().to_owned(), kind: LossKind::Truncated, end };
             Arc::clone(log.dir()).note_loss(note, || log.delete_for(&reason).truncate_to_quarantine(to))?
         } else {
@@ -78,6 +81,22 @@ pub fn truncate(
         removed.is_recopied = true;
     }
     Ok(removed)
+}
+
+/// Returns the end offset and the checksum of the batch at `offset` if it is the last one of the log.
+fn only_batch(log: &Log, offset: Offset) -> Option<(Offset, u32)> {
+    let (reader, finds_aborted) = (log.reader(), false);
+    let listing = reader.list_batches(offset..offset + 1, ReadOptions::up_to(reader.end()), finds_aborted).ok()?;
+    let header = listing.batches.first()?.header;
+    (header.next_offset() == reader.end().offset).then_some((header.next_offset(), header.crc))
+}
+
+/// Withdraws the note about a lost batch if the leader's `batches` begin with the same records. Returns whether it did.
+/// The logs then differed only in the leader epoch of that batch, which no checksum protects from damage.
+pub fn withdraw_loss(log: &Log, copy: &mut FollowerState, batches: &ReplicatedBatches<'_>) -> bool {
+    let Some((end, crc)) = copy.lost_batch.take_if(|_| !batches.is_empty()) else { return false };
+    let is_back = batches.iter().next().is_some_and(|one| (one.header().next_offset(), one.header().crc) == (end, crc));
+    is_back && log.dir().withdraw_loss(&LossNote { log: log.name().to_owned(), kind: LossKind::Truncated, end }).is_ok()
 }
 
 /// Returns whether the follower of a compacted topic must copy its log again instead of appending `batches`, because it

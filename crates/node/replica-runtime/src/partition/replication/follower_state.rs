@@ -24,6 +24,8 @@ pub struct FollowerState {
     pub leader: BrokerId,
     /// The leader epoch that began with the partition's latest doubtful election; [`LeaderEpoch::NONE`] without one.
     pub doubtful_epoch: LeaderEpoch,
+    /// The end offset and the checksum of a single batch that was noted as a loss, until the leader has sent its own.
+    pub lost_batch: Option<(Offset, u32)>,
 }
 
 impl FollowerState {
@@ -38,6 +40,7 @@ impl FollowerState {
             stuck_at: None,
             leader: BrokerId::NONE,
             doubtful_epoch: LeaderEpoch::NONE,
+            lost_batch: None,
         }
     }
 

@@ -102,6 +102,11 @@ fn the_best_log_leads_once_no_absent_one_can_be_better() {
         ("last 1,2", [LONG_DOUBTFUL, SHORT_DOUBTFUL, NEW_DISK], "isr 0 leader 0 recovers"),
         ("", [NEW_DISK, SHORT_DOUBTFUL, LONG_DOUBTFUL], "isr 2 leader 2 recovers"),
         ("", [SHORT_DOUBTFUL, "start 50 end 50", NEW_DISK], "isr 1 leader 1 recovers"),
+        // The disk of broker 0 has changed the epoch of its last batch.
+        ("last 1", ["e1@0 e3@9 end 10 hw 10", "e1@0 end 20 hw 10", NEW_DISK], "isr 1 leader 1 recovers"),
+        ("last 0,1", ["e1@0 e3@9 end 10 hw 10", "e1@0 end 20 hw 20", NEW_DISK], "isr 1 leader 1 recovers"),
+        // An unclean election has given up the records of broker 1.
+        ("last 0", ["e1@0 e3@9 end 10 hw 10", "e1@0 end 20 hw 20", NEW_DISK], "isr 0 leader 0 recovers"),
         // A damaged log leads only if no whole one has its committed records.
         ("last 0,1", ["e1@0 end 11 hw 10 damaged", SHORT_DOUBTFUL, SHORT], "isr 1 leader 1 recovers"),
         ("last 0,1", ["e1@0 end 11 hw 10 damaged intact", SHORT, "down"], "isr 1 leader 1 last 0"),

@@ -1,0 +1,103 @@
+//! Damage in the last batch of a log, which no later batch shows.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+
+use harness::Broker;
+use harness::connection::Connection;
+
+use super::all_replicas::{ALLOW, damage};
+use super::{SCRUBBING, first_segment, has_logged, options, until};
+use crate::cluster::ended;
+use crate::operations::links::{self, on};
+use crate::replication::Nodes;
+
+fn checked(node: &Broker) -> String {
+    format!("{:?}", ended(node, &["cluster", "--check"]))
+}
+
+#[test]
+fn an_only_replica_keeps_a_damaged_last_batch_and_reports_a_missing_one() {
+    let mut broker = Broker::own(&options(&SCRUBBING));
+    for topic in ["damaged", "cut"] {
+        on(&broker, &format!("topic create {topic}"));
+        ["a", "b"].into_iter().for_each(|value| links::write(&broker, topic, value));
+    }
+    broker.stop();
+    broker.start_again();
+    broker.kill();
+    damage(&broker, "damaged", 1..2);
+    File::options().write(true).open(first_segment(&broker, "cut")).unwrap().set_len(100).unwrap();
+    broker.start_again();
+    links::write(&broker, "damaged", "c");
+    let said = checked(&broker);
+    assert!(said.contains("1 damaged segment") && said.contains("`cut` may have lost records from offset 1"), "{said}");
+    on(&broker, &format!("topic alter damaged {ALLOW}"));
+    until("the record is given up", || has_logged(&broker, &["given up", "1 to 1"]));
+    assert_eq!(Vec::from_iter(on(&broker, "consume damaged").iter().map(|one| &one["offset"])), [0, 2]);
+}
+
+#[test]
+fn a_flipped_leader_epoch_in_the_last_batch_counts_for_nothing_and_holds_up_no_follower() {
+    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
+    let topic = nodes.create("epoch", &["--partitions", "1"]);
+    links::write(nodes.node(1), &topic, "a");
+    nodes.node_mut(1).kill();
+    let path = first_segment(nodes.node(1), &topic);
+    let intact = fs::read(&path).unwrap();
+    File::options().write(true).open(&path).unwrap().write_all_at(&[1], 13).unwrap();
+    nodes.start_together(None);
+    nodes.add(Broker::own(&["--join", &nodes.addresses()]));
+    on(nodes.node(1), &format!("topic replicas 2 {topic}"));
+    assert_eq!(fs::read(first_segment(nodes.node(2), &topic)).unwrap(), intact);
+}
+
+#[test]
+fn a_flipped_leader_epoch_wins_no_election_after_a_power_failure() {
+    let mut nodes = Nodes::start_with(3, &options(&["replica.high.watermark.checkpoint.interval.ms=3600000"]));
+    let topic = nodes.create("epoch", &["--partitions", "1"]);
+    links::write(nodes.running(), &topic, "a");
+    let behind = nodes.others(nodes.partitions(&topic)[0].leader)[0];
+    let others = nodes.others(behind);
+    nodes.node_mut(behind).kill();
+    links::write(nodes.running(), &topic, "b c");
+    others.into_iter().for_each(|id| nodes.node_mut(id).kill());
+    File::options()
+        .write(true)
+        .open(first_segment(nodes.node(behind), &topic))
+        .unwrap()
+        .write_all_at(&[1], 13)
+        .unwrap();
+    (1..=3).for_each(|id| fs::remove_file(nodes.node(id).data_dir().join(".ottla-session")).unwrap());
+    nodes.start_together(None);
+    nodes.until_in_sync(&topic);
+    assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), 3);
+}
+
+#[test]
+fn a_last_batch_with_the_epoch_of_a_later_leader_wins_no_election_and_counts_as_no_loss() {
+    let mut nodes = Nodes::start_with(3, &[]);
+    let topic = nodes.create("epoch", &["--partitions", "1"]);
+    links::write(nodes.running(), &topic, "a");
+    let leader = nodes.partitions(&topic)[0].leader;
+    let [behind, next] = nodes.others(leader)[..] else { panic!("three nodes") };
+    let has_committed = || !Connection::open(nodes.node(behind)).fetch(&topic, 0, 0, 1).records.is_empty();
+    until("the follower knows the high watermark", has_committed);
+    nodes.node_mut(behind).stop();
+    links::write(nodes.running(), &topic, "b c");
+    // The next leader has epoch 1, and writes nothing.
+    nodes.node_mut(leader).stop();
+    nodes.node_mut(next).kill();
+    let (dir, segment) = (nodes.node(behind).data_dir().to_owned(), first_segment(nodes.node(behind), &topic));
+    File::options().write(true).open(segment).unwrap().write_all_at(&[1], 15).unwrap();
+    // As after a power failure, no node can vouch for its log.
+    for (id, name) in (1..=3).flat_map(|id| [(id, ".ottla-session"), (id, ".kafka_cleanshutdown")]) {
+        let _ = fs::remove_file(nodes.node(id).data_dir().join(name));
+    }
+    nodes.start_together(None);
+    nodes.until_in_sync(&topic);
+    assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), 3);
+    assert!(dir.join("quarantine").exists(), "the start has believed the epoch");
+    assert!(!checked(nodes.running()).contains("lacks records below"));
+    nodes.assert_equal_logs(&topic);
+}
