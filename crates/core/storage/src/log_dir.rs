@@ -100,7 +100,7 @@ pub struct LogDir {
     /// The names of logs that could not be opened, and so were not closed. If there are any, a stop is not marked as
     /// clean.
     unopened: Mutex<BTreeSet<String>>,
-    /// The paths of the logs at whose end recovery has found invalid bytes.
+    /// The paths of the logs whose end recovery has removed or missed.
     cut: Mutex<BTreeSet<PathBuf>>,
     /// The paths of the logs that lack records at their end which no crash can have taken.
     lost_ends: Mutex<BTreeSet<PathBuf>>,
@@ -444,12 +444,12 @@ impl LogDir {
         }
     }
 
-    /// Returns whether recovery has found invalid bytes at the end of the log `name`.
+    /// Returns whether recovery has removed or missed the end of the log `name`.
     pub fn has_cut(&self, name: &str) -> bool {
         lock(&self.cut).contains(&self.path.join(name))
     }
 
-    /// Notes that recovery has found invalid bytes at the end of the log at `path`.
+    /// Notes that recovery removes or misses the end of the log at `path`.
     pub(crate) fn note_cut(&self, path: &Path) {
         lock(&self.cut).insert(path.to_path_buf());
     }

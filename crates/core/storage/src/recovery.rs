@@ -334,7 +334,7 @@ impl RecoveryContext<'_> {
         let compacted_below = listing.compacted_below.min(listing.logs.last().copied().unwrap_or_default());
         // Without a recovery point nobody knows what was synced, so no record is given up.
         let may_have_gaps = stop == LastShutdown::PowerFailure && self.has_recovery_point;
-        let crash = CrashRecoveryAssumptions { recovery_point, may_have_gaps };
+        let crash = CrashRecoveryAssumptions { recovery_point, may_have_gaps, was_closed: stop == LastShutdown::Clean };
         let journal = JournalReplay::restore_markers(self, listing, *last_base)?;
         let last = match last_segment::verify(self, listing, *last_base, trusted, &crash)? {
             Ok(last) => last,
@@ -343,7 +343,7 @@ impl RecoveryContext<'_> {
         // A recovery point outside of the log proves nothing.
         let is_in_log = recovery_point <= last.next_offset;
         let recovery_point = if is_in_log { recovery_point } else { Offset(0) }.max(compacted_below);
-        let crash = CrashRecoveryAssumptions { recovery_point, may_have_gaps: may_have_gaps && is_in_log };
+        let crash = CrashRecoveryAssumptions { recovery_point, may_have_gaps: may_have_gaps && is_in_log, ..crash };
         let mut segments = Vec::with_capacity(logs.len());
         for (base_offset, next) in sealed.iter().zip(&logs[1..]) {
             let segment = match () {

@@ -168,10 +168,10 @@ impl View {
         partitions.filter(|hosted| matches!(hosted, HostedPartition::Offline)).count()
     }
 
-    /// Returns the number of logs on this node that wait for the check before an unclean repair.
+    /// Returns the number of logs on this node that wait for a check, after a sign of damage or for an unclean repair.
     pub fn unchecked_logs(&self) -> usize {
         let all = self.topics().flat_map(|topic| topic.open_partitions());
-        all.filter(|open| open.cleaning().awaits_check() && open.allows_unclean_repair()).count()
+        all.filter(|open| open.cleaning().awaits_check()).count()
     }
 
     /// Returns the number of segments on this node that are known to be damaged.

@@ -77,3 +77,15 @@ fn a_log_directory_of_apache_kafka_is_no_new_disk() {
     assert!(!ended.status.success() && output.contains("--replace-kafka"), "{output}");
     assert_eq!(fs::read_dir(&kafkas).unwrap().count(), 2, "nothing may be written to the directory");
 }
+
+#[test]
+fn a_cluster_id_of_apache_kafka_that_is_no_uuid_is_named() {
+    let mut broker = Broker::own(&[]);
+    assert!(broker.stop().success());
+    fs::remove_dir_all(broker.data_dir().join("cluster-metadata")).unwrap();
+    let ids = "version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\n";
+    fs::write(broker.data_dir().join("meta.properties"), ids).unwrap();
+    let ended = run(broker.command().arg("--replace-kafka"), b"");
+    let output = String::from_utf8_lossy(&ended.stderr);
+    assert!(!ended.status.success() && output.contains("cluster id \"MkU3OEVBNTcwNTJENDM2Qk\" is not"), "{output}");
+}

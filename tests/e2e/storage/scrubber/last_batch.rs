@@ -101,3 +101,46 @@ fn a_last_batch_with_the_epoch_of_a_later_leader_wins_no_election_and_counts_as_
     assert!(!checked(nodes.running()).contains("lacks records below"));
     nodes.assert_equal_logs(&topic);
 }
+
+#[test]
+fn a_topic_comes_back_with_its_damage_and_is_repaired_then() {
+    let mut broker = Broker::own(&options(&SCRUBBING));
+    let topics = [("first", 0, [1, 2]), ("middle", 1, [0, 2]), ("last", 2, [0, 1])];
+    for (topic, number, _) in topics {
+        on(&broker, &format!("topic create {topic}"));
+        ["a", "b", "c"].into_iter().for_each(|value| links::write(&broker, topic, value));
+        damage(&broker, topic, number..number + 1);
+    }
+    broker.kill();
+    broker.start_again();
+    for (topic, _, left) in topics {
+        on(&broker, &format!("topic delete {topic} --yes"));
+        on(&broker, &format!("topic undelete {topic}"));
+        links::write(&broker, topic, "d");
+        on(&broker, &format!("topic alter {topic} {ALLOW}"));
+        until("the record is given up", || has_logged(&broker, &["given up", &format!("{topic}-0")]));
+        let records = on(&broker, &format!("consume {topic}"));
+        assert_eq!(Vec::from_iter(records.iter().map(|one| &one["offset"])), [left[0], left[1], 3]);
+    }
+}
+
+#[test]
+fn a_lost_end_is_reported_only_if_no_replica_has_it() {
+    let mut nodes = Nodes::start_with(3, &options(&["replica.high.watermark.checkpoint.interval.ms=100"]));
+    let [one, all] = ["one", "all"].map(|name| nodes.create(name, &["--partitions", "1"]));
+    [&one, &all].into_iter().for_each(|topic| links::write(nodes.running(), topic, "a"));
+    for id in 1..=3 {
+        let checkpoint = nodes.node(id).data_dir().join("replication-offset-checkpoint");
+        let has_end = |topic| fs::read_to_string(&checkpoint).is_ok_and(|text| text.contains(&format!("{topic} 0 1")));
+        until("the checkpoint has the records", || has_end(&one) && has_end(&all));
+    }
+    let leader = nodes.partitions(&one)[0].leader;
+    (1..=3).for_each(|id| nodes.node_mut(id).kill());
+    for (id, topic) in [(leader, &one), (1, &all), (2, &all), (3, &all)] {
+        File::create(first_segment(nodes.node(id), topic)).unwrap();
+    }
+    nodes.start_together(None);
+    [&one, &all].into_iter().for_each(|topic| nodes.until_in_sync(topic));
+    let said = checked(nodes.running());
+    assert_eq!([one, all].map(|topic| said.contains(&format!("`{topic}` may have lost"))), [false, true], "{said}");
+}

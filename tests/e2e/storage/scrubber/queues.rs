@@ -27,7 +27,6 @@ fn unknown_damage_takes_no_last_delivery_of_a_queue_and_a_requested_check_is_rep
         worker.fetch_with(&[], |request| request.max_wait_ms = FOR_EVER).partition_error,
         ErrorCode::CORRUPT_MESSAGE
     );
-    on(&broker, &format!("topic alter {} {ALLOW}", jobs.topic));
     assert!(format!("{:?}", ended(&broker, &["cluster", "--check"])).contains("has yet to check 1 log"));
     // The same change again restores the byte.
     damage(&broker, &jobs.topic, 0..1);

@@ -27,8 +27,8 @@ pub enum LossKind {
     /// The log of an only replica was missing, and an operator has let an empty one continue. Backups still need to
     /// know that the records have not expired.
     Accepted,
-    /// The log of an only replica was put back to an older state, or has lost its end. The records were at the note's
-    /// offset and above.
+    /// The log of an only replica was put back to an older state, or that of a leader has lost its end. The records
+    /// were at the note's offset and above.
     RolledBack,
 }
 
@@ -159,6 +159,7 @@ impl LogDir {
 
     /// Notes the answer of [`LogDir::take_lost_end`] for the log at `path`.
     pub(crate) fn note_lost_end(&self, path: &Path) {
+        self.note_cut(path);
         lock(&self.lost_ends).insert(path.to_path_buf());
     }
 }

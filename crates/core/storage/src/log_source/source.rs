@@ -34,7 +34,7 @@ pub struct LogSummary {
     pub end: Offset,
     /// The offset below which the replica knew the records to be committed.
     pub high_watermark: Offset,
-    /// `true` if records from the log start offset up to `end` are known to be damaged or missing.
+    /// `true` if records from the log start offset up to `end` are known to be missing, or damaged in a live log.
     pub is_damaged: bool,
     /// `true` if a kept log ends earlier than it did when its topic was deleted, or may do so.
     pub has_lost_end: bool,
@@ -80,13 +80,16 @@ impl LogSource {
         &self.reader
     }
 
-    /// Returns whether a segment with records from the log start offset up to `end` is damaged or missing.
+    /// Returns whether a segment with records from the log start offset up to `end` is damaged or missing. A kept
+    /// log takes its damage along, because only the log of a topic can be repaired.
     pub(super) fn is_damaged_below(&self, end: Offset) -> bool {
         let list = self.reader.segment_list();
         let mut segments = list.from(self.reader.log_start_offset()).iter().filter(|segment| segment.base_offset < end);
         let has_shrunk = |kept: &KeptLog| kept.end == Some(self.end) && self.reader.size_bytes() < kept.bytes;
-        segments.any(|segment| !segment.damage().is_empty())
-            || self.kept.as_ref().is_some_and(|(kept, _)| has_shrunk(kept))
+        match &self.kept {
+            Some((kept, _)) => has_shrunk(kept),
+            None => segments.any(|segment| !segment.damage().is_empty()),
+        }
     }
 
     fn has_lost_end(&self) -> bool {

@@ -55,7 +55,7 @@ pub enum StagedContent {
 #[derive(Debug, thiserror::Error)]
 pub enum StageError {
     /// The source has damaged or missing segments among the records that the new log needs.
-    #[error("the log is damaged or has lost segments")]
+    #[error("the log is damaged or has lost segments; `ottla cluster` says how to repair a topic that exists")]
     Damaged,
     /// The source has the last record of the prefix, but other batches or transactions than the prefix says.
     #[error("the log has other batches or open transactions than the replica that chose its end")]
@@ -144,7 +144,8 @@ impl LogStaging<'_> {
         if is_open || log.next_offset != self.log.end {
             return Err(StageError::Mismatch);
         }
-        if log.segments.iter().any(|segment| !segment.damage().is_empty()) {
+        let damaged = log.segments.iter().filter(|segment| !segment.damage().is_empty());
+        if source.kept.is_none() && damaged.count() > 0 {
             return Err(StageError::Damaged);
         }
         Ok(dir.finish_staged(self.log)?)
@@ -199,6 +200,7 @@ impl LogStaging<'_> {
         } else {
             self.copies.push((Arc::clone(segment), len));
         }
+        self.copy_small(&files::path(from, base, files::DAMAGE))?;
         // The index of aborted transactions is small, and is changed in place, so it is never shared. Its note is read
         // first, because the index may have more entries than the note says, but never fewer.
         self.copy_small(&files::path(from, base, files::TXN_NOTE))?;

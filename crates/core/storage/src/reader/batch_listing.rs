@@ -22,6 +22,8 @@ pub struct BatchListing {
     pub offsets: Range<Offset>,
     /// The batches, in the order of the log. The first one may begin below `offsets`.
     pub batches: Vec<ListedBatch>,
+    /// `true` once [`BatchListing::verify`] has found all batches intact.
+    pub is_verified: bool,
     /// The base offset of the segment, and a range of its file; `None` without batches.
     source: Option<(Offset, FileSlice)>,
 }
@@ -54,7 +56,7 @@ impl BatchListing {
         let batches: Vec<_> = listed.collect();
         let until = batches.last().map_or(from, |last| last.offsets.end);
         // No segment has this base offset, so no read takes a position in the listing for a hint.
-        BatchListing { offsets: from..until, batches, source: Some((Offset(-1), slice)) }
+        BatchListing { is_verified: false, offsets: from..until, batches, source: Some((Offset(-1), slice)) }
     }
 
     /// Returns the size of all listed batches in bytes.
@@ -83,7 +85,7 @@ impl BatchListing {
     ///
     /// # Errors
     /// [`ReadError::Corrupt`] at the first wrong one, or an I/O error.
-    pub fn verify(&self) -> Result<(), ReadError> {
+    pub fn verify(&mut self) -> Result<(), ReadError> {
         let mut bytes = Vec::new();
         for (index, batch) in self.batches.iter().enumerate() {
             let Some((slice, at)) = self.slice(index..index + 1).zip(self.position(index)) else { break };
@@ -93,6 +95,7 @@ impl BatchListing {
                 return Err(ReadError::Corrupt { segment: at.segment, position: at.position });
             }
         }
+        self.is_verified = true;
         Ok(())
     }
 
@@ -132,7 +135,12 @@ impl LogReader {
         let list = self.shared.segments.load();
         let Some((start, slice)) = self.read_among(&list, from, ReadOptions { at_least_one_batch: true, ..options })?
         else {
-            return Ok(BatchListing { offsets: from..from.max(upper.offset), batches: Vec::new(), source: None });
+            return Ok(BatchListing {
+                is_verified: false,
+                offsets: from..from.max(upper.offset),
+                batches: Vec::new(),
+                source: None,
+            });
         };
         let segment = &list.from(start.segment)[0];
         let scan = segment.scan_with(start.position, segment.bytes_before(upper), options.mode);
@@ -143,7 +151,7 @@ impl LogReader {
             let aborted = self.aborted_in(&list, start.segment, &(start.offset..until), options.mode)?;
             batches.iter_mut().for_each(|batch| batch.is_aborted = is_aborted(&batch.header, &aborted));
         }
-        Ok(BatchListing { offsets: from..until, batches, source: Some((start.segment, slice)) })
+        Ok(BatchListing { is_verified: false, offsets: from..until, batches, source: Some((start.segment, slice)) })
     }
 }
 

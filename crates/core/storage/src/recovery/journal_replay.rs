@@ -38,6 +38,7 @@ impl JournalReplay {
             return Ok(JournalReplay::default());
         };
         let segment = opening.segment(base_offset)?;
+        extend_to_markers(opening, &segment, &journal)?;
         let (len, mut damage, mut entries) = (segment.file_len()?, None, VecDeque::new());
         for entry in JournalEntry::all_in(&journal).filter(|entry| positions(entry).end <= len) {
             if !is_in(&segment, &entry)? {
@@ -91,6 +92,20 @@ impl JournalReplay {
     pub(super) fn finish(self, producers: &mut ProducerStates) {
         self.entries.iter().for_each(|entry| producers.replay_with(&entry.header, entry.marker));
     }
+}
+
+/// Fills `segment` with zeros up to the end of the last marker in `journal` that no crash can have taken. What the
+/// file has lost is then damage like any other.
+fn extend_to_markers(opening: RecoveryContext<'_>, segment: &Segment, journal: &[u8]) -> io::Result<()> {
+    let is_kept = |entry: &JournalEntry| entry.marker.is_some() && entry.header.base_offset < opening.durable_below;
+    let end = JournalEntry::all_in(journal).filter(is_kept).last().map_or(0, |entry| positions(&entry).end);
+    if end > segment.file_len()? {
+        // Batches behind the marker may be gone, too.
+        opening.dir.note_lost_end(opening.path);
+        segment.unshare()?;
+        segment.log()?.set_len(end.into())?;
+    }
+    Ok(())
 }
 
 fn positions(entry: &JournalEntry) -> Range<u32> {

@@ -56,9 +56,9 @@ pub(super) fn verify(
     }
     let tail = log_tail::examine(opening, listing, &verified)?;
     let (invalid, mut next_offset) = (verified.extent.end..verified.len, verified.extent.next_offset);
-    let ends_in_damage = matches!(tail, LogTail::Damaged(_));
+    let ends_in_damage = matches!(tail, LogTail::Damaged { .. });
     let size = if ends_in_damage { invalid.end } else { invalid.start };
-    if let LogTail::Damaged(end) = tail {
+    if let LogTail::Damaged { end, .. } = tail {
         verified.seal_at(end);
         next_offset = end;
     }
@@ -66,15 +66,13 @@ pub(super) fn verify(
     verified.segment.unshare()?;
     let log = verified.segment.log()?;
     let (segment, indexer) = verified.settle(opening, listing)?;
-    if !invalid.is_empty() {
-        // Damage may hide more offsets than a checkpoint knows.
+    // Removed now. Once later batches follow, these bytes would count as damage.
+    if !ends_in_damage && !invalid.is_empty() {
         opening.dir.note_cut(opening.path);
-        // Removed now. Once later batches follow, these bytes would count as damage.
-        if !ends_in_damage {
-            remove_tail(opening, &segment, invalid, tail)?;
-        }
+        remove_tail(opening, &segment, invalid, tail)?;
     }
-    if tail == LogTail::Unexplained || next_offset.max(opening.start) < opening.written_below {
+    let may_hide_offsets = matches!(tail, LogTail::Unexplained | LogTail::Damaged { is_exact: false, .. });
+    if may_hide_offsets && !crash.was_closed || next_offset.max(opening.start) < opening.written_below {
         opening.dir.note_lost_end(opening.path);
     }
     // Also without a change: the last process may have left the batches in the page cache only.
@@ -151,7 +149,8 @@ pub(super) fn resume(
     match find_end(&segment, size).and_then(|end| Ok((end, largest(&segment, size)?))) {
         Ok((Some((next_offset, unindexed_bytes)), Some(largest))) => {
             // The checkpoints of a clean shutdown have the end of the log, so a header or the file has changed.
-            if opening.written_below > Offset(0) && next_offset != opening.written_below {
+            let has_other_end = opening.written_below > Offset(0) && next_offset != opening.written_below;
+            if has_other_end || listing.snapshots.last() > Some(&next_offset) {
                 return Ok(None);
             }
             let indexer = SegmentIndexer::new(base_offset, opening.config.index_interval_bytes);

@@ -13,6 +13,7 @@ use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::lost_writes::SECTOR_BYTES;
 use super::segment_verification::VerifiedSegment;
+use crate::producers::snapshot;
 use crate::segment::header_scan::is_plausible;
 
 /// The largest damaged batch that is read into memory to find its offsets.
@@ -21,10 +22,11 @@ const BATCH_BYTES_MAX: u32 = 128 << 20;
 /// The meaning of the bytes behind the last valid batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LogTail {
-    /// There are none, or only zeros, or the beginning of a batch.
+    /// There are none, or the beginning of a batch, or the zeros of a power failure.
     Unfinished,
-    /// They were batches, with the offsets below this one.
-    Damaged(Offset),
+    /// They were batches, with the offsets below `end`. Unless that `is_exact`, it comes from a checkpoint, which may
+    /// be older than the last of them.
+    Damaged { end: Offset, is_exact: bool },
     /// They look like writes of which a power failure has taken parts.
     Torn,
     /// They are probably damaged batches, but nothing proves that, or tells their offsets.
@@ -45,14 +47,25 @@ pub(super) fn examine(
     while !may_be_torn(tail.offset) && tail.pass_batch()? {}
     let whole = tail.whole_batch()?.filter(|(bytes, _)| !has_unwritten_part(bytes, tail.position));
     let is_cut_short = whole.is_none() && tail.is_cut_short()?;
-    let snapshots = listing.snapshots.iter().copied().filter(|offset| *offset <= opening.durable_below);
-    let noted = snapshots.chain([opening.written_below]).filter(|end| !is_cut_short && *end <= limit);
-    Ok(match noted.fold(tail.offset, Offset::max) {
-        end if end > valid_end => LogTail::Damaged(end),
-        _ if is_cut_short || tail.has_only_zeros()? => LogTail::Unfinished,
-        end if whole.is_none() && may_be_torn(end) => LogTail::Torn,
-        _ => LogTail::Unexplained,
+    let snapshot = listing.snapshots.iter().copied().rfind(|offset| *offset <= opening.durable_below);
+    let snapshot = snapshot.filter(|offset| *offset > tail.offset);
+    let noted = match snapshot {
+        _ if !is_cut_short => [snapshot, Some(opening.written_below)],
+        // A missing marker would give its transaction the result of the next one, unless the snapshot still counts.
+        Some(offset) if has_transactions(opening, offset)? => [snapshot, None],
+        _ => [None, None],
+    };
+    Ok(match noted.into_iter().flatten().filter(|end| *end <= limit).fold(tail.offset, Offset::max) {
+        end if end > valid_end => LogTail::Damaged { end, is_exact: is_cut_short && end == tail.offset },
+        _ if is_cut_short => LogTail::Unfinished,
+        end if whole.is_some() || !may_be_torn(end) => LogTail::Unexplained,
+        _ if tail.has_only_zeros()? => LogTail::Unfinished,
+        _ => LogTail::Torn,
     })
+}
+
+fn has_transactions(opening: RecoveryContext<'_>, snapshot: Offset) -> io::Result<bool> {
+    Ok(snapshot::load(opening.disk(), opening.path, snapshot)?.is_some_and(|one| one.producers.had_transactions()))
 }
 
 /// A place behind the last valid batch of a segment with `len` bytes, at which a batch should begin.

@@ -45,6 +45,8 @@ pub(super) struct CrashRecoveryAssumptions {
     pub(super) recovery_point: Offset,
     /// `true` if the crash may have taken writes to the log and left later ones.
     pub(super) may_have_gaps: bool,
+    /// `true` if there was no crash, so that the checkpoints have the end of the log.
+    pub(super) was_closed: bool,
 }
 
 /// The position at which a log has to end, because a power failure took the next batch and left later ones.

@@ -89,8 +89,9 @@ impl SegmentVerificationStart {
             if batch.header.last_offset() >= segment.offset_limit() {
                 return Ok(None);
             }
-            // With a damaged length, the rest of the last trusted batch would pass for an interrupted write.
-            if batch.header.next_offset() == offset && scan.next().is_err() && !batch.is_intact(segment)? {
+            // With a damaged length, the rest of the log's last batch would pass for an interrupted write.
+            let is_last = batch.header.next_offset() == offset && !matches!(scan.next(), Ok(Some(_)));
+            if is_last && !batch.is_intact(segment)? {
                 return Ok(None);
             }
             let (entry, time) = self.indexer.pass(&batch.header, batch.position);

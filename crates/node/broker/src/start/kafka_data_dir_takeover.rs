@@ -48,6 +48,12 @@ pub enum KafkaReplacementError {
         /// The path of the directory.
         dir: PathBuf,
     },
+    /// The id of the cluster is a text that Ottla can't store.
+    #[error(
+        "--replace-kafka: the cluster id {0:?} is not one of `kafka-storage.sh random-uuid`, which ottla needs. \
+         Stop all nodes and put such an id in each meta.properties, or copy the cluster with `ottla link create`"
+    )]
+    ClusterId(String),
     /// Apache Kafka runs, or was killed.
     #[error(
         "--replace-kafka: Apache Kafka still runs in {dir}, or didn't shut down gracefully: stop it with \
@@ -117,6 +123,9 @@ pub fn examine(
     let dir = &config.metadata_dir;
     if meta_properties::is_ours(disk, dir, log_dirs)? {
         return Ok(None);
+    }
+    if let Some(id) = meta_properties::irregular_cluster_id(disk, dir)? {
+        return Err(KafkaReplacementError::ClusterId(id));
     }
     let Some(StoredClusterMembership { node, .. }) = meta_properties::membership(disk, dir)? else {
         return Err(KafkaReplacementError::NoNode { dir: dir.clone() });

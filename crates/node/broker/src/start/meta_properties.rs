@@ -279,6 +279,12 @@ pub fn membership(disk: &Disk, dir: &Path) -> Result<Option<StoredClusterMembers
     Ok(cluster.ok().zip(node.ok()).map(|(cluster, node)| StoredClusterMembership { cluster, node: BrokerId(node) }))
 }
 
+/// Returns the `cluster.id` of the directory `dir` if it is no UUID in its usual form. Apache Kafka takes any text.
+pub fn irregular_cluster_id(disk: &Disk, dir: &Path) -> Result<Option<String>, DataDirIdentityError> {
+    let id = read(disk, dir)?.map(|stored| stored.value("cluster.id").to_owned());
+    Ok(id.filter(|id| !id.is_empty() && id.parse::<Uuid>().is_err()))
+}
+
 /// Returns whether the directory `dir` has a part of a metadata log.
 pub fn has_begun(disk: &Disk, dir: &Path) -> Result<bool, DataDirIdentityError> {
     let path = dir.join(METADATA);

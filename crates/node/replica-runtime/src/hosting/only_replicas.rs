@@ -133,15 +133,14 @@ impl MissingLogSearch<'_> {
 }
 
 /// Records that `log`, the only replica of `partition`, is open: the partition no longer waits for a missing log.
-/// Writes a loss note if the disks of the node were put back to an older state, or the log has lost its end.
+/// Writes a loss note if the disks of the node were put back to an older state.
 pub fn note_open(dirs: &LogDirs, partition: (TopicId, PartitionIndex), log: &Log) {
     let (name, end) = (log.name(), log.reader().end().offset);
     let offsets = log.reader().log_start_offset()..end;
     let mut noted = dirs.working().try_for_each(|(_, dir)| dir.withdraw_missing(name, offsets.clone()));
-    if log.dir().take_lost_end(name) || dirs.lost.is_rolled_back() {
+    if dirs.lost.is_rolled_back() {
         tracing::error!(log = name, %end,
-            "the disk of this node is in an older state than before, or damaged, so the log of an only replica may \
-             lack records");
+            "the disk of this node is in an older state than before, so the log of an only replica may lack records");
         let note = LossNote { log: name.to_owned(), kind: LossKind::RolledBack, end };
         noted = noted.and(log.dir().note_loss(note, || Ok(())));
     }

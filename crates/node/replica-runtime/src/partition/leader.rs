@@ -11,12 +11,22 @@ use record::{BrokerId, LeaderEpoch, Offset};
 use replica::{
     FetchError, FollowerFetch, FollowerProgress, IsrAlteration, IsrAlterationOutcome, Leader, PartitionState,
 };
-use storage::{Log, LogPosition};
+use storage::{Log, LogPosition, LossKind, LossNote};
 use wire::ErrorCode;
 
 use super::leadership::Leadership;
 use super::replication::{FollowerState, ReplicationState, position_in};
 use super::{Partition, ReadUpperBound};
+
+/// Tells the operator that the offsets from the end of a leader's `log` on may be assigned a second time.
+fn report_lost_end(log: &Log) {
+    let (name, end) = (log.name(), log.reader().end().offset);
+    tracing::error!(log = name, %end, "the log may have lost its last records, and new ones get their offsets");
+    let note = LossNote { log: name.to_owned(), kind: LossKind::RolledBack, end };
+    if let Err(error) = log.dir().note_loss(note, || std::io::Result::Ok(())) {
+        tracing::warn!(log = name, %error, "a note about lost records could not be written");
+    }
+}
 
 impl Partition {
     /// Applies the newest metadata of the partition, from the next batch on: its leader, its leader epoch and its
@@ -45,6 +55,14 @@ impl Partition {
         let is_being_added = assignment.adding_replicas().contains(&this) && !assignment.isr.contains(&this);
         self.is_being_added.store(is_being_added, Ordering::Relaxed);
         let apply = |log: Option<&mut Log>| {
+            // A follower in sync has got back what its log had lost. A mirror gets it from its source.
+            if let Some(log) = log.as_deref().filter(|_| assignment.leader.is_some() && assignment.isr.contains(&this))
+                && log.dir().take_lost_end(log.name())
+                && assignment.leader == Some(this)
+                && self.settings.load().topic.mirror.is_none()
+            {
+                report_lost_end(log);
+            }
             if is_replicated {
                 self.replicate(log.as_deref(), next, assignment, this, now);
             }

@@ -75,7 +75,7 @@ impl ColdListing {
     /// Lists the batches. Blocks.
     pub fn read(self) -> Result<BatchListing, ReadError> {
         let options = ReadOptions { mode: ReadMode::MayBlock, ..self.options };
-        let listing = self.partition.list_batches(self.offsets, options, self.finds_aborted)?;
+        let mut listing = self.partition.list_batches(self.offsets, options, self.finds_aborted)?;
         if self.verifies || !listing.is_regular() {
             listing.verify()?;
         }
@@ -194,7 +194,7 @@ impl HostedSharePartition {
             if let Some(batches) = listing.slice(acquired.batches.clone()) {
                 let last = acquired.batches.end - 1;
                 let sent = listing.batches[acquired.batches.start].offsets.start..listing.batches[last].offsets.end;
-                deliveries.add(member, sent, &batches, verifies);
+                deliveries.add(member, sent, &batches, listing.is_verified);
                 deliveries.last_sent =
                     listing.position(last).map(|position| (position, listing.batches[last].offsets.end));
                 self.partition.traffic().fetched(batches.len.into());

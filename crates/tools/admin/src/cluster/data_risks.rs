@@ -70,7 +70,8 @@ pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
 fn of_unchecked_logs(status: &NodeStatus) -> Option<Finding> {
     let (id, count) = (status.node, status.unchecked_logs);
     let text = format!("node {id} has yet to check {} for damage", plural(count as u64, "log"));
-    let remedy = "wait, and keep ottla.unclean.repair.enable until then; ottla.scrub.interval.ms must not be 0";
+    let remedy = "wait; it has met damage, or a topic has ottla.unclean.repair.enable, which must stay until then. \
+                  ottla.scrub.interval.ms must not be 0";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 

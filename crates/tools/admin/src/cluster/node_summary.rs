@@ -76,7 +76,16 @@ impl NodeSummary {
         let mut nodes: Vec<NodeSummary> = registered.iter().map(node).collect();
         let is_broker = |id| registered.iter().any(|one| one.broker.id == id);
         let others = controllers.iter().filter(|controller| !is_broker(controller.id));
-        nodes.extend(others.map(|controller| NodeSummary::of_controller(controller.clone(), survey, topics)));
+        nodes.extend(others.map(|controller| {
+            let node = NodeSummary::of_controller(controller.clone(), survey, topics);
+            // A node knows no brokers until its logs are open, not even itself.
+            let is_starting = survey.description.status.as_ref().is_some_and(|status| status.is_starting);
+            if is_starting && node.replicas > 0 {
+                NodeSummary::of_broker(node.broker, true, survey, topics)
+            } else {
+                node
+            }
+        }));
         nodes.sort_unstable_by_key(|node| node.broker.id);
         nodes
     }

@@ -52,6 +52,7 @@ fn no_flipped_bit_in_the_last_batch_takes_its_bytes_or_its_offsets() {
             let case = format!("byte {at}, mask {mask}, {stop:?}, closed: {was_closed}");
             let (sim, log, bytes) = changed(&sim, stop, |bytes| bytes[2 * len + at] ^= mask);
             assert_eq!(log.reader().end().offset, END, "{case}");
+            assert!(stop != ProcessCrash || !log.dir().has_cut(NAME), "it must win against shorter logs: {case}");
             let again = open(&sim, LogConfig::default(), PowerFailure);
             assert_eq!((again.reader().end().offset, segment(&sim)), (END, bytes), "{case}");
         }
@@ -65,6 +66,7 @@ fn a_checkpoint_tells_the_end_of_batches_that_have_lost_their_headers() {
         for (from, byte) in [(0, 0), (len + 30, 0), (2 * len, 0xEE)] {
             let (_, mut log, _) = changed(&sim, stop, |bytes| bytes[from..].fill(byte));
             assert_eq!((log.damage().len(), append(&mut log, &[one_batch()])), (1, END), "{stop:?}, from {from}");
+            assert_eq!(log.dir().take_lost_end(NAME), stop != Clean, "a checkpoint may be old");
         }
     }
 }
@@ -76,6 +78,8 @@ fn bytes_that_nothing_explains_are_kept_in_the_quarantine() {
     let copy = format!("/data/quarantine/{NAME}/{:020}-{}-{len}", 0, 2 * len);
     assert_eq!(Disk::sim(sim).read(Path::new(&copy)).unwrap(), vec![0xEE; len]);
     assert!(log.dir().take_lost_end(NAME));
+    let (_, log, _) = changed(&written(false), ProcessCrash, |bytes| bytes[2 * len..].fill(0));
+    assert!(log.dir().take_lost_end(NAME), "only a power failure leaves zeros");
 }
 
 /// Some filesystems leave any bytes in a write that wasn't synced, and that must stop no consumer.

@@ -105,3 +105,23 @@ fn a_damaged_last_marker_that_a_snapshot_covers_is_no_interrupted_write() {
         assert_eq!(aborted_in_the_end(log), Some(vec![1..4, 7..10, 6..12]), "{stop:?}, {back} bytes before the end");
     }
 }
+
+#[test]
+fn transactions_keep_their_results_if_the_file_loses_its_end() {
+    for stop in [LastShutdown::Clean, LastShutdown::ProcessCrash] {
+        let (sim, config) = (SimDisk::new(), LogConfig::default());
+        let log = filled(&sim, &config);
+        let len = u64::from(log.reader().end().position);
+        if stop == LastShutdown::Clean {
+            log.close().unwrap();
+        }
+        for lost in [5, 78, 156, 300] {
+            let cut = sim.fork_after_process_crash();
+            let file = Disk::sim(cut.clone()).open(&files(&cut, "log")[0], OpenMode::ReadWrite).unwrap();
+            file.set_len(len - lost).unwrap();
+            drop(open(&cut, config.clone(), stop));
+            let log = open(&cut, config.clone(), LastShutdown::ProcessCrash);
+            assert_eq!(aborted_in_the_end(log), Some(vec![1..4, 7..10, 6..12]), "{stop:?}, without {lost} bytes");
+        }
+    }
+}

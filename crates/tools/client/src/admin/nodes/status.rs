@@ -91,7 +91,7 @@ pub struct NodeStatus {
     pub tiering_problems: Vec<String>,
     /// The number of segments on the node that are known to be damaged. Nodes before 0.28 report none.
     pub damaged_segments: usize,
-    /// The number of logs that wait for the check before an unclean repair.
+    /// The number of logs that wait for a check, after a sign of damage or for an unclean repair.
     pub unchecked_logs: usize,
 }
 
