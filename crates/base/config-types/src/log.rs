@@ -32,6 +32,8 @@ pub struct LogConfig {
     /// `producer.id.expiration.ms`: the state of a producer that appended nothing for this time, in milliseconds, is
     /// removed.
     pub producer_id_expiration_ms: i64,
+    /// `true` while a link fills the log. It copies a missing end again, but can't continue behind a damaged one.
+    pub is_mirror: bool,
 }
 
 impl Default for LogConfig {
@@ -48,6 +50,7 @@ impl Default for LogConfig {
             flush_messages: i64::MAX,
             flush_ms: i64::MAX,
             producer_id_expiration_ms: DAY_MS,
+            is_mirror: false,
         }
     }
 }

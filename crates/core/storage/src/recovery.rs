@@ -122,17 +122,12 @@ fn try_open(
     let has_recovery_point = recovery_point.is_some();
     let is_sure = matches!(stop, LastShutdown::Clean | LastShutdown::ProcessCrash);
     let durable_below = if is_sure { Offset(i64::MAX) } else { recovery_point.unwrap_or_default() };
-    let written_below = recovery_point.unwrap_or_default();
     let opening = RecoveryContext {
-        dir,
-        path: &path,
-        files: &files,
-        config,
         syncs,
         start,
         has_recovery_point,
         durable_below,
-        written_below,
+        ..RecoveryContext::new(dir, &files, config)
     };
     if stop == LastShutdown::Clean
         && let Some(recovered) = dir.take_closed_log(name).and_then(|closed| closed_log::resume(opening, closed))
@@ -145,7 +140,7 @@ fn try_open(
     // Otherwise a power failure may have taken records below the high watermark.
     let has_committed = is_sure || config.syncs_before_roll();
     let committed = if has_committed { dir.high_watermark(name)?.unwrap_or_default() } else { Offset(0) };
-    let opening = RecoveryContext { written_below: written_below.max(committed), ..opening };
+    let opening = RecoveryContext { written_below: recovery_point.unwrap_or_default().max(committed), ..opening };
     let recovered = match opening.open_soon_or_safely(stop, recovery_point) {
         // Somebody removed a file or the whole log. The disk is not to blame, so the log directory doesn't fail.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(error.into()),
@@ -173,18 +168,11 @@ pub(crate) fn open_aside(
 ) -> io::Result<RecoveredLog> {
     let Range { start, end: recovery_point } = durable;
     let files = LogFiles::new(dir.open_files(), path);
-    let (syncs, has_recovery_point, durable_below) = (RecoverySyncMode::PerFile, true, recovery_point);
-    let written_below = durable_below;
     let opening = RecoveryContext {
-        dir,
-        path,
-        files: &files,
-        config,
-        syncs,
         start,
-        has_recovery_point,
-        durable_below,
-        written_below,
+        durable_below: recovery_point,
+        written_below: recovery_point,
+        ..RecoveryContext::new(dir, &files, config)
     };
     opening.open(LastShutdown::PowerFailure, recovery_point)
 }
@@ -193,20 +181,7 @@ pub(crate) fn open_aside(
 pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result<RecoveredLog> {
     let path = dir.path().join(name);
     let files = LogFiles::new(dir.open_files(), &path);
-    let (syncs, start, has_recovery_point, durable_below) =
-        (RecoverySyncMode::ByCaller, Offset(0), false, Offset(i64::MAX));
-    let written_below = start;
-    let opening = RecoveryContext {
-        dir,
-        path: &path,
-        files: &files,
-        config,
-        syncs,
-        start,
-        has_recovery_point,
-        durable_below,
-        written_below,
-    };
+    let opening = RecoveryContext { syncs: RecoverySyncMode::ByCaller, ..RecoveryContext::new(dir, &files, config) };
     let last = LastSegment::empty(Segment::create(&files, Offset(0))?, config);
     let state = ProducersAndLeaderEpochs {
         producers: ProducerStates::default(),

@@ -138,6 +138,19 @@ fn a_deleted_mirror_is_reported_until_a_checkpoint_has_its_new_copy() {
 }
 
 #[test]
+fn a_damaged_last_batch_is_copied_again() {
+    let (_source, mut target, _profiles) = with_checkpoint(BrokerPlacement::default());
+    target.kill();
+    let mut bytes = fs::read(first_segment(&target, "output")).unwrap();
+    *bytes.last_mut().unwrap() ^= 1;
+    fs::write(first_segment(&target, "output"), bytes).unwrap();
+    target.start_again_there();
+    on(&target, PROMOTE);
+    assert_eq!(values(&target, "output"), "a b");
+    assert!(!format!("{:?}", ended(&target, &["cluster", "--check"])).contains("may have lost"));
+}
+
+#[test]
 fn a_damaged_mirror_is_neither_complete_nor_healthy() {
     let (mut source, mut target, _profiles) = pair();
     on(&source, "topic create orders -c segment.bytes=1048576");

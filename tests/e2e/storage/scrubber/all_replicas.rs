@@ -164,7 +164,7 @@ fn markers_that_are_damaged_before_a_crash_keep_their_results_also_without_their
 #[test]
 fn a_follower_that_has_set_its_records_aside_wins_no_election() {
     // No checkpoint has a high watermark that would show the loss.
-    let mut nodes = Nodes::start_with(3, &options(&["replica.high.watermark.checkpoint.interval.ms=3600000"]));
+    let mut nodes = Nodes::start_with(3, &options(&["log.flush.offset.checkpoint.interval.ms=3600000"]));
     let topic = filled(&nodes);
     (1..=3).for_each(|id| nodes.node_mut(id).kill());
     for id in 1..=3 {

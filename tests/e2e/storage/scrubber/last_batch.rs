@@ -54,7 +54,7 @@ fn a_flipped_leader_epoch_in_the_last_batch_counts_for_nothing_and_holds_up_no_f
 
 #[test]
 fn a_flipped_leader_epoch_wins_no_election_after_a_power_failure() {
-    let mut nodes = Nodes::start_with(3, &options(&["replica.high.watermark.checkpoint.interval.ms=3600000"]));
+    let mut nodes = Nodes::start_with(3, &options(&["log.flush.offset.checkpoint.interval.ms=3600000"]));
     let topic = nodes.create("epoch", &["--partitions", "1"]);
     links::write(nodes.running(), &topic, "a");
     let behind = nodes.others(nodes.partitions(&topic)[0].leader)[0];
@@ -126,7 +126,7 @@ fn a_topic_comes_back_with_its_damage_and_is_repaired_then() {
 
 #[test]
 fn a_lost_end_is_reported_only_if_no_replica_has_it() {
-    let mut nodes = Nodes::start_with(3, &options(&["replica.high.watermark.checkpoint.interval.ms=100"]));
+    let mut nodes = Nodes::start_with(3, &options(&["log.flush.offset.checkpoint.interval.ms=100"]));
     let [one, all] = ["one", "all"].map(|name| nodes.create(name, &["--partitions", "1"]));
     [&one, &all].into_iter().for_each(|topic| links::write(nodes.running(), topic, "a"));
     for id in 1..=3 {

@@ -184,6 +184,7 @@ impl TopicConfig {
             flush_messages: self.flush_messages,
             flush_ms: self.flush_ms,
             producer_id_expiration_ms: self.producer_id_expiration_ms,
+            is_mirror: self.mirror == Some(MirrorPhase::Copying),
         }
     }
 

@@ -19,6 +19,7 @@ use record::{LeaderEpoch, Offset};
 use super::{AppendError, Log};
 use crate::files;
 use crate::files::{checkpoint, offset_gaps};
+use crate::log_dir::{LossKind, LossNote};
 use crate::segment::removed_batches::{PREVIOUS, TruncatedBatchesDir, segments_in};
 
 const RANGE: &str = "range";
@@ -75,8 +76,16 @@ impl Log {
     }
 
     /// Moves the old segments to `quarantine`, because the copy has ended early. Returns their new directory.
-    pub fn quarantine_previous(&self) -> io::Result<Option<PathBuf>> {
+    pub(crate) fn quarantine_previous(&self) -> io::Result<Option<PathBuf>> {
         self.previous_dir().map(|dir| self.dir.watch(self.quarantine_from(&dir))).transpose()
+    }
+
+    /// Does the same as [`Log::quarantine_previous`] for a log that becomes the leader's, and notes the loss.
+    pub fn abandon_previous(&self) -> io::Result<Option<PathBuf>> {
+        let old = OffsetRangeBeforeRecopy::load(self.dir.disk(), &self.path().join(PREVIOUS))?;
+        let Some(old) = old.filter(|old| old.end > self.next_offset) else { return self.quarantine_previous() };
+        let note = LossNote { log: self.name().to_owned(), kind: LossKind::Truncated, end: old.end };
+        self.dir.note_loss(note, || self.quarantine_previous())
     }
 
     /// Notes durably that the old segments go to `quarantine` in the end, because the leader may give up records.

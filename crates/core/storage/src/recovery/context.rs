@@ -48,6 +48,21 @@ pub(super) struct RecoveryContext<'a> {
 }
 
 impl<'a> RecoveryContext<'a> {
+    /// Returns the context of a log that no crash has changed, and that has no offsets in the checkpoints.
+    pub(super) fn new(dir: &'a LogDir, files: &'a Arc<LogFiles>, config: &'a LogConfig) -> RecoveryContext<'a> {
+        RecoveryContext {
+            dir,
+            path: files.dir(),
+            files,
+            config,
+            syncs: RecoverySyncMode::PerFile,
+            start: Offset(0),
+            has_recovery_point: true,
+            durable_below: Offset(i64::MAX),
+            written_below: Offset(0),
+        }
+    }
+
     pub(super) fn disk(self) -> &'a Disk {
         self.dir.disk()
     }

@@ -99,11 +99,11 @@ impl JournalReplay {
 fn extend_to_markers(opening: RecoveryContext<'_>, segment: &Segment, journal: &[u8]) -> io::Result<()> {
     let is_kept = |entry: &JournalEntry| entry.marker.is_some() && entry.header.base_offset < opening.durable_below;
     let end = JournalEntry::all_in(journal).filter(is_kept).last().map_or(0, |entry| positions(&entry).end);
-    if end > segment.file_len()? {
+    if end > segment.file_len()? && !opening.config.is_mirror {
         // Batches behind the marker may be gone, too.
         opening.dir.note_lost_end(opening.path);
         segment.unshare()?;
-        segment.log()?.set_len(end.into())?;
+        segment.log()?.write_all_at(&[0], u64::from(end) - 1)?;
     }
     Ok(())
 }

@@ -22,14 +22,14 @@ const BATCH_BYTES_MAX: u32 = 128 << 20;
 /// The meaning of the bytes behind the last valid batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LogTail {
-    /// There are none, or the beginning of a batch, or the zeros of a power failure.
+    /// No bytes, or the beginning of a batch, or the zeros of a power failure.
     Unfinished,
-    /// They were batches, with the offsets below `end`. Unless that `is_exact`, it comes from a checkpoint, which may
+    /// Damaged batches, with the offsets below `end`. Unless that `is_exact`, it comes from a checkpoint, which may
     /// be older than the last of them.
     Damaged { end: Offset, is_exact: bool },
-    /// They look like writes of which a power failure has taken parts.
+    /// Bytes that look like writes of which a power failure has taken parts.
     Torn,
-    /// They are probably damaged batches, but nothing proves that, or tells their offsets.
+    /// Bytes that are probably damaged batches, with unknown offsets or after a power failure; also a mirror's damage.
     Unexplained,
 }
 
@@ -56,6 +56,7 @@ pub(super) fn examine(
         _ => [None, None],
     };
     Ok(match noted.into_iter().flatten().filter(|end| *end <= limit).fold(tail.offset, Offset::max) {
+        end if end > valid_end && opening.config.is_mirror => LogTail::Unexplained,
         end if end > valid_end => LogTail::Damaged { end, is_exact: is_cut_short && end == tail.offset },
         _ if is_cut_short => LogTail::Unfinished,
         end if whole.is_some() || !may_be_torn(end) => LogTail::Unexplained,

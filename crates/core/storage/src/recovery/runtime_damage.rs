@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 
 use config_types::log::LogConfig;
 use deletion::{DirKind, Reason, delete_file};
-use record::Offset;
 
-use super::context::{RecoveryContext, RecoverySyncMode};
+use super::context::RecoveryContext;
 use super::{quarantine, stored_damage};
 use crate::files;
 use crate::log_dir::LogDir;
@@ -16,12 +15,12 @@ use crate::segment::{Damage, Segment};
 /// Copies the damaged bytes of a sealed segment to the directory `quarantine`, and stores their positions durably for
 /// the next start.
 pub(crate) fn store_damage(dir: &LogDir, config: &LogConfig, segment: &Segment, found: &[Damage]) -> io::Result<()> {
-    stored_damage::store(opened(dir, config, segment), segment, found)
+    stored_damage::store(RecoveryContext::new(dir, segment.files(), config), segment, found)
 }
 
 /// Returns a free path in the directory `quarantine` for the segment's file of batches. Creates that directory durably.
 pub(crate) fn quarantine_path(dir: &LogDir, config: &LogConfig, segment: &Segment) -> io::Result<PathBuf> {
-    let opened = opened(dir, config, segment);
+    let opened = RecoveryContext::new(dir, segment.files(), config);
     quarantine::free_name(opened, segment.base_offset)
 }
 
@@ -33,22 +32,4 @@ pub(crate) fn set_aside(dir: &LogDir, segment: &Segment, kept: &Path) -> io::Res
     // The new name is durable before the caller syncs the old directory, so the file always has a name.
     disk.sync_dir(kept.parent().expect("the path is one in a directory"))?;
     delete_file(disk, DirKind::Log, &path(files::DAMAGE), &Reason::Outdated)
-}
-
-/// Returns the log of `segment`, which is open already, in the form that the functions of recovery take.
-fn opened<'a>(dir: &'a LogDir, config: &'a LogConfig, segment: &'a Segment) -> RecoveryContext<'a> {
-    let files = segment.files();
-    let (syncs, start, has_recovery_point, durable_below) =
-        (RecoverySyncMode::PerFile, Offset(0), true, Offset(i64::MAX));
-    RecoveryContext {
-        dir,
-        path: files.dir(),
-        files,
-        config,
-        syncs,
-        start,
-        has_recovery_point,
-        durable_below,
-        written_below: start,
-    }
 }

@@ -185,11 +185,7 @@ impl Partition {
             // Also after a full disk has refused the batches, because it may make space.
             let settled = truncated_records::settle(log, copy, has_all);
             appended?;
-            if truncated_records::withdraw_loss(log, copy, &batches) {
-                self.replication.get().inspect(|of| of.refuted_epoch.store(LeaderEpoch::NONE.0, Ordering::Relaxed));
-                tracing::warn!(log = log.name(), offset = %end,
-                    "the leader has the quarantined batch after all, with another leader epoch; nothing is lost");
-            }
+            self.withdraw_loss(log, copy, &batches);
             self.traffic.copied(batches.bytes().len() as u64);
             Ok(settled?)
         })?;
@@ -216,6 +212,17 @@ impl Partition {
             removed.files.extend(self.advance_start(start, &Reason::LeaderDeleted(leader)).map_err(unavailable)?);
         }
         Ok(removed)
+    }
+
+    /// Takes back the report of a lost batch if the leader's `batches` have brought it back.
+    fn withdraw_loss(&self, log: &Log, copy: &mut FollowerState, batches: &ReplicatedBatches<'_>) {
+        if truncated_records::withdraw_loss(log, copy, batches) {
+            self.replication.get().inspect(|of| of.refuted_epoch.store(LeaderEpoch::NONE.0, Ordering::Relaxed));
+            tracing::warn!(
+                log = log.name(),
+                "the leader has the quarantined batch with another epoch; nothing is lost"
+            );
+        }
     }
 
     /// Applies a response without records if it only concerns the high watermark, as half of all responses do. Returns

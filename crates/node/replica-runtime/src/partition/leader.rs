@@ -413,7 +413,7 @@ fn abandon_recopy(log: &Log, copy: &mut FollowerState) {
     copy.may_have_previous = previous.is_some();
     if let Some(previous) = previous {
         // In later elections this log must count as a whole one.
-        let previous = log.quarantine_previous().ok().flatten().unwrap_or(previous);
+        let previous = log.abandon_previous().ok().flatten().unwrap_or(previous);
         tracing::error!(log = log.name(), kept = %previous.display(),
             "a replica leads although it has not copied its log to the end; its old segments have more records");
     }

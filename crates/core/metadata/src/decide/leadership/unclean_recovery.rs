@@ -216,9 +216,10 @@ impl<'a> ReplicaLogComparison<'a> {
         let first = first.or_else(|| self.best(|_| true))?;
         let longest = self.best(|log| log.supersedes(first)).unwrap_or(first);
         // Consumers stop at damage. A follower mends its own by a new copy, so a whole log leads if it has the
-        // committed records.
+        // committed records. A high watermark from an old checkpoint doesn't prove that.
         let can_replace = |log: &ReplicaLog| {
-            let had_them = if is_clean { is_complete(log) } else { self.had_all_records(log.broker) };
+            let had_them =
+                if is_clean { is_complete(log) } else { self.had_all_records(log.broker) && log.end >= longest.end };
             longest.is_damaged && !log.is_damaged && had_them && log.end >= longest.high_watermark
         };
         let leader = self.best(can_replace).unwrap_or(longest);

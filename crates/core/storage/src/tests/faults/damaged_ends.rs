@@ -7,7 +7,7 @@ use record::{Compression, Offset};
 
 use crate::LastShutdown::{Clean, PowerFailure, ProcessCrash, Unknown};
 use crate::tests::support::*;
-use crate::{LastShutdown, Log, LogConfig};
+use crate::{LastShutdown, Log, LogConfig, LossKind, LossNote};
 
 const END: Offset = Offset(9);
 
@@ -107,4 +107,14 @@ fn a_shorter_file_is_a_loss_only_below_a_checkpoint() {
             assert_eq!(log.dir().take_lost_end(NAME), was_closed, "{stop:?}, {left} bytes left");
         }
     }
+}
+
+#[test]
+fn a_replica_that_leads_before_it_has_copied_its_damaged_end_again_notes_the_loss() {
+    let (sim, mut log, _) = changed(&written(false), ProcessCrash, |bytes| *bytes.last_mut().unwrap() ^= 1);
+    log.truncate_damage().unwrap();
+    log.abandon_previous().unwrap();
+    let dir = log_dir(&sim);
+    dir.read_loss_notes().unwrap();
+    assert_eq!(dir.loss_notes(), [LossNote { log: NAME.to_owned(), kind: LossKind::Truncated, end: END }]);
 }
