@@ -80,7 +80,7 @@ impl Log {
         self.previous_dir().map(|dir| self.dir.watch(self.quarantine_from(&dir))).transpose()
     }
 
-    /// Does the same as [`Log::quarantine_previous`] for a log that becomes the leader's, and notes the loss.
+    /// Moves the old segments of a new leader to `quarantine`, and notes the loss. Returns their new directory.
     pub fn abandon_previous(&self) -> io::Result<Option<PathBuf>> {
         let old = OffsetRangeBeforeRecopy::load(self.dir.disk(), &self.path().join(PREVIOUS))?;
         let Some(old) = old.filter(|old| old.end > self.next_offset) else { return self.quarantine_previous() };

@@ -157,7 +157,7 @@ impl LogDir {
         lock(&self.lost_ends).remove(&self.path.join(name))
     }
 
-    /// Notes the answer of [`LogDir::take_lost_end`] for the log at `path`.
+    /// Notes in memory that the log at `path` may have lost its last records, for another reason than a crash.
     pub(crate) fn note_lost_end(&self, path: &Path) {
         self.note_cut(path);
         lock(&self.lost_ends).insert(path.to_path_buf());

@@ -42,8 +42,7 @@ pub(super) struct RecoveryContext<'a> {
     /// The offset below which the files beside the batches are as they were written. Only a power failure may have
     /// changed others.
     pub(super) durable_below: Offset,
-    /// The offset that the log has reached according to the checkpoints, with records that the last stop can't have
-    /// taken.
+    /// The lowest end offset that an undamaged log can have after the last stop, according to the checkpoints.
     pub(super) written_below: Offset,
 }
 
