@@ -2,6 +2,7 @@
 
 mod all_replicas;
 mod last_batch;
+mod missing_segments;
 mod queues;
 
 use std::fs::{self, File};

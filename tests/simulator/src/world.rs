@@ -181,6 +181,7 @@ impl World {
 
     /// Remembers an event, in case the simulation ends with a violation.
     pub(crate) fn note(&mut self, event: &str) {
+        tracing::info!(at = ?self.now, "{event}");
         if self.recent_events.len() == EVENTS_SHOWN {
             self.recent_events.pop_front();
         }
@@ -314,6 +315,7 @@ impl World {
 
     /// Lets a process take a message and do what is due.
     fn let_work(&mut self, node: MachineId, message: Option<(MachineId, Packet)>) -> Result<(), Violation> {
+        let _span = tracing::error_span!("node", %node, at = ?self.now).entered();
         let now = self.now_of(node);
         let Some(machine) = self.machines.get_mut(&node) else { return Ok(()) };
         let Some(process) = &mut machine.process else { return self.let_search(node, message) };

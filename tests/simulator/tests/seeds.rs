@@ -19,11 +19,16 @@ use ottla_simulator::{
 type Outcome = Result<SimulationReport, Violation>;
 
 fn main() -> std::process::ExitCode {
+    if let Ok(filter) = std::env::var("OTTLA_SIMULATOR_LOG") {
+        tracing_subscriber::fmt().with_env_filter(filter).without_time().with_target(false).with_ansi(false).init();
+    }
     testkit::main()
 }
 
 /// The number of clusters in a campaign. With fewer, the rarest faults may strike too seldom by chance.
 const CLUSTERS: u64 = 300;
+/// The number of failed simulations after which a campaign ends.
+const FAILURES_MAX: usize = 10;
 
 /// Returns a number from the environment.
 fn number(variable: &str) -> Option<u64> {
@@ -38,19 +43,27 @@ fn campaign(test: &str, clusters: u64, simulation: impl Fn(u64) -> Outcome + Syn
         None => (1, number("OTTLA_SIMULATIONS").unwrap_or(clusters)),
     };
     let (next, total) = (AtomicU64::new(first), Mutex::new(SimulationReport::default()));
+    let failed = Mutex::new(Vec::new());
     let work = || loop {
         let seed = next.fetch_add(1, Ordering::Relaxed);
-        if seed >= first + seeds {
+        if seed >= first + seeds || failed.lock().expect("no thread has failed").len() >= FAILURES_MAX {
             return;
         }
         match simulation(seed) {
             Ok(report) => total.lock().expect("no thread has failed").add(&report),
-            Err(violation) => panic!(
-                "seed {seed}: {violation}\nrepeat it with\n  OTTLA_SEED={seed} OTTLA_SUITE=all cargo test --release -p ottla-simulator {test}"
-            ),
+            Err(violation) => {
+                println!("seed {seed}: {violation}");
+                failed.lock().expect("no thread has failed").push(seed);
+            }
         }
     };
     on_all_cores(work);
+    let failed = failed.into_inner().expect("no thread has failed");
+    assert!(
+        failed.is_empty(),
+        "the seeds {failed:?} have failed; repeat one with\n  \
+         OTTLA_SEED=N OTTLA_SUITE=all cargo test --release -p ottla-simulator {test}"
+    );
     let total = total.into_inner().expect("no thread has failed");
     println!("{seeds} clusters\n{total}");
     let fewest = total.faults().values().min().copied().unwrap_or_default();

@@ -94,7 +94,7 @@ impl DirKind {
                 matches!(name, "range" | "copy")
                     || matches!(
                         extension,
-                        Some("log" | "" | "truncated" | "missing" | "replaced" | "accepted" | "outdated")
+                        Some("log" | "" | "truncated" | "missing" | "replaced" | "accepted" | "outdated" | "short")
                     )
             }
             DirKind::MetadataLog => {

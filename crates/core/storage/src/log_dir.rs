@@ -102,8 +102,6 @@ pub struct LogDir {
     unopened: Mutex<BTreeSet<String>>,
     /// The paths of the logs whose end recovery has removed or missed.
     cut: Mutex<BTreeSet<PathBuf>>,
-    /// The paths of the logs that lack records at their end which no crash can have taken.
-    lost_ends: Mutex<BTreeSet<PathBuf>>,
     recovery_points: OffsetCheckpointFile,
     log_start_offsets: OffsetCheckpointFile,
     high_watermarks: OffsetCheckpointFile,
@@ -153,7 +151,6 @@ impl LogDir {
             claims_logs: AtomicBool::new(false),
             unopened: Mutex::default(),
             cut: Mutex::default(),
-            lost_ends: Mutex::default(),
             recovery_points: OffsetCheckpointFile::new(RECOVERY_POINTS),
             log_start_offsets: OffsetCheckpointFile::new(LOG_START_OFFSETS).with_copy(LOG_START_OFFSETS_COPY),
             high_watermarks: OffsetCheckpointFile::new(HIGH_WATERMARKS),
@@ -613,7 +610,7 @@ impl LogDir {
         for file in [&self.recovery_points, &self.log_start_offsets, &self.high_watermarks, &self.compacted] {
             self.watch(file.forget(&self.disk, &self.path, names.clone()))?;
         }
-        Ok(())
+        names.into_iter().try_for_each(|name| self.withdraw_lost_end(name))
     }
 
     /// Removes deleted logs from all checkpoints. A full disk is no error, because deleting logs is what frees it. The

@@ -74,6 +74,12 @@ impl LogReader {
         self.shared.segments.load_full()
     }
 
+    /// Sets whether all readers of the log fail with [`ReadError::Corrupt`] where a segment lacks batches, because
+    /// another replica may have them. By default they continue with the next segment.
+    pub fn stop_at_missing_batches(&self, stops: bool) {
+        self.segment_list().all()[0].files().stop_at_missing_batches(stops);
+    }
+
     /// Returns the first offset of the log.
     #[inline]
     pub fn log_start_offset(&self) -> Offset {
@@ -296,13 +302,17 @@ fn read_in(
     for (index, segment) in segments.iter().enumerate() {
         let end = readable_bytes(&segments[index..], options)?;
         let found = match find(segment, from, end, options) {
-            Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => continue,
+            Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => {
+                segment.note_missing_file();
+                None
+            }
             found => found?,
         };
         if let Some(first) = found {
             let slice = slice(segment, &first, end, options).map_err(|error| segment.read_error(error))?;
             return Ok(slice.map(|slice| (position_at(segment, &first, from), slice)));
         }
+        segment.check_passable()?;
     }
     Ok(None)
 }

@@ -30,6 +30,7 @@
 mod closed_log;
 mod context;
 mod epoch_replay;
+mod failed_writeback;
 mod file_listing;
 mod journal_replay;
 mod last_segment;
@@ -172,6 +173,7 @@ pub(crate) fn open_aside(
         start,
         durable_below: recovery_point,
         written_below: recovery_point,
+        is_aside: true,
         ..RecoveryContext::new(dir, &files, config)
     };
     opening.open(LastShutdown::PowerFailure, recovery_point)
@@ -232,6 +234,9 @@ impl RecoveryContext<'_> {
             && let Some(recovered) = self.open_clean(&listing)?
         {
             return Ok(RecoveredLog { durability: LogDurability::Closed, ..recovered });
+        }
+        if stop == LastShutdown::Unknown {
+            failed_writeback::rewrite(self, &listing, recovery_point)?;
         }
         let recovered = self.recover(&listing, stop, recovery_point)?;
         // A power failure may have taken records. New ones get their offsets, and must not count as written earlier.

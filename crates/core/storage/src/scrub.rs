@@ -7,7 +7,7 @@
 //!          the batches of another replica --+--> 00.log.cleaned --> 00.log; the damaged file goes to quarantine/
 //! ```
 //!
-//! - Only sealed segments are checked, and only if they are on disk.
+//! - Only sealed segments are repaired, and only if they are on disk. An [`idle_segment`] is sealed if it is damaged.
 //! - Nothing that can be read is given up, and no damaged file is deleted.
 //! - Only an [`unclean_repair`] continues without the records that no replica has.
 //! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own
@@ -22,6 +22,7 @@ mod abort_markers;
 mod bad_sectors;
 mod damaged_ranges;
 mod error;
+mod idle_segment;
 mod intact_records;
 mod lost_markers;
 mod lost_tombstones;
@@ -50,6 +51,7 @@ use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
 use crate::recovery;
+use crate::segment::missing_batches::MissingBatches;
 use crate::segment::{Damage, Segment};
 use damaged_ranges::SegmentDamageReport;
 use repair::SegmentRepair;
@@ -90,7 +92,7 @@ impl LogReader {
         let describe = |segment: &Arc<Segment>| SealedSegment {
             base_offset: segment.base_offset,
             bytes: segment.sealed_size().unwrap_or_default(),
-            is_damaged: !segment.damage().is_empty(),
+            is_damaged: segment.is_damaged(),
         };
         durable.map(describe).collect()
     }
@@ -102,13 +104,13 @@ impl LogReader {
 
     /// Returns whether the segment at `base_offset` is known to be damaged.
     pub fn has_known_damage(&self, base_offset: Offset) -> bool {
-        self.segment_list().from(base_offset).first().is_some_and(|segment| !segment.damage().is_empty())
+        self.segment_list().from(base_offset).first().is_some_and(|segment| segment.is_damaged())
     }
 
     /// Returns the number of segments that are known to be damaged.
     pub fn damaged_segments(&self) -> usize {
         let list = self.shared().segments.load();
-        list.all().iter().filter(|segment| !segment.damage().is_empty()).count()
+        list.all().iter().filter(|segment| segment.is_damaged()).count()
     }
 }
 
@@ -120,13 +122,12 @@ impl LogScrub {
     /// page cache still has what the disk has lost. In any case [`LogScrub::repair`] is the next step.
     pub fn check(&self, base_offset: Offset, pace: IoThrottle<'_>) -> io::Result<Option<Vec<LostRecords>>> {
         let Some((segment, end)) = self.find(base_offset) else { return Ok(None) };
-        let SegmentDamageReport { mut on_disk, lost, wrong_epoch } = match self.survey(&segment, end, pace) {
-            Ok(Some(survey)) => survey,
-            Ok(None) => return Ok(None),
-            // Somebody has removed the file. Reads report that.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(error),
+        let Some(SegmentDamageReport { mut on_disk, lost, wrong_epoch }) = self.survey(&segment, end, pace)? else {
+            return Ok(None);
         };
+        if segment.missing() == Some(MissingBatches::File) {
+            return Ok(Some(lost));
+        }
         let start = self.reader.log_start_offset();
         on_disk.retain(|records| records.offsets.end > start);
         Ok(((!on_disk.is_empty() || wrong_epoch.is_some()) && self.mark(&segment, &lost)).then_some(lost))
@@ -221,10 +222,19 @@ impl LogScrub {
             if !self.reader.segment_list().all().iter().any(|one| Arc::ptr_eq(one, segment)) {
                 return Ok(None);
             }
-            DirectFile::open(disk, &files::path(log, segment.base_offset, files::LOG))?
+            match DirectFile::open(disk, &files::path(log, segment.base_offset, files::LOG)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                    segment.note_missing_file();
+                    None
+                }
+                file => Some(file?),
+            }
         };
+        if file.is_none() && segment.missing() != Some(MissingBatches::File) {
+            return Ok(None);
+        }
         let may_have_gaps = offset_gaps::are_allowed(disk, log)?;
-        SegmentDamageReport::of(segment, end, &file, may_have_gaps, &self.epochs, pace).map(Some)
+        SegmentDamageReport::of(segment, end, file.as_ref(), may_have_gaps, &self.epochs, pace).map(Some)
     }
 
     /// Notes which records of a segment are lost, for readers and for the next start. Returns `false` if the segment

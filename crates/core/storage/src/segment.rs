@@ -3,7 +3,7 @@
 //! - Writing: `active` stores the `pending_batches` of an append with one write. `roll` decides when the segment is
 //!   full, and `indexer` which batches get entries in an `index`. `unwritten_entries` collects the latest ones.
 //! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the headers from there.
-//!   `header_replay` does that across segments.
+//!   `header_replay` does that across segments. `missing_batches` decides whether readers pass lost ones.
 //! - Leaving the log: `rename_for_deletion` renames the files, and `removed_batches` keeps the batches that a
 //!   truncation must not lose.
 
@@ -13,6 +13,7 @@ pub(crate) mod header_replay;
 pub(crate) mod header_scan;
 pub(crate) mod index;
 pub(crate) mod indexer;
+pub(crate) mod missing_batches;
 mod offset_lookup;
 pub(crate) mod pending_batches;
 pub(crate) mod removed_batches;
@@ -33,6 +34,7 @@ use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::transactions::TransactionIndex;
 use index::{OffsetIndexEntry, SparseIndex, TimeIndexEntry};
+use missing_batches::MissingBatches;
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one:
 /// readers take that from the end of the log. Its files are opened on first use.
@@ -46,6 +48,8 @@ pub(crate) struct Segment {
     pub(crate) transactions: TransactionIndex,
     /// The damage that recovery or the scrubber found in this segment, in ascending order.
     damage: Box<[Damage]>,
+    /// The batches that the sealed segment lacks; `None` in it means that their absence is no damage.
+    missing: OnceLock<Option<MissingBatches>>,
     /// The size of the segment's file of batches in bytes, set when the segment is sealed.
     size: OnceLock<u32>,
     /// The largest timestamp of a sealed segment, set by the first lookup that needs it; `None` in it means that no
@@ -126,6 +130,7 @@ impl Segment {
             time_index: SparseIndex::open(files, base_offset)?,
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
+            missing: OnceLock::new(),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,
@@ -144,6 +149,7 @@ impl Segment {
             time_index: SparseIndex::known(files, base_offset, closed.time_entries),
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
+            missing: OnceLock::new(),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,
@@ -166,6 +172,9 @@ impl Segment {
     /// Opens the files of the segment and keeps them open as long as somebody uses the segment. Must be called before
     /// other files get their names.
     pub(crate) fn pin_files(&self) -> io::Result<()> {
+        if self.missing() == Some(MissingBatches::File) {
+            self.log.create()?;
+        }
         self.log.pin()?;
         self.offset_index.pin()?;
         self.time_index.pin()?;
@@ -199,7 +208,11 @@ impl Segment {
         let size = self.sealed_size().expect("the segment is sealed");
         let (offset_entries, time_entries) = (self.offset_index.count(), self.time_index.count());
         let same = ClosedSegmentSizes { base_offset: self.base_offset, size, offset_entries, time_entries };
-        let other = Segment { is_compacted: self.is_compacted, ..Segment::closed(&self.files, &same) };
+        let other = Segment {
+            is_compacted: self.is_compacted,
+            missing: self.missing.clone(),
+            ..Segment::closed(&self.files, &same)
+        };
         other.seal(size);
         other.with_damage(damage)
     }

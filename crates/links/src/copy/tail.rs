@@ -1,6 +1,6 @@
 //! Reads the end of a mirror's log, for the comparison with its source.
 
-use record::{BatchHeader, Offset};
+use record::{Batch, BatchHeader, Offset};
 use replica_runtime::partition::Partition;
 use storage::{LogPosition, ReadOptions};
 
@@ -40,13 +40,23 @@ fn last_with_records(log: &Partition, mut from: Offset, end: LogPosition) -> Res
         slice.read_into(&mut bytes).map_err(LinkError::new)?;
         let before = from;
         for batch in record::batches(&bytes) {
-            let header = *batch.map_err(LinkError::new)?.header();
+            let Some(header) = batch.ok().filter(Batch::crc_ok).map(|batch| *batch.header()) else {
+                return Err(damaged(log, from));
+            };
             last = Some(header).filter(|header| !header.attributes.is_control()).or(last);
             from = header.next_offset();
         }
         if from <= before {
-            return Err(LinkError::new(format!("the mirror's log is damaged at offset {before}")));
+            return Err(damaged(log, before));
         }
     }
     Ok(last)
+}
+
+/// Requests a check of `log`, which marks and repairs its damage at `offset`. Returns the error until then.
+fn damaged(log: &Partition, offset: Offset) -> LinkError {
+    if !log.cleaning().awaits_check() && !log.reader().has_known_damage(offset) {
+        log.cleaning().suspect();
+    }
+    LinkError::new(format!("the mirror's log is damaged at offset {offset}"))
 }

@@ -139,8 +139,13 @@ fn a_deleted_mirror_is_reported_until_a_checkpoint_has_its_new_copy() {
 
 #[test]
 fn a_damaged_last_batch_is_copied_again() {
+    assert_copies_damaged_end(|target| target.kill());
+    assert_copies_damaged_end(|target| _ = target.stop());
+}
+
+fn assert_copies_damaged_end(stop: fn(&mut Broker)) {
     let (_source, mut target, _profiles) = with_checkpoint(BrokerPlacement::default());
-    target.kill();
+    stop(&mut target);
     let mut bytes = fs::read(first_segment(&target, "output")).unwrap();
     *bytes.last_mut().unwrap() ^= 1;
     fs::write(first_segment(&target, "output"), bytes).unwrap();

@@ -77,6 +77,10 @@ fn replicas_with_damage_in_different_places_lose_nothing_and_others_only_what_th
     until("the damage stays", || {
         Connection::open(nodes.node(leader)).fetch(&same, 0, 300, 1).error == "CorruptMessage"
     });
+    until("the leader knows how far its followers are", || {
+        let described = on(nodes.running(), &format!("topic describe {same}")).remove(0).to_string();
+        described.matches(&format!(r#""lag":{}"#, (BATCHES - 3) * KEYS)).count() == 2
+    });
     on(nodes.running(), &format!("topic alter {same} {ALLOW}"));
     assert_whole_except(&nodes, &same, 3..5);
     assert!(has_logged(nodes.node(leader), &["given up", "300 to 499"]));

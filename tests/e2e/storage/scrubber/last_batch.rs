@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
+use std::time::{Duration, SystemTime};
 
 use harness::Broker;
 use harness::connection::Connection;
@@ -12,7 +13,7 @@ use crate::cluster::ended;
 use crate::operations::links::{self, on};
 use crate::replication::Nodes;
 
-fn checked(node: &Broker) -> String {
+pub(super) fn checked(node: &Broker) -> String {
     format!("{:?}", ended(node, &["cluster", "--check"]))
 }
 
@@ -143,4 +144,18 @@ fn a_lost_end_is_reported_only_if_no_replica_has_it() {
     [&one, &all].into_iter().for_each(|topic| nodes.until_in_sync(topic));
     let said = checked(nodes.running());
     assert_eq!([one, all].map(|topic| said.contains(&format!("`{topic}` may have lost"))), [false, true], "{said}");
+}
+
+#[test]
+fn damage_in_the_active_segment_of_an_idle_log_is_found() {
+    let broker = Broker::own(&options(&SCRUBBING));
+    for (topic, damaged) in [("intact", 0..0), ("damaged", 1..2)] {
+        on(&broker, &format!("topic create {topic}"));
+        ["a", "b"].into_iter().for_each(|value| links::write(&broker, topic, value));
+        damage(&broker, topic, damaged);
+        let yesterday = SystemTime::now() - Duration::from_secs(24 * 60 * 60);
+        File::open(first_segment(&broker, topic)).unwrap().set_modified(yesterday).unwrap();
+    }
+    until("the damage is found", || checked(&broker).contains("1 damaged segment"));
+    assert!(!broker.partition_dir("intact", 0).join("00000000000000000002.log").exists());
 }

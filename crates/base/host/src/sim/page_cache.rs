@@ -86,10 +86,20 @@ impl SimPageCache {
     /// Removes and returns the pending changes that a sync of `inode` makes durable.
     fn take_covered(&mut self, inode: Inode) -> Vec<FilesystemChange> {
         let journal_end = self.journal_end(inode);
+        // A file that has moved here had its earlier names first. A later sync must not give them back to it.
+        let arrival = |(index, change): (usize, &FilesystemChange)| match change {
+            FilesystemChange::Rename { from, entry, .. } if from.dir != inode && change.is_in(inode) => {
+                Some((index, entry.inode))
+            }
+            _ => None,
+        };
+        let arrivals: Vec<_> = self.pending.iter().enumerate().filter_map(arrival).collect();
         let mut index = 0;
         let covered = self.pending.extract_if(.., |change| {
             index += 1;
-            change.is_in(inode) || (index <= journal_end && change.is_naming())
+            change.is_in(inode)
+                || (index <= journal_end && change.is_naming())
+                || arrivals.iter().any(|(at, moved)| index <= *at && change.names(*moved))
         });
         covered.collect()
     }

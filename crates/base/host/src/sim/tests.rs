@@ -372,3 +372,13 @@ fn a_hard_link_shares_content_and_space_and_outlives_a_lost_rename_of_the_other_
     disk.remove_file(third).unwrap();
     assert_eq!(disk.link_count(link).unwrap(), 1);
 }
+
+#[test]
+fn a_moved_file_has_one_name_after_syncs_of_both_directories() {
+    let (sim, disk) = disk(CrashModel::Posix);
+    disk.create_dir_all(Path::new("/kept")).unwrap();
+    create(&disk, LOG);
+    disk.rename(Path::new(LOG), Path::new("/kept/log")).unwrap();
+    ["/kept", "/"].into_iter().for_each(|dir| disk.sync_dir(Path::new(dir)).unwrap());
+    assert_eq!([LOG, "/kept/log"].map(|path| outcomes(&sim, path, 0)), [[None].into(), [Some(vec![])].into()]);
+}

@@ -45,7 +45,7 @@ impl<'a> SegmentBatchReader<'a> {
         buffer_bytes: u32,
         pace: IoThrottle<'a>,
     ) -> Result<SegmentBatchReader<'a>, CompactionError> {
-        if let Some(damage) = segment.damage().first() {
+        if let Some(damage) = segment.losses().next() {
             return Err(CompactionError::Damaged { segment: damage.segment, position: damage.position });
         }
         SegmentBatchReader::part(segment, position..segment.sealed_size().unwrap_or_default(), buffer_bytes, pace)

@@ -6,12 +6,13 @@ use std::sync::Arc;
 
 use deletion::{DirKind, Reason, delete_file};
 use host::{File, OpenMode};
-use record::{Batch, BatchHeader, Offset};
+use record::{Batch, Offset};
 
 use super::error::CompactionError;
 use super::segment_reader::IoThrottle;
 use crate::files;
 use crate::log_dir::LogDir;
+use crate::reader::aborted_transactions::TransactionReplay;
 use crate::segment::index::{self, OffsetIndexEntry, TimeIndexEntry};
 use crate::segment::indexer::SegmentIndexer;
 use crate::segment::{ClosedSegmentSizes, Segment};
@@ -40,6 +41,8 @@ pub(crate) struct CleanedSegmentWriter<'a> {
     indexer: SegmentIndexer,
     offsets: Vec<OffsetIndexEntry>,
     times: Vec<TimeIndexEntry>,
+    /// The open and the aborted transactions, if the writer makes their index from its batches.
+    transactions: Option<(TransactionReplay, Vec<AbortedTransaction>)>,
 }
 
 impl<'a> CleanedSegmentWriter<'a> {
@@ -68,12 +71,18 @@ impl<'a> CleanedSegmentWriter<'a> {
             indexer,
             offsets,
             times,
+            transactions: None,
         }
+    }
+
+    /// Makes the index of aborted transactions from the added batches. `before` has the state in front of them.
+    pub(crate) fn index_aborted(&mut self, before: TransactionReplay) {
+        self.transactions = Some((before, Vec::new()));
     }
 
     /// Adds a batch that stays as it is.
     pub(crate) fn keep(&mut self, batch: &Batch<'_>) -> Result<(), CompactionError> {
-        self.index(batch.header());
+        self.index(batch)?;
         match self.file {
             Some(_) => self.push(batch.bytes()),
             None => {
@@ -86,8 +95,7 @@ impl<'a> CleanedSegmentWriter<'a> {
     /// Adds a batch that was rewritten.
     pub(crate) fn replace(&mut self, bytes: &[u8]) -> Result<(), CompactionError> {
         self.differ()?;
-        let header = Batch::parse(bytes).expect("the batch was just built").header().to_owned();
-        self.index(&header);
+        self.index(&Batch::parse(bytes).expect("the batch was just built"))?;
         self.push(bytes)
     }
 
@@ -127,11 +135,22 @@ impl<'a> CleanedSegmentWriter<'a> {
         Ok(self.dir.watch(created)?)
     }
 
-    fn index(&mut self, header: &BatchHeader) {
+    fn index(&mut self, batch: &Batch<'_>) -> io::Result<()> {
+        let header = batch.header();
+        if let Some((transactions, aborted)) = &mut self.transactions {
+            // Only here the batches of any number of segments come together.
+            if self.len as usize + header.total_len() > i32::MAX as usize
+                || header.next_offset() > self.first.offset_limit()
+            {
+                return Err(io::Error::other("the records fill more than a segment; restart this node to copy them"));
+            }
+            aborted.extend(transactions.see_batch(batch));
+        }
         let (offset, time) = self.indexer.pass(header, self.len);
         self.offsets.extend(offset);
         self.times.extend(time);
         self.len += header.total_len() as u32;
+        Ok(())
     }
 
     fn push(&mut self, bytes: &[u8]) -> Result<(), CompactionError> {
@@ -166,7 +185,7 @@ impl<'a> CleanedSegmentWriter<'a> {
         let mut indexes =
             vec![(files::OFFSET_INDEX, index::encode(&self.offsets)), (files::TIME_INDEX, index::encode(&self.times))];
         // An empty index replaces one whose transactions have left the log.
-        if let Some(aborted) = aborted
+        if let Some(aborted) = aborted.or(self.transactions.as_ref().map(|(_, found)| &found[..]))
             && (!aborted.is_empty() || self.first.transactions.has_any()?)
         {
             let entries = encode_aborted(aborted);

@@ -77,6 +77,8 @@ pub(crate) struct LogFiles {
     /// `true` once files of segments have left the log since it was opened. The next start must then look for them in
     /// the log's directory.
     has_retired: AtomicBool,
+    /// `true` if readers must not pass batches that a segment lacks.
+    stops_at_missing_batches: AtomicBool,
     misses: PageCacheMissCounter,
 }
 
@@ -249,7 +251,8 @@ impl LogFiles {
     pub(crate) fn new(open_files: &Arc<OpenFiles>, dir: &Path) -> Arc<LogFiles> {
         let (open_files, dir) = (Arc::clone(open_files), Box::from(dir));
         let (is_deleted, moved, misses) = (AtomicBool::new(false), OnceLock::new(), PageCacheMissCounter::default());
-        Arc::new(LogFiles { open_files, dir, is_deleted, moved, has_retired: AtomicBool::new(false), misses })
+        let (has_retired, stops_at_missing_batches) = Default::default();
+        Arc::new(LogFiles { open_files, dir, is_deleted, moved, has_retired, stops_at_missing_batches, misses })
     }
 
     pub(crate) fn disk(&self) -> &Disk {
@@ -264,6 +267,14 @@ impl LogFiles {
     /// because there may be many logs.
     pub(crate) fn name(&self) -> &str {
         self.dir.file_name().and_then(OsStr::to_str).expect("the last part of the path is the name, which is UTF-8")
+    }
+
+    pub(crate) fn stops_at_missing_batches(&self) -> bool {
+        self.stops_at_missing_batches.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn stop_at_missing_batches(&self, stops: bool) {
+        self.stops_at_missing_batches.store(stops, Ordering::Relaxed);
     }
 
     pub(crate) fn is_deleted(&self) -> bool {
@@ -467,7 +478,7 @@ impl FileSlot {
             && !self.is_retired.load(Ordering::SeqCst);
         if is_missing && !self.is_reported_missing.swap(true, Ordering::Relaxed) {
             tracing::error!(path = %path.display(),
-                "the file of a segment was removed by somebody else; its records are lost, \
+                "the file of a segment was removed by somebody else; this replica has lost its records, \
                  all others are still served");
         }
     }

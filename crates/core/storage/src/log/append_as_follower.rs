@@ -162,7 +162,7 @@ impl Log {
     }
 
     /// Creates the file `offset-gaps`, durably, unless it exists.
-    pub(super) fn allow_gaps(&mut self) -> io::Result<()> {
+    fn allow_gaps(&mut self) -> io::Result<()> {
         if self.may_have_gaps {
             return Ok(());
         }

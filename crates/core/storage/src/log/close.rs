@@ -104,7 +104,7 @@ impl Log {
     pub(crate) fn closed(&self) -> io::Result<Option<ClosedLogSummary>> {
         let list = self.shared.segments.load();
         let end = self.active.end(self.next_offset);
-        let is_plain = list.all().iter().all(|segment| segment.damage().is_empty() && segment.has_whole_indexes());
+        let is_plain = list.all().iter().all(|segment| !segment.is_damaged() && segment.has_whole_indexes());
         let Some((unindexed_bytes, largest)) = self.active.state_when_indexed() else { return Ok(None) };
         if !is_plain || self.files().has_retired() {
             return Ok(None);

@@ -12,7 +12,7 @@ use record::{LeaderEpoch, Offset};
 use super::writer::Log;
 use crate::compaction::CompactionError;
 use crate::compaction::segment_writer::{self, CleanedSegmentWriter, EXTENSIONS, cleaned_path};
-use crate::files::{self, Durable};
+use crate::files::{self, Durable, offset_gaps};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::replay::ProducerReplay;
@@ -96,10 +96,10 @@ impl Log {
         if !fits || start >= earlier.end || !sealed.may_compact(self.files()) {
             return Ok(());
         }
-        if earlier.has_gaps {
-            self.allow_gaps()?;
-        }
         let (disk, path, start) = (self.dir.disk(), self.path(), start.max(base));
+        if earlier.has_gaps {
+            offset_gaps::allow_below(disk, &path, earlier.end)?;
+        }
         let mut epochs = LeaderEpochs::default();
         let own = self.epochs.starts().iter().map(|one| (one.epoch, one.start_offset));
         earlier.epochs.iter().copied().chain(own).for_each(|(epoch, offset)| _ = epochs.assign(epoch, offset));

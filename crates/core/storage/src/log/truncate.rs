@@ -95,7 +95,7 @@ impl Log {
         }
         let pause = CompactionPause::of(&self.shared);
         let list = self.shared.segments.load_full();
-        let damaged = list.all().iter().enumerate().find_map(|(index, of)| Some((index, *of.damage().first()?)));
+        let damaged = list.all().iter().enumerate().find_map(|(index, of)| Some((index, of.losses().next()?)));
         let Some((index, Damage { segment, position, .. })) = damaged else { return Ok(Vec::new()) };
         let end = end_of_batches(segment, list.all()[index].scan(0, position));
         let (offset, start) = (self.refusable(end)?, self.shared.log_start_offset());

@@ -118,7 +118,7 @@ impl Log {
     /// reading them is an error.
     pub fn damage(&self) -> Vec<Damage> {
         let list = self.shared.segments.load();
-        list.all().iter().flat_map(|segment| segment.damage()).copied().collect()
+        list.all().iter().flat_map(|segment| segment.losses()).collect()
     }
 
     #[cfg(test)]

@@ -30,6 +30,8 @@ pub enum LossKind {
     /// The log of an only replica was put back to an older state, or that of a leader has lost its end. The records
     /// were at the note's offset and above.
     RolledBack,
+    /// The log has lost its end, from the note's offset on. Another replica may still have those records.
+    Shortened,
 }
 
 /// A note about records that a partition has lost.
@@ -44,12 +46,18 @@ pub struct LossNote {
 }
 
 impl LossKind {
-    const ALL: [LossKind; 5] =
-        [LossKind::Truncated, LossKind::Missing, LossKind::Replaced, LossKind::Accepted, LossKind::RolledBack];
+    const ALL: [LossKind; 6] = [
+        LossKind::Truncated,
+        LossKind::Missing,
+        LossKind::Replaced,
+        LossKind::Accepted,
+        LossKind::RolledBack,
+        LossKind::Shortened,
+    ];
 
     /// Returns whether an operator has to remove a note of this kind.
     pub fn awaits_operator(self) -> bool {
-        !matches!(self, LossKind::Missing | LossKind::Accepted)
+        !matches!(self, LossKind::Missing | LossKind::Accepted | LossKind::Shortened)
     }
 
     fn extension(self) -> &'static str {
@@ -59,6 +67,7 @@ impl LossKind {
             LossKind::Replaced => "replaced",
             LossKind::Accepted => "accepted",
             LossKind::RolledBack => "outdated",
+            LossKind::Shortened => "short",
         }
     }
 }
@@ -132,7 +141,7 @@ impl LogDir {
         let is_disproved = |note: &LossNote| match note.kind {
             LossKind::Missing => true,
             LossKind::Replaced | LossKind::Accepted => offsets.start < note.end && note.end <= offsets.end,
-            LossKind::Truncated | LossKind::RolledBack => false,
+            LossKind::Truncated | LossKind::RolledBack | LossKind::Shortened => false,
         };
         let note = |kind, end| LossNote { log: name.to_owned(), kind, end };
         let all = note(LossKind::Missing, Offset(0))..=note(LossKind::Accepted, Offset(i64::MAX));
@@ -151,16 +160,35 @@ impl LogDir {
         Ok(())
     }
 
-    /// Returns whether the recovery of the log `name` has missed records at its end that no crash can have taken. A
-    /// second call returns `false`.
-    pub fn take_lost_end(&self, name: &str) -> bool {
-        lock(&self.lost_ends).remove(&self.path.join(name))
+    /// Notes durably that the log `name` may have lost records from `end` on, whose offsets new records get.
+    pub fn note_rollback(&self, name: &str, end: Offset) -> io::Result<()> {
+        self.note_loss(LossNote { log: name.to_owned(), kind: LossKind::RolledBack, end }, || Ok(()))
     }
 
-    /// Notes in memory that the log at `path` may have lost its last records, for another reason than a crash.
-    pub(crate) fn note_lost_end(&self, path: &Path) {
-        self.note_cut(path);
-        lock(&self.lost_ends).insert(path.to_path_buf());
+    /// Notes that the log `name` may have lost records from `end` on, which another replica may have. The note is only
+    /// in memory if it can't be written.
+    pub(crate) fn note_lost_end(&self, name: &str, end: Offset) {
+        let note = LossNote { log: name.to_owned(), kind: LossKind::Shortened, end };
+        if let Err(error) = self.note_loss(note.clone(), || io::Result::Ok(())) {
+            tracing::warn!(log = name, %error, "a note about lost records could not be written");
+            lock(&self.losses).insert(note);
+        }
+    }
+
+    /// Returns whether a recovery has missed records at the end of the log `name` that no crash can have taken. Does no
+    /// I/O.
+    pub fn has_lost_end(&self, name: &str) -> bool {
+        !self.lost_ends(name).is_empty()
+    }
+
+    /// Removes the notes that the log `name` has lost its end, durably. Does no I/O without such a note.
+    pub fn withdraw_lost_end(&self, name: &str) -> io::Result<()> {
+        self.lost_ends(name).iter().try_for_each(|note| self.withdraw_loss(note))
+    }
+
+    fn lost_ends(&self, name: &str) -> Vec<LossNote> {
+        let note = |end| LossNote { log: name.to_owned(), kind: LossKind::Shortened, end };
+        lock(&self.losses).range(note(Offset(0))..=note(Offset(i64::MAX))).cloned().collect()
     }
 }
 

@@ -88,7 +88,7 @@ impl LogSource {
         let has_shrunk = |kept: &KeptLog| kept.end == Some(self.end) && self.reader.size_bytes() < kept.bytes;
         match &self.kept {
             Some((kept, _)) => has_shrunk(kept),
-            None => segments.any(|segment| !segment.damage().is_empty()),
+            None => segments.any(|segment| segment.is_damaged()),
         }
     }
 

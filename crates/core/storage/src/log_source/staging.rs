@@ -144,8 +144,7 @@ impl LogStaging<'_> {
         if is_open || log.next_offset != self.log.end {
             return Err(StageError::Mismatch);
         }
-        let damaged = log.segments.iter().filter(|segment| !segment.damage().is_empty());
-        if source.kept.is_none() && damaged.count() > 0 {
+        if source.kept.is_none() && log.segments.iter().any(|segment| segment.is_damaged()) {
             return Err(StageError::Damaged);
         }
         Ok(dir.finish_staged(self.log)?)

@@ -8,7 +8,7 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use record::{Offset, TransactionResult};
+use record::{Batch, BatchHeader, Offset, TransactionMarker, TransactionResult};
 
 use super::LogReader;
 use crate::files;
@@ -36,25 +36,48 @@ impl TransactionReplay {
         TransactionReplay { producers, unstable }
     }
 
+    /// Begins in front of `segment`, which is one of a log's `segments`.
+    pub(crate) fn before(segments: &[Arc<Segment>], segment: &Segment) -> io::Result<TransactionReplay> {
+        let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
+        let mut transactions = TransactionReplay::new(producers);
+        let is_earlier = |other: &&Arc<Segment>| other.base_offset < segment.base_offset && !other.is_removed();
+        let earlier: Vec<_> = segments.iter().filter(is_earlier).cloned().collect();
+        replay(&earlier, 0, from, |segment, batch| transactions.see(segment, batch).map(drop))?;
+        Ok(transactions)
+    }
+
     /// Takes note of the next batch of the log, which lies in `segment`. Returns the transaction whose end the batch
     /// marks, if it was aborted.
     pub(crate) fn see(&mut self, segment: &Segment, batch: &LocatedBatch) -> io::Result<Option<AbortedTransaction>> {
-        let last_offset = batch.header.base_offset;
-        let first_offset = match self.producers.replay(&batch.header, last_offset) {
-            TransactionChange::None => return Ok(None),
+        let Some(ended) = self.see_header(&batch.header) else { return Ok(None) };
+        Ok(is_abort(batch.marker(segment)?).then_some(ended))
+    }
+
+    /// Takes note of the next batch like [`TransactionReplay::see`], if it is in memory.
+    pub(crate) fn see_batch(&mut self, batch: &Batch<'_>) -> Option<AbortedTransaction> {
+        self.see_header(batch.header()).filter(|_| is_abort(TransactionMarker::read(batch)))
+    }
+
+    /// Returns the transaction that the next batch ends, whatever its result.
+    fn see_header(&mut self, header: &BatchHeader) -> Option<AbortedTransaction> {
+        let last_offset = header.base_offset;
+        let first_offset = match self.producers.replay(header, last_offset) {
+            TransactionChange::None => return None,
             TransactionChange::Begun => {
                 self.unstable.begin(start(last_offset));
-                return Ok(None);
+                return None;
             }
             TransactionChange::Ended(first_offset) => first_offset,
         };
         let last_stable_offset = self.unstable.end(first_offset, last_offset);
         // Nobody needs the transactions that have ended.
         self.unstable.first(last_offset + 1);
-        let is_aborted = batch.marker(segment)?.is_some_and(|marker| marker.result == TransactionResult::Abort);
-        let producer_id = batch.header.producer_id;
-        Ok(is_aborted.then_some(AbortedTransaction { producer_id, first_offset, last_offset, last_stable_offset }))
+        Some(AbortedTransaction { producer_id: header.producer_id, first_offset, last_offset, last_stable_offset })
     }
+}
+
+fn is_abort(marker: Option<TransactionMarker>) -> bool {
+    marker.is_some_and(|marker| marker.result == TransactionResult::Abort)
 }
 
 /// Returns the start of a transaction without its position in a file, which nobody needs here.
@@ -108,13 +131,31 @@ impl LogReader {
     /// `first` on. If an index has lost entries, they are found in the batches.
     ///
     /// # Errors
-    /// `NotCached` if the search would block on the disk and `mode` forbids that.
+    /// `NotCached` if the search would block on the disk and `mode` forbids that. `Corrupt` if a marker may be among
+    /// missing batches at which readers stop.
     pub(crate) fn aborted_in(
         &self,
         list: &SegmentList,
         first: Offset,
         records: &Range<Offset>,
         mode: ReadMode,
+    ) -> Result<Vec<AbortedTransaction>, ReadError> {
+        self.search_aborted(list, first, records, mode, Segment::check_passable)
+    }
+
+    /// Returns those aborted transactions with records in `records` that the log still knows, for its repair.
+    pub(crate) fn known_aborted(&self, records: &Range<Offset>) -> Result<Vec<AbortedTransaction>, ReadError> {
+        self.search_aborted(&self.segment_list(), records.start, records, ReadMode::MayBlock, |_| Ok(()))
+    }
+
+    /// Calls `pass` with each segment behind which the search must continue.
+    fn search_aborted(
+        &self,
+        list: &SegmentList,
+        first: Offset,
+        records: &Range<Offset>,
+        mode: ReadMode,
+        pass: impl Fn(&Segment) -> Result<(), ReadError>,
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
         let (all, mut found) = (list.all(), Vec::new());
         for index in all.len() - list.from(first).len()..all.len() {
@@ -130,6 +171,7 @@ impl LogReader {
             if collected.map_err(|error| segment.read_error(error))? {
                 break;
             }
+            pass(segment)?;
         }
         Ok(found)
     }
@@ -152,7 +194,10 @@ impl LogReader {
         let sealed_size = segment.sealed_size();
         let entries = match in_last(segments, sealed_size.unwrap_or_else(|| segment.bytes_before(self.end()))) {
             // Somebody has removed the batches as well.
-            Err(error) if error.kind() == io::ErrorKind::NotFound && !segment.is_given_up() => Vec::new(),
+            Err(error) if error.kind() == io::ErrorKind::NotFound && !segment.is_given_up() => {
+                segment.note_missing_file();
+                Vec::new()
+            }
             entries => entries?,
         };
         let is_last = pick(&entries, records, found);

@@ -44,6 +44,8 @@ pub(super) struct RecoveryContext<'a> {
     pub(super) durable_below: Offset,
     /// The lowest end offset that an undamaged log can have after the last stop, according to the checkpoints.
     pub(super) written_below: Offset,
+    /// `true` for a kept or a staged log, which belongs to no partition.
+    pub(super) is_aside: bool,
 }
 
 impl<'a> RecoveryContext<'a> {
@@ -59,6 +61,7 @@ impl<'a> RecoveryContext<'a> {
             has_recovery_point: true,
             durable_below: Offset(i64::MAX),
             written_below: Offset(0),
+            is_aside: false,
         }
     }
 
@@ -73,6 +76,14 @@ impl<'a> RecoveryContext<'a> {
     /// Removes the file `name` of the log.
     pub(super) fn delete(self, name: &str, reason: &Reason) -> io::Result<()> {
         delete_file(self.disk(), DirKind::Log, &self.path.join(name), reason)
+    }
+
+    /// Notes that the log may have lost records from `end` on, for another reason than a crash.
+    pub(super) fn note_lost_end(self, end: Offset) {
+        self.dir.note_cut(self.path);
+        if !self.is_aside && !self.config.is_mirror {
+            self.dir.note_lost_end(self.files.name(), end);
+        }
     }
 
     pub(super) fn sync_data(self, file: &File) -> io::Result<()> {

@@ -98,10 +98,11 @@ impl JournalReplay {
 /// file has lost is then damage like any other.
 fn extend_to_markers(opening: RecoveryContext<'_>, segment: &Segment, journal: &[u8]) -> io::Result<()> {
     let is_kept = |entry: &JournalEntry| entry.marker.is_some() && entry.header.base_offset < opening.durable_below;
-    let end = JournalEntry::all_in(journal).filter(is_kept).last().map_or(0, |entry| positions(&entry).end);
+    let Some(last) = JournalEntry::all_in(journal).filter(is_kept).last() else { return Ok(()) };
+    let end = positions(&last).end;
     if end > segment.file_len()? && !opening.config.is_mirror {
         // Batches behind the marker may be gone, too.
-        opening.dir.note_lost_end(opening.path);
+        opening.note_lost_end(last.header.next_offset());
         segment.unshare()?;
         segment.log()?.write_all_at(&[0], u64::from(end) - 1)?;
     }

@@ -62,6 +62,11 @@ pub(super) fn verify(
         verified.seal_at(end);
         next_offset = end;
     }
+    // Before the log changes, which removes the evidence.
+    let may_hide_offsets = matches!(tail, LogTail::Unexplained | LogTail::Damaged { is_exact: false, .. });
+    if may_hide_offsets && !crash.was_closed || next_offset.max(opening.start) < opening.written_below {
+        opening.note_lost_end(next_offset);
+    }
     // The segment may have been sealed, and shared with a fork, before the crash took the segments behind it.
     verified.segment.unshare()?;
     let log = verified.segment.log()?;
@@ -70,10 +75,6 @@ pub(super) fn verify(
     if !ends_in_damage && !invalid.is_empty() {
         opening.dir.note_cut(opening.path);
         remove_tail(opening, &segment, invalid, tail)?;
-    }
-    let may_hide_offsets = matches!(tail, LogTail::Unexplained | LogTail::Damaged { is_exact: false, .. });
-    if may_hide_offsets && !crash.was_closed || next_offset.max(opening.start) < opening.written_below {
-        opening.dir.note_lost_end(opening.path);
     }
     // Also without a change: the last process may have left the batches in the page cache only.
     opening.sync_data(&log)?;
@@ -94,9 +95,11 @@ fn remove_tail(
             "a crash interrupted the last write to the log; its bytes were removed"),
         Some(Ok(())) => tracing::warn!(%log, segment = base_offset.0, bytes,
             "the log ended with bytes that are no batch; they were moved to quarantine/"),
-        // A node must start on a full disk, so that somebody can make room.
-        Some(Err(error)) if is_storage_full(&error) => tracing::warn!(%log, segment = base_offset.0, bytes,
-            "the log ended with bytes that are no batch; they were removed, and the disk has no space for a copy"),
+        // Only bytes that may have been acknowledged keep a partition offline until the disk has space.
+        Some(Err(error)) if is_storage_full(&error) && tail == LogTail::Torn => {
+            tracing::warn!(%log, segment = base_offset.0, bytes,
+                "the log ended with a torn write; it was removed, and the disk has no space for a copy");
+        }
         Some(Err(error)) => return Err(error),
     }
     delete_end(&file, opening.path, positions.start.into(), &Reason::Unfinished)
@@ -153,6 +156,10 @@ pub(super) fn resume(
             if has_other_end || listing.snapshots.last() > Some(&next_offset) {
                 return Ok(None);
             }
+            // A link continues behind the last batch. Recovery removes a damaged one, which is then copied again.
+            if opening.config.is_mirror && !has_intact_batch(&segment, next_offset + -1, size)? {
+                return Ok(None);
+            }
             let indexer = SegmentIndexer::new(base_offset, opening.config.index_interval_bytes);
             let indexer = indexer.resume(unindexed_bytes, largest, largest.timestamp);
             Ok(Some(LastSegment { segment, size, next_offset, indexer, ends_in_damage: false }))
@@ -160,6 +167,12 @@ pub(super) fn resume(
         Ok(_) | Err(BatchHeaderScanError::NoBatch { .. }) => Ok(None),
         Err(BatchHeaderScanError::Io(error)) => Err(error),
     }
+}
+
+/// Returns whether the checksum of the batch at `offset` is right; `true` without such a batch.
+fn has_intact_batch(segment: &Segment, offset: Offset, size: u32) -> io::Result<bool> {
+    let batch = segment.find(offset.max(segment.base_offset), size).ok().flatten();
+    batch.map_or(Ok(true), |batch| batch.is_intact(segment))
 }
 
 /// Returns the offset after the segment's last batch, and the number of bytes from the batch of the last index entry

@@ -20,8 +20,8 @@
 //! recovery point lies between two segments.
 //!
 //! All this is about segments that a power failure may have changed. If any other segment ends before the next one
-//! begins, somebody removed a file or the log was compacted. Readers pass such a gap (see
-//! [`super::sealed_segments::trust`]).
+//! begins, somebody removed a file or the log was compacted.
+//! [`super::sealed_segments::trust`] tells these apart.
 
 use std::io;
 use std::ops::{Range, RangeInclusive};

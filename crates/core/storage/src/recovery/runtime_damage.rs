@@ -28,7 +28,9 @@ pub(crate) fn quarantine_path(dir: &LogDir, config: &LogConfig, segment: &Segmen
 /// its damage. The next start must find another file of batches that takes its place.
 pub(crate) fn set_aside(dir: &LogDir, segment: &Segment, kept: &Path) -> io::Result<()> {
     let (disk, path) = (dir.disk(), |extension| files::path(segment.files().dir(), segment.base_offset, extension));
-    disk.rename(&path(files::LOG), kept)?;
+    if disk.exists(&path(files::LOG))? {
+        disk.rename(&path(files::LOG), kept)?;
+    }
     // The new name is durable before the caller syncs the old directory, so the file always has a name.
     disk.sync_dir(kept.parent().expect("the path is one in a directory"))?;
     delete_file(disk, DirKind::Log, &path(files::DAMAGE), &Reason::Outdated)

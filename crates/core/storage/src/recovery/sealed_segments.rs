@@ -1,6 +1,7 @@
 //! Opens the segments of a log that take no more batches, and verifies those that a crash may have changed.
 
 use std::io;
+use std::ops::Range;
 
 use record::Offset;
 
@@ -10,15 +11,20 @@ use super::last_segment::find_end;
 use super::lost_writes::{self, CrashRecoveryAssumptions, LostWriteGap};
 use super::segment_verification::VerifiedSegment;
 use super::verification_start::TrustedSegmentPrefix;
-use super::{segment_verification, stored_damage};
+use super::{segment_verification, stored_damage, transaction_index};
+use crate::files;
 use crate::read_error::BatchHeaderScanError;
 use crate::segment::Segment;
+
+/// The largest gap between two segments that counts as a loss. A follower begins a segment behind a gap of its leader
+/// only if that has about 2^31 offsets.
+const MISSING_OFFSETS_MAX: i64 = 1 << 30;
 
 /// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its last batch, its time
 /// index or its list of damage is wrong, the whole segment is verified.
 ///
 /// The segment may end before `next`, the base offset of the next segment: somebody removed the file of a segment in
-/// between, or the log was compacted. Readers pass such a gap, as in Apache Kafka.
+/// between, or the log was compacted.
 pub(super) fn trust(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -37,18 +43,39 @@ pub(super) fn trust(
     }
     let ends_in_damage = segment.damage().last().is_some_and(|damage| damage.end() == size);
     if let Some(end) = end.filter(|end| *end < next && !ends_in_damage) {
-        report_gap(opening, listing, end, next);
+        judge_gap(opening, listing, &segment, end..next)?;
     }
     segment.seal(size);
     Ok(segment)
 }
 
-fn report_gap(opening: RecoveryContext<'_>, listing: &LogFileListing, end: Offset, next: Offset) {
-    if next > listing.compacted_below {
-        tracing::warn!(log = %opening.path.display(), from = end.0, to = next.0,
-            "the log has no records between these offsets, perhaps because a segment was removed; \
-             readers pass the gap");
+/// Marks `segment` as damaged if nothing explains the `gap` between its last batch and the next segment.
+fn judge_gap(
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
+    segment: &Segment,
+    gap: Range<Offset>,
+) -> io::Result<()> {
+    if gap.end <= listing.compacted_below || gap.end - gap.start > MISSING_OFFSETS_MAX {
+        return Ok(());
     }
+    let (log, from, to) = (opening.path.display(), gap.start.0, gap.end.0);
+    if may_be_compacted(opening, listing, gap.end)? {
+        tracing::warn!(%log, from, to, "the log has no records between these offsets, perhaps because a segment was \
+             removed; readers pass the gap");
+        return Ok(());
+    }
+    tracing::error!(%log, from, to,
+        "the log has no records between these offsets, because a segment was removed or shortened");
+    segment.note_missing_end();
+    transaction_index::adopt_orphans(listing, segment, &gap)
+}
+
+/// Returns whether a compaction that the file `offset-gaps` doesn't describe, such as Kafka's, may have reached `end`.
+fn may_be_compacted(opening: RecoveryContext<'_>, listing: &LogFileListing, end: Offset) -> io::Result<bool> {
+    let has_any_note = listing.has_gaps && opening.disk().metadata_len(&opening.path.join(files::OFFSET_GAPS))? > 0;
+    Ok(listing.compacted_below == Offset(0) && (opening.config.is_compacted || has_any_note)
+        || opening.dir.compacted_to(opening.files.name())? >= Some(end))
 }
 
 /// Opens a segment below the log start offset without verifying it, because nobody reads it any more.
@@ -58,8 +85,7 @@ pub(super) fn keep(opening: RecoveryContext<'_>, base_offset: Offset) -> io::Res
     Ok(segment)
 }
 
-/// Verifies a sealed segment, except for the part that `trusted` exempts. If offsets are missing between its last batch
-/// and `next`, the base offset of the next segment, that is reported, but it isn't damage.
+/// Verifies a sealed segment, except for the part that `trusted` exempts. `next` is the base offset of the next one.
 fn verify(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -73,7 +99,7 @@ fn verify(
     let may_end_early = verified.len > 0 || listing.has_gaps;
     let is_gap = may_end_early && verified.extent.end == verified.len && end < next;
     if is_gap {
-        report_gap(opening, listing, end, next);
+        judge_gap(opening, listing, &verified.segment, end..next)?;
     }
     settle(opening, listing, verified, if is_gap { end } else { next })
 }

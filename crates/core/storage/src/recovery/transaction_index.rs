@@ -16,7 +16,7 @@ use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::reader::aborted_transactions::{self, TransactionReplay};
 use crate::segment::Segment;
 use crate::segment::header_replay::replay;
-use crate::transactions::{AbortedTransaction, is_loss};
+use crate::transactions::{AbortedTransaction, TransactionIndex, is_loss};
 
 /// Checks the indexes of all segments that have an index or a note about one, and rebuilds those that have lost
 /// entries. The last segment has `last_size` bytes, and `end` is the log end offset.
@@ -65,6 +65,20 @@ pub(super) fn check_last(segments: &[Arc<Segment>], size: u32, end: Offset) -> i
     }
     segment.transactions.close();
     Ok(())
+}
+
+/// Adds the indexes that removed segments at the offsets `gap` have left to that of `segment`, which comes before them.
+/// Their aborted transactions may have records that still exist.
+pub(super) fn adopt_orphans(listing: &LogFileListing, segment: &Segment, gap: &Range<Offset>) -> io::Result<()> {
+    let adopt = |base: Offset| {
+        let (orphan, mut entries) = (TransactionIndex::new(segment.files(), base), Vec::new());
+        orphan.collect(&(base..Offset(i64::MAX)), ReadMode::MayBlock, &mut entries)?;
+        // An earlier start may have added them.
+        segment.transactions.truncate(base)?;
+        entries.into_iter().try_for_each(|entry| segment.transactions.append(entry))
+    };
+    let mut orphans = listing.aborted.iter().filter(|base| gap.contains(base) && **base > segment.base_offset);
+    orphans.try_for_each(|base| adopt(*base).or_else(|error| if is_loss(&error) { Ok(()) } else { Err(error) }))
 }
 
 /// Restores the index entries of all transactions that were aborted behind the newest snapshot of the producers up
@@ -145,7 +159,7 @@ fn entries_despite_damage(
     for segment in segments {
         let size = segment.sealed_size().unwrap_or(last_size);
         // A difference shows that either the index or the log is damaged. Only the log has checksums that tell.
-        if !segment.damage().is_empty() || differs && !damage_in(segment, size, true)?.is_empty() {
+        if segment.is_damaged() || differs && !damage_in(segment, size, true)?.is_empty() {
             let behind = stored.iter().filter(|one| one.last_offset >= segment.base_offset);
             return Ok(behind.map(|one| (one.last_offset, *one)).collect());
         }

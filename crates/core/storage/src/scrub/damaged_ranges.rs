@@ -35,18 +35,18 @@ pub(super) struct SegmentDamageReport {
 }
 
 impl SegmentDamageReport {
-    /// Reads all of a sealed segment, whose next one begins at the offset `end`. `file` is its file of batches.
+    /// Reads all of a sealed segment, whose next one begins at the offset `end`. `file` is its file of batches, unless
+    /// that was removed.
     pub(super) fn of(
         segment: &Segment,
         end: Offset,
-        file: &DirectFile,
+        file: Option<&DirectFile>,
         may_have_gaps: bool,
         epochs: &LeaderEpochs,
         pace: IoThrottle<'_>,
     ) -> io::Result<SegmentDamageReport> {
         let size = segment.sealed_size().unwrap_or_default();
         let whole = LostRecords { positions: 0..size, offsets: segment.base_offset..end };
-        let from_disk = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
         let (mut wrong_epoch, mut wrong_count) = (None, 0_u32);
         let check_epoch = |header: &BatchHeader| {
             let both = [header.partition_leader_epoch, epochs.at(header.base_offset)];
@@ -55,18 +55,35 @@ impl SegmentDamageReport {
             }
         };
         // The disk is read first, because the page cache may hide that the disk has lost something.
-        let on_disk = lost_in(segment, &whole, may_have_gaps, &from_disk, check_epoch)?;
-        let mut lost = Vec::new();
-        // Only what the page cache lacks, too, must come from another replica.
-        if !on_disk.is_empty() {
-            let file = segment.log()?;
-            let cached = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
-            for part in &on_disk {
-                lost.extend(lost_in(segment, part, may_have_gaps, &cached, |_| ())?);
+        let on_disk = match file {
+            Some(file) => {
+                let disk = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
+                lost_in(segment, &whole, may_have_gaps, &disk, check_epoch)?
             }
-        }
+            None => vec![whole],
+        };
+        let lost = not_cached(segment, &on_disk, may_have_gaps, pace)?;
         Ok(SegmentDamageReport { on_disk, lost, wrong_epoch: wrong_epoch.filter(|_| wrong_count == 1) })
     }
+}
+
+/// Returns the records in `parts` that the page cache lacks, too. Only those must come from another replica.
+fn not_cached(
+    segment: &Segment,
+    parts: &[LostRecords],
+    may_have_gaps: bool,
+    pace: IoThrottle<'_>,
+) -> io::Result<Vec<LostRecords>> {
+    let mut lost = Vec::new();
+    for part in parts {
+        let file = match segment.log() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(parts.to_vec()),
+            file => file?,
+        };
+        let cached = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
+        lost.extend(lost_in(segment, part, may_have_gaps, &cached, |_| ())?);
+    }
+    Ok(lost)
 }
 
 /// Returns the records that are lost in `part` of a segment, according to `bytes`. Before and behind the part are valid
@@ -79,7 +96,7 @@ fn lost_in(
     mut see: impl FnMut(&BatchHeader),
 ) -> io::Result<Vec<LostRecords>> {
     // Where recovery has found that batches are missing, no byte is damaged.
-    let is_marked = |position| segment.damage().iter().any(|damage| damage.position == position);
+    let is_marked = |position| segment.losses().any(|damage| damage.position == position);
     // The position and the offset at which the next batch should begin.
     let mut expected = (part.positions.start, part.offsets.start);
     let mut lost = Vec::new();

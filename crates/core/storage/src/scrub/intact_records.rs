@@ -11,7 +11,6 @@ use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::{KeyedRecord, visit_keys};
 use crate::compaction::CompactionError;
 use crate::compaction::segment_reader::SegmentBatchReader;
-use crate::files::open_files::ReadMode;
 use crate::reader::LogReader;
 use crate::segment::Segment;
 
@@ -31,7 +30,7 @@ impl<'a> IntactRecords<'a> {
         run: &'a SegmentRepairOptions<'a>,
     ) -> Result<IntactRecords<'a>, CompactionError> {
         let start = reader.log_start_offset();
-        let aborted = reader.aborted_in(&reader.segment_list(), start, &(start..run.stable), ReadMode::MayBlock)?;
+        let aborted = reader.known_aborted(&(start..run.stable))?;
         let aborted = aborted.iter().map(|one| ((one.producer_id, one.first_offset), one.last_offset)).collect();
         Ok(IntactRecords { reader, run, aborted })
     }
@@ -49,7 +48,7 @@ impl<'a> IntactRecords<'a> {
     ) -> Result<Offset, SegmentRepairError> {
         let (log_end, list) = (self.reader.end(), self.reader.segment_list());
         let mut end = offsets.end;
-        for segment in list.from(offsets.start) {
+        for segment in list.from(offsets.start).iter().filter(|segment| !segment.is_removed()) {
             for positions in intact_parts(segment, segment.bytes_before(log_end)) {
                 let mut source =
                     SegmentBatchReader::part(segment, positions, self.run.memory.buffer_bytes, self.run.pace)?;

@@ -13,7 +13,6 @@ use super::abort_markers::new_marker;
 use super::error::SegmentRepairError;
 use super::repair::SegmentRepair;
 use crate::compaction::CompactionError;
-use crate::files::open_files::ReadMode;
 use crate::reader::batch_listing::is_aborted;
 use crate::transactions::AbortedTransaction;
 
@@ -34,8 +33,7 @@ impl<'a> LostMarkers<'a> {
         still_open: &'a BTreeMap<ProducerId, Offset>,
     ) -> Result<LostMarkers<'a>, CompactionError> {
         let (reader, start) = (repair.reader, repair.reader.log_start_offset());
-        let aborted =
-            reader.aborted_in(&reader.segment_list(), start, &(start..reader.end().offset), ReadMode::MayBlock)?;
+        let aborted = reader.known_aborted(&(start..reader.end().offset))?;
         let mut markers = LostMarkers { repair, still_open, aborted, unended: BTreeMap::new() };
         visit_batches(repair, start..repair.segment.base_offset, |header| {
             markers.see(header);
@@ -115,6 +113,9 @@ fn visit_batches(
 ) -> Result<(), CompactionError> {
     let (end, list) = (repair.reader.end(), repair.reader.segment_list());
     for segment in list.from(offsets.start).iter().take_while(|segment| segment.base_offset < offsets.end) {
+        if segment.is_removed() {
+            continue;
+        }
         let mut scan = segment.scan(0, segment.bytes_before(end));
         while let Some(batch) = scan.next().map_err(|error| segment.scan_error(error))? {
             (repair.run.pace)(record::HEADER_LEN as u64)?;

@@ -19,11 +19,11 @@ use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::compaction::segment_swap;
 use crate::compaction::segment_writer::{self, CleanedSegmentWriter};
 use crate::files::offset_gaps;
-use crate::files::open_files::ReadMode;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
+use crate::reader::aborted_transactions::TransactionReplay;
 use crate::recovery;
 use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::transactions::AbortedTransaction;
@@ -141,14 +141,16 @@ impl SegmentRepair<'_> {
             markers: AbortMarkers::new(self.aborted(), self.epochs, run.now),
             has_gaps: false,
         };
-        let intact = |positions| SegmentBatchReader::part(segment, positions, run.memory.buffer_bytes, run.pace);
+        let copy_intact = |positions, output: &mut CleanedSegmentWriter<'_>| {
+            self.intact(positions)?.map_or(Ok(()), |source| self.copy(source, deleted, output))
+        };
         let mut position = 0;
         for records in self.lost {
-            self.copy(intact(position..records.positions.start)?, deleted, output)?;
+            copy_intact(position..records.positions.start, output)?;
             restore.write(&records.offsets, output)?;
             position = records.positions.end;
         }
-        self.copy(intact(position..segment.sealed_size().unwrap_or_default())?, deleted, output)?;
+        copy_intact(position..segment.sealed_size().unwrap_or_default(), output)?;
         if restore.has_gaps {
             let (disk, log) = (self.dir.disk(), segment.files().dir());
             // In a log that has no gaps, a missing record means that the other replica has lost it, too.
@@ -161,15 +163,21 @@ impl SegmentRepair<'_> {
         Ok(())
     }
 
+    /// Returns a reader of the intact batches at `positions`; `None` if there are none, as in a removed file.
+    pub(super) fn intact(&self, positions: Range<u32>) -> Result<Option<SegmentBatchReader<'_>>, SegmentRepairError> {
+        let SegmentRepair { run, segment, .. } = *self;
+        let open = |positions| SegmentBatchReader::part(segment, positions, run.memory.buffer_bytes, run.pace);
+        Ok(Some(positions).filter(|positions| !positions.is_empty()).map(open).transpose()?)
+    }
+
     /// Returns the aborted transactions whose markers are in the damaged segment, if the log is compacted. Without an
     /// index there are none: the next start then builds it from the batches that are left.
     fn aborted(&self) -> Vec<AbortedTransaction> {
         if !self.run.is_compacted {
             return Vec::new();
         }
-        let (list, records) = (self.reader.segment_list(), self.segment.base_offset..self.end);
-        let mut aborted =
-            self.reader.aborted_in(&list, records.start, &records, ReadMode::MayBlock).unwrap_or_default();
+        let records = self.segment.base_offset..self.end;
+        let mut aborted = self.reader.known_aborted(&records).unwrap_or_default();
         aborted.retain(|transaction| records.contains(&transaction.last_offset));
         aborted
     }
@@ -184,6 +192,10 @@ impl SegmentRepair<'_> {
         let (shared, interval) = (self.reader.shared(), self.config.index_interval_bytes);
         let mut output =
             CleanedSegmentWriter::new(self.dir, shared, segment, self.run.memory.buffer_bytes, interval, self.run.pace);
+        // The index of aborted transactions may be gone with the batches.
+        if segment.missing().is_some() {
+            output.index_aborted(TransactionReplay::before(self.reader.segment_list().all(), segment)?);
+        }
         let replaced = write(&mut output)
             .and_then(|()| output.finish(None)?.map(|written| self.swap(segment, &written)).transpose());
         replaced.inspect_err(|_| segment_writer::discard(self.dir, shared, segment))

@@ -18,7 +18,6 @@ use super::lost_markers::LostMarkers;
 use super::repair::SegmentRepair;
 use super::repair_options::SalvageReplicas;
 use super::replica_reader::ReplicaBatchReader;
-use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::offset_gaps;
 
@@ -55,8 +54,7 @@ struct Writer<'a, 'o> {
 
 impl Writer<'_, '_> {
     fn copy_intact(&mut self, positions: Range<u32>) -> Result<(), SegmentRepairError> {
-        let SegmentRepair { segment, run, .. } = *self.repair;
-        let mut source = SegmentBatchReader::part(segment, positions, run.memory.buffer_bytes, run.pace)?;
+        let Some(mut source) = self.repair.intact(positions)? else { return Ok(()) };
         while let Some(batch) = source.next()? {
             match self.repair.wrong_epoch.filter(|offset| *offset == batch.header().base_offset) {
                 Some(offset) => self.place([(offset, batch.bytes().to_vec())].into())?,

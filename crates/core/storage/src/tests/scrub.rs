@@ -3,6 +3,7 @@
 
 mod compacted_logs;
 mod deleted_keys;
+mod missing_batches;
 
 use std::cell::Cell;
 use std::io;

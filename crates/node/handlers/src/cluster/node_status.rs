@@ -72,6 +72,8 @@ pub fn losses(node: &Node, view: &View) -> Vec<Loss> {
             LossKind::RolledBack => describe_cluster::ROLLED_BACK,
             // The note may have outlived its topic.
             LossKind::Missing => return None,
+            // Nothing is lost unless the replica leads.
+            LossKind::Shortened => return None,
         };
         let ((topic, index), note_path) = (note.log.rsplit_once('-')?, absolute(&dir.loss_note_path(&note)));
         Some(Loss { topic: topic.to_owned(), partition_index: index.parse().ok()?, kind, end: note.end, note_path })

@@ -418,15 +418,11 @@ impl PartitionRead {
             // A client that must truncate its log, or read from another replica, gets no records.
             _ => Ok(None),
         };
-        let ((records, aborted), awaits_store) = match read {
-            Ok(records) => (records.unzip(), false),
-            Err(ReadError::Downloading) => ((None, None), true),
-            Err(error) => return PartitionRead::unread(&error),
-        };
         // The offset of a diverging log counts other records than ours, so it acknowledges nothing.
         if let FetchRequester::Follower(follower) = options.sender
             && options.is_first
             && divergence.is_none()
+            && matches!(read, Ok(_) | Err(ReadError::Downloading | ReadError::Corrupt { .. }))
         {
             match request.note_follower(partition, follower, epoch, end, &options) {
                 Ok(()) => {}
@@ -434,6 +430,11 @@ impl PartitionRead {
                 Err(FollowerProgressError::Read(error)) => return PartitionRead::unread(&error),
             }
         }
+        let ((records, aborted), awaits_store) = match read {
+            Ok(records) => (records.unzip(), false),
+            Err(ReadError::Downloading) => ((None, None), true),
+            Err(error) => return PartitionRead::unread(&error),
+        };
         // Decided after the progress was noted: the fetch of a throttled follower still counts.
         let is_throttled = from < end.offset && options.sender.must_pause(partition);
         let high_watermark = match request.end {

@@ -141,8 +141,7 @@ pub fn note_open(dirs: &LogDirs, partition: (TopicId, PartitionIndex), log: &Log
     if dirs.lost.is_rolled_back() {
         tracing::error!(log = name, %end,
             "the disk of this node is in an older state than before, so the log of an only replica may lack records");
-        let note = LossNote { log: name.to_owned(), kind: LossKind::RolledBack, end };
-        noted = noted.and(log.dir().note_loss(note, || Ok(())));
+        noted = noted.and(log.dir().note_rollback(name, end));
     }
     if let Err(error) = noted {
         tracing::warn!(log = name, %error, "a note about lost records could not be changed");

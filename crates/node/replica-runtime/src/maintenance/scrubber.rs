@@ -82,6 +82,8 @@ pub struct Scrubber {
 const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(60);
 /// The shortest time between two searches for due segments.
 const SEARCH_INTERVAL_MIN: Duration = Duration::from_millis(10);
+/// The time without a write after which an active segment is checked, in milliseconds. Others end by `segment.ms`.
+const IDLE_MS: i64 = 60 * 60 * 1000;
 /// The lowest limit on the bytes per second that checks read. No disk notices them.
 const CHECK_RATE_MIN: u64 = 1 << 20;
 /// The limit on the bytes per second that repairs read and write. They are rare, and consumers wait for them.
@@ -174,6 +176,10 @@ impl Scrubber {
                 partition.seal_for_scrub();
             }
             suspects.extend(partition.cleaning().awaits_check().then(|| Arc::clone(&partition)));
+            let end = partition.reader().end();
+            bytes += u64::from(end.position);
+            let active_at = window.due_at(&log, end.segment).filter(|_| end.position > 0);
+            due.extend(active_at.map(|at| (at, Arc::clone(&partition), end.segment)));
             for segment in partition.reader().sealed_segments() {
                 bytes += u64::from(segment.bytes);
                 let is_due = is_suspect || unchecked.contains(&key(&partition, segment.base_offset));
@@ -236,7 +242,11 @@ impl Scrubber {
             }
             self.pace(bytes, throttle)
         };
-        if let Some(lost) = scrub.check(base_offset, &pace)? {
+        if base_offset == partition.reader().end().segment {
+            if scrub.has_damaged_idle_segment(Timestamp(self.clock.now_ms() - IDLE_MS), &pace)? {
+                partition.cleaning().suspect();
+            }
+        } else if let Some(lost) = scrub.check(base_offset, &pace)? {
             self.report(partition, base_offset, &lost);
             self.repair(partition, base_offset, failures);
         }
@@ -252,8 +262,8 @@ impl Scrubber {
             (true, _) => "no record is lost; the file is rewritten",
             (false, false) => "the records are fetched again from another broker or from tiered storage",
             (false, true) => {
-                "no other broker has the partition in sync, so consumers get CORRUPT_MESSAGE there; all other \
-                 records are served"
+                "no other broker has the partition in sync, so consumers get CORRUPT_MESSAGE at damaged bytes; all \
+                 other records are served"
             }
         };
         tracing::error!(file = %file.display(), offsets, "the disk has damaged a segment: {what_now}");

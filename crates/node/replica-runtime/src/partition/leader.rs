@@ -11,21 +11,22 @@ use record::{BrokerId, LeaderEpoch, Offset};
 use replica::{
     FetchError, FollowerFetch, FollowerProgress, IsrAlteration, IsrAlterationOutcome, Leader, PartitionState,
 };
-use storage::{Log, LogPosition, LossKind, LossNote};
+use storage::{Log, LogPosition};
 use wire::ErrorCode;
 
 use super::leadership::Leadership;
 use super::replication::{FollowerState, ReplicationState, position_in};
 use super::{Partition, ReadUpperBound};
 
-/// Tells the operator that the offsets from the end of a leader's `log` on may be assigned a second time.
-fn report_lost_end(log: &Log) {
-    let (name, end) = (log.name(), log.reader().end().offset);
-    tracing::error!(log = name, %end, "the log may have lost its last records, and new ones get their offsets");
-    let note = LossNote { log: name.to_owned(), kind: LossKind::RolledBack, end };
-    if let Err(error) = log.dir().note_loss(note, || std::io::Result::Ok(())) {
-        tracing::warn!(log = name, %error, "a note about lost records could not be written");
+/// Settles the lost end of a `log` that is in sync. A follower has got the records back. If the replica `leads`, the
+/// operator learns that their offsets may be assigned a second time.
+fn settle_lost_end(log: &Log, leads: bool) -> std::io::Result<()> {
+    let (dir, name, end) = (log.dir(), log.name(), log.reader().end().offset);
+    if leads && dir.has_lost_end(name) {
+        tracing::error!(log = name, %end, "the log may have lost its last records, and new ones get their offsets");
+        dir.note_rollback(name, end)?;
     }
+    dir.withdraw_lost_end(name)
 }
 
 impl Partition {
@@ -54,14 +55,12 @@ impl Partition {
         }
         let is_being_added = assignment.adding_replicas().contains(&this) && !assignment.isr.contains(&this);
         self.is_being_added.store(is_being_added, Ordering::Relaxed);
+        self.reader.stop_at_missing_batches(assignment.replicas.len() > 1);
         let apply = |log: Option<&mut Log>| {
-            // A follower in sync has got back what its log had lost. A mirror gets it from its source.
             if let Some(log) = log.as_deref().filter(|_| assignment.leader.is_some() && assignment.isr.contains(&this))
-                && log.dir().take_lost_end(log.name())
-                && assignment.leader == Some(this)
-                && self.settings.load().topic.mirror.is_none()
+                && let Err(error) = settle_lost_end(log, assignment.leader == Some(this))
             {
-                report_lost_end(log);
+                tracing::warn!(log = log.name(), %error, "a note about lost records could not be changed");
             }
             if is_replicated {
                 self.replicate(log.as_deref(), next, assignment, this, now);

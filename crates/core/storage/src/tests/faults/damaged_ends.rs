@@ -66,7 +66,7 @@ fn a_checkpoint_tells_the_end_of_batches_that_have_lost_their_headers() {
         for (from, byte) in [(0, 0), (len + 30, 0), (2 * len, 0xEE)] {
             let (_, mut log, _) = changed(&sim, stop, |bytes| bytes[from..].fill(byte));
             assert_eq!((log.damage().len(), append(&mut log, &[one_batch()])), (1, END), "{stop:?}, from {from}");
-            assert_eq!(log.dir().take_lost_end(NAME), stop != Clean, "a checkpoint may be old");
+            assert_eq!(log.dir().has_lost_end(NAME), stop != Clean, "a checkpoint may be old");
         }
     }
 }
@@ -77,9 +77,9 @@ fn bytes_that_nothing_explains_are_kept_in_the_quarantine() {
     let (sim, log, _) = changed(&written(false), ProcessCrash, |bytes| bytes[2 * len..].fill(0xEE));
     let copy = format!("/data/quarantine/{NAME}/{:020}-{}-{len}", 0, 2 * len);
     assert_eq!(Disk::sim(sim).read(Path::new(&copy)).unwrap(), vec![0xEE; len]);
-    assert!(log.dir().take_lost_end(NAME));
+    assert!(log.dir().has_lost_end(NAME));
     let (_, log, _) = changed(&written(false), ProcessCrash, |bytes| bytes[2 * len..].fill(0));
-    assert!(log.dir().take_lost_end(NAME), "only a power failure leaves zeros");
+    assert!(log.dir().has_lost_end(NAME), "only a power failure leaves zeros");
 }
 
 /// Some filesystems leave any bytes in a write that wasn't synced, and that must stop no consumer.
@@ -91,10 +91,10 @@ fn a_wrong_batch_that_a_power_failure_may_have_taken_is_set_aside_and_reported()
         let (sim, log, bytes) = changed(&sim, PowerFailure, |bytes| bytes[2 * len + at] ^= 0x10);
         let copy = format!("/data/quarantine/{NAME}/{:020}-{}-{len}", 0, 2 * len);
         assert_eq!(Disk::sim(sim).read(Path::new(&copy)).unwrap(), bytes[2 * len..], "byte {at}");
-        assert!(log.dir().take_lost_end(NAME) && log.damage().is_empty(), "byte {at}");
+        assert!(log.dir().has_lost_end(NAME) && log.damage().is_empty(), "byte {at}");
     }
     let (_, log, _) = changed(&sim, PowerFailure, |bytes| bytes[3 * len - 20..].fill(0));
-    assert!(!log.dir().take_lost_end(NAME));
+    assert!(!log.dir().has_lost_end(NAME));
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn a_shorter_file_is_a_loss_only_below_a_checkpoint() {
         for left in [0, 10, len - 1] {
             let (_, log, _) = changed(&written(was_closed), stop, |bytes| bytes.truncate(2 * len + left));
             assert_eq!((log.reader().end().offset, log.damage()), (Offset(6), vec![]));
-            assert_eq!(log.dir().take_lost_end(NAME), was_closed, "{stop:?}, {left} bytes left");
+            assert_eq!(log.dir().has_lost_end(NAME), was_closed, "{stop:?}, {left} bytes left");
         }
     }
 }
@@ -117,4 +117,29 @@ fn a_replica_that_leads_before_it_has_copied_its_damaged_end_again_notes_the_los
     let dir = log_dir(&sim);
     dir.read_loss_notes().unwrap();
     assert_eq!(dir.loss_notes(), [LossNote { log: NAME.to_owned(), kind: LossKind::Truncated, end: END }]);
+}
+
+#[test]
+fn a_lost_end_is_known_after_further_starts_until_another_log_gets_the_name() {
+    let (sim, log, _) = changed(&written(true), Clean, |bytes| bytes.truncate(10));
+    let is_known = || {
+        let dir = log_dir(&sim);
+        dir.read_loss_notes().unwrap();
+        dir.has_lost_end(NAME)
+    };
+    assert!(is_known());
+    log.mark_deleted().unwrap();
+    assert!(!is_known());
+}
+
+#[test]
+fn bytes_that_nothing_explains_stay_in_the_log_while_the_disk_is_full() {
+    let sim = written(false);
+    let mut bytes = segment(&sim);
+    bytes[2 * one_batch().len()..].fill(0xEE);
+    Disk::sim(sim.clone()).write_atomic(&files(&sim, ".log")[0], &bytes).unwrap();
+    let dir = log_dir(&sim);
+    sim.set_capacity(0);
+    assert!(Log::open(&dir, NAME, LogConfig::default(), ProcessCrash).is_err());
+    assert_eq!((segment(&sim), dir.failed()), (bytes, false));
 }

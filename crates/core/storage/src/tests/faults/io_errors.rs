@@ -2,7 +2,7 @@
 //! write.
 
 use host::SimDisk;
-use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use record::Compression;
 
 use crate::tests::support::*;
@@ -89,4 +89,22 @@ fn a_failed_sync_is_not_tried_again() {
     sim.inject(DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io));
     assert!(matches!(log.flush(), Err(CloseError::Io(_))));
     assert!(matches!(log.flush(), Err(CloseError::Failed(_))));
+}
+
+#[test]
+fn records_that_a_start_finds_after_a_failed_sync_reach_the_disk() {
+    for (synced, unsynced) in [(0, 1), (2, 1), (2, 20)] {
+        let (sim, all) = (SimDisk::new(), vec![one(); synced + unsynced].concat());
+        let mut log = create(&sim, small());
+        all[..synced].chunks(1).for_each(|batch| _ = append(&mut log, batch));
+        log.flush().unwrap();
+        log.dir().write_checkpoints().unwrap();
+        append(&mut log, &all[synced..]);
+        sim.inject(DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io));
+        log.flush().unwrap_err();
+        let sim = sim.fork_after_process_crash();
+        open(&sim, small(), log_dir(&sim).begin_session().unwrap());
+        let log = open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
+        assert_eq!(read_all(&log.reader()).unwrap(), expected(&all, 0), "{synced} and {unsynced} batches");
+    }
 }

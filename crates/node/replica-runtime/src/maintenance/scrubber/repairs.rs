@@ -73,10 +73,7 @@ impl Scrubber {
                 if is_update && matches!(error, SegmentRepairError::MoreDamage { .. }) {
                     partition.cleaning().suspect();
                 }
-                if is_update
-                    && !matches!(error, SegmentRepairError::GivenUp | SegmentRepairError::Unstable)
-                    && reason != NO_REPLICA
-                {
+                if is_update && !matches!(error, SegmentRepairError::GivenUp) && reason != NO_REPLICA {
                     tracing::error!(
                         log,
                         %base_offset,

@@ -11,8 +11,8 @@ use admin::formatting::{or_dash, plural};
 use admin::topics::configs::TopicConfigs;
 use admin::topics::replication::{Moves, lag_text, outdated_metadata_warning};
 use client::{
-    Admin, BrokerId, Follower, Offset, OffsetSpec, Partition, Reassignment, Refusal, Replica, Topic, TopicConfig,
-    TopicPartition,
+    Admin, BrokerId, ErrorCode, Follower, Offset, OffsetSpec, Partition, Reassignment, Refusal, Replica, Topic,
+    TopicConfig, TopicPartition,
 };
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -150,7 +150,7 @@ impl PartitionReportsByTopic {
         let led: Vec<_> = all.filter(|(_, partition)| partition.leader != BrokerId::NONE).collect();
         // A topic that is being restored has no latest offset, and the request would wait for one.
         let served = led.iter().filter(|(topic, _)| !configs_of(topic).is_being_restored());
-        let offsets = offsets(served.map(|(topic, partition)| named(topic, partition)).collect(), admin).await?;
+        let offsets = offsets(served.map(|(topic, one)| (one.leader, named(topic, one))).collect(), admin).await?;
         let is_copied = |partition: &Partition| partition.replicas.len() > 1;
         let reported: Vec<_> =
             led.iter().filter(|(topic, one)| is_copied(one) || configs_of(topic).is_compacted()).collect();
@@ -177,19 +177,47 @@ impl PartitionReportsByTopic {
     }
 }
 
+/// Returns the offsets of the partitions in `led`, each of which comes with its leader.
 async fn offsets(
-    led: Vec<TopicPartition>,
+    led: Vec<(BrokerId, TopicPartition)>,
     admin: &Admin,
 ) -> Result<HashMap<TopicPartition, OffsetRange>, CommandError> {
     let mut offsets: HashMap<TopicPartition, OffsetRange> = HashMap::new();
     for spec in [OffsetSpec::Earliest, OffsetSpec::Latest] {
-        let specs: Vec<_> = led.iter().map(|partition| (partition.clone(), spec)).collect();
-        for (partition, found) in admin.list_offsets(&specs).await? {
+        let mut specs: Vec<_> = led.iter().map(|(_, partition)| (partition.clone(), spec)).collect();
+        let all_found = if let Ok(all_found) = timeout(STATUS_WITHIN, admin.list_offsets(&specs)).await {
+            all_found?
+        } else {
+            let unknown = without_offset(&led, spec, admin).await;
+            specs.retain(|(partition, _)| !unknown.contains(partition));
+            admin.list_offsets(&specs).await?
+        };
+        for (partition, found) in all_found {
             let (earliest, latest) = offsets.entry(partition).or_default();
             *(if spec == OffsetSpec::Earliest { earliest } else { latest }) = found.ok().and_then(|found| found.offset);
         }
     }
     Ok(offsets)
+}
+
+/// Returns the partitions whose leaders don't know the offset. That lasts while too few replicas are in sync.
+async fn without_offset(
+    led: &[(BrokerId, TopicPartition)],
+    spec: OffsetSpec,
+    admin: &Admin,
+) -> HashSet<TopicPartition> {
+    let (mut by_leader, mut unknown) = (HashMap::<_, Vec<_>>::new(), HashSet::new());
+    led.iter().for_each(|(leader, partition)| by_leader.entry(*leader).or_default().push(partition.clone()));
+    for (leader, partitions) in by_leader {
+        if let Ok(Ok(mut found)) = timeout(STATUS_WITHIN, admin.list_offsets_of_leader(leader, &partitions, spec)).await
+        {
+            found.retain(|_, found| {
+                found.as_ref().is_err_and(|refusal| refusal.code == ErrorCode::OFFSET_NOT_AVAILABLE)
+            });
+            unknown.extend(found.into_keys());
+        }
+    }
+    unknown
 }
 
 fn topic_partition(topic: &Topic, partition: &Partition) -> TopicPartition {

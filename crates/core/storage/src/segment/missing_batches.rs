@@ -1,0 +1,68 @@
+//! Batches that a sealed segment has lost without any damaged bytes.
+//!
+//! Such a segment counts as damaged, and is repaired like one. Readers stop there only if another replica may have the
+//! records. Otherwise they continue with the next segment, as in Kafka, whose operators remove files to get on.
+
+use super::{Damage, Segment};
+use crate::files;
+use crate::read_error::ReadError;
+
+/// The part of a sealed segment that is gone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum MissingBatches {
+    /// The batches up to the next segment: the file was shortened, or later files were removed before the start.
+    AtEnd,
+    /// The file, which was removed while the log was open.
+    File,
+}
+
+impl Segment {
+    /// Returns what the segment is known to lack.
+    pub(crate) fn missing(&self) -> Option<MissingBatches> {
+        self.missing.get().copied().flatten()
+    }
+
+    /// Returns whether the segment's file is known to be gone.
+    pub(crate) fn is_removed(&self) -> bool {
+        self.missing.get().is_some_and(|missing| *missing != Some(MissingBatches::AtEnd))
+    }
+
+    /// Returns whether the segment is known to have damaged bytes, or to lack batches.
+    pub(crate) fn is_damaged(&self) -> bool {
+        !self.damage.is_empty() || self.missing().is_some()
+    }
+
+    /// Returns the damaged bytes, and then a damage without bytes if batches are missing at the end.
+    pub(crate) fn losses(&self) -> impl Iterator<Item = Damage> {
+        let end = self.sealed_size().filter(|_| self.missing() == Some(MissingBatches::AtEnd));
+        self.damage.iter().copied().chain(end.map(|position| Damage { segment: self.base_offset, position, len: 0 }))
+    }
+
+    /// Notes that batches are missing between this segment and the next one.
+    pub(crate) fn note_missing_end(&self) {
+        self.missing.get_or_init(|| Some(MissingBatches::AtEnd));
+    }
+
+    /// Notes that the segment's file was not found. Blocks. Without an earlier file that is no damage: somebody has
+    /// deleted the oldest records, and the log begins behind them from the next start on.
+    pub(crate) fn note_missing_file(&self) {
+        if self.missing.get().is_none()
+            && let Ok(present) = files::offsets(self.files.disk(), self.files.dir(), files::LOG)
+            && !present.contains(&self.base_offset)
+            && !self.is_given_up()
+        {
+            let has_earlier = present.iter().any(|base| *base < self.base_offset);
+            self.missing.get_or_init(|| has_earlier.then_some(MissingBatches::File));
+        }
+    }
+
+    /// Checks that a reader may continue with the next segment.
+    pub(crate) fn check_passable(&self) -> Result<(), ReadError> {
+        let position = match self.missing().filter(|_| self.files.stops_at_missing_batches()) {
+            None => return Ok(()),
+            Some(MissingBatches::AtEnd) => self.sealed_size().unwrap_or_default(),
+            Some(MissingBatches::File) => 0,
+        };
+        Err(ReadError::Corrupt { segment: self.base_offset, position })
+    }
+}

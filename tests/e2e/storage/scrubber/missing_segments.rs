@@ -1,0 +1,84 @@
+//! Segments whose files are gone.
+
+use std::fs;
+
+use harness::Broker;
+use harness::batch::Record;
+
+use super::all_replicas::ALLOW;
+use super::last_batch::checked;
+use super::{SCRUBBING, has_logged, options, until};
+use crate::operations::links::on;
+use crate::replication::Nodes;
+use crate::transactions::writer::Writer;
+
+/// Creates a topic with three segments. The second one begins at offset 3, and aborts a transaction of the first one.
+fn filled(nodes: &Nodes) -> String {
+    let topic = nodes.create("missing", &["--partitions", "1", "--config", "segment.bytes=1048576"]);
+    let mut writer = Writer::start(nodes.node(1), &topic, 600_000);
+    let large = [Record::of("x".repeat(600_000))];
+    writer.write(&topic, 0, &[Record::of("first")]);
+    writer.commit();
+    (0..2).for_each(|_| _ = writer.write(&topic, 0, &large));
+    writer.abort();
+    writer.write(&topic, 0, &[Record::of("middle")]);
+    writer.write(&topic, 0, &large);
+    writer.commit();
+    until("the markers are written", || committed(nodes.node(1), &topic) == [0, 5, 6]);
+    topic
+}
+
+/// Removes the files of the second segment whose names end with `suffix`.
+fn remove(node: &Broker, topic: &str, suffix: &str) {
+    let dir = node.partition_dir(topic, 0);
+    let names = fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let chosen: Vec<_> = names.filter(|name| name.contains("03.") && name.ends_with(suffix)).collect();
+    assert!(!chosen.is_empty());
+    chosen.iter().for_each(|name| fs::remove_file(dir.join(name)).unwrap());
+}
+
+fn committed(node: &Broker, topic: &str) -> Vec<i64> {
+    on(node, &format!("consume {topic} --read-committed")).iter().map(|one| one["offset"].as_i64().unwrap()).collect()
+}
+
+#[test]
+fn an_only_replica_serves_the_rest_and_reports_the_loss_until_the_operator_accepts_it() {
+    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
+    let topic = filled(&nodes);
+    let node = nodes.node_mut(1);
+    node.stop();
+    remove(node, &topic, ".log");
+    for _ in 0..2 {
+        node.start_again();
+        assert!(checked(node).contains("1 damaged segment"));
+        assert!(!committed(node, &topic).contains(&2), "the record was aborted");
+        node.stop();
+    }
+    node.start_again();
+    on(node, &format!("topic alter {topic} {ALLOW}"));
+    until("the records are given up", || has_logged(node, &["given up", "3 to 5"]));
+    node.kill();
+    node.start_again();
+    assert_eq!(committed(node, &topic), [0, 6]);
+    assert!(!checked(node).contains("damaged segment"));
+}
+
+#[test]
+fn a_leader_and_a_follower_get_a_removed_segment_back_with_its_transactions() {
+    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
+    let topics = [(); 2].map(|()| filled(&nodes));
+    nodes.add(Broker::own(&[&options(&SCRUBBING)[..], &["--join", &nodes.addresses()]].concat()));
+    topics.iter().for_each(|topic| drop(on(nodes.node(1), &format!("topic replicas 2 {topic}"))));
+    // The node that stops last leads first.
+    for (id, topic) in [2, 1].into_iter().zip(&topics) {
+        nodes.node_mut(id).stop();
+        remove(nodes.node(id), topic, "");
+    }
+    nodes.start_together(None);
+    topics.iter().for_each(|topic| nodes.until_in_sync(topic));
+    until("the leader is repaired", || !checked(nodes.running()).contains("damaged segment"));
+    for topic in &topics {
+        nodes.assert_equal_logs(topic);
+        assert_eq!(committed(nodes.running(), topic), [0, 5, 6]);
+    }
+}
