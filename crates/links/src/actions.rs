@@ -1,5 +1,6 @@
 //! Carries out the requests of operators. Each is one change of the cluster metadata, and can be repeated.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -45,8 +46,10 @@ pub async fn alter(cx: &Rc<Context>, request: LinkAlteration, user: Arc<str>) ->
         action::HURRY | action::CHECKPOINT => {
             let hurries = request.action == action::HURRY;
             let hurry = LinkWork { hurries, wakes: !hurries, ..Default::default() };
-            // The status reports a coordinator that doesn't respond.
-            let _ = brokers::sync(cx, link.id, coordinator_of(&image, link.id), hurry).await;
+            let leaders = brokers::leaders(&image, link.id).into_iter().filter(|_| hurries);
+            let asked: BTreeSet<_> = leaders.chain([coordinator_of(&image, link.id)]).collect();
+            // The status reports a broker that doesn't respond.
+            let _ = brokers::sync_all(cx, link.id, asked.into_iter().map(|id| (id, hurry.clone())).collect()).await;
             return Ok(());
         }
         action::CONFIGURE => check_change(cx, link, &request.settings).await?,

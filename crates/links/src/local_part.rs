@@ -102,6 +102,9 @@ pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError
         };
     };
     if hurries {
+        // A promotion ends the chance to copy records again.
+        let view = Arc::clone(&view);
+        blocking(move || led_partitions(&view, link_id).for_each(|(_, log)| log.reader().look_for_files())).await?;
         cx.progress.of(link_id).hurry();
     }
     if wakes {

@@ -583,6 +583,18 @@ impl LogDir {
         self.high_watermarks.note(&self.disk, &self.path, name, offset)
     }
 
+    /// Lowers in memory the high watermark of the log `name`, which now ends at `end`. Returns whether it was higher.
+    /// With the old one, a start would take new records for committed, or miss records that are known to be gone.
+    pub(crate) fn lower_high_watermark(&self, name: &str, end: Offset) -> io::Result<bool> {
+        self.high_watermarks.lower(&self.disk, &self.path, name, end)
+    }
+
+    /// Writes the high watermarks that recovery has lowered, before their logs take records. An error fails the
+    /// directory, unless the disk is full and so takes none.
+    pub(crate) fn store_high_watermarks(&self) {
+        let _ = self.store(&self.high_watermarks);
+    }
+
     /// Returns the offset up to which the log `name` was compacted, if it ever was.
     pub fn compacted_to(&self, name: &str) -> io::Result<Option<Offset>> {
         self.compacted.find(&self.disk, &self.path, name)
@@ -597,11 +609,7 @@ impl LogDir {
     /// Lowers in memory the offset up to which the log `name` is compacted, because the log is truncated to `end`.
     /// Returns whether it was higher.
     pub(crate) fn lower_compacted_to(&self, name: &str, end: Offset) -> io::Result<bool> {
-        let is_higher = self.compacted_to(name)?.is_some_and(|offset| offset > end);
-        if is_higher {
-            self.note_compacted_to(name, end)?;
-        }
-        Ok(is_higher)
+        self.compacted.lower(&self.disk, &self.path, name, end)
     }
 
     /// Removes logs from all checkpoints, on disk too, before they are created or deleted: a later log of that name has

@@ -303,7 +303,7 @@ fn read_in(
         let end = readable_bytes(&segments[index..], options)?;
         let found = match find(segment, from, end, options) {
             Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => {
-                segment.note_missing_file();
+                segment.look_for_file();
                 None
             }
             found => found?,

@@ -148,6 +148,7 @@ fn try_open(
         recovered => dir.watch(recovered)?,
     };
     dir.claim_if_asked(name)?;
+    dir.lower_high_watermark(name, recovered.next_offset)?;
     // Many logs may be opened before the first one is used.
     recovered.segments.iter().for_each(|segment| segment.close_files());
     // With `RecoverySyncMode::ByCaller` the log isn't durable yet, so the caller notes the recovery point after its

@@ -97,6 +97,11 @@ impl LogReader {
         durable.map(describe).collect()
     }
 
+    /// Marks the sealed segments as damaged whose files somebody has removed. Blocks, but reads no file.
+    pub fn look_for_files(&self) {
+        self.segment_list().from(self.log_start_offset()).iter().for_each(|segment| segment.look_for_file());
+    }
+
     /// Returns whether the segment that takes the appends is known to be damaged.
     pub fn has_damaged_active_segment(&self) -> bool {
         self.segment_list().all().last().is_some_and(|active| !active.damage().is_empty())
@@ -224,7 +229,7 @@ impl LogScrub {
             }
             match DirectFile::open(disk, &files::path(log, segment.base_offset, files::LOG)) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                    segment.note_missing_file();
+                    segment.look_for_file();
                     None
                 }
                 file => Some(file?),

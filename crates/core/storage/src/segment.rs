@@ -22,6 +22,7 @@ pub(crate) mod roll;
 mod unwritten_entries;
 
 use std::io;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use deletion::{Reason, delete_end};
@@ -50,6 +51,8 @@ pub(crate) struct Segment {
     damage: Box<[Damage]>,
     /// The batches that the sealed segment lacks; `None` in it means that their absence is no damage.
     missing: OnceLock<Option<MissingBatches>>,
+    /// `true` once a reader has passed the missing batches. Replicas that are added afterwards lack them, too.
+    is_passed: AtomicBool,
     /// The size of the segment's file of batches in bytes, set when the segment is sealed.
     size: OnceLock<u32>,
     /// The largest timestamp of a sealed segment, set by the first lookup that needs it; `None` in it means that no
@@ -131,6 +134,7 @@ impl Segment {
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
             missing: OnceLock::new(),
+            is_passed: AtomicBool::new(false),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,
@@ -150,6 +154,7 @@ impl Segment {
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
             missing: OnceLock::new(),
+            is_passed: AtomicBool::new(false),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,

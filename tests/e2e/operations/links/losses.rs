@@ -156,6 +156,17 @@ fn assert_copies_damaged_end(stop: fn(&mut Broker)) {
 }
 
 #[test]
+fn a_promotion_notices_a_removed_segment() {
+    let (source, target, _profiles) = pair();
+    on(&source, "topic create orders -c segment.bytes=1048576");
+    on(&target, CREATE);
+    (0..3).for_each(|_| write(&source, "orders", &"x".repeat(700_000)));
+    catch_up(&target);
+    fs::remove_file(target.partition_dir("orders", 0).join("00000000000000000001.log")).unwrap();
+    assert_refused(&target, &format!("{PROMOTE} --timeout 3s"), "damaged segments in `orders`");
+}
+
+#[test]
 fn a_damaged_mirror_is_neither_complete_nor_healthy() {
     let (mut source, mut target, _profiles) = pair();
     on(&source, "topic create orders -c segment.bytes=1048576");

@@ -20,7 +20,8 @@ pub struct SyncLinkRequest<'a> {
 pub struct LinkWork {
     pub link_id: Uuid,
     pub sender: BrokerId,
-    /// `true` if the coordinator shall take checkpoints without a pause for a few seconds.
+    /// `true` if the coordinator shall take checkpoints without a pause for a few seconds, and the leaders shall look
+    /// for removed segment files.
     pub hurries: bool,
     /// `true` if the coordinator shall take its next checkpoint now.
     pub wakes: bool,

@@ -2,15 +2,17 @@
 //!
 //! Without the file, a gap is a write that a power failure took. A log gets gaps in three ways: it copies those of its
 //! leader (see `log/append_as_follower.rs`), its records are compacted, or another program, such as Apache Kafka, wrote
-//! it. For a compaction the file also has an offset. Below it, even segments may end before the next one begins, and
+//! it. The file also has an offset. Below it, even segments may end before the next one begins, and
 //! all records were on disk when the offset was written.
 //!
 //! ```text
-//! 1f0c33a9     CRC-32C of everything below, in hex; the file is empty if the log was never compacted
+//! 1f0c33a9     CRC-32C of everything below, in hex
 //! 0            the version of the format
 //! 1            the number of lines that follow
 //! 1500         the offset below which the log may be compacted
 //! ```
+//!
+//! Versions before 0.30 wrote an empty file until the first compaction. It allows gaps between any two segments.
 
 use std::io;
 use std::path::Path;
@@ -29,8 +31,17 @@ pub(crate) fn are_allowed(disk: &Disk, dir: &Path) -> io::Result<bool> {
 
 /// Returns the offset below which the log in `dir` may be compacted; 0 if it never was, or if the file is damaged.
 pub(crate) fn compacted_below(disk: &Disk, dir: &Path) -> io::Result<Offset> {
-    let bytes = files::read_if_there(disk, &dir.join(files::OFFSET_GAPS))?;
-    Ok(bytes.as_deref().and_then(checkpoint::decode_offset).unwrap_or_default())
+    Ok(noted_offset(disk, dir)?.unwrap_or_default())
+}
+
+/// Returns the offset in the file of the log in `dir`; `None` if the file is missing, empty or damaged.
+pub(crate) fn noted_offset(disk: &Disk, dir: &Path) -> io::Result<Option<Offset>> {
+    Ok(files::read_if_there(disk, &dir.join(files::OFFSET_GAPS))?.as_deref().and_then(checkpoint::decode_offset))
+}
+
+/// Notes durably that the log in `dir` may have gaps within its segments.
+pub(crate) fn allow(disk: &Disk, dir: &Path) -> io::Result<()> {
+    if are_allowed(disk, dir)? { Ok(()) } else { store(disk, dir, Offset(0)) }
 }
 
 /// Notes durably that the log in `dir` may be compacted below `end`, unless a higher offset is noted. All records below

@@ -405,6 +405,11 @@ impl LazyFile {
         }
     }
 
+    /// Returns whether another file may have got the name of this one.
+    pub(crate) fn is_pinned(&self) -> bool {
+        self.0.is_pinned.load(Ordering::Relaxed)
+    }
+
     /// Returns the path of the file of the same segment that has this extension.
     pub(crate) fn beside(&self, extension: &str) -> PathBuf {
         files::path(&self.0.log.dir, self.0.base_offset, extension)

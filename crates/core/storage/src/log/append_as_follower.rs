@@ -16,7 +16,7 @@ use deletion::{DirKind, Reason, delete_file};
 use record::{Batch, BatchHeader, LeaderEpoch, Offset, ReplicatedBatches, Timestamp, TransactionMarker};
 
 use super::{AppendError, Log};
-use crate::files::{self, Durable};
+use crate::files::{Durable, offset_gaps};
 use crate::log_position::LogPosition;
 
 /// The error of appending the batches of a leader.
@@ -166,10 +166,7 @@ impl Log {
         if self.may_have_gaps {
             return Ok(());
         }
-        let (disk, path) = (self.dir.disk(), self.path().join(files::OFFSET_GAPS));
-        if !disk.exists(&path)? {
-            disk.write_atomic(&path, b"")?;
-        }
+        offset_gaps::allow(self.dir.disk(), &self.path())?;
         self.may_have_gaps = true;
         Ok(())
     }

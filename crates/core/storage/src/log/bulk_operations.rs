@@ -69,6 +69,7 @@ impl LogDir {
         };
         let opened = side_by_side(wanted.iter().collect(), threads, open);
         let logs = self.finish(opened, wanted.iter().map(|(name, config)| (name.as_str(), config)));
+        self.store_high_watermarks();
         // A log that is opened later may have changed since it was described.
         self.forget_closed_logs();
         if !self.is_trusted() && logs.iter().all(Result::is_ok) && self.are_all(wanted).unwrap_or(false) {

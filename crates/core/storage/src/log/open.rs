@@ -42,6 +42,7 @@ impl Log {
         dir.check()?;
         let config = config.into();
         let recovered = recovery::open(dir, name, &config, stop, RecoverySyncMode::PerFile)?;
+        dir.store_high_watermarks();
         Ok(Log::new(dir, config, recovered))
     }
 }

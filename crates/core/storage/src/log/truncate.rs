@@ -231,12 +231,13 @@ impl Log {
     }
 
     /// Lowers the log's recovery point, below which all records are durable, to `end` before a truncation removes
-    /// records. The ones that are appended in their place are not durable. Neither are they compacted.
+    /// records. The ones that are appended in their place are not durable. Neither are they compacted or committed.
     fn lower_recovery_point(&mut self, end: LogPosition) -> Result<(), AppendError> {
         // After a restart the durable end may lie below the noted recovery point.
         let noted = self.refusable(self.dir.recovery_point(self.name()))?.unwrap_or_default();
         let was_compacted = self.refusable(self.dir.lower_compacted_to(self.name(), end.offset))?;
-        if self.shared.durable_end.load().offset.max(noted) <= end.offset && !was_compacted {
+        let was_committed = self.refusable(self.dir.lower_high_watermark(self.name(), end.offset))?;
+        if self.shared.durable_end.load().offset.max(noted) <= end.offset && !was_compacted && !was_committed {
             return Ok(());
         }
         let noted = self.dir.note_recovery_point(self.name(), end.offset).and_then(|()| self.dir.write_checkpoints());
@@ -404,6 +405,7 @@ impl Log {
         self.dir.note_log_start_offset(self.name(), offset)?;
         self.dir.note_recovery_point(self.name(), offset)?;
         self.dir.lower_compacted_to(self.name(), offset)?;
+        self.dir.lower_high_watermark(self.name(), offset)?;
         // Before the segment exists: a start that finds none creates one at the offset in the checkpoint.
         self.dir.write_checkpoints()?;
         self.durable_start = offset;

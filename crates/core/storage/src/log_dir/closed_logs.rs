@@ -28,6 +28,9 @@ use crate::segment::index::TimeIndexEntry;
 /// The name of the file in a log directory that describes all logs which a clean shutdown has closed.
 pub(crate) const CLOSED_LOGS: &str = ".ottla-closed-logs";
 
+/// The version of the rules by which a log counts as whole. A start ignores descriptions of other versions.
+const RULES_VERSION: u64 = 1;
+
 /// The description of a closed log: everything that the next start needs to use the log, except for its settings and
 /// its log start offset.
 #[derive(Clone, Debug, PartialEq)]
@@ -114,10 +117,13 @@ impl ClosedLogSummaries {
 /// length, modification time or identity of any file of batches. Index files are not included: they count only where
 /// they agree with the batches.
 pub(crate) fn fingerprint(disk: &Disk, log: &Path, bases: impl Iterator<Item = Offset>) -> io::Result<u64> {
-    bases.map(|base| files::path(log, base, files::LOG)).try_fold(disk.fingerprint(log)?, |sum, path| {
-        // Rotates instead of just adding, so that the order of the files counts.
-        Ok(sum.rotate_left(17).wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ disk.fingerprint(&path)?)
-    })
+    bases.map(|base| files::path(log, base, files::LOG)).try_fold(
+        disk.fingerprint(log)? ^ RULES_VERSION,
+        |sum, path| {
+            // Rotates instead of just adding, so that the order of the files counts.
+            Ok(sum.rotate_left(17).wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ disk.fingerprint(&path)?)
+        },
+    )
 }
 
 /// Returns the content of `.ottla-closed-logs`: a checksum, and the name and state of each closed log. A clean shutdown

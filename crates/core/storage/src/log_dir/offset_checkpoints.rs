@@ -102,6 +102,16 @@ impl OffsetCheckpointFile {
         Ok(())
     }
 
+    /// Lowers the offset of the log `log` to `offset` in memory. Returns whether it was higher.
+    pub(super) fn lower(&self, disk: &Disk, dir: &Path, log: &str, offset: Offset) -> io::Result<bool> {
+        let mut state = lock(&self.offsets);
+        let higher = self.loaded(disk, dir, &mut state)?.get_mut(log).filter(|noted| **noted > offset);
+        let Some(noted) = higher else { return Ok(false) };
+        *noted = offset;
+        state.changed = true;
+        Ok(true)
+    }
+
     /// Removes the offsets of `logs` from memory and from the checkpoint file.
     pub(super) fn forget<'a>(
         &self,

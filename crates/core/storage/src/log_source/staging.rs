@@ -237,10 +237,21 @@ impl LogStaging<'_> {
         // A segment of its own keeps the end of the log, also if a compaction has removed the last batches below it.
         self.create(&files::path(&path, self.cut, files::LOG), markers)?;
         dir.watch(offset_gaps::truncate(dir.disk(), &path, self.cut))?;
+        if self.ends_in_gap() && offset_gaps::are_allowed(dir.disk(), &path)? {
+            dir.watch(offset_gaps::allow_below(dir.disk(), &path, self.cut))?;
+        }
         let mut epochs = self.source.epochs.clone();
         epochs.truncate_below(self.log.start);
         epochs.truncate_from(self.cut);
         dir.watch(epochs.store(dir.disk(), &path, Durable::Yes))
+    }
+
+    /// Returns whether the source has no batch at the last offset below the cut.
+    fn ends_in_gap(&self) -> bool {
+        let place = |offset| {
+            self.source.reader.position_of(offset, ReadMode::MayBlock).ok().map(|at| (at.segment, at.position))
+        };
+        self.log.start < self.cut && place(self.cut + -1) == place(self.cut)
     }
 
     fn create(&self, path: &Path, bytes: &[u8]) -> io::Result<File> {

@@ -160,6 +160,10 @@ impl LogReader {
         let (all, mut found) = (list.all(), Vec::new());
         for index in all.len() - list.from(first).len()..all.len() {
             let (segment, before) = (&all[index], found.len());
+            // An index that was removed with its segment looks like an empty one.
+            if mode == ReadMode::MayBlock && segment.transactions.is_unread() {
+                segment.look_for_file();
+            }
             let collected = match segment.transactions.collect(records, mode, &mut found) {
                 Err(error) if is_loss(&error) && !segment.is_given_up() => {
                     // The index may have given some entries before the error, and the batches give them again.
@@ -195,7 +199,7 @@ impl LogReader {
         let entries = match in_last(segments, sealed_size.unwrap_or_else(|| segment.bytes_before(self.end()))) {
             // Somebody has removed the batches as well.
             Err(error) if error.kind() == io::ErrorKind::NotFound && !segment.is_given_up() => {
-                segment.note_missing_file();
+                segment.look_for_file();
                 Vec::new()
             }
             entries => entries?,

@@ -12,7 +12,7 @@ use super::lost_writes::{self, CrashRecoveryAssumptions, LostWriteGap};
 use super::segment_verification::VerifiedSegment;
 use super::verification_start::TrustedSegmentPrefix;
 use super::{segment_verification, stored_damage, transaction_index};
-use crate::files;
+use crate::files::offset_gaps;
 use crate::read_error::BatchHeaderScanError;
 use crate::segment::Segment;
 
@@ -73,8 +73,8 @@ fn judge_gap(
 
 /// Returns whether a compaction that the file `offset-gaps` doesn't describe, such as Kafka's, may have reached `end`.
 fn may_be_compacted(opening: RecoveryContext<'_>, listing: &LogFileListing, end: Offset) -> io::Result<bool> {
-    let has_any_note = listing.has_gaps && opening.disk().metadata_len(&opening.path.join(files::OFFSET_GAPS))? > 0;
-    Ok(listing.compacted_below == Offset(0) && (opening.config.is_compacted || has_any_note)
+    Ok(listing.has_gaps && offset_gaps::noted_offset(opening.disk(), opening.path)?.is_none()
+        || listing.compacted_below == Offset(0) && opening.config.is_compacted
         || opening.dir.compacted_to(opening.files.name())? >= Some(end))
 }
 

@@ -3,6 +3,9 @@
 //! Such a segment counts as damaged, and is repaired like one. Readers stop there only if another replica may have the
 //! records. Otherwise they continue with the next segment, as in Kafka, whose operators remove files to get on.
 
+use std::io;
+use std::sync::atomic::Ordering::Relaxed;
+
 use super::{Damage, Segment};
 use crate::files;
 use crate::read_error::ReadError;
@@ -43,13 +46,16 @@ impl Segment {
         self.missing.get_or_init(|| Some(MissingBatches::AtEnd));
     }
 
-    /// Notes that the segment's file was not found. Blocks. Without an earlier file that is no damage: somebody has
-    /// deleted the oldest records, and the log begins behind them from the next start on.
-    pub(crate) fn note_missing_file(&self) {
+    /// Checks whether the file of the sealed segment was removed. Blocks. Without an earlier file that is no damage:
+    /// somebody has deleted the oldest records, and the log begins behind them from the next start on.
+    pub(crate) fn look_for_file(&self) {
         if self.missing.get().is_none()
+            && self.sealed_size().is_some()
+            && self.log.len().is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
             && let Ok(present) = files::offsets(self.files.disk(), self.files.dir(), files::LOG)
-            && !present.contains(&self.base_offset)
+            // Checked last, because the broker sets these before it renames a file.
             && !self.is_given_up()
+            && !self.log.is_pinned()
         {
             let has_earlier = present.iter().any(|base| *base < self.base_offset);
             self.missing.get_or_init(|| has_earlier.then_some(MissingBatches::File));
@@ -58,11 +64,15 @@ impl Segment {
 
     /// Checks that a reader may continue with the next segment.
     pub(crate) fn check_passable(&self) -> Result<(), ReadError> {
-        let position = match self.missing().filter(|_| self.files.stops_at_missing_batches()) {
+        let position = match self.missing() {
             None => return Ok(()),
             Some(MissingBatches::AtEnd) => self.sealed_size().unwrap_or_default(),
             Some(MissingBatches::File) => 0,
         };
-        Err(ReadError::Corrupt { segment: self.base_offset, position })
+        if self.files.stops_at_missing_batches() && !self.is_passed.load(Relaxed) {
+            return Err(ReadError::Corrupt { segment: self.base_offset, position });
+        }
+        self.is_passed.store(true, Relaxed);
+        Ok(())
     }
 }

@@ -316,3 +316,16 @@ fn a_crash_while_a_shared_segment_is_cut_harms_neither_log() {
         assert!(left == wanted[..7] || left == wanted[..10] && ops < cut_at, "{} batches after {ops}", left.len());
     });
 }
+
+#[test]
+fn a_fork_that_ends_in_a_gap_is_whole_also_with_the_files_of_earlier_versions() {
+    let sim = SimDisk::new();
+    let mut log = create(&sim, small());
+    let batches = [0, 3].map(|offset| placed(&batch(Compression::None, &[NOW.0], 20), offset, EPOCH));
+    log.append_as_follower(&ReplicatedBatches::check(&bytes_of(&batches)).unwrap(), NOW).unwrap();
+    let forked = fork(&log, 3);
+    assert_eq!((forked.reader().end().offset, forked.damage()), (Offset(3), vec![]));
+    forked.close().unwrap();
+    Disk::sim(sim).write_atomic(&Path::new("/data").join(FORK).join("offset-gaps"), b"").unwrap();
+    assert_eq!(Log::open(log.dir(), FORK, small(), LastShutdown::Clean).unwrap().damage(), []);
+}

@@ -142,6 +142,11 @@ impl TransactionIndex {
         self.count.load(Ordering::Relaxed) == 0
     }
 
+    /// Returns whether nobody has looked at the file yet.
+    pub(crate) fn is_unread(&self) -> bool {
+        self.count.load(Ordering::Relaxed) == UNKNOWN
+    }
+
     /// Appends the entry of a transaction whose marker will be written next. Only the owner of the log may call this.
     pub(crate) fn append(&self, entry: AbortedTransaction) -> io::Result<()> {
         let count = self.count(ReadMode::MayBlock)?;

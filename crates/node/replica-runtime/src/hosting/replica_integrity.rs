@@ -42,6 +42,7 @@ impl PossiblyIncompleteReplicas {
                 let log = open.describe_log(registered, is_intact);
                 // The view is published before its partitions stop following the former leader.
                 let log = log.filter(|log| log.leader_epoch == partition.leader_epoch);
+                tracing::debug!(topic = &*topic.name, partition = index.0, ?log, "a log is described for an election");
                 logs.extend(log.map(|log| ((topic.id, index), vec![log])));
             }
         }
@@ -162,7 +163,8 @@ impl ReplicaDataLossTracker {
         }
         for (key @ (topic, index), (name, committed)) in std::mem::take(&mut self.expected) {
             let open = view.topic_by_id(topic).and_then(|hosted| hosted.open_partition(index));
-            if open.is_none_or(|open| open.dir().has_cut(&name) || open.reader().end().offset < committed) {
+            let is_shorter = |dir: &LogDir| dir.has_cut(&name) || dir.has_lost_end(&name);
+            if open.is_none_or(|open| is_shorter(open.dir()) || open.reader().end().offset < committed) {
                 self.doubts.lock().insert(key);
             }
         }

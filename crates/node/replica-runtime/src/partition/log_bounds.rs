@@ -104,7 +104,8 @@ impl Partition {
         // A partition whose log was taken away has nothing to note. The note is made in memory; only the first one
         // reads the checkpoint file, and if that fails, writing the checkpoint fails too and is reported.
         let _ = self.log.with(|log| {
-            let high_watermark = self.high_watermark().offset;
+            // A truncation lowers the high watermark only after it has released the log.
+            let high_watermark = self.high_watermark().offset.min(self.reader.end().offset);
             // After a clean shutdown the next process trusts the checkpoint, which may still be too low.
             if let Some(mut copy) = self.replication.get().map(|replication| replication.follower_state())
                 && copy.may_be_committed > high_watermark

@@ -79,8 +79,9 @@ fn of_damage(status: &NodeStatus) -> Option<Finding> {
     let (id, count) = (status.node, status.damaged_segments);
     let text = format!("node {id} has {}", plural(count as u64, "damaged segment"));
     let remedy = "its log names the files, and it repairs them from a replica in sync. Without one, consumers and \
-                  followers stop there until you give up the damaged records with `ottla topic alter TOPIC --set \
-                  ottla.unclean.repair.enable=true`. The leader's log then names any replica that it waits for";
+                  followers stop at damaged bytes, and may pass a missing file. Give up the lost records with `ottla \
+                  topic alter TOPIC --set ottla.unclean.repair.enable=true`. The leader's log then names any replica \
+                  that it waits for";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 

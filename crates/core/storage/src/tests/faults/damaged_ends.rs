@@ -143,3 +143,22 @@ fn bytes_that_nothing_explains_stay_in_the_log_while_the_disk_is_full() {
     assert!(Log::open(&dir, NAME, LogConfig::default(), ProcessCrash).is_err());
     assert_eq!((segment(&sim), dir.failed()), (bytes, false));
 }
+
+#[test]
+fn a_stored_high_watermark_falls_with_the_end_of_its_log() {
+    let steps: [fn(SimDisk, Log) -> SimDisk; 3] = [
+        |sim, _| changed(&sim, PowerFailure, Vec::clear).0,
+        |sim, mut log| log.truncate_to(Offset(3)).map(|_| sim).unwrap(),
+        |sim, mut log| log.start_recopy(Offset(0)).map(|_| sim).unwrap(),
+    ];
+    for (case, shorten) in steps.into_iter().enumerate() {
+        let sim = written(false);
+        let log = open(&sim, LogConfig::default(), ProcessCrash);
+        log.dir().note_high_watermark(NAME, END).unwrap();
+        log.dir().write_checkpoints().unwrap();
+        let sim = shorten(sim, log);
+        let stored = log_dir(&sim).high_watermark(NAME).unwrap();
+        let log = open(&sim, LogConfig::default(), ProcessCrash);
+        assert_eq!((stored, log.dir().has_lost_end(NAME)), (Some(log.reader().end().offset), false), "case {case}");
+    }
+}

@@ -356,7 +356,7 @@ fn readers_pass_a_gap_in_synced_batches() {
         shorten(&sim, "nothing");
         let log = open(&sim, small(), stop);
         let reader = log.reader();
-        assert_eq!((log.damage(), reader.end().offset), (vec![], Offset(12)), "{stop:?}");
+        assert_eq!((reader.damaged_segments(), reader.end().offset), (1, Offset(12)), "{stop:?}");
         let slice = read_batch(&reader, Offset(2)).unwrap().unwrap();
         let mut bytes = [0; HEADER_LEN];
         slice.file.read_exact_at(&mut bytes, slice.position).unwrap();

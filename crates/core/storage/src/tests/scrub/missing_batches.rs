@@ -70,3 +70,25 @@ fn a_gap_that_another_programs_compaction_may_have_left_is_no_damage() {
     remove(&sim, 1..2);
     assert_eq!(open(&sim, LogConfig { is_compacted: true, ..small() }, LastShutdown::Clean).damage(), []);
 }
+
+#[test]
+fn readers_keep_passing_a_gap_that_a_new_replica_has_copied() {
+    let sim = SimDisk::new();
+    let (log, _) = filled(&sim);
+    remove(&sim, 1..2);
+    close_files(&log);
+    let rest = read_all(&log.reader()).unwrap();
+    log.reader().stop_at_missing_batches(true);
+    assert_eq!((read_all(&log.reader()).unwrap(), log.reader().damaged_segments()), (rest, 1));
+}
+
+#[test]
+fn committed_records_are_not_read_while_their_markers_may_be_missing() {
+    let sim = SimDisk::new();
+    filled(&sim).0.close().unwrap();
+    let reader = open(&sim, small(), LastShutdown::Clean).reader();
+    reader.stop_at_missing_batches(true);
+    remove(&sim, 1..2);
+    let read = reader.read_committed(Offset(0), ReadOptions::up_to(reader.end()));
+    assert!(matches!(read, Err(ReadError::Corrupt { .. })));
+}

@@ -29,6 +29,7 @@ impl Scrubber {
         let mut known = Vec::new();
         for partition in self.partitions().into_iter().filter(|partition| partition.reader().damaged_segments() > 0) {
             let (reader, active) = (partition.reader(), partition.reader().end().segment);
+            reader.look_for_files();
             if reader.has_damaged_active_segment() && self.can_repair(&partition, active) {
                 partition.seal_for_scrub();
             }
