@@ -75,9 +75,14 @@ impl LogReader {
     }
 
     /// Sets whether all readers of the log fail with [`ReadError::Corrupt`] where a segment lacks batches, because
-    /// another replica may have them. By default they continue with the next segment.
+    /// another replica may have them. By default they continue with the next segment. They always do so at the gaps
+    /// that were known at a call with `false`.
     pub fn stop_at_missing_batches(&self, stops: bool) {
-        self.segment_list().all()[0].files().stop_at_missing_batches(stops);
+        let list = self.segment_list();
+        list.all()[0].files().stop_at_missing_batches(stops);
+        if !stops {
+            list.all().iter().for_each(|segment| segment.note_only_replica());
+        }
     }
 
     /// Returns the first offset of the log.

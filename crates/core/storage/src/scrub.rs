@@ -51,8 +51,7 @@ use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
 use crate::recovery;
-use crate::segment::missing_batches::MissingBatches;
-use crate::segment::{Damage, Segment};
+use crate::segment::{Damage, MissingBatches, Segment};
 use damaged_ranges::SegmentDamageReport;
 use repair::SegmentRepair;
 

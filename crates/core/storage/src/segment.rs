@@ -13,7 +13,7 @@ pub(crate) mod header_replay;
 pub(crate) mod header_scan;
 pub(crate) mod index;
 pub(crate) mod indexer;
-pub(crate) mod missing_batches;
+mod missing_batches;
 mod offset_lookup;
 pub(crate) mod pending_batches;
 pub(crate) mod removed_batches;
@@ -35,7 +35,6 @@ use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::transactions::TransactionIndex;
 use index::{OffsetIndexEntry, SparseIndex, TimeIndexEntry};
-use missing_batches::MissingBatches;
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one:
 /// readers take that from the end of the log. Its files are opened on first use.
@@ -51,8 +50,8 @@ pub(crate) struct Segment {
     damage: Box<[Damage]>,
     /// The batches that the sealed segment lacks; `None` in it means that their absence is no damage.
     missing: OnceLock<Option<MissingBatches>>,
-    /// `true` once a reader has passed the missing batches. Replicas that are added afterwards lack them, too.
-    is_passed: AtomicBool,
+    /// `true` if the batches were missing when no other replica existed. Those that are added lack them, too.
+    is_lost_everywhere: AtomicBool,
     /// The size of the segment's file of batches in bytes, set when the segment is sealed.
     size: OnceLock<u32>,
     /// The largest timestamp of a sealed segment, set by the first lookup that needs it; `None` in it means that no
@@ -95,6 +94,15 @@ pub struct Damage {
     pub len: u32,
 }
 
+/// The part of a sealed segment that is gone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum MissingBatches {
+    /// The batches up to the next segment: the file was shortened, or later files were removed before the start.
+    AtEnd,
+    /// The file, which was removed while the log was open.
+    File,
+}
+
 impl Damage {
     /// Returns the position after the damaged bytes, at which the next batch begins.
     pub(crate) fn end(&self) -> u32 {
@@ -134,7 +142,7 @@ impl Segment {
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
             missing: OnceLock::new(),
-            is_passed: AtomicBool::new(false),
+            is_lost_everywhere: AtomicBool::new(false),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,
@@ -154,7 +162,7 @@ impl Segment {
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
             missing: OnceLock::new(),
-            is_passed: AtomicBool::new(false),
+            is_lost_everywhere: AtomicBool::new(false),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,

@@ -6,18 +6,9 @@
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;
 
-use super::{Damage, Segment};
+use super::{Damage, MissingBatches, Segment};
 use crate::files;
 use crate::read_error::ReadError;
-
-/// The part of a sealed segment that is gone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum MissingBatches {
-    /// The batches up to the next segment: the file was shortened, or later files were removed before the start.
-    AtEnd,
-    /// The file, which was removed while the log was open.
-    File,
-}
 
 impl Segment {
     /// Returns what the segment is known to lack.
@@ -62,6 +53,11 @@ impl Segment {
         }
     }
 
+    /// Notes that no other replica has the batches that the segment lacks now.
+    pub(crate) fn note_only_replica(&self) {
+        self.is_lost_everywhere.fetch_or(self.missing().is_some(), Relaxed);
+    }
+
     /// Checks that a reader may continue with the next segment.
     pub(crate) fn check_passable(&self) -> Result<(), ReadError> {
         let position = match self.missing() {
@@ -69,10 +65,9 @@ impl Segment {
             Some(MissingBatches::AtEnd) => self.sealed_size().unwrap_or_default(),
             Some(MissingBatches::File) => 0,
         };
-        if self.files.stops_at_missing_batches() && !self.is_passed.load(Relaxed) {
+        if self.files.stops_at_missing_batches() && !self.is_lost_everywhere.load(Relaxed) {
             return Err(ReadError::Corrupt { segment: self.base_offset, position });
         }
-        self.is_passed.store(true, Relaxed);
         Ok(())
     }
 }

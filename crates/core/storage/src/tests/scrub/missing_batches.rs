@@ -78,6 +78,7 @@ fn readers_keep_passing_a_gap_that_a_new_replica_has_copied() {
     remove(&sim, 1..2);
     close_files(&log);
     let rest = read_all(&log.reader()).unwrap();
+    log.reader().stop_at_missing_batches(false);
     log.reader().stop_at_missing_batches(true);
     assert_eq!((read_all(&log.reader()).unwrap(), log.reader().damaged_segments()), (rest, 1));
 }
