@@ -54,6 +54,7 @@ const LOG_FILES: &[&str] = &[
     "partition.metadata.copy",
     "partition.moved",
     "remote-log",
+    "sealed-segments",
     "stray-start",
     "verified",
 ];

@@ -185,12 +185,13 @@ impl Compaction {
             }
         }
         // Under this lock no deletion or move takes the directory between the check and the write.
-        let sealed = self.reader.shared().sealed();
+        let mut sealed = self.reader.shared().sealed();
         if self.dir.failed() || !sealed.may_compact(&files) {
             return Err(CompactionError::GivenUp);
         }
         // Durable before the first gap exists. Otherwise recovery would take the gap for a lost write.
         self.dir.watch(offset_gaps::allow_below(disk, files.dir(), end))?;
+        self.dir.watch(self.reader.shared().store_inventory(&mut sealed))?;
         Ok(sealed.truncations)
     }
 

@@ -5,6 +5,7 @@
 //! logs have as hard links (`shared_files`), and the kinds of I/O errors (`io_errors`).
 
 pub(crate) mod checkpoint;
+pub(crate) mod inventory;
 pub(crate) mod io_errors;
 pub(crate) mod offset_gaps;
 pub(crate) mod open_files;
@@ -44,9 +45,11 @@ pub(crate) const EPOCHS: &str = "leader-epoch-checkpoint";
 /// The name of the file with the times at which the records of a log were written; written by Ottla only.
 pub(crate) const APPEND_TIMES: &str = "append-times";
 
-/// The name of the empty file in the directory of a log whose offsets may have gaps, because a leader's log has them;
+/// The name of the file in the directory of a log whose offsets may have gaps, because a leader's log has them;
 /// written by Ottla only.
 pub(crate) const OFFSET_GAPS: &str = "offset-gaps";
+/// The name of the file that lists the sealed segments of a log; written by Ottla only.
+pub(crate) const INVENTORY: &str = "sealed-segments";
 /// The file with what a replica knows of its records in tiered storage. The crate `tier` has its format.
 pub(crate) const REMOTE_LOG: &str = "remote-log";
 

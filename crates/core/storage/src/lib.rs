@@ -28,6 +28,7 @@
 //! | `scrub/` | finding damage in old segments, and repairing it with the records of another replica |
 //! | `producers/`, `leader_epochs` | state beside the batches: sequence numbers of producers, leader epochs |
 //! | `transactions/` | open and aborted transactions, and the producers that may begin one |
+//! | `inventory_updates` | the file `sealed-segments`, by which a start notices removed segments |
 //! | `files/` | names of files, atomic replacement, formats of small files, the limit of open files |
 //! | `planted_bugs` | bugs that tests switch on to prove that they find them; in no release |
 //!
@@ -55,6 +56,7 @@ extern crate testkit;
 
 mod compaction;
 mod files;
+mod inventory_updates;
 mod leader_epochs;
 mod log;
 mod log_dir;

@@ -198,6 +198,11 @@ impl ProducerStates {
         self.0.get(&id).is_some_and(|producer| producer.epoch == epoch && producer.transaction_start.is_some())
     }
 
+    /// Returns the first offset of a producer's open transaction.
+    pub(crate) fn transaction_start(&self, id: ProducerId) -> Option<Offset> {
+        self.0.get(&id)?.transaction_start
+    }
+
     /// Returns the first offsets of all open transactions.
     pub(crate) fn open_transactions(&self) -> impl Iterator<Item = Offset> {
         self.0.values().filter_map(|producer| producer.transaction_start)

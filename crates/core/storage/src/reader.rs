@@ -46,12 +46,21 @@ pub struct ReadOptions {
     pub hint: Option<LogPosition>,
     /// The choice whether the read may block on the disk.
     pub mode: ReadMode,
+    /// Set if the read must not pass missing batches: the copy would never get the markers of their repair.
+    pub is_for_follower: bool,
 }
 
 impl ReadOptions {
     /// Returns the options of a read that blocks on the disk and has no limit but `upper`.
     pub fn up_to(upper: LogPosition) -> ReadOptions {
-        ReadOptions { upper, max_bytes: u32::MAX, at_least_one_batch: true, hint: None, mode: ReadMode::MayBlock }
+        ReadOptions {
+            upper,
+            max_bytes: u32::MAX,
+            at_least_one_batch: true,
+            hint: None,
+            mode: ReadMode::MayBlock,
+            is_for_follower: false,
+        }
     }
 }
 
@@ -75,14 +84,16 @@ impl LogReader {
     }
 
     /// Sets whether all readers of the log fail with [`ReadError::Corrupt`] where a segment lacks batches, because
-    /// another replica may have them. By default they continue with the next segment. They always do so at the gaps
-    /// that were known at a call with `false`.
+    /// another replica may have them. By default they continue with the next segment.
     pub fn stop_at_missing_batches(&self, stops: bool) {
-        let list = self.segment_list();
-        list.all()[0].files().stop_at_missing_batches(stops);
-        if !stops {
-            list.all().iter().for_each(|segment| segment.note_only_replica());
-        }
+        self.segment_list().all()[0].files().stop_at_missing_batches(stops);
+    }
+
+    /// Lists the durable segments in a file, so that a start notices their loss. Does no I/O if nothing has changed.
+    pub fn update_inventory(&self) -> io::Result<()> {
+        let mut sealed = self.shared.sealed();
+        let is_open = sealed.may_compact(self.segment_list().all()[0].files());
+        if is_open { self.shared.update_inventory(&mut sealed) } else { Ok(()) }
     }
 
     /// Returns the first offset of the log.
@@ -143,8 +154,9 @@ impl LogReader {
             let youngest = timestamp_lookup::youngest(segment, cutoff.time, segment.bytes_before(end))?;
             Ok::<_, ReadError>(SegmentAge { end: segment_end, youngest })
         });
-        let start = cutoff.whole_segments(&(start..upper), ages)?;
-        timestamp_lookup::first_unexpired(segments, cutoff, &(start..upper), end)
+        let whole = cutoff.whole_segments(&(start..upper), ages)?;
+        let unexpired = timestamp_lookup::first_unexpired(segments, cutoff, &(whole..upper), end)?;
+        Ok(retention::before_missing(segments, unexpired).max(start))
     }
 
     /// Returns the bytes from the batch that holds `from` up to `options.upper`, at most `options.max_bytes` of them.
@@ -317,7 +329,7 @@ fn read_in(
             let slice = slice(segment, &first, end, options).map_err(|error| segment.read_error(error))?;
             return Ok(slice.map(|slice| (position_at(segment, &first, from), slice)));
         }
-        segment.check_passable()?;
+        segment.check_passable(options.is_for_follower)?;
     }
     Ok(None)
 }

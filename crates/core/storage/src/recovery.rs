@@ -36,6 +36,7 @@ mod journal_replay;
 mod last_segment;
 mod log_tail;
 mod lost_writes;
+mod missing_segments;
 mod producers_and_epochs;
 mod quarantine;
 mod recovered_log;
@@ -57,6 +58,7 @@ use record::Offset;
 
 use crate::files::Durable;
 use crate::files::START_MAX;
+use crate::files::inventory::Inventory;
 use crate::files::offset_gaps;
 use crate::files::open_files::LogFiles;
 use crate::leader_epochs::LeaderEpochs;
@@ -228,8 +230,11 @@ impl RecoveryContext<'_> {
             // Kafka's log cleaner leaves gaps without a note. They must be allowed before any batch is verified.
             let closed = if stop == LastShutdown::Clean { listing.logs.last().copied() } else { None };
             offset_gaps::expect_foreign(self.disk(), self.path, closed.unwrap_or_default())?;
+            Inventory::remove(self.disk(), self.path)?;
             listing = LogFileListing::read(self)?;
         }
+        missing_segments::restore_start(self, &mut listing)?;
+        let recovery_point = recovery_point.max(missing_segments::known_below(&listing));
         // If the files contradict the mark of a clean shutdown, the log is recovered like any other.
         if stop == LastShutdown::Clean
             && let Some(recovered) = self.open_clean(&listing)?

@@ -22,7 +22,6 @@ pub(crate) mod roll;
 mod unwritten_entries;
 
 use std::io;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use deletion::{Reason, delete_end};
@@ -50,8 +49,8 @@ pub(crate) struct Segment {
     damage: Box<[Damage]>,
     /// The batches that the sealed segment lacks; `None` in it means that their absence is no damage.
     missing: OnceLock<Option<MissingBatches>>,
-    /// `true` if the batches were missing when no other replica existed. Those that are added lack them, too.
-    is_lost_everywhere: AtomicBool,
+    /// The first offset of the oldest transaction whose result may be lost with batches of this segment.
+    pub(crate) doubtful_from: OnceLock<Option<Offset>>,
     /// The size of the segment's file of batches in bytes, set when the segment is sealed.
     size: OnceLock<u32>,
     /// The largest timestamp of a sealed segment, set by the first lookup that needs it; `None` in it means that no
@@ -142,7 +141,7 @@ impl Segment {
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
             missing: OnceLock::new(),
-            is_lost_everywhere: AtomicBool::new(false),
+            doubtful_from: OnceLock::new(),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,
@@ -162,7 +161,7 @@ impl Segment {
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
             missing: OnceLock::new(),
-            is_lost_everywhere: AtomicBool::new(false),
+            doubtful_from: OnceLock::new(),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,

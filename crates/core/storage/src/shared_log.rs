@@ -39,6 +39,16 @@ pub(crate) struct SealedSegmentsLock {
     pub(crate) pauses: u32,
     /// `true` once the log was closed or is to be kept. Another log may use the files from then on.
     pub(crate) is_closed: bool,
+    /// The state of the log that its inventory is known to describe.
+    pub(crate) inventory: Option<InventoryVersion>,
+}
+
+/// The properties of a log whose change outdates its inventory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct InventoryVersion {
+    pub(crate) segments: usize,
+    pub(crate) durable_segment: Offset,
+    pub(crate) is_replicated: bool,
 }
 
 /// Keeps compactions away from a log as long as it exists, because the log is copied or truncated.

@@ -157,13 +157,15 @@ fn assert_copies_damaged_end(stop: fn(&mut Broker)) {
 
 #[test]
 fn a_promotion_notices_a_removed_segment() {
-    let (source, target, _profiles) = pair();
-    on(&source, "topic create orders -c segment.bytes=1048576");
-    on(&target, CREATE);
-    (0..3).for_each(|_| write(&source, "orders", &"x".repeat(700_000)));
-    catch_up(&target);
-    fs::remove_file(target.partition_dir("orders", 0).join("00000000000000000001.log")).unwrap();
-    assert_refused(&target, &format!("{PROMOTE} --timeout 3s"), "damaged segments in `orders`");
+    for name in ["00000000000000000000.log", "00000000000000000001.log"] {
+        let (source, target, _profiles) = pair();
+        on(&source, "topic create orders -c segment.bytes=1048576");
+        on(&target, CREATE);
+        (0..3).for_each(|_| write(&source, "orders", &"x".repeat(700_000)));
+        catch_up(&target);
+        fs::remove_file(target.partition_dir("orders", 0).join(name)).unwrap();
+        assert_refused(&target, &format!("{PROMOTE} --timeout 3s"), "damaged segments in `orders`");
+    }
 }
 
 #[test]
@@ -178,6 +180,7 @@ fn a_damaged_mirror_is_neither_complete_nor_healthy() {
     target.start_again_there();
     assert_refused(&target, &format!("{PROMOTE} --timeout 3s"), "damaged segments in `orders`");
     source.kill();
+    assert_eq!(on(&target, "link failover old --dry-run")[0]["checkpoint_age_ms"], serde_json::Value::Null);
     assert_warns(&target, "damaged segments: `orders`");
     let said = format!("{:?}", ended(&target, &["cluster", "--check"]));
     assert!(said.contains("node 1 has 1 damaged segment"), "{said}");

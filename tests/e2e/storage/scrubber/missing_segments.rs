@@ -4,6 +4,9 @@ use std::fs;
 
 use harness::Broker;
 use harness::batch::Record;
+use harness::calls::{FETCH, fetch_request};
+use harness::connection::Connection;
+use wire::ErrorCode;
 
 use super::all_replicas::ALLOW;
 use super::last_batch::checked;
@@ -28,11 +31,12 @@ fn filled(nodes: &Nodes) -> String {
     topic
 }
 
-/// Removes the files of the second segment whose names end with `suffix`.
-fn remove(node: &Broker, topic: &str, suffix: &str) {
+/// Removes the files of the segment at `base` whose names end with `suffix`.
+fn remove(node: &Broker, topic: &str, base: i64, suffix: &str) {
     let dir = node.partition_dir(topic, 0);
     let names = fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    let chosen: Vec<_> = names.filter(|name| name.contains("03.") && name.ends_with(suffix)).collect();
+    let chosen: Vec<_> =
+        names.filter(|name| name.starts_with(&format!("{base:020}.")) && name.ends_with(suffix)).collect();
     assert!(!chosen.is_empty());
     chosen.iter().for_each(|name| fs::remove_file(dir.join(name)).unwrap());
 }
@@ -44,41 +48,69 @@ fn committed(node: &Broker, topic: &str) -> Vec<i64> {
 #[test]
 fn an_only_replica_serves_the_rest_and_reports_the_loss_until_the_operator_accepts_it() {
     let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
-    let topic = filled(&nodes);
+    let topics = [(); 2].map(|()| filled(&nodes));
     let node = nodes.node_mut(1);
     node.stop();
-    remove(node, &topic, ".log");
+    topics.iter().zip([".log", ""]).for_each(|(topic, suffix)| remove(node, topic, 3, suffix));
     for _ in 0..2 {
         node.start_again();
-        assert!(checked(node).contains("1 damaged segment"));
-        assert!(!committed(node, &topic).contains(&2), "the record was aborted");
+        assert!(checked(node).contains("2 damaged segments"));
+        for topic in &topics {
+            assert_eq!(on(node, &format!("consume {topic}")).len(), 3);
+            let response =
+                Connection::open(node).call(FETCH, &fetch_request(topic, 0, 0, 1 << 20).with_isolation_level(1));
+            assert_eq!(response.responses[0].partitions[0].error_code, ErrorCode::CORRUPT_MESSAGE.0);
+        }
         node.stop();
     }
     node.start_again();
-    on(node, &format!("topic alter {topic} {ALLOW}"));
-    until("the records are given up", || has_logged(node, &["given up", "3 to 5"]));
+    for topic in &topics {
+        on(node, &format!("topic alter {topic} {ALLOW}"));
+        until("the records are given up", || has_logged(node, &["given up", topic, "3 to 5"]));
+    }
+    assert_eq!(topics.each_ref().map(|topic| has_logged(node, &["counts as aborted", topic])), [false, true]);
     node.kill();
     node.start_again();
-    assert_eq!(committed(node, &topic), [0, 6]);
+    topics.iter().for_each(|topic| assert_eq!(committed(node, topic), [0, 6]));
     assert!(!checked(node).contains("damaged segment"));
 }
 
 #[test]
 fn a_leader_and_a_follower_get_a_removed_segment_back_with_its_transactions() {
     let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
-    let topics = [(); 2].map(|()| filled(&nodes));
+    let topics = [(); 5].map(|()| filled(&nodes));
     nodes.add(Broker::own(&[&options(&SCRUBBING)[..], &["--join", &nodes.addresses()]].concat()));
     topics.iter().for_each(|topic| drop(on(nodes.node(1), &format!("topic replicas 2 {topic}"))));
     // The node that stops last leads first.
-    for (id, topic) in [2, 1].into_iter().zip(&topics) {
+    for (id, own) in [2, 1].into_iter().zip(topics.chunks(2)) {
         nodes.node_mut(id).stop();
-        remove(nodes.node(id), topic, "");
+        [(&own[0], 3), (&own[1], 0), (&topics[4], 0)]
+            .iter()
+            .for_each(|(topic, base)| remove(nodes.node(id), topic, *base, ""));
     }
     nodes.start_together(None);
     topics.iter().for_each(|topic| nodes.until_in_sync(topic));
+    // No replica has these.
+    on(nodes.running(), &format!("topic delete-records {} --partition 0 --before 3 --yes", topics[4]));
     until("the leader is repaired", || !checked(nodes.running()).contains("damaged segment"));
-    for topic in &topics {
+    for topic in &topics[..4] {
         nodes.assert_equal_logs(topic);
         assert_eq!(committed(nodes.running(), topic), [0, 5, 6]);
     }
+}
+
+#[test]
+fn a_new_replica_copies_a_gap_only_with_the_markers_of_its_repair() {
+    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
+    let topic = filled(&nodes);
+    nodes.node_mut(1).stop();
+    remove(nodes.node(1), &topic, 3, "");
+    nodes.node_mut(1).start_again();
+    nodes.add(Broker::own(&[&options(&SCRUBBING)[..], &["--join", &nodes.addresses()]].concat()));
+    on(nodes.node(1), &format!("topic replicas 2 {topic} --no-wait"));
+    until("the follower stops", || has_logged(nodes.node(2), &[&topic, "CORRUPT_MESSAGE"]));
+    assert_eq!(on(nodes.node(1), &format!("consume {topic}")).len(), 3);
+    on(nodes.node(1), &format!("topic alter {topic} {ALLOW}"));
+    nodes.until_in_sync(&topic);
+    nodes.assert_equal_logs(&topic);
 }

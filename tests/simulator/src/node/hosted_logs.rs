@@ -216,7 +216,7 @@ impl HostedLogs {
 
     /// Stores the checkpoints of the log directory, as the broker does every few seconds.
     pub(crate) fn write_checkpoints(&self) -> Result<(), ProcessExit> {
-        self.replicas.note_high_watermarks();
+        self.replicas.prepare_checkpoints();
         Ok(self.dir.write_checkpoints()?)
     }
 

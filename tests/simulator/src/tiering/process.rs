@@ -141,6 +141,7 @@ impl Process {
         let Some(partition) = self.partition() else { return Ok(()) };
         partition.expire_producers(self.now());
         partition.note_high_watermark();
+        partition.update_inventory();
         partition.flush_rolled();
         self.advance_start(partition, partition.mark_expired(Some(self.now()), 0)?)
     }

@@ -42,12 +42,18 @@ pub(crate) fn replace(
     let (files, base_offset) = (first.files(), first.base_offset);
     let segment = Arc::new(Segment::compacted(files, compacted));
     // Held until the list is replaced: retention and truncation rename the same files.
-    let sealed = shared.sealed();
+    let mut sealed = shared.sealed();
     let is_current = sealed.may_compact(files) && sealed.truncations == truncations && !dir.failed();
     if !is_current || shared.segments.load().replacing(replaced, &segment).is_none() {
         return Err(CompactionError::GivenUp);
     }
     dir.check_space_for_change()?;
+    // A loss stays noted until it is repaired.
+    if first.missing().is_none() {
+        let last = merged.last().unwrap_or(first);
+        dir.watch(shared.store_inventory_without(&mut sealed, base_offset..last.base_offset + 1))?;
+        dir.watch_sync(dir.disk().sync_dir(files.dir()))?;
+    }
     // Files are opened by name on first use. Readers of the old segments must not get the new files.
     replaced.iter().try_for_each(|segment| segment.pin_files())?;
     // The first sync decides. A crash before it may leave the old segments; after it, the next start finishes the swap.
@@ -64,6 +70,8 @@ pub(crate) fn replace(
         // Only a roll may change the list meanwhile. It adds a segment at the end.
         list.replacing(replaced, &segment).expect("no segment leaves the list while its names are locked")
     });
+    // The swap is done, and the next checkpoint tries again.
+    let _ = dir.watch(shared.store_inventory(&mut sealed));
     Ok(())
 }
 

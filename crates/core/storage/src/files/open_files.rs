@@ -79,6 +79,8 @@ pub(crate) struct LogFiles {
     has_retired: AtomicBool,
     /// `true` if readers must not pass batches that a segment lacks.
     stops_at_missing_batches: AtomicBool,
+    /// `true` while a link copies the log. Its source is like another replica.
+    is_mirror: AtomicBool,
     misses: PageCacheMissCounter,
 }
 
@@ -251,8 +253,17 @@ impl LogFiles {
     pub(crate) fn new(open_files: &Arc<OpenFiles>, dir: &Path) -> Arc<LogFiles> {
         let (open_files, dir) = (Arc::clone(open_files), Box::from(dir));
         let (is_deleted, moved, misses) = (AtomicBool::new(false), OnceLock::new(), PageCacheMissCounter::default());
-        let (has_retired, stops_at_missing_batches) = Default::default();
-        Arc::new(LogFiles { open_files, dir, is_deleted, moved, has_retired, stops_at_missing_batches, misses })
+        let (has_retired, stops_at_missing_batches, is_mirror) = Default::default();
+        Arc::new(LogFiles {
+            open_files,
+            dir,
+            is_deleted,
+            moved,
+            has_retired,
+            stops_at_missing_batches,
+            is_mirror,
+            misses,
+        })
     }
 
     pub(crate) fn disk(&self) -> &Disk {
@@ -270,7 +281,11 @@ impl LogFiles {
     }
 
     pub(crate) fn stops_at_missing_batches(&self) -> bool {
-        self.stops_at_missing_batches.load(Ordering::Relaxed)
+        self.stops_at_missing_batches.load(Ordering::Relaxed) || self.is_mirror.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_mirror(&self, is_mirror: bool) {
+        self.is_mirror.store(is_mirror, Ordering::Relaxed);
     }
 
     pub(crate) fn stop_at_missing_batches(&self, stops: bool) {

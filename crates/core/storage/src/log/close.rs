@@ -41,6 +41,7 @@ impl Log {
     pub(crate) fn finish(&mut self) -> io::Result<()> {
         // First, so that no compaction changes files that the next log or the next start takes as they are.
         self.shared.sealed().is_closed = true;
+        self.shared.update_inventory(&mut self.shared.sealed())?;
         if self.is_as_it_was_closed() {
             return Ok(());
         }

@@ -108,10 +108,15 @@ impl Log {
         }
         let shared = Arc::clone(&self.shared);
         // A compaction must not replace or rename these segments meanwhile.
-        let _sealed = shared.sealed();
+        let mut sealed = shared.sealed();
         let list = shared.segments.load_full();
         let gone = list.count_below(start).min(segments_max);
         let first = list.all()[gone].base_offset;
+        // On a full disk no checkpoint says that these segments have expired.
+        if self.files().stops_at_missing_batches() {
+            shared.store_inventory_without(&mut sealed, Offset(0)..first)?;
+            self.unflushed.names = true;
+        }
         self.keep_state_at(first)?;
         // The flag stays set after an error, so that the next call also returns the files renamed so far.
         let again = std::mem::replace(&mut self.is_retiring, true);

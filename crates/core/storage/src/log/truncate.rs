@@ -9,6 +9,7 @@ use deletion::{DirKind, Reason, delete_file};
 use record::Offset;
 
 use super::{AppendError, Log};
+use crate::files::inventory::Inventory;
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
@@ -90,13 +91,12 @@ impl Log {
     pub(crate) fn truncate_damage(&mut self) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         // Each new leader epoch gets here, and a pause would end a running compaction.
-        if self.damage().is_empty() {
+        if first_loss(&self.shared.segments.load()).is_none() {
             return Ok(Vec::new());
         }
         let pause = CompactionPause::of(&self.shared);
         let list = self.shared.segments.load_full();
-        let damaged = list.all().iter().enumerate().find_map(|(index, of)| Some((index, of.losses().next()?)));
-        let Some((index, Damage { segment, position, .. })) = damaged else { return Ok(Vec::new()) };
+        let Some((index, Damage { segment, position, .. })) = first_loss(&list) else { return Ok(Vec::new()) };
         let end = end_of_batches(segment, list.all()[index].scan(0, position));
         let (offset, start) = (self.refusable(end)?, self.shared.log_start_offset());
         self.keeping_previous(offset, |log, keep| match offset < start {
@@ -127,6 +127,7 @@ impl Log {
         let (segment, had_journal) = (cut.end.segment, self.journal.is_some());
         let retired = Arc::clone(&self.dir).change_whole(|| {
             let retired = self.cut(cut, keep)?;
+            self.shared.store_inventory(&mut self.shared.sealed())?;
             // Durable before the next append. Otherwise a power failure could mix removed batches with new ones.
             self.make_cut_durable()?;
             if had_damage && self.damage().iter().all(|damage| damage.segment != segment) {
@@ -237,10 +238,16 @@ impl Log {
         let noted = self.refusable(self.dir.recovery_point(self.name()))?.unwrap_or_default();
         let was_compacted = self.refusable(self.dir.lower_compacted_to(self.name(), end.offset))?;
         let was_committed = self.refusable(self.dir.lower_high_watermark(self.name(), end.offset))?;
-        if self.shared.durable_end.load().offset.max(noted) <= end.offset && !was_compacted && !was_committed {
+        self.owes_checkpoints |=
+            self.shared.durable_end.load().offset.max(noted) > end.offset || was_compacted || was_committed;
+        if !self.owes_checkpoints {
             return Ok(());
         }
-        let noted = self.dir.note_recovery_point(self.name(), end.offset).and_then(|()| self.dir.write_checkpoints());
+        let noted = self
+            .dir
+            .note_recovery_point(self.name(), end.offset.min(noted))
+            .and_then(|()| self.dir.write_checkpoints());
+        self.owes_checkpoints = noted.is_err();
         self.refusable(noted)
     }
 
@@ -387,6 +394,8 @@ impl Log {
         let mut sealed = shared.sealed();
         sealed.truncations += 1;
         offset_gaps::truncate(disk, &path, offset)?;
+        Inventory::remove(disk, &path)?;
+        sealed.inventory = None;
         self.unflushed.truncations += 1;
         self.remove_snapshots_above(Offset(-1))?;
         self.shared.segments.load().all().iter().for_each(|segment| segment.mark_retired());
@@ -426,6 +435,15 @@ impl Log {
         self.publish_durable(end);
         Ok(retired)
     }
+}
+
+/// Returns the first damage of a log, and the number of its segment. Leaves removed oldest files to the scrubber: all
+/// replicas may lack them, and then no copy could begin.
+fn first_loss(list: &SegmentList) -> Option<(usize, Damage)> {
+    let is_gone =
+        |segment: &Segment| segment.is_removed() || segment.missing().is_some() && segment.sealed_size() == Some(0);
+    let mut rest = list.all().iter().enumerate().skip_while(|(_, segment)| is_gone(segment));
+    rest.find_map(|(index, segment)| Some((index, segment.losses().next()?)))
 }
 
 /// Returns the offset after the last batch that `scan` finds; `start` if there is none.

@@ -180,6 +180,10 @@ impl LogStaging<'_> {
         for name in [files::OFFSET_GAPS, files::APPEND_TIMES] {
             self.copy_small(&from.dir().join(name))?;
         }
+        // Nothing else may show which segments a kept log has lost.
+        if list.all().iter().any(|segment| segment.missing().is_some()) && source.kept.is_some() {
+            self.copy_small(&from.dir().join(files::INVENTORY))?;
+        }
         let compacted_to = match &source.kept {
             Some((kept, _)) => kept.compacted_to,
             None => source.dir.compacted_to(from.name())?,
@@ -229,7 +233,7 @@ impl LogStaging<'_> {
     }
 
     /// Writes the topic id, the active segment with `markers`, and the leader epochs.
-    fn write_own_files(&self, markers: &[u8]) -> io::Result<()> {
+    fn write_own_files(&self, markers: &[u8]) -> Result<(), StageError> {
         let (dir, path) = (&self.source.dir, self.log.path());
         for (name, text) in partition_metadata::encode(self.log.topic_id) {
             dir.watch_sync(self.create(&path.join(name), &text)?.sync_data())?;
@@ -237,21 +241,27 @@ impl LogStaging<'_> {
         // A segment of its own keeps the end of the log, also if a compaction has removed the last batches below it.
         self.create(&files::path(&path, self.cut, files::LOG), markers)?;
         dir.watch(offset_gaps::truncate(dir.disk(), &path, self.cut))?;
-        if self.ends_in_gap() && offset_gaps::are_allowed(dir.disk(), &path)? {
+        if offset_gaps::are_allowed(dir.disk(), &path)? && self.ends_in_gap()? {
             dir.watch(offset_gaps::allow_below(dir.disk(), &path, self.cut))?;
         }
         let mut epochs = self.source.epochs.clone();
         epochs.truncate_below(self.log.start);
         epochs.truncate_from(self.cut);
-        dir.watch(epochs.store(dir.disk(), &path, Durable::Yes))
+        Ok(dir.watch(epochs.store(dir.disk(), &path, Durable::Yes))?)
     }
 
     /// Returns whether the source has no batch at the last offset below the cut.
-    fn ends_in_gap(&self) -> bool {
-        let place = |offset| {
-            self.source.reader.position_of(offset, ReadMode::MayBlock).ok().map(|at| (at.segment, at.position))
-        };
-        self.log.start < self.cut && place(self.cut + -1) == place(self.cut)
+    fn ends_in_gap(&self) -> Result<bool, ReadError> {
+        let place =
+            |offset| self.source.reader.position_of(offset, ReadMode::MayBlock).map(|at| (at.segment, at.position));
+        if self.log.start == self.cut {
+            return Ok(false);
+        }
+        match place(self.cut + -1) {
+            // A kept log may end with damage.
+            Err(ReadError::Corrupt { .. }) => Ok(false),
+            last => Ok(last? == place(self.cut)?),
+        }
     }
 
     fn create(&self, path: &Path, bytes: &[u8]) -> io::Result<File> {

@@ -3,7 +3,7 @@
 //! A start rebuilds such an index ([`crate::recovery`]). If the loss is noticed later, readers get the entries from
 //! here, and the next start rebuilds the file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -37,13 +37,23 @@ impl TransactionReplay {
     }
 
     /// Begins in front of `segment`, which is one of a log's `segments`.
+    ///
+    /// # Errors
+    /// Earlier batches are missing, and no snapshot stands in for them.
     pub(crate) fn before(segments: &[Arc<Segment>], segment: &Segment) -> io::Result<TransactionReplay> {
         let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
-        let mut transactions = TransactionReplay::new(producers);
-        let is_earlier = |other: &&Arc<Segment>| other.base_offset < segment.base_offset && !other.is_removed();
-        let earlier: Vec<_> = segments.iter().filter(is_earlier).cloned().collect();
-        replay(&earlier, 0, from, |segment, batch| transactions.see(segment, batch).map(drop))?;
-        Ok(transactions)
+        let earlier = &segments[..segments.partition_point(|other| other.base_offset < segment.base_offset)];
+        if earlier.iter().any(|other| other.base_offset >= from && other.missing().is_some()) {
+            return Err(io::Error::other("an earlier segment must be repaired first"));
+        }
+        TransactionReplay::new(producers).through(earlier, from)
+    }
+
+    /// Takes note of the remaining batches of the sealed `segments`, from the offset `from` on.
+    fn through(mut self, segments: &[Arc<Segment>], from: Offset) -> io::Result<TransactionReplay> {
+        let present: Vec<_> = segments.iter().filter(|segment| !segment.is_removed()).cloned().collect();
+        replay(&present, 0, from, |segment, batch| self.see(segment, batch).map(drop))?;
+        Ok(self)
     }
 
     /// Takes note of the next batch of the log, which lies in `segment`. Returns the transaction whose end the batch
@@ -126,13 +136,46 @@ pub(crate) fn producers_up_to(log: &LogFiles, end: Offset) -> io::Result<(Produc
     Ok((ProducerStates::default(), Offset(0)))
 }
 
+/// Returns the producers in the oldest snapshot of a log that covers all batches below `end`; none without it.
+pub(crate) fn producers_from(log: &LogFiles, end: Offset) -> io::Result<ProducerStates> {
+    for offset in files::offsets(log.disk(), log.dir(), files::SNAPSHOT)?.into_iter().filter(|offset| *offset >= end) {
+        if let Some(snapshot) = snapshot::load(log.disk(), log.dir(), offset)? {
+            return Ok(snapshot.producers);
+        }
+    }
+    Ok(ProducerStates::default())
+}
+
+/// Returns the first offset of the oldest transaction whose marker the segment with the number `index` may have
+/// lost. Without it, consumers would get aborted records, or skip the producer's committed ones, and a copy would
+/// keep the transaction open.
+fn doubtful_from(segments: &[Arc<Segment>], index: usize, mode: ReadMode) -> io::Result<Option<Offset>> {
+    let (segment, Some(next)) = (&segments[index], segments.get(index + 1)) else { return Ok(None) };
+    if let Some(known) = segment.doubtful_from.get() {
+        return Ok(*known);
+    }
+    if mode == ReadMode::CachedOnly {
+        return Err(io::ErrorKind::WouldBlock.into());
+    }
+    let mut first = None;
+    if segment.missing().is_some() {
+        let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
+        let before = TransactionReplay::new(producers).through(&segments[..=index], from)?.producers;
+        let spanning: BTreeSet<_> = producers_from(segment.files(), next.base_offset)?.open_transactions().collect();
+        first = before.open_transactions().filter(|start| !spanning.contains(start)).min();
+    } else if segment.may_lack_aborts(next.base_offset)? {
+        first = Some(Offset(0));
+    }
+    Ok(*segment.doubtful_from.get_or_init(|| first))
+}
+
 impl LogReader {
     /// Returns the aborted transactions that have records in `records`. Looks at the segments in `list` from the one at
     /// `first` on. If an index has lost entries, they are found in the batches.
     ///
     /// # Errors
     /// `NotCached` if the search would block on the disk and `mode` forbids that. `Corrupt` if a marker may be among
-    /// missing batches at which readers stop.
+    /// missing batches.
     pub(crate) fn aborted_in(
         &self,
         list: &SegmentList,
@@ -140,22 +183,33 @@ impl LogReader {
         records: &Range<Offset>,
         mode: ReadMode,
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
-        self.search_aborted(list, first, records, mode, Segment::check_passable)
+        self.search_aborted(list, first, records, mode, |index, is_last| {
+            let segment = &list.all()[index];
+            if !segment.is_damaged() || segment.awaits_replica() {
+                return if is_last { Ok(()) } else { segment.check_passable(false) };
+            }
+            match doubtful_from(list.all(), index, mode).map_err(|error| segment.read_error(error))? {
+                Some(first) if first < records.end => {
+                    Err(ReadError::Corrupt { segment: segment.base_offset, position: 0 })
+                }
+                _ => Ok(()),
+            }
+        })
     }
 
     /// Returns those aborted transactions with records in `records` that the log still knows, for its repair.
     pub(crate) fn known_aborted(&self, records: &Range<Offset>) -> Result<Vec<AbortedTransaction>, ReadError> {
-        self.search_aborted(&self.segment_list(), records.start, records, ReadMode::MayBlock, |_| Ok(()))
+        self.search_aborted(&self.segment_list(), records.start, records, ReadMode::MayBlock, |_, _| Ok(()))
     }
 
-    /// Calls `pass` with each segment behind which the search must continue.
+    /// Calls `check` with the number of each searched segment, and whether the search ends there.
     fn search_aborted(
         &self,
         list: &SegmentList,
         first: Offset,
         records: &Range<Offset>,
         mode: ReadMode,
-        pass: impl Fn(&Segment) -> Result<(), ReadError>,
+        check: impl Fn(usize, bool) -> Result<(), ReadError>,
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
         let (all, mut found) = (list.all(), Vec::new());
         for index in all.len() - list.from(first).len()..all.len() {
@@ -172,10 +226,11 @@ impl LogReader {
                 }
                 collected => collected,
             };
-            if collected.map_err(|error| segment.read_error(error))? {
+            let is_last = collected.map_err(|error| segment.read_error(error))?;
+            check(index, is_last)?;
+            if is_last {
                 break;
             }
-            pass(segment)?;
         }
         Ok(found)
     }

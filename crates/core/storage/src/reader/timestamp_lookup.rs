@@ -106,6 +106,9 @@ pub(crate) fn first_unexpired(
 /// another timestamp instead if that is not older than `cutoff`. A sealed segment without records is older than any
 /// other, and one with known damage is not older than its file.
 pub(crate) fn youngest(segment: &Segment, cutoff: Timestamp, end: u32) -> Result<Option<Timestamp>, ReadError> {
+    if segment.is_removed() && segment.awaits_replica() {
+        return Ok(Some(Timestamp::NONE));
+    }
     let largest = match largest_or_young(segment, cutoff, end) {
         Ok(largest) => largest,
         // Apache Kafka trusts the index here.

@@ -14,9 +14,6 @@ use crate::files;
 use crate::files::io_errors::is_storage_full;
 use crate::segment::header_replay::start_of;
 
-/// The size of one read and one write in bytes.
-const PIECE_BYTES: u64 = 1 << 20;
-
 /// Writes the batches from `recovery_point` on again, and the state of their transactions. No byte changes.
 pub(super) fn rewrite(
     opening: RecoveryContext<'_>,
@@ -43,9 +40,10 @@ pub(super) fn rewrite(
                 files::LOG => start_of(&opening.segment(base)?, recovery_point, len as u32)?,
                 _ => 0,
             };
-            match write_again(&file, synced.into(), len) {
-                // A filesystem that copies on write needs space, and a node must start on a full disk.
-                Err(error) if is_storage_full(&error) => {}
+            match write_again(&file, synced, len as u32) {
+                // A filesystem that copies on write needs space, and a node must start on a full disk. Recovery then
+                // verifies what the disk has.
+                Err(error) if is_storage_full(&error) => file.forget_cached(0, len),
                 written => written.and_then(|()| opening.sync_data(&file))?,
             }
         }
@@ -53,12 +51,11 @@ pub(super) fn rewrite(
     Ok(())
 }
 
-fn write_again(file: &File, start: u64, end: u64) -> io::Result<()> {
-    let mut piece = Vec::new();
-    for position in (start..end).step_by(PIECE_BYTES as usize) {
-        piece.resize((end - position).min(PIECE_BYTES) as usize, 0);
-        file.read_exact_at(&mut piece, position)?;
-        file.write_all_at(&piece, position)?;
-    }
-    Ok(())
+fn write_again(file: &File, start: u32, end: u32) -> io::Result<()> {
+    let mut position = u64::from(start);
+    files::for_each_piece(file, start, end - start, |piece| {
+        file.write_all_at(piece, position)?;
+        position += piece.len() as u64;
+        Ok(())
+    })
 }

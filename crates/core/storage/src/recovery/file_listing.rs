@@ -6,6 +6,7 @@ use deletion::DirKind;
 use record::Offset;
 
 use super::context::RecoveryContext;
+use crate::files::inventory::Inventory;
 use crate::files::{self, offset_gaps};
 
 /// The files of a log by their kind, each in ascending order. Unknown files are left alone.
@@ -23,6 +24,9 @@ pub(super) struct LogFileListing {
     pub(super) journals: Vec<Offset>,
     /// `true` if the log has the file `offset-gaps`: there may be gaps between its batches.
     pub(super) has_gaps: bool,
+    /// `true` if that file names no offset.
+    pub(super) has_gaps_anywhere: bool,
+    pub(super) inventory: Inventory,
     /// The offset below which a compaction may have removed batches. All others there were synced before.
     pub(super) compacted_below: Offset,
     /// The names of files that an interrupted operation left in the log's directory.
@@ -37,12 +41,15 @@ impl LogFileListing {
         for entry in opening.disk().read_dir(opening.path)? {
             if !DirKind::Log.has(&entry) {
                 listing.unknown.push(entry.name);
+            } else if entry.name == files::INVENTORY {
+                listing.inventory = Inventory::load(opening.disk(), opening.path)?;
             } else if !entry.is_dir {
                 listing.add(entry.name);
             }
         }
         if listing.has_gaps {
-            listing.compacted_below = offset_gaps::compacted_below(opening.disk(), opening.path)?;
+            let noted = offset_gaps::noted_offset(opening.disk(), opening.path)?;
+            (listing.compacted_below, listing.has_gaps_anywhere) = (noted.unwrap_or_default(), noted.is_none());
         }
         Ok(listing)
     }

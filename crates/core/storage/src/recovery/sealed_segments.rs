@@ -1,7 +1,6 @@
 //! Opens the segments of a log that take no more batches, and verifies those that a crash may have changed.
 
 use std::io;
-use std::ops::Range;
 
 use record::Offset;
 
@@ -9,16 +8,12 @@ use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::last_segment::find_end;
 use super::lost_writes::{self, CrashRecoveryAssumptions, LostWriteGap};
+use super::missing_segments::judge_gap;
 use super::segment_verification::VerifiedSegment;
 use super::verification_start::TrustedSegmentPrefix;
-use super::{segment_verification, stored_damage, transaction_index};
-use crate::files::offset_gaps;
+use super::{segment_verification, stored_damage};
 use crate::read_error::BatchHeaderScanError;
 use crate::segment::Segment;
-
-/// The largest gap between two segments that counts as a loss. A follower begins a segment behind a gap of its leader
-/// only if that has about 2^31 offsets.
-const MISSING_OFFSETS_MAX: i64 = 1 << 30;
 
 /// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its last batch, its time
 /// index or its list of damage is wrong, the whole segment is verified.
@@ -43,39 +38,10 @@ pub(super) fn trust(
     }
     let ends_in_damage = segment.damage().last().is_some_and(|damage| damage.end() == size);
     if let Some(end) = end.filter(|end| *end < next && !ends_in_damage) {
-        judge_gap(opening, listing, &segment, end..next)?;
+        judge_gap(opening, listing, (&segment, size), end..next)?;
     }
     segment.seal(size);
     Ok(segment)
-}
-
-/// Marks `segment` as damaged if nothing explains the `gap` between its last batch and the next segment.
-fn judge_gap(
-    opening: RecoveryContext<'_>,
-    listing: &LogFileListing,
-    segment: &Segment,
-    gap: Range<Offset>,
-) -> io::Result<()> {
-    if gap.end <= listing.compacted_below || gap.end - gap.start > MISSING_OFFSETS_MAX {
-        return Ok(());
-    }
-    let (log, from, to) = (opening.path.display(), gap.start.0, gap.end.0);
-    if may_be_compacted(opening, listing, gap.end)? {
-        tracing::warn!(%log, from, to, "the log has no records between these offsets, perhaps because a segment was \
-             removed; readers pass the gap");
-        return Ok(());
-    }
-    tracing::error!(%log, from, to,
-        "the log has no records between these offsets, because a segment was removed or shortened");
-    segment.note_missing_end();
-    transaction_index::adopt_orphans(listing, segment, &gap)
-}
-
-/// Returns whether a compaction that the file `offset-gaps` doesn't describe, such as Kafka's, may have reached `end`.
-fn may_be_compacted(opening: RecoveryContext<'_>, listing: &LogFileListing, end: Offset) -> io::Result<bool> {
-    Ok(listing.has_gaps && offset_gaps::noted_offset(opening.disk(), opening.path)?.is_none()
-        || listing.compacted_below == Offset(0) && opening.config.is_compacted
-        || opening.dir.compacted_to(opening.files.name())? >= Some(end))
 }
 
 /// Opens a segment below the log start offset without verifying it, because nobody reads it any more.
@@ -95,11 +61,11 @@ fn verify(
 ) -> io::Result<Segment> {
     let verified = segment_verification::read(opening, listing, base_offset, Some(next), trusted)?;
     let end = verified.extent.next_offset;
-    // A segment without batches may be right only in front of a gap that a leader's log has, too.
-    let may_end_early = verified.len > 0 || listing.has_gaps;
+    // An earlier start may have found that a power failure took all batches.
+    let may_end_early = verified.len > 0 || listing.has_gaps || !listing.has_damage_file(base_offset);
     let is_gap = may_end_early && verified.extent.end == verified.len && end < next;
     if is_gap {
-        judge_gap(opening, listing, &verified.segment, end..next)?;
+        judge_gap(opening, listing, (&verified.segment, verified.len), end..next)?;
     }
     settle(opening, listing, verified, if is_gap { end } else { next })
 }

@@ -3,6 +3,9 @@
 //! Followers and consumers learn the result of a transaction only from its marker. Without it the transaction would
 //! stay open, or get the result of its producer's next one. This log still knows the results: its index has the aborted
 //! transactions, its producer state has the open ones, and all others were committed.
+//!
+//! If the index was removed with its segment, the result is unknown. Such a transaction is aborted, because it may have
+//! lost records, too.
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
@@ -13,6 +16,8 @@ use super::abort_markers::new_marker;
 use super::error::SegmentRepairError;
 use super::repair::SegmentRepair;
 use crate::compaction::CompactionError;
+use crate::producers::ProducerStates;
+use crate::reader::aborted_transactions::producers_from;
 use crate::reader::batch_listing::is_aborted;
 use crate::transactions::AbortedTransaction;
 
@@ -22,6 +27,8 @@ pub(super) struct LostMarkers<'a> {
     /// The first offset of each transaction that is open at the end of the log.
     still_open: &'a BTreeMap<ProducerId, Offset>,
     aborted: Vec<AbortedTransaction>,
+    /// The producers behind the segment, if `aborted` may lack transactions that ended in it.
+    behind_lost_index: Option<ProducerStates>,
     /// The latest batch of each transaction that has had no marker so far.
     unended: BTreeMap<ProducerId, BatchHeader>,
 }
@@ -34,7 +41,9 @@ impl<'a> LostMarkers<'a> {
     ) -> Result<LostMarkers<'a>, CompactionError> {
         let (reader, start) = (repair.reader, repair.reader.log_start_offset());
         let aborted = reader.known_aborted(&(start..reader.end().offset))?;
-        let mut markers = LostMarkers { repair, still_open, aborted, unended: BTreeMap::new() };
+        let behind = || producers_from(repair.segment.files(), repair.end);
+        let behind_lost_index = repair.segment.may_lack_aborts(repair.end)?.then(behind).transpose()?;
+        let mut markers = LostMarkers { repair, still_open, aborted, behind_lost_index, unended: BTreeMap::new() };
         visit_batches(repair, start..repair.segment.base_offset, |header| {
             markers.see(header);
             ControlFlow::Continue(())
@@ -61,15 +70,32 @@ impl<'a> LostMarkers<'a> {
     /// Returns all markers for `gap` by their offsets. One takes its last offset, so that readers reach the end of a
     /// log that ends with the gap.
     pub(super) fn all_in(&self, gap: &Range<Offset>) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
-        let (mut markers, mut committed) = (self.aborts_in(gap), self.without_commit_marker(gap.end)?);
-        // Each commit must come before its producer's next abort.
+        let mut markers = self.aborts_in(gap);
+        let (result, mut ended) = match &self.behind_lost_index {
+            Some(behind) => (TransactionResult::Abort, self.without_result(behind)),
+            None => (TransactionResult::Commit, self.without_commit_marker(gap.end)?),
+        };
+        // Each of these must come before its producer's next abort.
         let later_aborts = || self.aborted.iter().filter(|one| one.last_offset >= gap.start);
-        committed.sort_by_cached_key(|id| later_aborts().position(|one| one.producer_id == *id).unwrap_or(usize::MAX));
+        ended.sort_by_cached_key(|id| later_aborts().position(|one| one.producer_id == *id).unwrap_or(usize::MAX));
         let free = (gap.start.0..gap.end.0).map(Offset).filter(|offset| !markers.contains_key(offset));
-        let commits = committed.into_iter().zip(free).map(|(id, at)| (at, self.marker(TransactionResult::Commit, id)));
-        markers.extend(commits.collect::<Vec<_>>());
+        let ends = ended.into_iter().zip(free).map(|(id, at)| (at, self.marker(result, id)));
+        markers.extend(ends.collect::<Vec<_>>());
         markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_marker(*last));
         Ok(markers)
+    }
+
+    /// Returns and logs the producers whose transaction is not known to be aborted, or open `behind` the segment.
+    fn without_result(&self, behind: &ProducerStates) -> Vec<ProducerId> {
+        let has_ended = |batch: &BatchHeader| {
+            behind.transaction_start(batch.producer_id).is_none_or(|first| first > batch.base_offset)
+        };
+        let report = |batch: &&BatchHeader| {
+            tracing::error!(log = self.repair.reader.log_name(), producer_id = batch.producer_id.0,
+                last_offset = %batch.last_offset(), "the result of a transaction is lost; it counts as aborted");
+        };
+        let unknown = self.unended.values().filter(|batch| self.is_committed(batch) && has_ended(batch));
+        unknown.inspect(report).map(|batch| batch.producer_id).collect()
     }
 
     /// Returns the producers whose transaction was committed, and whose next marker from `from` on doesn't say so.

@@ -193,7 +193,7 @@ impl SegmentRepair<'_> {
         let mut output =
             CleanedSegmentWriter::new(self.dir, shared, segment, self.run.memory.buffer_bytes, interval, self.run.pace);
         // The index of aborted transactions may be gone with the batches.
-        if segment.missing().is_some() {
+        if segment.missing().is_some() || Arc::ptr_eq(segment, self.segment) && segment.may_lack_aborts(self.end)? {
             output.index_aborted(TransactionReplay::before(self.reader.segment_list().all(), segment)?);
         }
         let replaced = write(&mut output)

@@ -1,14 +1,17 @@
 //! Batches that a sealed segment has lost without any damaged bytes.
 //!
-//! Such a segment counts as damaged, and is repaired like one. Readers stop there only if another replica may have the
-//! records. Otherwise they continue with the next segment, as in Kafka, whose operators remove files to get on.
+//! Such a segment counts as damaged, and is repaired like one. Consumers stop there only if another replica may have
+//! the records. Otherwise they continue with the next segment, as in Kafka, whose operators remove files.
 
 use std::io;
-use std::sync::atomic::Ordering::Relaxed;
+
+use record::Offset;
 
 use super::{Damage, MissingBatches, Segment};
 use crate::files;
+use crate::files::inventory::{Inventory, InventoryEntry};
 use crate::read_error::ReadError;
+use crate::transactions::TransactionIndex;
 
 impl Segment {
     /// Returns what the segment is known to lack.
@@ -37,8 +40,8 @@ impl Segment {
         self.missing.get_or_init(|| Some(MissingBatches::AtEnd));
     }
 
-    /// Checks whether the file of the sealed segment was removed. Blocks. Without an earlier file that is no damage:
-    /// somebody has deleted the oldest records, and the log begins behind them from the next start on.
+    /// Checks whether the file of the sealed segment was removed. Blocks. For the oldest files of an only copy that
+    /// is no damage: the log begins behind them from the next start on.
     pub(crate) fn look_for_file(&self) {
         if self.missing.get().is_none()
             && self.sealed_size().is_some()
@@ -49,23 +52,39 @@ impl Segment {
             && !self.log.is_pinned()
         {
             let has_earlier = present.iter().any(|base| *base < self.base_offset);
-            self.missing.get_or_init(|| has_earlier.then_some(MissingBatches::File));
+            let is_loss = has_earlier || self.files.stops_at_missing_batches();
+            self.missing.get_or_init(|| is_loss.then_some(MissingBatches::File));
         }
     }
 
-    /// Notes that no other replica has the batches that the segment lacks now.
-    pub(crate) fn note_only_replica(&self) {
-        self.is_lost_everywhere.fetch_or(self.missing().is_some(), Relaxed);
+    /// Returns whether the segment lacks batches that another replica may have.
+    pub(crate) fn awaits_replica(&self) -> bool {
+        self.missing().is_some() && self.files.stops_at_missing_batches()
+    }
+
+    /// Returns whether entries of aborted transactions may be gone with batches of this damaged segment. The next one
+    /// begins at `end`.
+    pub(crate) fn may_lack_aborts(&self, end: Offset) -> io::Result<bool> {
+        let (disk, dir) = (self.files.disk(), self.files.dir());
+        let has_index = |entry: &InventoryEntry| {
+            disk.metadata_len(&files::path(dir, entry.base, files::TXN_INDEX)).unwrap_or(0) >= entry.aborted_bytes
+                && TransactionIndex::new(&self.files, entry.base).has_any().is_ok()
+        };
+        Ok(match Inventory::load(disk, dir)?.covering(&(self.base_offset..end)) {
+            Some(entries) => !entries.iter().all(has_index),
+            None => self.missing().is_some(),
+        })
     }
 
     /// Checks that a reader may continue with the next segment.
-    pub(crate) fn check_passable(&self) -> Result<(), ReadError> {
+    pub(crate) fn check_passable(&self, is_follower: bool) -> Result<(), ReadError> {
         let position = match self.missing() {
             None => return Ok(()),
             Some(MissingBatches::AtEnd) => self.sealed_size().unwrap_or_default(),
             Some(MissingBatches::File) => 0,
         };
-        if self.files.stops_at_missing_batches() && !self.is_lost_everywhere.load(Relaxed) {
+        // No operator empties a file to get on.
+        if is_follower || self.awaits_replica() || self.sealed_size() == Some(0) {
             return Err(ReadError::Corrupt { segment: self.base_offset, position });
         }
         Ok(())

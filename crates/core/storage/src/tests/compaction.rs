@@ -145,8 +145,8 @@ fn segments_that_lose_nothing_stay_and_batches_are_copied_byte_for_byte() {
     log.flush().unwrap();
     let ops = sim.op_count();
     assert_eq!(compact(&mut log, NOW.0), 1);
-    // The file `offset-gaps` and the syncs before that.
-    assert!(sim.op_count() - ops < 12, "{} operations", sim.op_count() - ops);
+    // The files `offset-gaps` and `sealed-segments`, and the syncs before that.
+    assert!(sim.op_count() - ops < 15, "{} operations", sim.op_count() - ops);
     assert_eq!(read_all(&log.reader()).unwrap(), before);
     append(&mut log, &[keyed(Compression::None, &[("key 2", Some(&"y".repeat(60)))])]);
     append(&mut log, &[keyed(Compression::None, &[("key 6", Some(&"y".repeat(60)))])]);

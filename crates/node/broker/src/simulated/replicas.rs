@@ -301,14 +301,15 @@ impl SimulatedReplicas {
         }
     }
 
-    /// Stores the high watermarks for the next checkpoint of the log directory.
-    pub fn note_high_watermarks(&self) {
+    /// Stores the high watermarks for the next checkpoint of the log directory, and lists the segments.
+    pub fn prepare_checkpoints(&self) {
         open_partitions(&self.view).for_each(|partition| partition.note_high_watermark());
+        open_partitions(&self.view).for_each(|partition| partition.update_inventory());
     }
 
     /// Takes all partitions out of service, and returns their logs to be closed.
     pub fn close(self) -> Vec<Log> {
-        self.note_high_watermarks();
+        self.prepare_checkpoints();
         retired(open_partitions(&self.view)).into_iter().map(|(_, log)| log).collect()
     }
 

@@ -268,6 +268,7 @@ impl PeriodicTasks {
         self.each(|partition| {
             partition.note_high_watermark();
             partition.write_indexes();
+            partition.update_inventory();
             // The flush runs in the background. Its recovery point gets into the next checkpoint.
             partition.flush_rolled();
         });

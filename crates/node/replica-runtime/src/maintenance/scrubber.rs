@@ -178,7 +178,8 @@ impl Scrubber {
             suspects.extend(partition.cleaning().awaits_check().then(|| Arc::clone(&partition)));
             let end = partition.reader().end();
             bytes += u64::from(end.position);
-            let active_at = window.due_at(&log, end.segment).filter(|_| end.position > 0);
+            let again_at = unchecked.contains(&key(&partition, end.segment)).then_some(now);
+            let active_at = window.due_at(&log, end.segment).or(again_at).filter(|_| end.position > 0);
             due.extend(active_at.map(|at| (at, Arc::clone(&partition), end.segment)));
             for segment in partition.reader().sealed_segments() {
                 bytes += u64::from(segment.bytes);

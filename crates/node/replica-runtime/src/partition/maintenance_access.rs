@@ -7,6 +7,14 @@ use super::Partition;
 use super::cleaner_state::CleanerState;
 
 impl Partition {
+    /// Lists the log's durable segments in a file, so that a start notices their loss.
+    pub fn update_inventory(&self) {
+        if let Err(error) = self.reader.update_inventory() {
+            tracing::warn!(log = self.reader.log_name(), %error,
+                "the list of segments could not be written; the broker tries again");
+        }
+    }
+
     /// Returns the state of the partition's log for the log cleaner.
     pub fn cleaning(&self) -> &CleanerState {
         &self.cleaning

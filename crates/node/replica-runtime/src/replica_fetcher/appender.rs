@@ -147,7 +147,7 @@ impl FollowerAppender {
         }
         if let Some(kept) = removed.quarantined.as_deref().map(Path::display) {
             tracing::warn!(topic, partition = index, leader, %kept,
-                "the leader lacks records that this replica had before it was copied again; they are in quarantine");
+                "the leader may lack records that this replica had before its new copy; its old segments are in quarantine");
         }
         self.discard(partition, removed);
         if partition.is_throttled_follower(self.this) {

@@ -155,7 +155,7 @@ impl HostedSharePartition {
             // A hint far before the offset would be slower than the index.
             let hint = deliveries.last_sent.filter(|(_, end)| offsets.start <= *end).map(|(position, _)| position);
             let (max_bytes, mode) = (limits.max_bytes, ReadMode::CachedOnly);
-            let options = ReadOptions { upper, max_bytes, at_least_one_batch: true, hint, mode };
+            let options = ReadOptions { max_bytes, hint, mode, ..ReadOptions::up_to(upper) };
             let verifies = records.keeps_failing_in(&offsets) || deliveries.is_suspect(&offsets);
             let listed = from_disk.take().unwrap_or_else(|| match verifies {
                 true => Err(ReadError::NotCached),

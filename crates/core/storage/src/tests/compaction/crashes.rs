@@ -62,7 +62,9 @@ impl ScriptRun {
         let sim = SimDisk::with_crash_model(promises);
         let dir = log_dir(&sim);
         dir.begin_session().unwrap();
-        let log = Some(Log::create(&dir, NAME, TOPIC_ID, small()).unwrap());
+        let log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
+        log.reader().stop_at_missing_batches(true);
+        let log = Some(log);
         dir.recovery_is_complete().unwrap();
         let state = ExpectedState { ops: sim.op_count(), now: 10_000, ..ExpectedState::default() };
         ScriptRun { rng: Rng::seeded(seed), sim, dir, log, sequences: [0; 3], states: vec![state] }
@@ -176,6 +178,9 @@ fn recovered(sim: &SimDisk) -> Result<LogAfterCrash, String> {
     let dir = log_dir(sim);
     let stop = dir.begin_session().unwrap();
     let log = Log::open(&dir, NAME, small(), stop).map_err(|error| format!("it doesn't open: {error}"))?;
+    if log.reader().segment_list().all().iter().any(|segment| segment.missing().is_some()) {
+        return Err(format!("nobody has removed a segment, but it reports {:?}", log.damage()));
+    }
     let (start, end) = (log.reader().log_start_offset().0, log.reader().end().offset.0);
     let (mut batches, mut from) = (Vec::new(), start);
     while from < end {

@@ -41,7 +41,14 @@ fn read(
     max: u32,
     one: bool,
 ) -> Option<Vec<u8>> {
-    let options = ReadOptions { upper, max_bytes: max, at_least_one_batch: one, hint, mode: ReadMode::MayBlock };
+    let options = ReadOptions {
+        upper,
+        max_bytes: max,
+        at_least_one_batch: one,
+        hint,
+        mode: ReadMode::MayBlock,
+        is_for_follower: false,
+    };
     let slice = reader.read(Offset(from), options).unwrap()?;
     let mut bytes = Vec::new();
     slice.read_into(&mut bytes).unwrap();

@@ -1,7 +1,12 @@
 //! Tests of segments that were removed, or shortened by whole batches.
 
+use record::TransactionResult::{Abort, Commit};
+
 use super::*;
 use crate::LogConfig;
+use crate::files::inventory::Inventory;
+use crate::tests::compaction::{begin_segment, compact, keyed, records};
+use crate::tests::transactions::{Action, TransactionModel, committed};
 
 fn remove(sim: &SimDisk, numbers: Range<usize>) {
     files(sim, ".log")[numbers].iter().for_each(|path| Disk::sim(sim.clone()).remove_file(path).unwrap());
@@ -53,14 +58,15 @@ fn files_that_are_removed_from_an_open_log_come_back() {
 }
 
 #[test]
-fn the_oldest_files_may_be_removed() {
+fn the_oldest_files_of_an_only_replica_may_be_removed() {
     let sim = SimDisk::new();
     let (log, batches) = filled(&sim);
-    log.reader().stop_at_missing_batches(true);
+    log.reader().update_inventory().unwrap();
     remove(&sim, 0..2);
     close_files(&log);
     assert_eq!(read_all(&log.reader()).unwrap().last(), batches.last());
     assert_eq!((check_all(&log), log.reader().damaged_segments()), (vec![], 0));
+    assert_eq!(open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash).damage(), []);
 }
 
 #[test]
@@ -68,19 +74,21 @@ fn a_gap_that_another_programs_compaction_may_have_left_is_no_damage() {
     let sim = SimDisk::new();
     filled(&sim).0.close().unwrap();
     remove(&sim, 1..2);
-    assert_eq!(open(&sim, LogConfig { is_compacted: true, ..small() }, LastShutdown::Clean).damage(), []);
+    let damage = || open(&sim, LogConfig { is_compacted: true, ..small() }, LastShutdown::Clean).damage();
+    assert_eq!(damage().len(), 1);
+    Inventory::remove(&Disk::sim(sim.clone()), first_segment().parent().unwrap()).unwrap();
+    assert_eq!(damage(), []);
 }
 
 #[test]
-fn readers_keep_passing_a_gap_that_a_new_replica_has_copied() {
+fn a_follower_does_not_pass_the_gap_of_an_only_replica() {
     let sim = SimDisk::new();
     let (log, _) = filled(&sim);
+    let (reader, gap) = (log.reader(), log.reader().sealed_segments()[1].base_offset);
     remove(&sim, 1..2);
     close_files(&log);
-    let rest = read_all(&log.reader()).unwrap();
-    log.reader().stop_at_missing_batches(false);
-    log.reader().stop_at_missing_batches(true);
-    assert_eq!((read_all(&log.reader()).unwrap(), log.reader().damaged_segments()), (rest, 1));
+    let read = |is_for_follower| reader.read(gap, ReadOptions { is_for_follower, ..ReadOptions::up_to(reader.end()) });
+    assert!(matches!((read(false), read(true)), (Ok(Some(_)), Err(ReadError::Corrupt { .. }))));
 }
 
 #[test]
@@ -92,4 +100,115 @@ fn committed_records_are_not_read_while_their_markers_may_be_missing() {
     remove(&sim, 1..2);
     let read = reader.read_committed(Offset(0), ReadOptions::up_to(reader.end()));
     assert!(matches!(read, Err(ReadError::Corrupt { .. })));
+}
+
+fn replicated(sim: &SimDisk) -> Log {
+    let (log, _) = filled(sim);
+    log.reader().stop_at_missing_batches(true);
+    log.reader().update_inventory().unwrap();
+    log.dir().write_checkpoints().unwrap();
+    log
+}
+
+#[test]
+fn the_oldest_files_of_one_of_several_replicas_come_back() {
+    for stop in [None, Some(LastShutdown::Clean), Some(LastShutdown::ProcessCrash), Some(LastShutdown::PowerFailure)] {
+        let sim = SimDisk::new();
+        let mut log = replicated(&sim);
+        // A tiered log may not have uploaded them.
+        log.reader().store_remote_log_file(b"state").unwrap();
+        remove(&sim, 0..2);
+        close_files(&log);
+        for stop in [stop, stop].into_iter().flatten() {
+            log.close().unwrap();
+            log = open(&sim, small(), stop);
+        }
+        assert!(log.truncate_damage().unwrap().is_empty());
+        assert_stops_until_repaired(&sim, &log);
+    }
+}
+
+#[test]
+fn missing_batches_expire_only_with_a_later_record() {
+    for removed in [0..2, 1..2] {
+        let sim = SimDisk::new();
+        let log = replicated(&sim);
+        let (behind, end) = (log.reader().sealed_segments()[2].base_offset, log.reader().end().offset);
+        log.close().unwrap();
+        remove(&sim, removed);
+        let reader = open(&sim, small(), LastShutdown::Clean).reader();
+        reader.stop_at_missing_batches(true);
+        let config = LogConfig { retention_ms: 1, ..small() };
+        let starts: Vec<_> =
+            (0..30).map(|now| reader.retained_from(&config, Timestamp(now), end, end).unwrap()).collect();
+        assert!(!starts.contains(&behind) && starts.contains(&end), "{starts:?}");
+    }
+}
+
+#[test]
+fn segments_that_expired_without_a_checkpoint_are_not_missed() {
+    let sim = SimDisk::new();
+    let mut log = replicated(&sim);
+    log.expire_to(log.reader().sealed_segments()[2].base_offset).unwrap();
+    let again = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
+    assert_eq!((again.damage(), again.reader().log_start_offset()), (vec![], log.reader().log_start_offset()));
+}
+
+fn compacted(sim: &SimDisk) -> Log {
+    let mut log = create(sim, small());
+    for n in 0..60 {
+        let key = if n % 3 == 0 { "hot".to_owned() } else { n.to_string() };
+        append(&mut log, &[keyed(Compression::None, &[(&key, Some("value"))])]);
+    }
+    begin_segment(&mut log);
+    assert!(compact(&mut log, NOW.0) > 0);
+    log.dir().write_checkpoints().unwrap();
+    log
+}
+
+#[test]
+fn a_compacted_segment_that_was_removed_or_emptied_comes_back() {
+    for is_emptied in [false, true] {
+        let (sim, other) = (SimDisk::new(), compacted(&SimDisk::new()).reader());
+        drop(compacted(&sim));
+        match is_emptied {
+            true => Disk::sim(sim.clone()).write_atomic(&files(&sim, ".log")[1], &[]).unwrap(),
+            false => remove(&sim, 1..2),
+        }
+        open(&sim, small(), LastShutdown::ProcessCrash).close().unwrap();
+        let (log, source) = (open(&sim, small(), LastShutdown::Clean), replica(other.clone()));
+        assert_eq!(log.damage().len(), 1);
+        let run = SegmentRepairOptions { is_compacted: true, ..repair_run(&log, &source, NOW) };
+        log.scrub().repair(log.damage()[0].segment, &run).unwrap();
+        let again = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
+        assert_eq!((records(&again.reader()), again.damage()), (records(&other), vec![]));
+    }
+}
+
+#[test]
+fn transactions_keep_their_results_whatever_is_left_of_a_segments_files() {
+    // The lengths that are left of the batches, and of the index with two aborted transactions.
+    for (log_len, index_len) in [(0, 0), (0, 34), (0, 68), (100, 0)] {
+        let sim = SimDisk::new();
+        let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
+        let ends = [Action::End(1, Abort), Action::End(2, Abort)];
+        for segment in [
+            &[1, 2, 3].map(Action::Write)[..],
+            &ends,
+            &[Action::Write(2), Action::End(2, Commit), Action::End(3, Commit)],
+        ] {
+            segment.iter().for_each(|action| model.run(&mut log, *action));
+            log.seal().unwrap();
+        }
+        log.close().unwrap();
+        for (path, len) in [(&files(&sim, ".log")[1], log_len), (&files(&sim, ".txnindex")[0], index_len)] {
+            Disk::sim(sim.clone()).open(path, OpenMode::ReadWrite).unwrap().set_len(len).unwrap();
+        }
+        let log = open(&sim, small(), LastShutdown::Clean);
+        let read = log.reader().read_committed(Offset(0), ReadOptions::up_to(log.reader().end()));
+        assert!(matches!(read, Err(ReadError::Corrupt { .. })), "{log_len} {index_len}");
+        let run = repair_run(&log, &|_| Err(io::ErrorKind::NotFound.into()), NOW);
+        log.scrub().repair_uncleanly(Offset(3), &run, &|_| Ok(Vec::new())).unwrap();
+        assert_eq!(committed(&log.reader()), model.expected(), "{log_len} {index_len}");
+    }
 }

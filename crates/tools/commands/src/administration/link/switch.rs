@@ -9,7 +9,7 @@ use std::time::Duration;
 use admin::datetime;
 use admin::escape::on_one_line;
 use admin::formatting::plural;
-use admin::links::problems::{self, listed};
+use admin::links::problems::{self, is_damaged, listed};
 use admin::links::readiness::{PromotionRules, behind_because, repeats_because, unpromotable_because};
 use admin::links::summary::LinkSummary;
 use client::Admin;
@@ -111,7 +111,11 @@ pub async fn promote(args: &LinkPromoteArgs, admin: &Admin, output: OutputFormat
 /// Ends the link at once, and prints what may be lost.
 pub async fn fail_over(args: &LinkFailoverArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let link = Link::new(admin, &args.name)?;
-    let before = link.status().await?;
+    let mut before = link.status().await?;
+    // The failover withdraws the checkpoint, because its records may be among the damaged ones.
+    if before.link.state.is_mirroring() && before.mirrors.iter().any(is_damaged) {
+        (before.link.checkpoint_ms, before.report.checkpoint_age_ms) = (-1, -1);
+    }
     if args.dry_run {
         let text =
             format!("a failover of link `{}` would give this; nothing was changed\n{}", link.name, losses(&before));

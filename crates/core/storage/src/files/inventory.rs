@@ -1,0 +1,124 @@
+//! The file `sealed-segments` in the directory of a log: the inventory of its sealed, durable segments (ADR 47).
+//!
+//! ```text
+//! 1f0c33a9            CRC-32C of everything below, in hex
+//! 0                   the version of the format
+//! 2                   the number of lines that follow
+//! 1500 true           the offset in `offset-gaps`; whether the partition has other replicas, or is a mirror
+//! 0 700 4096 0 false  base offset, next base offset, sizes of `.log` and `.txnindex`, whether batches are lost
+//! ```
+
+use std::io;
+use std::ops::Range;
+use std::path::Path;
+
+use deletion::{DirKind, Reason, delete_file};
+use host::Disk;
+use record::Offset;
+
+use super::checkpoint::{self, number};
+use super::io_errors::{is_out_of_descriptors, is_storage_full};
+use crate::files::{self, Durable};
+
+/// The segments that a log must have. It may have more.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Inventory {
+    /// The offset in `offset-gaps`. It changes if a version without inventories compacts the log.
+    pub(crate) compacted_below: Offset,
+    pub(crate) is_replicated: bool,
+    /// The segments in ascending order.
+    pub(crate) entries: Vec<InventoryEntry>,
+}
+
+/// A segment as it was before any loss.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct InventoryEntry {
+    pub(crate) base: Offset,
+    /// The base offset of the next segment; `base` if nothing is known about the segment but that it exists.
+    pub(crate) end: Offset,
+    pub(crate) size: u32,
+    /// The size of its index of aborted transactions in bytes; `u64::MAX` if that is unknown.
+    pub(crate) aborted_bytes: u64,
+    /// `true` if batches are known to be missing.
+    pub(crate) is_lost: bool,
+}
+
+impl Inventory {
+    /// Reads the inventory of the log in `dir`. It is empty if the file is missing or damaged.
+    pub(crate) fn load(disk: &Disk, dir: &Path) -> io::Result<Inventory> {
+        let bytes = files::read_if_there(disk, &dir.join(files::INVENTORY))?;
+        Ok(bytes.as_deref().and_then(Inventory::decode).unwrap_or_default())
+    }
+
+    /// Replaces the file, or removes it if there is no room. After a sync of `dir`, no crash brings the old one back.
+    pub(crate) fn store(&self, disk: &Disk, dir: &Path, durable: Durable) -> io::Result<()> {
+        if self.entries.is_empty() {
+            return Inventory::remove(disk, dir);
+        }
+        match files::replace(disk, &dir.join(files::INVENTORY), &self.encode(), durable) {
+            Err(error) if is_storage_full(&error) || is_out_of_descriptors(&error) => Inventory::remove(disk, dir),
+            // Somebody has removed the whole log, for which the disk is not to blame.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            stored => stored,
+        }
+    }
+
+    pub(crate) fn remove(disk: &Disk, dir: &Path) -> io::Result<()> {
+        delete_file(disk, DirKind::Log, &dir.join(files::INVENTORY), &Reason::Outdated)
+    }
+
+    /// Returns the entries of the segments that begin at `offsets`.
+    pub(crate) fn within(&self, offsets: &Range<Offset>) -> &[InventoryEntry] {
+        let index = |offset| self.entries.partition_point(|entry| entry.base < offset);
+        &self.entries[index(offsets.start)..index(offsets.end)]
+    }
+
+    /// Returns the entries at `offsets` if they describe all of these.
+    pub(crate) fn covering(&self, offsets: &Range<Offset>) -> Option<&[InventoryEntry]> {
+        let entries = self.within(offsets);
+        let end = entries.iter().try_fold(offsets.start, |next, entry| (entry.base == next).then_some(entry.end));
+        (end == Some(offsets.end)).then_some(entries)
+    }
+
+    /// Returns whether a loss is noted at `offsets`.
+    pub(crate) fn has_loss(&self, offsets: &Range<Offset>) -> bool {
+        self.within(offsets).iter().any(|entry| entry.is_lost)
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let line = |&InventoryEntry { base, end, size, aborted_bytes, is_lost }| {
+            format!("{base} {end} {size} {aborted_bytes} {is_lost}")
+        };
+        let mut lines = vec![format!("{} {}", self.compacted_below, self.is_replicated)];
+        lines.extend(self.entries.iter().map(line));
+        checkpoint::with_checksum(&checkpoint::encode(lines.iter()))
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Inventory> {
+        let lines = checkpoint::decode(checkpoint::without_checksum(bytes)?, |line| Some(line.to_owned()))?;
+        let (compacted_below, is_replicated) = lines.first()?.split_once(' ')?;
+        Some(Inventory {
+            compacted_below: Offset(number(compacted_below)?),
+            is_replicated: is_replicated.parse().ok()?,
+            entries: lines[1..].iter().map(|line| InventoryEntry::decode(line)).collect::<Option<_>>()?,
+        })
+    }
+}
+
+impl InventoryEntry {
+    /// Returns an entry that only says that a segment begins at `base`.
+    pub(crate) fn unknown(base: Offset) -> InventoryEntry {
+        InventoryEntry { base, end: base, size: 0, aborted_bytes: 0, is_lost: false }
+    }
+
+    fn decode(line: &str) -> Option<InventoryEntry> {
+        let mut words = line.split(' ');
+        Some(InventoryEntry {
+            base: Offset(number(words.next()?)?),
+            end: Offset(number(words.next()?)?),
+            size: number(words.next()?)?,
+            aborted_bytes: number(words.next()?)?,
+            is_lost: words.next()?.parse().ok()?,
+        })
+    }
+}

@@ -1,0 +1,87 @@
+//! Keeps the [`Inventory`] of a log up to date.
+//!
+//! New segments enter it at leisure. Segments that the broker removes or rewrites must leave it first, durably, or a
+//! start would report them as lost.
+
+use std::io;
+use std::ops::Range;
+
+use record::Offset;
+
+use crate::files::inventory::{Inventory, InventoryEntry};
+use crate::files::{self, Durable, offset_gaps};
+use crate::log_position::LogPosition;
+use crate::segment::Segment;
+use crate::shared_log::{InventoryVersion, SealedSegmentsLock, SharedLog};
+
+impl SharedLog {
+    /// Writes the inventory if the log has changed since the last call.
+    pub(crate) fn update_inventory(&self, sealed: &mut SealedSegmentsLock) -> io::Result<()> {
+        let list = self.segments.load_full();
+        let version = InventoryVersion {
+            segments: list.all().len(),
+            durable_segment: self.listed_end(sealed).segment,
+            is_replicated: list.all()[0].files().stops_at_missing_batches(),
+        };
+        if sealed.inventory.map_or(version.segments > 1, |written| written != version) {
+            self.store_inventory(sealed)?;
+            sealed.inventory = Some(version);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn store_inventory(&self, sealed: &mut SealedSegmentsLock) -> io::Result<()> {
+        self.store_inventory_without(sealed, Offset(0)..Offset(0))
+    }
+
+    /// Writes the inventory without the segments that begin at `leaving`. The caller syncs the log's directory.
+    pub(crate) fn store_inventory_without(
+        &self,
+        sealed: &mut SealedSegmentsLock,
+        leaving: Range<Offset>,
+    ) -> io::Result<()> {
+        sealed.inventory = None;
+        let (list, durable_end) = (self.segments.load_full(), self.listed_end(sealed).offset);
+        let log = list.all()[0].files();
+        let (old, mut entries) = (Inventory::load(log.disk(), log.dir())?, Vec::new());
+        for pair in list.all().windows(2).filter(|pair| !leaving.contains(&pair[0].base_offset)) {
+            let (segment, end) = (&pair[0], pair[1].base_offset);
+            let listed = old.within(&(segment.base_offset..end));
+            if segment.is_damaged() {
+                entries.extend(damaged_entries(segment, listed));
+            } else if !segment.is_removed() && (end <= durable_end || !listed.is_empty()) {
+                entries.push(entry(segment, end, listed.first())?);
+            }
+        }
+        if entries.is_empty() && old.entries.is_empty() {
+            return Ok(());
+        }
+        let compacted_below = offset_gaps::compacted_below(log.disk(), log.dir())?;
+        let new = Inventory { compacted_below, is_replicated: log.stops_at_missing_batches(), entries };
+        if new == old { Ok(()) } else { new.store(log.disk(), log.dir(), Durable::No) }
+    }
+
+    /// Returns the position below which segments are listed. A closed log is about to be synced.
+    fn listed_end(&self, sealed: &SealedSegmentsLock) -> LogPosition {
+        if sealed.is_closed { self.end.load() } else { self.durable_end.load() }
+    }
+}
+
+/// Returns the entries of a damaged segment. Only those that are `listed` tell what it had.
+fn damaged_entries(segment: &Segment, listed: &[InventoryEntry]) -> Vec<InventoryEntry> {
+    let known = if listed.is_empty() { &[InventoryEntry::unknown(segment.base_offset)] } else { listed };
+    known.iter().map(|entry| InventoryEntry { is_lost: segment.missing().is_some(), ..*entry }).collect()
+}
+
+fn entry(segment: &Segment, end: Offset, listed: Option<&InventoryEntry>) -> io::Result<InventoryEntry> {
+    let (base, size, disk) = (segment.base_offset, segment.sealed_size().unwrap_or_default(), segment.files().disk());
+    let path = |extension| files::path(segment.files().dir(), base, extension);
+    // Somebody may have removed the files unnoticed.
+    let aborted_bytes = match listed.filter(|old| !old.is_lost && (old.base, old.end, old.size) == (base, end, size)) {
+        Some(old) => old.aborted_bytes,
+        None if disk.exists(&path(files::TXN_INDEX))? => disk.metadata_len(&path(files::TXN_INDEX))?,
+        None if disk.exists(&path(files::LOG))? => 0,
+        None => u64::MAX,
+    };
+    Ok(InventoryEntry { base, end, size, aborted_bytes, is_lost: false })
+}
