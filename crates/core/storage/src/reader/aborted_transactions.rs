@@ -174,8 +174,8 @@ impl LogReader {
     /// `first` on. If an index has lost entries, they are found in the batches.
     ///
     /// # Errors
-    /// `NotCached` if the search would block on the disk and `mode` forbids that. `Corrupt` if a marker may be among
-    /// missing batches.
+    /// - [`ReadError::NotCached`] if the search would block on the disk and `mode` forbids that.
+    /// - [`ReadError::Corrupt`] if a damaged segment may have lost the marker of a transaction in `records`.
     pub(crate) fn aborted_in(
         &self,
         list: &SegmentList,

@@ -24,7 +24,7 @@ pub(super) struct LogFileListing {
     pub(super) journals: Vec<Offset>,
     /// `true` if the log has the file `offset-gaps`: there may be gaps between its batches.
     pub(super) has_gaps: bool,
-    /// `true` if that file names no offset.
+    /// `true` if the file `offset-gaps` is empty or damaged, so that any two segments may have a gap.
     pub(super) has_gaps_anywhere: bool,
     pub(super) inventory: Inventory,
     /// The offset below which a compaction may have removed batches. All others there were synced before.
