@@ -31,6 +31,7 @@ const HARMLESS: &[(&str, &str, usize)] = &[
     // These empty or shorten a file without records, or an unfinished one, to write it again.
     ("core/storage/src/compaction/segment_writer.rs", "set_len", 1),
     ("core/storage/src/files.rs", "set_len", 2),
+    ("core/storage/src/files/inventory.rs", "set_len", 1),
     ("core/storage/src/log/bulk_operations.rs", "set_len", 1),
     ("core/storage/src/log_dir/replica_durability.rs", "set_len", 1),
     ("core/storage/src/log_dir_move.rs", "set_len", 1),

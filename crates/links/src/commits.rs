@@ -74,21 +74,42 @@ pub fn replaced(mirror: MirrorRecord) -> MirrorChange {
     MirrorChange { mirror, is_new: false, configs: None }
 }
 
+/// A fact about the source that the record of a mirror must have.
+pub enum Finding {
+    Stop(MirrorStop),
+    /// The place of offsets without records.
+    Gap(Arc<str>),
+}
+
 /// Stops mirrors of a link, each unless its record has changed since the accident was seen.
 pub async fn stop(cx: &Context, link: Uuid, stops: Vec<(Arc<MirrorRecord>, MirrorStop)>) -> Result<(), LinkError> {
-    // Several partitions of a topic may have found an accident.
-    let stops: BTreeMap<_, _> =
-        stops.into_iter().rev().map(|(mirror, stop)| (mirror.topic_id, (mirror, stop))).collect();
-    if stops.is_empty() {
+    note(cx, link, stops.into_iter().map(|(mirror, stop)| (mirror, Finding::Stop(stop))).collect()).await
+}
+
+/// Adds the first finding of each mirror to its record, unless that has changed since. The others are found again.
+pub async fn note(cx: &Context, link: Uuid, findings: Vec<(Arc<MirrorRecord>, Finding)>) -> Result<(), LinkError> {
+    let findings: BTreeMap<_, _> = findings.into_iter().rev().map(|found| (found.0.topic_id, found)).collect();
+    if findings.is_empty() {
         return Ok(());
     }
-    for (mirror, stop) in stops.values() {
-        tracing::warn!(topic = &*mirror.name, reason = &*stop.reason, "a mirror stops, and keeps its records");
+    for (mirror, finding) in findings.values() {
+        match finding {
+            Finding::Stop(stop) => {
+                tracing::warn!(topic = &*mirror.name, reason = &*stop.reason, "a mirror stops, and keeps its records")
+            }
+            Finding::Gap(place) => tracing::warn!(place = &**place, "the source of a mirror lacks records"),
+        }
     }
     let edit: Edit<'_> = &|links, request| {
-        for (mirror, stop) in stops.values().filter(|(mirror, _)| links.mirror(mirror.topic_id) == Some(mirror)) {
-            let (stop, tombstones_ms) = (Some(stop.clone()), tombstones_ms(&request.link, mirror));
-            request.mirrors.push(replaced(MirrorRecord { stop, tombstones_ms, ..MirrorRecord::clone(mirror) }));
+        for (old, finding) in findings.values().filter(|(mirror, _)| links.mirror(mirror.topic_id) == Some(mirror)) {
+            let mut new = MirrorRecord::clone(old);
+            match finding {
+                Finding::Stop(stop) => {
+                    (new.stop, new.tombstones_ms) = (Some(stop.clone()), tombstones_ms(&request.link, old))
+                }
+                Finding::Gap(place) => new.source_gap = Some(Arc::clone(place)),
+            }
+            request.mirrors.push(replaced(new));
         }
         Ok(())
     };

@@ -4,6 +4,7 @@ mod access;
 mod accidents;
 mod apache_kafka;
 mod failover;
+mod gaps;
 mod groups;
 mod losses;
 mod outages;

@@ -34,6 +34,8 @@ pub struct LogConfig {
     pub producer_id_expiration_ms: i64,
     /// `true` while a link fills the log. It copies a missing end again, but can't continue behind a damaged one.
     pub is_mirror: bool,
+    /// `true` if the log's segments go to tiered storage, so that its oldest file may lie in the middle of its records.
+    pub is_tiered: bool,
     /// `true` if `cleanup.policy` has `compact`. Another program may then have left gaps between the segments.
     pub is_compacted: bool,
 }
@@ -53,6 +55,7 @@ impl Default for LogConfig {
             flush_ms: i64::MAX,
             producer_id_expiration_ms: DAY_MS,
             is_mirror: false,
+            is_tiered: false,
             is_compacted: false,
         }
     }

@@ -40,8 +40,8 @@ use config_types::log::{CompactionSettings, LogConfig};
 use host::OpenMode;
 use record::{Offset, Timestamp, TransactionResult};
 
+use crate::files;
 use crate::files::open_files::{LogFiles, ReadMode};
-use crate::files::{self, offset_gaps};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
@@ -190,20 +190,23 @@ impl Compaction {
             return Err(CompactionError::GivenUp);
         }
         // Durable before the first gap exists. Otherwise recovery would take the gap for a lost write.
-        self.dir.watch(offset_gaps::allow_below(disk, files.dir(), end))?;
-        self.dir.watch(self.reader.shared().store_inventory(&mut sealed))?;
+        self.dir.watch(self.reader.shared().allow_gaps_below(&mut sealed, end))?;
         Ok(sealed.truncations)
     }
 
     /// Notes that the log is compacted up to the end of the mapped part.
     fn end(&self, mapped: &FilledOffsetMap, truncations: u64) -> Result<(), CompactionError> {
         let files = self.files();
-        let sealed = self.reader.shared().sealed();
+        let mut sealed = self.reader.shared().sealed();
         // After a truncation, records that were never mapped may have offsets below `mapped.end`.
         if self.dir.failed() || !sealed.may_compact(&files) || sealed.truncations != truncations {
             return Err(CompactionError::GivenUp);
         }
         self.dir.note_compacted_to(files.name(), mapped.end)?;
+        if !sealed.unlisted.is_empty() {
+            // The compaction is done, and the next checkpoint tries again.
+            let _ = self.dir.watch(self.reader.shared().store_inventory(&mut sealed));
+        }
         Ok(())
     }
 

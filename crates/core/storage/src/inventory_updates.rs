@@ -14,6 +14,9 @@ use crate::log_position::LogPosition;
 use crate::segment::Segment;
 use crate::shared_log::{InventoryVersion, SealedSegmentsLock, SharedLog};
 
+/// Segments leave the inventory in about this many steps. With one for each, the cost would be quadratic.
+const WRITES_PER_COMPACTION: usize = 16;
+
 impl SharedLog {
     /// Writes the inventory if the log has changed since the last call.
     pub(crate) fn update_inventory(&self, sealed: &mut SealedSegmentsLock) -> io::Result<()> {
@@ -23,14 +26,16 @@ impl SharedLog {
             durable_segment: self.listed_end(sealed).segment,
             is_replicated: list.all()[0].files().stops_at_missing_batches(),
         };
-        if sealed.inventory.map_or(version.segments > 1, |written| written != version) {
-            self.store_inventory(sealed)?;
+        if sealed.inventory.map_or(version.segments > 1, |written| written != version)
+            && self.store_inventory(sealed)?
+        {
             sealed.inventory = Some(version);
         }
         Ok(())
     }
 
-    pub(crate) fn store_inventory(&self, sealed: &mut SealedSegmentsLock) -> io::Result<()> {
+    /// Writes the inventory. Returns `false` if a full disk has kept segments out of it.
+    pub(crate) fn store_inventory(&self, sealed: &mut SealedSegmentsLock) -> io::Result<bool> {
         self.store_inventory_without(sealed, Offset(0)..Offset(0))
     }
 
@@ -39,8 +44,8 @@ impl SharedLog {
         &self,
         sealed: &mut SealedSegmentsLock,
         leaving: Range<Offset>,
-    ) -> io::Result<()> {
-        sealed.inventory = None;
+    ) -> io::Result<bool> {
+        (sealed.inventory, sealed.unlisted) = (None, Range::default());
         let (list, durable_end) = (self.segments.load_full(), self.listed_end(sealed).offset);
         let log = list.all()[0].files();
         let (old, mut entries) = (Inventory::load(log.disk(), log.dir())?, Vec::new());
@@ -54,17 +59,48 @@ impl SharedLog {
             }
         }
         if entries.is_empty() && old.entries.is_empty() {
-            return Ok(());
+            return Ok(true);
         }
         let compacted_below = offset_gaps::compacted_below(log.disk(), log.dir())?;
         let new = Inventory { compacted_below, is_replicated: log.stops_at_missing_batches(), entries };
-        if new == old { Ok(()) } else { new.store(log.disk(), log.dir(), Durable::No) }
+        // The entries of damaged segments can't be made again from their files.
+        let durable = if list.all().iter().any(|segment| segment.is_damaged()) { Durable::Yes } else { Durable::No };
+        if new == old { Ok(true) } else { new.store(log.disk(), log.dir(), durable) }
+    }
+
+    /// Notes durably that the log may have gaps below `end`. That outdates the sizes in the inventory, so known losses
+    /// enter it first.
+    pub(crate) fn allow_gaps_below(&self, sealed: &mut SealedSegmentsLock, end: Offset) -> io::Result<()> {
+        let list = self.segments.load_full();
+        if list.all().iter().any(|segment| segment.missing().is_some()) {
+            self.store_inventory(sealed)?;
+        }
+        let log = list.all()[0].files();
+        offset_gaps::allow_below(log.disk(), log.dir(), end)?;
+        self.store_inventory(sealed).map(drop)
+    }
+
+    /// Returns the base offsets of the segments from `first` to `last`, and of some that a compaction rewrites next.
+    pub(crate) fn with_next_segments(&self, first: Offset, last: Offset) -> Range<Offset> {
+        let list = self.segments.load();
+        let next = list.from(last)[1..].iter().take(list.all().len().div_ceil(WRITES_PER_COMPACTION));
+        first..next.take_while(|segment| !segment.is_damaged()).last().map_or(last, |segment| segment.base_offset) + 1
     }
 
     /// Returns the position below which segments are listed. A closed log is about to be synced.
     fn listed_end(&self, sealed: &SealedSegmentsLock) -> LogPosition {
         if sealed.is_closed { self.end.load() } else { self.durable_end.load() }
     }
+}
+
+/// Durably lets the damaged `segment` shrink to `size` bytes. Its entry stays, because it tells what the segment had.
+pub(crate) fn allow_size(segment: &Segment, size: u32) -> io::Result<()> {
+    let (disk, dir) = (segment.files().disk(), segment.files().dir());
+    let mut inventory = Inventory::load(disk, dir)?;
+    let is_larger = |entry: &&mut InventoryEntry| entry.base == segment.base_offset && entry.size > size;
+    let Some(entry) = inventory.entries.iter_mut().find(is_larger) else { return Ok(()) };
+    entry.size = size;
+    inventory.store(disk, dir, Durable::Yes).map(drop)
 }
 
 /// Returns the entries of a damaged segment. Only those that are `listed` tell what it had.

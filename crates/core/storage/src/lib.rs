@@ -109,6 +109,7 @@ pub use scrub::{
     SegmentRepairOptions,
 };
 pub use segment::Damage;
+pub use segment::missing_batches::ReadPurpose;
 pub use transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, TxnVerificationGuard};
 
 #[cfg(test)]

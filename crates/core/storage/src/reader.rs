@@ -24,6 +24,7 @@ use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::retention::{self, RetentionCutoff, SegmentAge};
 use crate::segment::Segment;
 use crate::segment::header_scan::{BatchHeaderScan, LocatedBatch};
+use crate::segment::missing_batches::ReadPurpose;
 use crate::shared_log::{SegmentList, SharedLog};
 
 /// A reader of one log. It takes no lock, not even the writer's. Clones read the same log.
@@ -46,8 +47,8 @@ pub struct ReadOptions {
     pub hint: Option<LogPosition>,
     /// The choice whether the read may block on the disk.
     pub mode: ReadMode,
-    /// Set if the read must not pass missing batches: the copy would never get the markers of their repair.
-    pub is_for_follower: bool,
+    /// The use of the batches, which decides whether the read may pass missing ones.
+    pub purpose: ReadPurpose,
 }
 
 impl ReadOptions {
@@ -59,7 +60,7 @@ impl ReadOptions {
             at_least_one_batch: true,
             hint: None,
             mode: ReadMode::MayBlock,
-            is_for_follower: false,
+            purpose: ReadPurpose::Consume,
         }
     }
 }
@@ -329,7 +330,7 @@ fn read_in(
             let slice = slice(segment, &first, end, options).map_err(|error| segment.read_error(error))?;
             return Ok(slice.map(|slice| (position_at(segment, &first, from), slice)));
         }
-        segment.check_passable(options.is_for_follower)?;
+        segment.check_passable(options.purpose)?;
     }
     Ok(None)
 }
@@ -406,5 +407,10 @@ fn slice(segment: &Segment, first: &LocatedBatch, end: u32, options: &ReadOption
     let damaged_from = segment.damage().iter().map(|damage| damage.position).find(|at| *at > first.position);
     let end = damaged_from.map_or(end, |at| end.min(at));
     let len = max_bytes.min(end - first.position);
-    Ok(Some(FileSlice { file: segment.log()?, position: u64::from(first.position), len }))
+    let (file, position) = (segment.log()?, u64::from(first.position));
+    // Once the response has begun, a short file can only end the connection, and nobody learns which one it was.
+    if segment.sealed_size().is_some() && file.len()? < position + u64::from(len) {
+        return Err(io::ErrorKind::UnexpectedEof.into());
+    }
+    Ok(Some(FileSlice { file, position, len }))
 }

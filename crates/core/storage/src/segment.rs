@@ -13,7 +13,7 @@ pub(crate) mod header_replay;
 pub(crate) mod header_scan;
 pub(crate) mod index;
 pub(crate) mod indexer;
-mod missing_batches;
+pub(crate) mod missing_batches;
 mod offset_lookup;
 pub(crate) mod pending_batches;
 pub(crate) mod removed_batches;

@@ -1,6 +1,7 @@
 //! The state of a log that its writer publishes and its readers load without a lock: the segments, the end and the log
 //! start offset.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -41,6 +42,8 @@ pub(crate) struct SealedSegmentsLock {
     pub(crate) is_closed: bool,
     /// The state of the log that its inventory is known to describe.
     pub(crate) inventory: Option<InventoryVersion>,
+    /// The base offsets of the segments that have durably left the inventory, to be rewritten.
+    pub(crate) unlisted: Range<Offset>,
 }
 
 /// The properties of a log whose change outdates its inventory.

@@ -3,7 +3,7 @@
 //! An upload splits batches into objects deterministically, so any replica with the segment can replace a lost object.
 
 use record::{Batch, ReplicatedBatches, Timestamp, crc32c};
-use storage::{AbortedTransaction, LogReader, ProducerReplay, ReadError, ReadOptions};
+use storage::{AbortedTransaction, LogReader, ProducerReplay, ReadError, ReadOptions, ReadPurpose};
 
 use crate::encoding::encode;
 use crate::error::TierError;
@@ -45,8 +45,9 @@ impl<'a> SegmentUpload<'a> {
         let (mut upload, mut next, mut bytes) =
             (SegmentUpload::new(objects, name, producers, aborted), name.start, Vec::new());
         let upper = log.position_of(name.end, storage::ReadMode::MayBlock)?;
+        let options = ReadOptions { max_bytes: READ_BYTES, purpose: ReadPurpose::Copy, ..ReadOptions::up_to(upper) };
         while next < name.end {
-            let slice = match log.read(next, ReadOptions { max_bytes: READ_BYTES, ..ReadOptions::up_to(upper) }) {
+            let slice = match log.read(next, options) {
                 Err(ReadError::Corrupt { .. }) => return Err(TierError::LocalDamage(next)),
                 read => read?,
             };

@@ -151,6 +151,7 @@ impl<'c> Checkpoints<'c> {
         self.store_ends(&mirrors, &cut.topics).await?;
         let local_groups = self.apply_offsets(&mirrors, &cut).await?;
         self.raise_starts(&mirrors, &cut.topics).await?;
+        lock(&self.progress.report).shorter_mirrors = mirrors.shorter_than(&cut.topics);
         self.waiting.pop_front();
         let included = mirrors.runs_in(&cut.topics);
         let counts = |links: &Links| {

@@ -12,8 +12,10 @@ use replica_runtime::error_codes::restore_failure;
 use replica_runtime::partition::{AckCondition, LeadershipTenure, Partition, PartitionAppendError, RestoreError};
 use storage::AppendError;
 use tokio::time::{Instant, timeout_at};
+use wire::ErrorCode;
 use wire::messages::commit_link::MirrorStop;
 
+use crate::commits::Finding;
 use crate::decide::cursor::{Compaction, CopyError, Cursor};
 use crate::decide::topics::{is_repartition, stop, tombstones_ms};
 use crate::error::LinkError;
@@ -21,6 +23,9 @@ use crate::progress::{LinkProgress, SharedProgress, SourceEnds, age_ms, lock};
 
 /// The pause after a first failure. It doubles with each further one, up to the second value.
 const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
+
+/// The time after which the status says that the source sends none of the records that it claims to have.
+const WITHHELD_AFTER: Duration = Duration::from_secs(5);
 
 /// A partition of a running mirror, during one tenure of this broker as its leader.
 #[derive(Clone)]
@@ -45,6 +50,10 @@ pub struct PartitionCopy {
     /// The ends in the last response since the cursor was opened.
     pub source_ends: Option<SourceEnds>,
     progress: SharedProgress,
+    /// The time since which responses have had room for the partition's next records, but have lacked them.
+    withheld_since: Option<Instant>,
+    /// The offset at which the source has last reported damage.
+    damaged_at: Option<Offset>,
     retry_at: Instant,
     pause: Duration,
     /// The last two appends, the older one first. The next fetch waits until the followers have the older one.
@@ -71,6 +80,8 @@ impl PartitionCopy {
             source_epoch,
             cursor: None,
             source_ends: None,
+            withheld_since: None,
+            damaged_at: None,
             retry_at: Instant::now(),
             pause: RETRY_PAUSE.0,
             appends: [None; 2],
@@ -97,6 +108,23 @@ impl PartitionCopy {
     /// Returns whether it is time to open a cursor.
     pub fn needs_cursor(&self, now: Instant) -> bool {
         self.cursor.is_none() && self.retry_at <= now
+    }
+
+    /// Continues with `cursor`, at a broker that `skips_lost_segments` or refuses to.
+    pub fn open(&mut self, mut cursor: Cursor, skips_lost_segments: bool) {
+        cursor.reports_gap = skips_lost_segments && self.led.mirror.source_gap.is_none();
+        (self.cursor, self.withheld_since) = (Some(cursor), None);
+    }
+
+    /// Returns the failure for the source's error `code` in a fetch.
+    pub fn refusal(&mut self, code: ErrorCode) -> LinkError {
+        self.damaged_at = self.cursor.filter(|_| code == ErrorCode::CORRUPT_MESSAGE).map(|cursor| cursor.next);
+        match self.damaged_at {
+            Some(next) => LinkError::at_source(format_args!(
+                "offset {next} can't be read, because a segment is damaged or missing ({code})"
+            )),
+            None => LinkError::at_source(format_args!("{} ({code})", code.message())),
+        }
     }
 
     /// Waits up to `deadline` for the followers. Without that, a fast source would push them out of the ISR.
@@ -133,6 +161,7 @@ impl PartitionCopy {
         let cursor = self.cursor?;
         self.source_ends =
             Some(SourceEnds { last_stable: fetched.last_stable, high_watermark: fetched.high_watermark });
+        self.withheld_since.take_if(|_| !fetched.batches.is_empty());
         let has_work = !fetched.batches.is_empty() || cursor.log_end < cursor.next;
         has_work.then(|| Append {
             log: Arc::clone(&self.led.log),
@@ -163,25 +192,48 @@ impl PartitionCopy {
         }
     }
 
-    /// Notes that a fetch which was `sent` at that time has had no error for the partition.
-    pub fn confirm(&mut self, sent: Instant) {
-        if let Some((cursor, ends)) = self.cursor.filter(Cursor::is_confirmed).zip(self.source_ends) {
+    /// Notes that a fetch which was `sent` at that time has had no error for the partition. `is_empty` is `true` if it
+    /// had no records for any partition.
+    pub fn confirm(&mut self, sent: Instant, is_empty: bool) {
+        let Some((cursor, ends)) = self.cursor.zip(self.source_ends) else { return };
+        // Each new cursor reads the batch before the damage, which is no progress.
+        let is_at_damage = self.damaged_at == Some(cursor.next) && cursor.next < ends.last_stable;
+        let since = self.withheld_since.or(is_empty.then_some(sent));
+        self.withheld_since = since.filter(|_| cursor.next < ends.last_stable);
+        // Kafka responds alike for both causes, so the offsets can't be skipped.
+        if self.withheld_since.is_some_and(|since| sent - since > WITHHELD_AFTER) {
+            lock(&self.progress).fail(&LinkError::at_source(format_args!(
+                "no records come from offset {} on; its tiered storage is slow, or it has lost its last segments and \
+                 needs a new record",
+                cursor.next
+            )));
+        } else if cursor.is_confirmed() && !is_at_damage {
             lock(&self.progress).confirm(sent, cursor.log_end, ends);
             self.pause = RETRY_PAUSE.0;
         }
     }
 
-    /// Drops the cursor until after a pause. Returns the stop of the mirror if `error` is an accident.
-    pub fn fail(&mut self, error: CopyError) -> Option<(Arc<MirrorRecord>, MirrorStop)> {
+    /// Drops the cursor until after a pause. Returns what the mirror's record must say about `error`.
+    pub fn fail(&mut self, error: CopyError) -> Option<(Arc<MirrorRecord>, Finding)> {
         (self.cursor, self.source_ends, self.retry_at) = (None, None, Instant::now() + self.pause);
         self.pause = (self.pause * 2).min(RETRY_PAUSE.1);
-        let (error, kind) = match error {
+        let (error, finding) = match error {
             CopyError::Retry(error) => (error, None),
-            CopyError::Accident(accident) => (LinkError::new(&accident.reason), Some(accident.kind)),
+            CopyError::Accident(MirrorStop { kind, reason }) => {
+                let error = LinkError::new(reason);
+                let stop = stop(&kind, format!("in partition {}, {error}", self.led.log.index()));
+                (error, Some(Finding::Stop(stop)))
+            }
+            CopyError::Gap(offsets) => {
+                let TopicPartition { topic, partition } = self.name();
+                let place = format!("{topic}-{partition} at offsets {} to {}", offsets.start, offsets.end.0 - 1);
+                let error = format!("the controller has yet to note a gap of the source in {place}");
+                (LinkError::new(error), Some(Finding::Gap(place.into())))
+            }
         };
         tracing::debug!(partition = %self.name(), %error, "a mirror's partition copies nothing for now");
         lock(&self.progress).fail(&error);
-        Some((Arc::clone(&self.led.mirror), stop(&kind?, format!("in partition {}, {error}", self.led.log.index()))))
+        Some((Arc::clone(&self.led.mirror), finding?))
     }
 }
 

@@ -11,12 +11,11 @@ use metadata::records::MirrorRecord;
 use record::{BrokerId, LeaderEpoch, Offset, Timestamp};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
-use wire::messages::commit_link::MirrorStop;
 
 use super::pace::{FIRST_FETCH_BYTES, Pace};
 use super::partition::{Append, LedPartition, PartitionCopy};
 use super::tail;
-use crate::commits;
+use crate::commits::{self, Finding};
 use crate::context::blocking;
 use crate::decide::cursor::{CopyError, Cursor};
 use crate::error::LinkError;
@@ -50,8 +49,8 @@ pub struct Stream {
     leader: BrokerId,
     fetcher: Option<LogFetcher>,
     partitions: Vec<PartitionCopy>,
-    /// The accidents that the cluster metadata doesn't have yet.
-    stops: Vec<(Arc<MirrorRecord>, MirrorStop)>,
+    /// The accidents and gaps that the cluster metadata doesn't have yet.
+    findings: Vec<(Arc<MirrorRecord>, Finding)>,
     fetch_bytes: usize,
     responded_at: Instant,
 }
@@ -59,8 +58,8 @@ pub struct Stream {
 impl Stream {
     /// Returns a stream from the broker `leader`, without partitions.
     pub fn new(copier: Rc<Copier>, leader: BrokerId) -> Stream {
-        let (partitions, stops, responded_at) = (Vec::new(), Vec::new(), Instant::now());
-        Stream { copier, leader, fetcher: None, partitions, stops, fetch_bytes: FIRST_FETCH_BYTES, responded_at }
+        let (partitions, findings, responded_at) = (Vec::new(), Vec::new(), Instant::now());
+        Stream { copier, leader, fetcher: None, partitions, findings, fetch_bytes: FIRST_FETCH_BYTES, responded_at }
     }
 
     /// Copies the partitions of the latest assignment until its sender is dropped.
@@ -79,7 +78,7 @@ impl Stream {
             }
             let source = &self.copier.source;
             // After a failure the next cursor finds the same accident.
-            let _ = commits::stop(&source.cx, source.link.id, std::mem::take(&mut self.stops)).await;
+            let _ = commits::note(&source.cx, source.link.id, std::mem::take(&mut self.findings)).await;
         }
     }
 
@@ -93,7 +92,7 @@ impl Stream {
     }
 
     fn fail(&mut self, at: usize, error: CopyError) {
-        self.stops.extend(self.partitions[at].fail(error));
+        self.findings.extend(self.partitions[at].fail(error));
         self.copier.leaders_changed.notify_one();
     }
 
@@ -137,7 +136,7 @@ impl Stream {
                 self.check_topic_ids(&places).await?;
             }
             self.append(&places, fetched).await?;
-            places.iter().for_each(|at| self.partitions[*at].confirm(sent));
+            places.iter().for_each(|at| self.partitions[*at].confirm(sent, bytes == 0));
         }
         if !pause.is_zero() {
             sleep(pause).await;
@@ -166,6 +165,7 @@ impl Stream {
         if self.fetcher.is_none() {
             self.fetcher = Some(client.log_fetcher(self.leader).await?);
         }
+        let skips_lost_segments = self.fetcher.as_ref().is_some_and(LogFetcher::skips_lost_segments);
         // The mirror's ends come first. A last append of another stream could otherwise pass the source's ends.
         let logs: Vec<_> = places.iter().map(|at| self.partitions[*at].led.clone()).collect();
         let tails =
@@ -189,7 +189,7 @@ impl Stream {
                 Cursor::open(tail, partition.begin(), start..offset(ends.remove(&name))?)
             });
             match opened {
-                Ok(cursor) => self.partitions[at].cursor = Some(cursor),
+                Ok(cursor) => self.partitions[at].open(cursor, skips_lost_segments),
                 Err(error) => self.fail(at, error),
             }
         }
@@ -217,7 +217,8 @@ impl Stream {
             match log {
                 Some(Ok(log)) => appends.extend(self.partitions[at].take(log, &link, now).map(|append| (at, append))),
                 Some(Err(code)) => {
-                    self.fail(at, LinkError::at_source(format_args!("{} ({code})", code.message())).into())
+                    let error = self.partitions[at].refusal(code);
+                    self.fail(at, error.into());
                 }
                 None => {}
             }

@@ -134,6 +134,16 @@ impl<'s> Mirrors<'s> {
         }
         rising
     }
+
+    /// Returns the mirrors that begin behind the starts in `cut`. Such a start may have fallen, because somebody has
+    /// put files back. That is no accident: with Kafka it also falls when a replica with expired records takes over.
+    pub fn shorter_than(&self, cut: &[TopicCut]) -> Vec<Arc<str>> {
+        let shorter = |topic: &TopicCut| {
+            let MirrorStatus { mirror, partitions } = self.of(topic)?;
+            topic.starts.iter().zip(partitions).any(|(start, own)| *start < own.start).then(|| Arc::clone(&mirror.name))
+        };
+        cut.iter().filter_map(shorter).collect()
+    }
 }
 
 fn offset_in(partition: &MirrorPartition, offset: Offset) -> LinkedOffset {

@@ -25,6 +25,8 @@ pub struct Cursor {
     pub next: Offset,
     /// The end of the mirror's log, once the batches from [`Cursor::take`] are appended.
     pub log_end: Offset,
+    /// `true` if a gap in an uncompacted source is a [`CopyError::Gap`].
+    pub reports_gap: bool,
     /// The mirror's last batch with records, until the source has shown the same one.
     expected: Option<BatchHeader>,
     /// The start of the mirror's log when the cursor was opened.
@@ -58,6 +60,8 @@ pub enum Compaction {
 pub enum CopyError {
     /// The mirror must stop.
     Accident(MirrorStop),
+    /// The source may have lost the records at these offsets. The mirror passes them once its record says so.
+    Gap(Range<Offset>),
     /// A new cursor may succeed.
     Retry(LinkError),
 }
@@ -89,7 +93,14 @@ impl Cursor {
         }
         let expected = tail.last_batch.filter(|batch| batch.next_offset() > first);
         let next = expected.map_or(needed, |batch| batch.base_offset.max(first));
-        Ok(Cursor { next, log_end, expected, log_start: tail.offsets.start, has_records: !tail.offsets.is_empty() })
+        Ok(Cursor {
+            next,
+            log_end,
+            reports_gap: false,
+            expected,
+            log_start: tail.offsets.start,
+            has_records: !tail.offsets.is_empty(),
+        })
     }
 
     /// Returns whether the source's log has been compared up to the mirror's end.
@@ -133,7 +144,8 @@ impl Cursor {
         if let Some(lost) = self.expected.take_if(|batch| batch.base_offset < self.next && from < self.next)
             && compaction == Compaction::None
         {
-            return Err(diverged(lost.base_offset));
+            let reason = format!("the source has lost the records at offset {}", lost.base_offset);
+            return Err(CopyError::Accident(stop(stop_kind::DIVERGED, reason)));
         }
         if self.next > from {
             self.fill(out);
@@ -186,6 +198,9 @@ impl Cursor {
         out: &mut Vec<u8>,
     ) -> Result<(), CopyError> {
         let (header, from) = (batch.header(), self.next.max(self.log_end));
+        if header.base_offset > from && self.reports_gap && compaction == Compaction::None {
+            return Err(CopyError::Gap(from..header.base_offset));
+        }
         let has_gap = header.base_offset > from || lacks_records(header);
         if has_gap && self.has_records && compaction == Compaction::MayHaveRemovedTombstones {
             let reason = format!(

@@ -48,6 +48,7 @@ mod client;
 mod config;
 mod consumer;
 mod coordinator;
+mod copy_connection;
 mod error;
 mod group;
 mod isolation_level;

@@ -5,6 +5,7 @@ use harness::share_calls::{LAST_EPOCH, SHARE, ShareMember, start_offset};
 use harness::{Broker, unused_address};
 
 use super::accidents::assert_follows_no_deletion;
+use super::gaps::assert_names_gaps;
 use super::{PROMOTE, Profiles, SMALL, assert_migrates, assert_refused, catch_up, on, write};
 use crate::cluster::ended;
 use crate::mixed_cluster::kafka_node::KafkaNode;
@@ -33,7 +34,7 @@ fn the_present_kafka_is_a_source() {
     let quorum = format!("controller.quorum.voters=1@{controller}");
     let one_replica =
         [ONE_REPLICA, "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"];
-    let kafka = KafkaNode::founder(&controller, &quorum, &[&SMALL[..], &one_replica].concat());
+    let mut kafka = KafkaNode::founder(&controller, &quorum, &[&SMALL[..], &one_replica].concat());
     assert_is_a_source(&kafka);
 
     // Kafka's stored start offset trails the last acknowledgement of a share group.
@@ -52,6 +53,7 @@ fn the_present_kafka_is_a_source() {
     let configs = on(&target, "config describe --group workers");
     assert!(serde_json::json!(configs).to_string().contains("earliest"), "{configs:?}");
     assert_keeps_first_records_of_queue(&source, &profiles);
+    assert_names_gaps(&mut kafka);
 }
 
 /// Kafka stores no start offset before the first acknowledgement. With `latest`, a copy would skip the waiting records.

@@ -7,6 +7,7 @@ use harness::Broker;
 use harness::tools::output_of;
 
 use super::{CREATE, Profiles, bounds, catch_up, on, records, status, transact, until_shown, values, write};
+use crate::cluster::ended;
 
 fn tiered_pair() -> (Broker, Broker, Profiles) {
     let profiles = Profiles::new();
@@ -86,4 +87,32 @@ fn a_mirror_compares_a_last_batch_that_only_the_store_has() {
     // The new mirror is tiered like the old one.
     assert_eventually!(on(&target, "tier status orders")[0]["earliest_local"] == 2, "the records stay on the disk");
     assert_eq!(["orders.diverged", "orders"].map(|topic| values(&target, topic)), ["a", "x y"], "{}", status(&target));
+}
+
+#[test]
+fn an_upload_waits_for_a_missing_segment() {
+    // The oldest local segment, and a later one.
+    for base in [1, 2] {
+        let (mut source, target, profiles) = tiered_pair();
+        write(&source, "orders", "uploaded");
+        move_to_store(&source);
+        fs::rename(profiles.path("source"), profiles.path("unmounted")).unwrap();
+        on(&source, "topic alter orders --set segment.bytes=1048576");
+        (0..3).for_each(|_| write(&source, "orders", &"x".repeat(600_000)));
+        source.stop();
+        fs::rename(profiles.path("unmounted"), profiles.path("source")).unwrap();
+        let segment = source.partition_dir("orders", 0).join(format!("{base:020}.log"));
+        let bytes = fs::read(&segment).unwrap();
+        fs::remove_file(&segment).unwrap();
+        source.start_again_there();
+        let tiers = || format!("{:?}", ended(&source, &["tier", "status", "orders"]));
+        assert_eventually!(tiers().contains("is damaged"), "{}", tiers());
+        source.stop();
+        fs::write(&segment, bytes).unwrap();
+        source.start_again_there();
+        move_to_store(&source);
+        on(&target, CREATE);
+        catch_up(&target);
+        assert_eq!(records(&target, "orders").len(), 4);
+    }
 }

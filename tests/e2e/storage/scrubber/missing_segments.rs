@@ -114,3 +114,16 @@ fn a_new_replica_copies_a_gap_only_with_the_markers_of_its_repair() {
     nodes.until_in_sync(&topic);
     nodes.assert_equal_logs(&topic);
 }
+
+#[test]
+fn a_read_reports_a_segment_that_was_shortened_while_the_broker_runs() {
+    for len in [0, 300_000] {
+        let nodes = Nodes::of(vec![Broker::own(&options(&["ottla.scrub.interval.ms=600000"]))]);
+        let (topic, node) = (filled(&nodes), nodes.node(1));
+        let segment = node.partition_dir(&topic, 0).join(format!("{:020}.log", 3));
+        fs::File::options().write(true).open(segment).unwrap().set_len(len).unwrap();
+        let response = Connection::open(node).call(FETCH, &fetch_request(&topic, 0, 3, 1 << 20));
+        assert_ne!(response.responses[0].partitions[0].error_code, 0);
+        until("the damage is found", || checked(node).contains("1 damaged segment"));
+    }
+}

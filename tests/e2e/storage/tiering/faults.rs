@@ -66,7 +66,7 @@ fn a_lost_object_fails_backups_until_its_records_are_deleted() {
     fs::remove_file(&store.objects(".log")[0]).unwrap();
     let backup = format!("backup {}/backup", broker.home().display());
     let (code, said) = ended(&broker, &words(&backup));
-    assert!(code == Some(1) && said.contains("`ottla cluster` names"), "{said}");
+    assert!(code == Some(1) && said.contains("`ottla cluster` reports"), "{said}");
     await_report(&broker, 1, "is missing");
     succeed(&broker, "topic delete-records t -p 0 --before 3");
     await_report(&broker, 0, "");

@@ -185,6 +185,7 @@ impl TopicConfig {
             flush_ms: self.flush_ms,
             producer_id_expiration_ms: self.producer_id_expiration_ms,
             is_mirror: self.mirror == Some(MirrorPhase::Copying),
+            is_tiered: self.tiering.is_enabled,
             is_compacted: self.cleanup.compacts,
         }
     }

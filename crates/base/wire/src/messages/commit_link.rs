@@ -175,6 +175,9 @@ pub struct MirrorRecord {
     /// The time up to which the mirror has all tombstones that it needs, in milliseconds since 1970. It counts until a
     /// checkpoint includes the mirror.
     pub tombstones_ms: i64,
+    /// The place of the first offsets without records in a source topic that is not compacted; null if none was seen.
+    #[kafka(tag = 0)]
+    pub source_gap: Option<Arc<str>>,
 }
 
 /// The offsets up to which a mirror must have records for the last checkpoint to hold.

@@ -57,6 +57,10 @@ pub struct FetchRequest<'a> {
     /// The rack of the consumer; empty if it has none.
     #[kafka(versions = 11..)]
     pub rack_id: Text<'a>,
+    /// `true` if a backup or a link reads, which must get CORRUPT_MESSAGE where a segment is missing. The field is an
+    /// extension of Ottla.
+    #[kafka(versions = 12.., tag = 20000)]
+    pub is_copy: bool,
 }
 
 /// The broker id and broker epoch of a follower that replicates partitions.

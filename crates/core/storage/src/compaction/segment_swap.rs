@@ -18,10 +18,10 @@ use record::Offset;
 
 use super::error::CompactionError;
 use super::segment_writer::{CLEANED, EXTENSIONS};
-use crate::files;
 use crate::log_dir::LogDir;
 use crate::segment::{ClosedSegmentSizes, Segment};
-use crate::shared_log::SharedLog;
+use crate::shared_log::{SealedSegmentsLock, SharedLog};
+use crate::{files, inventory_updates};
 
 /// Replaces the segments `replaced`, neighbours in the log, by the one that `compacted` describes. Its files have
 /// `.cleaned` appended to their names, and their contents are durable. `set_aside` is called when the next start would
@@ -48,12 +48,7 @@ pub(crate) fn replace(
         return Err(CompactionError::GivenUp);
     }
     dir.check_space_for_change()?;
-    // A loss stays noted until it is repaired.
-    if first.missing().is_none() {
-        let last = merged.last().unwrap_or(first);
-        dir.watch(shared.store_inventory_without(&mut sealed, base_offset..last.base_offset + 1))?;
-        dir.watch_sync(dir.disk().sync_dir(files.dir()))?;
-    }
+    prepare_inventory(dir, shared, &mut sealed, replaced, compacted.size)?;
     // Files are opened by name on first use. Readers of the old segments must not get the new files.
     replaced.iter().try_for_each(|segment| segment.pin_files())?;
     // The first sync decides. A crash before it may leave the old segments; after it, the next start finishes the swap.
@@ -70,8 +65,33 @@ pub(crate) fn replace(
         // Only a roll may change the list meanwhile. It adds a segment at the end.
         list.replacing(replaced, &segment).expect("no segment leaves the list while its names are locked")
     });
-    // The swap is done, and the next checkpoint tries again.
-    let _ = dir.watch(shared.store_inventory(&mut sealed));
+    if first.is_damaged() {
+        // The old entry goes first, so that the new one is made from the files. The next checkpoint tries again.
+        let removed = shared.store_inventory_without(&mut sealed, base_offset..base_offset + 1);
+        let _ = dir.watch(removed.and_then(|_| shared.store_inventory(&mut sealed)));
+    }
+    Ok(())
+}
+
+/// Makes sure that no start takes the replacement of segments by one of `size` bytes for a loss.
+fn prepare_inventory(
+    dir: &LogDir,
+    shared: &SharedLog,
+    sealed: &mut SealedSegmentsLock,
+    replaced: &[Arc<Segment>],
+    size: u32,
+) -> io::Result<()> {
+    let (first, last) = (&replaced[0], &replaced[replaced.len() - 1]);
+    if first.is_damaged() {
+        // A loss stays noted until it is repaired.
+        return if first.missing().is_some() { Ok(()) } else { dir.watch(inventory_updates::allow_size(first, size)) };
+    }
+    if ![first, last].iter().all(|segment| sealed.unlisted.contains(&segment.base_offset)) {
+        let leaving = shared.with_next_segments(first.base_offset, last.base_offset);
+        dir.watch(shared.store_inventory_without(sealed, leaving.clone()))?;
+        dir.watch_sync(dir.disk().sync_dir(first.files().dir()))?;
+        sealed.unlisted = leaving;
+    }
     Ok(())
 }
 

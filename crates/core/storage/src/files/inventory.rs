@@ -4,7 +4,7 @@
 //! 1f0c33a9            CRC-32C of everything below, in hex
 //! 0                   the version of the format
 //! 2                   the number of lines that follow
-//! 1500 true           the offset in `offset-gaps`; whether the partition has other replicas, or is a mirror
+//! 1500 true           the offset in `offset-gaps`; whether the partition is replicated, tiered or a mirror
 //! 0 700 4096 0 false  base offset, next base offset, sizes of `.log` and `.txnindex`, whether batches are lost
 //! ```
 
@@ -13,11 +13,11 @@ use std::ops::Range;
 use std::path::Path;
 
 use deletion::{DirKind, Reason, delete_file};
-use host::Disk;
+use host::{Disk, OpenMode};
 use record::Offset;
 
 use super::checkpoint::{self, number};
-use super::io_errors::{is_out_of_descriptors, is_storage_full};
+use super::io_errors::is_storage_full;
 use crate::files::{self, Durable};
 
 /// The segments that a log must have. It may have more.
@@ -50,16 +50,33 @@ impl Inventory {
         Ok(bytes.as_deref().and_then(Inventory::decode).unwrap_or_default())
     }
 
-    /// Replaces the file, or removes it if there is no room. After a sync of `dir`, no crash brings the old one back.
-    pub(crate) fn store(&self, disk: &Disk, dir: &Path, durable: Durable) -> io::Result<()> {
+    /// Replaces the file. After a sync of `dir`, no crash brings the old one back. Returns `false` if the disk is full:
+    /// the file then has nothing that is outdated, but may lack entries.
+    pub(crate) fn store(&self, disk: &Disk, dir: &Path, durable: Durable) -> io::Result<bool> {
         if self.entries.is_empty() {
-            return Inventory::remove(disk, dir);
+            return Inventory::remove(disk, dir).map(|()| true);
         }
         match files::replace(disk, &dir.join(files::INVENTORY), &self.encode(), durable) {
-            Err(error) if is_storage_full(&error) || is_out_of_descriptors(&error) => Inventory::remove(disk, dir),
+            Err(error) if is_storage_full(&error) => self.overwrite(disk, dir).map(|()| false),
             // Somebody has removed the whole log, for which the disk is not to blame.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            stored => stored,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(true),
+            stored => stored.map(|()| true),
+        }
+    }
+
+    /// Updates the entries that the file has, in place. Removes the file if even that needs room, because retention
+    /// must be able to free the disk.
+    fn overwrite(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
+        let (old, mut new) = (Inventory::load(disk, dir)?, self.clone());
+        new.entries.retain(|entry| !old.within(&(entry.base..entry.base + 1)).is_empty());
+        if old.entries.is_empty() || new == old {
+            return Ok(());
+        }
+        let (file, bytes) = (disk.open(&dir.join(files::INVENTORY), OpenMode::ReadWrite)?, new.encode());
+        let written = file.write_all_at(&bytes, 0).and_then(|()| file.set_len(bytes.len() as u64));
+        match written.and_then(|()| file.sync_data()) {
+            Err(error) if is_storage_full(&error) => Inventory::remove(disk, dir),
+            written => written,
         }
     }
 

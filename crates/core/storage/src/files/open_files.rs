@@ -79,8 +79,8 @@ pub(crate) struct LogFiles {
     has_retired: AtomicBool,
     /// `true` if readers must not pass batches that a segment lacks.
     stops_at_missing_batches: AtomicBool,
-    /// `true` while a link copies the log. Its source is like another replica.
-    is_mirror: AtomicBool,
+    /// `true` if the log is a mirror or tiered. Its source or its store is like another replica.
+    has_outside_copy: AtomicBool,
     misses: PageCacheMissCounter,
 }
 
@@ -253,7 +253,7 @@ impl LogFiles {
     pub(crate) fn new(open_files: &Arc<OpenFiles>, dir: &Path) -> Arc<LogFiles> {
         let (open_files, dir) = (Arc::clone(open_files), Box::from(dir));
         let (is_deleted, moved, misses) = (AtomicBool::new(false), OnceLock::new(), PageCacheMissCounter::default());
-        let (has_retired, stops_at_missing_batches, is_mirror) = Default::default();
+        let (has_retired, stops_at_missing_batches, has_outside_copy) = Default::default();
         Arc::new(LogFiles {
             open_files,
             dir,
@@ -261,7 +261,7 @@ impl LogFiles {
             moved,
             has_retired,
             stops_at_missing_batches,
-            is_mirror,
+            has_outside_copy,
             misses,
         })
     }
@@ -281,11 +281,11 @@ impl LogFiles {
     }
 
     pub(crate) fn stops_at_missing_batches(&self) -> bool {
-        self.stops_at_missing_batches.load(Ordering::Relaxed) || self.is_mirror.load(Ordering::Relaxed)
+        self.stops_at_missing_batches.load(Ordering::Relaxed) || self.has_outside_copy.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn set_mirror(&self, is_mirror: bool) {
-        self.is_mirror.store(is_mirror, Ordering::Relaxed);
+    pub(crate) fn set_outside_copy(&self, has_outside_copy: bool) {
+        self.has_outside_copy.store(has_outside_copy, Ordering::Relaxed);
     }
 
     pub(crate) fn stop_at_missing_batches(&self, stops: bool) {

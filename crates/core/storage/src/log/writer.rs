@@ -103,7 +103,7 @@ impl Log {
             may_have_gaps: false,
             inherited_end: Offset(0),
         };
-        log.files().set_mirror(log.config.is_mirror);
+        log.files().set_outside_copy(log.config.is_mirror || log.config.is_tiered);
         log.restore_transactions();
         log
     }
@@ -140,7 +140,7 @@ impl Log {
     /// Changes the settings of the log, from the next append on.
     pub fn set_config(&mut self, config: impl Into<Arc<LogConfig>>) {
         self.config = config.into();
-        self.files().set_mirror(self.config.is_mirror);
+        self.files().set_outside_copy(self.config.is_mirror || self.config.is_tiered);
     }
 
     /// Notes that the batches below `end` were produced to another topic, of which this log's topic is a fork or the

@@ -19,6 +19,7 @@ use crate::read_error::ReadError;
 use crate::segment::Segment;
 use crate::segment::header_replay::replay;
 use crate::segment::header_scan::LocatedBatch;
+use crate::segment::missing_batches::ReadPurpose;
 use crate::shared_log::SegmentList;
 use crate::transactions::{AbortedTransaction, UnstableTransactions, is_loss, pick};
 
@@ -125,25 +126,24 @@ pub(crate) fn in_batches(
 /// Returns the producers in the newest snapshot of a log that covers no batch from `end` on, and the offset up to which
 /// the snapshot covers the log.
 pub(crate) fn producers_up_to(log: &LogFiles, end: Offset) -> io::Result<(ProducerStates, Offset)> {
-    let (disk, dir) = (log.disk(), log.dir());
-    let offsets = files::offsets(disk, dir, files::SNAPSHOT)?;
-    // A power failure may have torn a snapshot. An older one gives the same state, after a longer replay.
-    for offset in offsets.into_iter().rev().filter(|offset| *offset <= end) {
-        if let Some(snapshot) = snapshot::load(disk, dir, offset)? {
-            return Ok((snapshot.producers, offset));
-        }
-    }
-    Ok((ProducerStates::default(), Offset(0)))
+    let offsets = files::offsets(log.disk(), log.dir(), files::SNAPSHOT)?;
+    first_snapshot(log, offsets.into_iter().rev().filter(|offset| *offset <= end))
 }
 
 /// Returns the producers in the oldest snapshot of a log that covers all batches below `end`; none without it.
 pub(crate) fn producers_from(log: &LogFiles, end: Offset) -> io::Result<ProducerStates> {
-    for offset in files::offsets(log.disk(), log.dir(), files::SNAPSHOT)?.into_iter().filter(|offset| *offset >= end) {
+    let offsets = files::offsets(log.disk(), log.dir(), files::SNAPSHOT)?;
+    Ok(first_snapshot(log, offsets.into_iter().filter(|offset| *offset >= end))?.0)
+}
+
+/// Returns the first of the snapshots at `offsets` that no power failure has torn, with its offset.
+fn first_snapshot(log: &LogFiles, offsets: impl Iterator<Item = Offset>) -> io::Result<(ProducerStates, Offset)> {
+    for offset in offsets {
         if let Some(snapshot) = snapshot::load(log.disk(), log.dir(), offset)? {
-            return Ok(snapshot.producers);
+            return Ok((snapshot.producers, offset));
         }
     }
-    Ok(ProducerStates::default())
+    Ok((ProducerStates::default(), Offset(0)))
 }
 
 /// Returns the first offset of the oldest transaction whose marker the segment with the number `index` may have
@@ -186,7 +186,7 @@ impl LogReader {
         self.search_aborted(list, first, records, mode, |index, is_last| {
             let segment = &list.all()[index];
             if !segment.is_damaged() || segment.awaits_replica() {
-                return if is_last { Ok(()) } else { segment.check_passable(false) };
+                return if is_last { Ok(()) } else { segment.check_passable(ReadPurpose::Consume) };
             }
             match doubtful_from(list.all(), index, mode).map_err(|error| segment.read_error(error))? {
                 Some(first) if first < records.end => {

@@ -35,8 +35,10 @@ impl LogReader {
         let cutoff = Timestamp(now.0.saturating_sub(ms));
         for segment in list.from(by_size) {
             let is_old = |time: Option<Timestamp>| time.is_some_and(|time| time < cutoff);
-            if !is_old(timestamp_lookup::youngest(segment, cutoff, segment.bytes_before(end))?)
-                && !is_old(segment.log().map_err(|error| segment.read_error(error))?.modified_ms()?.map(Timestamp))
+            segment.look_for_file();
+            if segment.is_removed()
+                || !is_old(timestamp_lookup::youngest(segment, cutoff, segment.bytes_before(end))?)
+                    && !is_old(segment.log().map_err(|error| segment.read_error(error))?.modified_ms()?.map(Timestamp))
             {
                 return Ok(by_size.max(segment.base_offset));
             }

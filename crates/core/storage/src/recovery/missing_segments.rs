@@ -85,11 +85,15 @@ fn by_inventory(listing: &LogFileListing, offsets: &Range<Offset>, size: u32) ->
 
 /// Returns whether no compaction or leader can have left the `gap`.
 fn by_offsets(opening: RecoveryContext<'_>, listing: &LogFileListing, gap: &Range<Offset>) -> io::Result<bool> {
-    if gap.end <= listing.compacted_below || gap.end - gap.start > MISSING_OFFSETS_MAX {
+    // All gaps of Kafka are allowed, but an uncompacted topic should have none.
+    let is_inherited =
+        opening.dir.has_foreign_logs() && !opening.config.is_compacted && gap.end <= listing.compacted_below;
+    if gap.end <= listing.compacted_below && !is_inherited || gap.end - gap.start > MISSING_OFFSETS_MAX {
         return Ok(false);
     }
     // `offset-gaps` doesn't describe the compactions of Kafka.
-    let may_be_compacted = listing.has_gaps_anywhere
+    let may_be_compacted = is_inherited
+        || listing.has_gaps_anywhere
         || listing.compacted_below == Offset(0) && opening.config.is_compacted
         || opening.dir.compacted_to(opening.files.name())? >= Some(gap.end);
     if !may_be_compacted {

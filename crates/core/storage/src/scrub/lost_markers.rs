@@ -5,9 +5,9 @@
 //! transactions, its producer state has the open ones, and all others were committed.
 //!
 //! If the index was removed with its segment, the result is unknown. Such a transaction is aborted, because it may have
-//! lost records, too.
+//! lost records, too, unless a snapshot or its epoch shows that it continues behind the gap.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
 
 use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, TransactionResult};
@@ -27,6 +27,8 @@ pub(super) struct LostMarkers<'a> {
     /// The first offset of each transaction that is open at the end of the log.
     still_open: &'a BTreeMap<ProducerId, Offset>,
     aborted: Vec<AbortedTransaction>,
+    /// The offset below which `aborted` has all markers.
+    known_end: Offset,
     /// The producers behind the segment, if `aborted` may lack transactions that ended in it.
     behind_lost_index: Option<ProducerStates>,
     /// The latest batch of each transaction that has had no marker so far.
@@ -40,10 +42,12 @@ impl<'a> LostMarkers<'a> {
         still_open: &'a BTreeMap<ProducerId, Offset>,
     ) -> Result<LostMarkers<'a>, CompactionError> {
         let (reader, start) = (repair.reader, repair.reader.log_start_offset());
-        let aborted = reader.known_aborted(&(start..reader.end().offset))?;
+        let known_end = reader.end().offset;
+        let aborted = reader.known_aborted(&(start..known_end))?;
         let behind = || producers_from(repair.segment.files(), repair.end);
         let behind_lost_index = repair.segment.may_lack_aborts(repair.end)?.then(behind).transpose()?;
-        let mut markers = LostMarkers { repair, still_open, aborted, behind_lost_index, unended: BTreeMap::new() };
+        let mut markers =
+            LostMarkers { repair, still_open, aborted, known_end, behind_lost_index, unended: BTreeMap::new() };
         visit_batches(repair, start..repair.segment.base_offset, |header| {
             markers.see(header);
             ControlFlow::Continue(())
@@ -72,7 +76,7 @@ impl<'a> LostMarkers<'a> {
     pub(super) fn all_in(&self, gap: &Range<Offset>) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
         let mut markers = self.aborts_in(gap);
         let (result, mut ended) = match &self.behind_lost_index {
-            Some(behind) => (TransactionResult::Abort, self.without_result(behind)),
+            Some(behind) => (TransactionResult::Abort, self.without_result(behind, gap.end)?),
             None => (TransactionResult::Commit, self.without_commit_marker(gap.end)?),
         };
         // Each of these must come before its producer's next abort.
@@ -85,17 +89,50 @@ impl<'a> LostMarkers<'a> {
         Ok(markers)
     }
 
-    /// Returns and logs the producers whose transaction is not known to be aborted, or open `behind` the segment.
-    fn without_result(&self, behind: &ProducerStates) -> Vec<ProducerId> {
-        let has_ended = |batch: &BatchHeader| {
-            behind.transaction_start(batch.producer_id).is_none_or(|first| first > batch.base_offset)
-        };
-        let report = |batch: &&BatchHeader| {
-            tracing::error!(log = self.repair.reader.log_name(), producer_id = batch.producer_id.0,
-                last_offset = %batch.last_offset(), "the result of a transaction is lost; it counts as aborted");
-        };
-        let unknown = self.unended.values().filter(|batch| self.is_committed(batch) && has_ended(batch));
-        unknown.inspect(report).map(|batch| batch.producer_id).collect()
+    /// Returns and logs the producers whose transaction is not known to be aborted, to be open `behind` the segment, or
+    /// to continue from the offset `from` on.
+    fn without_result(&self, behind: &ProducerStates, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
+        let mut unknown = self.unended.clone();
+        unknown.retain(|id, latest| {
+            self.is_committed(latest) && behind.transaction_start(*id).is_none_or(|first| first > latest.base_offset)
+        });
+        let committed = self.committed_in_epoch(unknown.clone(), from)?;
+        unknown.retain(|id, _| !committed.contains(id));
+        for (id, latest) in &unknown {
+            tracing::error!(log = self.repair.reader.log_name(), producer_id = id.0,
+                last_offset = %latest.last_offset(), "the result of a transaction is lost; it counts as aborted");
+        }
+        Ok(unknown.into_keys().collect())
+    }
+
+    /// Returns the `sought` producers that write more records in the same epoch from `from` on, and commit them with a
+    /// new one. Each of their transactions has its own epoch (KIP-890), so no marker lies in between.
+    fn committed_in_epoch(
+        &self,
+        mut sought: BTreeMap<ProducerId, BatchHeader>,
+        from: Offset,
+    ) -> Result<BTreeSet<ProducerId>, CompactionError> {
+        let (mut continued, mut committed) = (BTreeSet::new(), BTreeSet::new());
+        let mut next = from;
+        visit_batches(self.repair, from..self.known_end, |header| {
+            let (id, is_marker) = (header.producer_id, header.attributes.is_control());
+            // Another loss, repaired or not, may hide a marker and a restart of the producer.
+            let is_unbroken = header.base_offset == next && !(is_marker && id.0 < 0);
+            next = header.next_offset();
+            if !is_unbroken || next > self.known_end {
+                return ControlFlow::Break(());
+            }
+            if let Some(is_same_epoch) = sought.get(&id).map(|latest| latest.producer_epoch == header.producer_epoch) {
+                if is_same_epoch && !is_marker && self.is_committed(header) {
+                    continued.insert(id);
+                } else {
+                    committed.extend(continued.take(&id).filter(|_| is_marker && !is_same_epoch));
+                    sought.remove(&id);
+                }
+            }
+            if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        Ok(committed)
     }
 
     /// Returns the producers whose transaction was committed, and whose next marker from `from` on doesn't say so.

@@ -1,5 +1,6 @@
 //! Writes a damaged segment again, and the older segments that have values of keys which its lost records deleted.
 
+use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,10 +19,12 @@ use super::restore_records::LostRecordRestorer;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::compaction::segment_swap;
 use crate::compaction::segment_writer::{self, CleanedSegmentWriter};
+use crate::files::io_errors::is_out_of_descriptors;
 use crate::files::offset_gaps;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
+use crate::read_error::ReadError;
 use crate::reader::LogReader;
 use crate::reader::aborted_transactions::TransactionReplay;
 use crate::recovery;
@@ -103,8 +106,7 @@ impl SegmentRepair<'_> {
     /// Writes those segments in front of the damaged one again that have records of deleted keys.
     fn remove_from_older_segments(&self, deleted: &LastOffsetsByKey) -> Result<(), SegmentRepairError> {
         let Some(end) = deleted.end() else { return Ok(()) };
-        // Durable before a segment loses records. Otherwise recovery would take the gaps for lost writes.
-        self.dir.watch(offset_gaps::allow_below(self.dir.disk(), self.segment.files().dir(), self.end))?;
+        self.allow_gaps()?;
         let (list, end) = (self.reader.segment_list(), end.min(self.segment.base_offset));
         let segments = list.from(self.reader.log_start_offset());
         for segment in segments.iter().take_while(|segment| segment.base_offset < end) {
@@ -138,7 +140,7 @@ impl SegmentRepair<'_> {
             last_batches: self.last_batches,
             log_start_offset: self.reader.log_start_offset(),
             compacted_to: self.compacted_to,
-            markers: AbortMarkers::new(self.aborted(), self.epochs, run.now),
+            markers: AbortMarkers::new(self.aborted()?, self.epochs, run.now),
             has_gaps: false,
         };
         let copy_intact = |positions, output: &mut CleanedSegmentWriter<'_>| {
@@ -157,10 +159,19 @@ impl SegmentRepair<'_> {
             if !run.is_compacted && !offset_gaps::are_allowed(disk, log)? {
                 return Err(SegmentRepairError::Replica("it lacks some of the records".to_owned()));
             }
-            // Durable before the swap. Otherwise recovery would take the gaps for lost writes.
-            self.dir.watch(offset_gaps::allow_below(disk, log, self.end))?;
+            self.allow_gaps()?;
         }
         Ok(())
+    }
+
+    /// Must come before the swap of a segment with gaps. Otherwise recovery would take them for lost writes.
+    pub(super) fn allow_gaps(&self) -> Result<(), SegmentRepairError> {
+        let shared = self.reader.shared();
+        let mut sealed = shared.sealed();
+        if self.dir.failed() || !sealed.may_compact(self.segment.files()) || sealed.truncations != self.truncations {
+            return Err(SegmentRepairError::GivenUp);
+        }
+        Ok(self.dir.watch(shared.allow_gaps_below(&mut sealed, self.end))?)
     }
 
     /// Returns a reader of the intact batches at `positions`; `None` if there are none, as in a removed file.
@@ -172,14 +183,17 @@ impl SegmentRepair<'_> {
 
     /// Returns the aborted transactions whose markers are in the damaged segment, if the log is compacted. Without an
     /// index there are none: the next start then builds it from the batches that are left.
-    fn aborted(&self) -> Vec<AbortedTransaction> {
+    fn aborted(&self) -> io::Result<Vec<AbortedTransaction>> {
         if !self.run.is_compacted {
-            return Vec::new();
+            return Ok(Vec::new());
         }
         let records = self.segment.base_offset..self.end;
-        let mut aborted = self.reader.known_aborted(&records).unwrap_or_default();
+        let mut aborted = match self.reader.known_aborted(&records) {
+            Err(ReadError::Io(error)) if is_out_of_descriptors(&error) => return Err(error),
+            known => known.unwrap_or_default(),
+        };
         aborted.retain(|transaction| records.contains(&transaction.last_offset));
-        aborted
+        Ok(aborted)
     }
 
     /// Replaces a segment by the batches that `write` adds, unless they are the same. Returns the path at which the old

@@ -19,7 +19,6 @@ use super::repair::SegmentRepair;
 use super::repair_options::SalvageReplicas;
 use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
-use crate::files::offset_gaps;
 
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
 pub(super) fn run(
@@ -27,7 +26,7 @@ pub(super) fn run(
     salvage: SalvageReplicas<'_>,
     open_transactions: &BTreeMap<ProducerId, Offset>,
 ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
-    let SegmentRepair { dir, segment, reader, .. } = *repair;
+    let SegmentRepair { segment, reader, .. } = *repair;
     let mut given_up = Vec::new();
     let kept = repair.replace(segment, |output| {
         output.differ()?;
@@ -39,8 +38,7 @@ pub(super) fn run(
             position = lost.positions.end;
         }
         writer.copy_intact(position..segment.sealed_size().unwrap_or_default())?;
-        // Durable before the swap. Otherwise recovery would take the gaps for lost writes.
-        Ok(dir.watch(offset_gaps::allow_below(dir.disk(), segment.files().dir(), repair.end))?)
+        repair.allow_gaps()
     })?;
     Ok((kept.expect("a repaired segment differs from the damaged one"), given_up))
 }

@@ -10,8 +10,20 @@ use record::Offset;
 use super::{Damage, MissingBatches, Segment};
 use crate::files;
 use crate::files::inventory::{Inventory, InventoryEntry};
+use crate::files::io_errors::is_unreadable;
 use crate::read_error::ReadError;
-use crate::transactions::TransactionIndex;
+use crate::transactions::{TransactionIndex, is_loss};
+
+/// The use of the batches of a read. It decides whether the read passes missing ones in an only replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReadPurpose {
+    /// A consumer continues with the next segment.
+    Consume,
+    /// A follower stops at damage, because it would never get the markers of the repair.
+    Replicate,
+    /// A backup, a link or an upload also stops at removed oldest files, because its copy would count as complete.
+    Copy,
+}
 
 impl Segment {
     /// Returns what the segment is known to lack.
@@ -65,26 +77,33 @@ impl Segment {
     /// Returns whether entries of aborted transactions may be gone with batches of this damaged segment. The next one
     /// begins at `end`.
     pub(crate) fn may_lack_aborts(&self, end: Offset) -> io::Result<bool> {
-        let (disk, dir) = (self.files.disk(), self.files.dir());
-        let has_index = |entry: &InventoryEntry| {
-            disk.metadata_len(&files::path(dir, entry.base, files::TXN_INDEX)).unwrap_or(0) >= entry.aborted_bytes
-                && TransactionIndex::new(&self.files, entry.base).has_any().is_ok()
-        };
-        Ok(match Inventory::load(disk, dir)?.covering(&(self.base_offset..end)) {
-            Some(entries) => !entries.iter().all(has_index),
-            None => self.missing().is_some(),
-        })
+        let inventory = Inventory::load(self.files.disk(), self.files.dir())?;
+        let Some(entries) = inventory.covering(&(self.base_offset..end)) else { return Ok(self.missing().is_some()) };
+        match entries.iter().try_for_each(|entry| self.check_index(entry)) {
+            Err(error) if is_loss(&error) || is_unreadable(&error) => Ok(true),
+            checked => checked.map(|()| false),
+        }
+    }
+
+    /// Checks that the index of aborted transactions which `entry` describes is complete.
+    fn check_index(&self, entry: &InventoryEntry) -> io::Result<()> {
+        let path = files::path(self.files.dir(), entry.base, files::TXN_INDEX);
+        if entry.aborted_bytes > 0 && self.files.disk().metadata_len(&path)? < entry.aborted_bytes {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        TransactionIndex::new(&self.files, entry.base).has_any().map(drop)
     }
 
     /// Checks that a reader may continue with the next segment.
-    pub(crate) fn check_passable(&self, is_follower: bool) -> Result<(), ReadError> {
+    pub(crate) fn check_passable(&self, purpose: ReadPurpose) -> Result<(), ReadError> {
         let position = match self.missing() {
+            None if purpose == ReadPurpose::Copy && self.is_removed() => 0,
             None => return Ok(()),
             Some(MissingBatches::AtEnd) => self.sealed_size().unwrap_or_default(),
             Some(MissingBatches::File) => 0,
         };
         // No operator empties a file to get on.
-        if is_follower || self.awaits_replica() || self.sealed_size() == Some(0) {
+        if purpose != ReadPurpose::Consume || self.awaits_replica() || self.sealed_size() == Some(0) {
             return Err(ReadError::Corrupt { segment: self.base_offset, position });
         }
         Ok(())

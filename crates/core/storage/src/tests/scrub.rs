@@ -3,6 +3,7 @@
 
 mod compacted_logs;
 mod deleted_keys;
+mod lost_markers;
 mod missing_batches;
 
 use std::cell::Cell;

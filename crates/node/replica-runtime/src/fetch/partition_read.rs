@@ -411,8 +411,8 @@ impl PartitionRead {
         let end = partition.read_end(if reads_committed { ReadUpperBound::LastStable } else { request.end });
         let ReadAttemptOptions { position, max_bytes, at_least_one_batch, mode, .. } = options;
         let from = request.fetch_offset;
-        let is_for_follower = matches!(options.sender, FetchRequester::Follower(_));
-        let limits = ReadOptions { upper: end, max_bytes, at_least_one_batch, hint: position, mode, is_for_follower };
+        let purpose = options.sender.purpose();
+        let limits = ReadOptions { upper: end, max_bytes, at_least_one_batch, hint: position, mode, purpose };
         let read = match (&divergence, preferred_read_replica) {
             (None, None) if request.has_moved(partition) => return PartitionRead::moved(partition),
             (None, None) => partition.read(from, limits, reads_committed),

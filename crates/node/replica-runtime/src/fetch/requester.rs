@@ -7,6 +7,7 @@ use access::{Operation, Resource};
 use host::Clock;
 use record::{BrokerId, Offset};
 use security::authorization::ClientAuthorization;
+use storage::ReadPurpose;
 use wire::ErrorCode;
 use wire::messages::fetch::FetchRequest;
 
@@ -24,6 +25,8 @@ pub enum FetchRequester {
         nearer: Box<[BrokerId]>,
         /// `true` when the consumer reads only records of committed transactions (`isolation.level=read_committed`).
         read_committed: bool,
+        /// `true` for a backup or a link, which must not pass missing records.
+        is_copy: bool,
         /// The authorization of the consumer, which must be allowed to read each topic.
         authorization: ClientAuthorization,
         /// The time of the fetch on the monotonic clock, if this node had no lease then.
@@ -82,7 +85,7 @@ impl FetchRequester {
         let rack = request.rack_id.to_str();
         let nearer = if rack.is_empty() { Box::default() } else { nearer(&rack) };
         let read_committed = request.isolation_level == READ_COMMITTED;
-        FetchRequester::Consumer { nearer, read_committed, authorization, leaseless_at }
+        FetchRequester::Consumer { nearer, read_committed, is_copy: request.is_copy, authorization, leaseless_at }
     }
 }
 
@@ -99,6 +102,15 @@ impl FetchRequester {
     /// Returns whether the sender reads only records of committed transactions.
     pub fn reads_committed(&self) -> bool {
         matches!(self, FetchRequester::Consumer { read_committed: true, .. })
+    }
+
+    /// Returns what the sender does with the records.
+    pub fn purpose(&self) -> ReadPurpose {
+        match self {
+            FetchRequester::Consumer { is_copy: false, .. } => ReadPurpose::Consume,
+            FetchRequester::Consumer { is_copy: true, .. } => ReadPurpose::Copy,
+            FetchRequester::Follower(_) | FetchRequester::UnauthorizedFollower => ReadPurpose::Replicate,
+        }
     }
 
     /// Returns whether the result for a partition depends only on the request and the partition's records and offsets,

@@ -3,6 +3,7 @@
 //! No read waits for the store. It fails with [`ReadError::Downloading`] instead, and the end of the download wakes the
 //! fetches of the partition. Other callers repeat it with [`until_downloaded`].
 
+use std::io::ErrorKind;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,6 +46,7 @@ impl Partition {
             false => Ok(self.reader.read(from, options)?.map(|records| (records, Vec::new()))),
         };
         local(from).or_else(|refusal| {
+            self.suspect_shortened(&refusal);
             let remote = self.remote_part_with(from, refusal)?;
             let Some(batches) = remote.read(from, options.max_bytes)? else { return local(remote.offsets.end) };
             let records = batches.slice();
@@ -56,6 +58,14 @@ impl Partition {
         })
     }
 
+    /// Requests a check of the log if a read has met the end of a file too early.
+    fn suspect_shortened(&self, refusal: &ReadError) {
+        let is_short = matches!(refusal, ReadError::Io(error) if error.kind() == ErrorKind::UnexpectedEof);
+        if is_short && !self.cleaning.awaits_check() && self.reader.damaged_segments() == 0 {
+            self.cleaning.suspect();
+        }
+    }
+
     /// Lists batches like [`LogReader::list_batches`].
     pub fn list_batches(
         &self,
@@ -65,6 +75,7 @@ impl Partition {
     ) -> Result<BatchListing, ReadError> {
         let Range { start: from, end } = offsets;
         self.reader.list_batches(offsets, options, finds_aborted).or_else(|refusal| {
+            self.suspect_shortened(&refusal);
             let remote = self.remote_part_with(from, refusal)?;
             let Some(mut batches) = remote.read(from, options.max_bytes)? else {
                 let mut listing = self.reader.list_batches(remote.offsets.end..end, options, finds_aborted)?;

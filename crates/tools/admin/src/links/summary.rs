@@ -172,6 +172,8 @@ fn notes(status: &LinkStatus) -> Vec<String> {
     let notes = [
         (report.has_listed_topics && status.mirrors.is_empty() && report.skipped.is_empty())
             .then(|| "no topic that the link may describe matches its patterns".to_owned()),
+        source_gaps(status),
+        named("these mirrors lack the oldest records of the source", &report.shorter_mirrors),
         named("these groups have consumed in this cluster, and keep their own offsets", &report.local_groups),
         named("these groups repeat records here that they have finished at the source", &report.trailing_groups),
         named(
@@ -210,6 +212,13 @@ fn notes(status: &LinkStatus) -> Vec<String> {
         }),
     ];
     notes.into_iter().flatten().collect()
+}
+
+/// Returns a sentence with the first gap of each source topic that may have lost records before their copy.
+pub fn source_gaps(status: &LinkStatus) -> Option<String> {
+    const TEXT: &str = "the source has lost records before their copy, unless it has compacted them; the first gaps";
+    let places: Vec<_> = status.mirrors.iter().filter_map(|of| of.mirror.source_gap.as_ref()).collect();
+    (!places.is_empty()).then(|| format!("{TEXT}: {}", listed(&places)))
 }
 
 /// Returns a sentence with the parts of the source that clients may miss after a promotion or failover.

@@ -120,13 +120,14 @@ impl PartitionJob {
         complete_at: Option<Timestamp>,
         transfer: &mut BatchTransfer,
     ) -> Result<Result<CopiedPartition, Restart>, BackupError> {
+        let warnings = Vec::from_iter(self.lower_start(&mut copy));
         let files = std::mem::take(&mut copy.files);
         copy.markers_from.get_or_insert(copy.end);
         let is_outgrown = has_outgrown(&files);
         let (mut has_records, begun) = (!files.is_empty(), Timestamp(self.run.clock.now_ms()));
         let mut writer =
             FileWriter::new(Arc::clone(&self.run.repository), self.partition.clone(), self.run.number, files);
-        let mut copied = CopiedPartition { copy, ..CopiedPartition::default() };
+        let mut copied = CopiedPartition { copy, warnings, ..CopiedPartition::default() };
         self.raise_start(&mut copied, self.bounds.start);
         let mut late_commits = LateCommits::new(self.early_mark);
         while copied.copy.end < self.bounds.end {
@@ -141,6 +142,9 @@ impl PartitionJob {
                     return writer.abandon().await.map(|()| Err(Restart::Compacted));
                 }
                 copied.copy.may_lack_tombstones |= may_lack;
+            }
+            if let Some(offsets) = read.skipped.clone().filter(|_| self.tombstone_retention_ms.is_none()) {
+                self.note_gap(&mut copied, offsets, complete_at.is_some());
             }
             has_records |= !read.batches.is_empty();
             self.store(&read, &mut copied, &mut writer, &mut late_commits).await?;
@@ -181,6 +185,17 @@ impl PartitionJob {
         }
     }
 
+    /// Follows a log start offset that has fallen, as when files were put back. Warns if `copy` lacks their records.
+    fn lower_start(&self, copy: &mut PartitionCopy) -> Option<CopyWarning> {
+        let start = Some(self.bounds.start).filter(|start| *start < copy.start)?;
+        let first = copy.files.first().map_or(copy.start, |file| file.start.min(copy.start));
+        copy.start = start;
+        if start < first {
+            copy.missed_end = copy.missed_end.max(first);
+        }
+        (start < copy.missed_end).then(|| CopyWarning::Returned(self.partition.name.clone()))
+    }
+
     /// Raises the log start offset of the copy to `start`, and warns of records that were deleted before their copy.
     fn raise_start(&self, copied: &mut CopiedPartition, start: Offset) {
         let copy = &mut copied.copy;
@@ -190,6 +205,17 @@ impl PartitionJob {
             copy.missed_end = start;
         }
         (copy.start, copy.end) = (copy.start.max(start), copy.end.max(start));
+    }
+
+    /// Warns of `offsets` without records. In a first copy they may stem from a compaction long ago, but records that
+    /// are newer than an earlier run were missed.
+    fn note_gap(&self, copied: &mut CopiedPartition, offsets: Range<Offset>, is_new: bool) {
+        if is_new {
+            copied.copy.missed_end = offsets.end;
+        }
+        if !copied.warnings.iter().any(|warning| matches!(warning, CopyWarning::Gap { .. })) {
+            copied.warnings.push(CopyWarning::Gap { partition: self.partition.name.clone(), offsets });
+        }
     }
 
     async fn store(

@@ -34,6 +34,22 @@ pub enum CopyWarning {
         /// The offsets of the records.
         offsets: Range<Offset>,
     },
+    /// A partition of a topic that is not compacted has offsets without records.
+    #[error(
+        "{partition}: the leader has no records at offsets {} to {}, and maybe at later ones; it has lost a segment, \
+         unless the topic was once compacted",
+        offsets.start,
+        offsets.end.0 - 1
+    )]
+    Gap {
+        /// The partition with the gap.
+        partition: TopicPartition,
+        /// The first gap that the run has passed.
+        offsets: Range<Offset>,
+    },
+    /// The log start offset has fallen below the first record of the copy.
+    #[error("{0}: the cluster has old records again that the copy may lack; a run with --anew copies them")]
+    Returned(TopicPartition),
     /// A partition was compacted during a copy that took longer than its tombstones stay.
     #[error("{0}: the copy took longer than delete.retention.ms and may lack tombstones; the next run copies it again")]
     SlowCopy(TopicPartition),

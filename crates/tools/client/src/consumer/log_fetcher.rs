@@ -14,11 +14,13 @@ use super::config::ConsumerConfig;
 use super::fetch::{LAST_BY_NAME, fetch_request};
 use super::fetch_session::{FetchSession, PartitionFetchParams};
 use crate::aborted_transactions::AbortedTransactions;
+use crate::copy_connection::CopyConnection;
 use crate::{Client, Refusal, RequestError};
 
 /// A fetch session on a connection of its own. It never connects again, so all its responses come from one process.
 pub struct LogFetcher {
     connection: Connection,
+    skips_lost_segments: bool,
     session: FetchSession,
     /// The limit for one partition that the broker remembers for the session.
     partition_bytes: i32,
@@ -89,8 +91,8 @@ impl Client {
     /// # Errors
     /// The broker is unknown or can't be reached.
     pub async fn log_fetcher(&self, leader: BrokerId) -> Result<LogFetcher, RequestError> {
-        let connection = self.open_connection(&self.address_of(leader)?).await?;
-        Ok(LogFetcher { connection, session: FetchSession::default(), partition_bytes: 0 })
+        let CopyConnection { connection, skips_lost_segments } = CopyConnection::open(self, leader).await?;
+        Ok(LogFetcher { connection, skips_lost_segments, session: FetchSession::default(), partition_bytes: 0 })
     }
 }
 
@@ -98,6 +100,12 @@ impl LogFetcher {
     /// Returns whether the broker refuses a fetch from a topic that has another id by now, as Kafka does from 3.1 on.
     pub fn checks_topic_ids(&self) -> bool {
         self.connection.version_of::<FetchRequest<'_>>(i16::MAX).is_ok_and(|version| version > LAST_BY_NAME)
+    }
+
+    /// Returns whether the broker would skip a lost segment silently, as Apache Kafka does. Ottla responds with
+    /// CORRUPT_MESSAGE.
+    pub fn skips_lost_segments(&self) -> bool {
+        self.skips_lost_segments
     }
 
     /// Makes the next fetch begin a new session, so that its response has all partitions.
@@ -122,7 +130,8 @@ impl LogFetcher {
             leader_epoch,
         };
         let plan = self.session.plan(&wanted.iter().cloned().map(params).collect::<Vec<_>>());
-        let frame = self.connection.call_up_to(i16::MAX, &fetch_request(config, &plan), config.max_wait).await?;
+        let request = FetchRequest { is_copy: true, ..fetch_request(config, &plan) };
+        let frame = self.connection.call_up_to(i16::MAX, &request, config.max_wait).await?;
         let response = frame.read::<FetchResponse<'_>>()?;
         if let Err(refusal) = Refusal::check(response.error_code, || "the fetch".to_owned()) {
             return if self.session.refused(refusal.code) { Ok(FetchedLogs::default()) } else { Err(refusal.into()) };

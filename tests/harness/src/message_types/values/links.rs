@@ -61,7 +61,7 @@ structs! {
         profile, topics, excluded_topics, groups, copies_acls, copies_schemas, rate, checkpoint_interval_ms,
         replication_factor, since_ms,
     }
-    MirrorRecord { name, topic_id, link_id, source_id, begins, ends, stop, running_since_ms, tombstones_ms }
+    MirrorRecord { name, topic_id, link_id, source_id, begins, ends, stop, running_since_ms, tombstones_ms, source_gap }
     MirrorStop { kind, reason }
     MirrorChange { mirror, is_new, configs }
     MirrorConfig { name, value }
@@ -74,7 +74,7 @@ structs! {
         has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
         local_groups, denied_groups, repeating_groups, local_principals, uncopied_topics, uncopied_records,
         trailing_groups, differing_share_groups, leftover_share_groups, knows_share_configs, unstarted_share_groups,
-        conflicting_groups,
+        conflicting_groups, shorter_mirrors,
     }
     MirrorStatus { mirror, partitions }
     MirrorPartition {

@@ -47,7 +47,7 @@ fn read(
         at_least_one_batch: one,
         hint,
         mode: ReadMode::MayBlock,
-        is_for_follower: false,
+        purpose: crate::ReadPurpose::Consume,
     };
     let slice = reader.read(Offset(from), options).unwrap()?;
     let mut bytes = Vec::new();

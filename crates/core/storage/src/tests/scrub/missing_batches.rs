@@ -1,12 +1,9 @@
 //! Tests of segments that were removed, or shortened by whole batches.
 
-use record::TransactionResult::{Abort, Commit};
-
 use super::*;
-use crate::LogConfig;
 use crate::files::inventory::Inventory;
 use crate::tests::compaction::{begin_segment, compact, keyed, records};
-use crate::tests::transactions::{Action, TransactionModel, committed};
+use crate::{LogConfig, ReadPurpose};
 
 fn remove(sim: &SimDisk, numbers: Range<usize>) {
     files(sim, ".log")[numbers].iter().for_each(|path| Disk::sim(sim.clone()).remove_file(path).unwrap());
@@ -81,14 +78,20 @@ fn a_gap_that_another_programs_compaction_may_have_left_is_no_damage() {
 }
 
 #[test]
-fn a_follower_does_not_pass_the_gap_of_an_only_replica() {
-    let sim = SimDisk::new();
-    let (log, _) = filled(&sim);
-    let (reader, gap) = (log.reader(), log.reader().sealed_segments()[1].base_offset);
-    remove(&sim, 1..2);
-    close_files(&log);
-    let read = |is_for_follower| reader.read(gap, ReadOptions { is_for_follower, ..ReadOptions::up_to(reader.end()) });
-    assert!(matches!((read(false), read(true)), (Ok(Some(_)), Err(ReadError::Corrupt { .. }))));
+fn only_consumers_pass_all_gaps_of_an_only_replica() {
+    for (removed, stops) in [(1, [false, true, true]), (0, [false, false, true])] {
+        let sim = SimDisk::new();
+        let (log, _) = filled(&sim);
+        let (reader, gap) = (log.reader(), log.reader().sealed_segments()[removed].base_offset);
+        remove(&sim, removed..removed + 1);
+        close_files(&log);
+        let stops_for = |purpose| match reader.read(gap, ReadOptions { purpose, ..ReadOptions::up_to(reader.end()) }) {
+            Ok(Some(_)) => false,
+            Err(ReadError::Corrupt { .. }) => true,
+            other => panic!("{other:?}"),
+        };
+        assert_eq!([ReadPurpose::Consume, ReadPurpose::Replicate, ReadPurpose::Copy].map(stops_for), stops);
+    }
 }
 
 #[test]
@@ -186,29 +189,43 @@ fn a_compacted_segment_that_was_removed_or_emptied_comes_back() {
 }
 
 #[test]
-fn transactions_keep_their_results_whatever_is_left_of_a_segments_files() {
-    // The lengths that are left of the batches, and of the index with two aborted transactions.
-    for (log_len, index_len) in [(0, 0), (0, 34), (0, 68), (100, 0)] {
-        let sim = SimDisk::new();
-        let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
-        let ends = [Action::End(1, Abort), Action::End(2, Abort)];
-        for segment in [
-            &[1, 2, 3].map(Action::Write)[..],
-            &ends,
-            &[Action::Write(2), Action::End(2, Commit), Action::End(3, Commit)],
-        ] {
-            segment.iter().for_each(|action| model.run(&mut log, *action));
-            log.seal().unwrap();
-        }
-        log.close().unwrap();
-        for (path, len) in [(&files(&sim, ".log")[1], log_len), (&files(&sim, ".txnindex")[0], index_len)] {
-            Disk::sim(sim.clone()).open(path, OpenMode::ReadWrite).unwrap().set_len(len).unwrap();
-        }
-        let log = open(&sim, small(), LastShutdown::Clean);
-        let read = log.reader().read_committed(Offset(0), ReadOptions::up_to(log.reader().end()));
-        assert!(matches!(read, Err(ReadError::Corrupt { .. })), "{log_len} {index_len}");
-        let run = repair_run(&log, &|_| Err(io::ErrorKind::NotFound.into()), NOW);
-        log.scrub().repair_uncleanly(Offset(3), &run, &|_| Ok(Vec::new())).unwrap();
-        assert_eq!(committed(&log.reader()), model.expected(), "{log_len} {index_len}");
+fn a_full_disk_does_not_hide_the_loss_of_a_compacted_segment() {
+    let sim = SimDisk::new();
+    drop(compacted(&sim));
+    remove(&sim, 3..4);
+    let mut log = open(&sim, small(), LastShutdown::ProcessCrash);
+    log.reader().stop_at_missing_batches(true);
+    let refuse_file = || sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
+    let damage = || open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash).damage();
+    refuse_file();
+    log.reader().update_inventory().unwrap();
+    assert_eq!((damage(), log.damage().len()), (log.damage(), 1));
+    refuse_file();
+    log.expire_to(log.reader().sealed_segments()[1].base_offset).unwrap();
+    assert_eq!(damage(), log.damage());
+}
+
+#[test]
+fn segments_enter_the_inventory_once_there_is_room() {
+    let sim = SimDisk::new();
+    let reader = filled(&sim).0.reader();
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
+    (0..2).for_each(|_| reader.update_inventory().unwrap());
+    let inventory = Inventory::load(&Disk::sim(sim), first_segment().parent().unwrap()).unwrap();
+    assert_eq!(inventory.entries.len(), reader.sealed_segments().len());
+}
+
+#[test]
+fn no_crash_of_a_compaction_looks_like_a_loss() {
+    let sim = SimDisk::new();
+    let mut log = create(&sim, small());
+    // Most segments lose their last batch, which leaves a gap.
+    (0..60).for_each(|n| _ = append(&mut log, &[keyed(Compression::None, &[(&(n % 9).to_string(), Some("value"))])]));
+    begin_segment(&mut log);
+    log.flush().unwrap();
+    sim.forget_history();
+    assert!(compact(&mut log, NOW.0) > 0);
+    for crashed in sim.crash_points() {
+        assert_eq!(open(&crashed.fork_after_process_crash(), small(), LastShutdown::ProcessCrash).damage(), []);
     }
 }

@@ -43,6 +43,7 @@ fn view(partitions: &[Arc<Partition>]) -> View {
 fn consumer(read_committed: bool) -> FetchRequester {
     FetchRequester::Consumer {
         leaseless_at: None,
+        is_copy: false,
         nearer: Box::default(),
         read_committed,
         authorization: ClientAuthorization::default(),

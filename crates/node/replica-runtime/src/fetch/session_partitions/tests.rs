@@ -36,6 +36,7 @@ fn partition() -> Arc<Partition> {
 fn consumer() -> FetchRequester {
     FetchRequester::Consumer {
         leaseless_at: None,
+        is_copy: false,
         nearer: Box::default(),
         read_committed: false,
         authorization: ClientAuthorization::default(),

@@ -1,9 +1,10 @@
 //! Reads and writes the whole batches of one partition at a time, without decoding their records.
 
 use std::collections::HashMap;
+use std::ops::Range;
 
 use bytes::Bytes;
-use net::outgoing::{Connection, ResponseFrame};
+use net::outgoing::ResponseFrame;
 use record::{BatchHeader, BrokerId, LeaderEpoch, Offset, ProducerId, ReplicatedBatches, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
@@ -11,13 +12,14 @@ use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTo
 use wire::messages::restore_batches::{RestoreBatchesRequest, RestoreBatchesResponse};
 
 use crate::aborted_transactions::{AbortedTransactions, is_abort};
+use crate::copy_connection::CopyConnection;
 use crate::topic_partition::no_such_partition;
 use crate::{Admin, Isolation, Refusal, RequestError, TopicPartition};
 
 /// A reader and writer of whole batches. It has connections of its own, so that several transfers run side by side.
 pub struct BatchTransfer {
     admin: Admin,
-    connections: HashMap<BrokerId, Connection>,
+    connections: HashMap<BrokerId, CopyConnection>,
 }
 
 /// A partition with the id of its topic. The id distinguishes topics that had the same name at different times.
@@ -71,6 +73,8 @@ pub struct CommittedBatches {
     pub next: Offset,
     /// `true` if offsets have no records, as after a compaction. Markers and aborted records count as records.
     pub has_gap: bool,
+    /// The first offsets without a batch, if the broker would skip a lost segment silently, as Apache Kafka does.
+    pub skipped: Option<Range<Offset>>,
 }
 
 impl Admin {
@@ -119,10 +123,11 @@ impl BatchTransfer {
             max_bytes: range.max_bytes,
             isolation_level: Isolation::ReadCommitted.code(),
             topics: vec![topic].into(),
+            is_copy: true,
             ..FetchRequest::default()
         };
-        let frame = leader.call(&request).await?;
-        read_fetched(&frame, &partition.name, range)
+        let frame = leader.connection.call(&request).await?;
+        read_fetched(&frame, &partition.name, range, leader.skips_lost_segments)
     }
 
     /// Appends `batches` at their own offsets to a topic that is being restored, if the log ends at `log_end`. Returns
@@ -163,14 +168,14 @@ impl BatchTransfer {
     ) -> Result<Offset, RequestError> {
         // The error is temporary, because the broker that was asked may not know the new topic yet.
         let leader = self.leader(partition).await?.ok_or_else(|| no_such_partition(&partition.name))?;
-        let frame = leader.call_unlisted(request).await?;
+        let frame = leader.connection.call_unlisted(request).await?;
         let response = frame.read::<RestoreBatchesResponse<'_>>()?;
         Refusal::check_with(response.error_code, response.error_message, || partition.name.to_string())?;
         Ok(Offset(response.log_end_offset))
     }
 
     /// Returns the connection to the leader of a partition; `None` if no topic has its name and its id.
-    async fn leader(&mut self, partition: &IdentifiedPartition) -> Result<Option<&Connection>, RequestError> {
+    async fn leader(&mut self, partition: &IdentifiedPartition) -> Result<Option<&CopyConnection>, RequestError> {
         let (client, index) = (&self.admin.client, partition.name.partition);
         let topic = match client.topic_with(&partition.name.topic, &[index]).await {
             Ok(topic) if topic.id == partition.topic_id => topic,
@@ -178,9 +183,8 @@ impl BatchTransfer {
             _ => return Ok(None),
         };
         let leader = topic.leader(index).ok_or_else(|| topic.no_leader(index))?;
-        if !self.connections.get(&leader).is_some_and(Connection::is_open) {
-            let connection = client.open_connection(&client.address_of(leader)?).await?;
-            self.connections.insert(leader, connection);
+        if !self.connections.get(&leader).is_some_and(|leader| leader.connection.is_open()) {
+            self.connections.insert(leader, CopyConnection::open(client, leader).await?);
         }
         Ok(self.connections.get(&leader))
     }
@@ -205,6 +209,7 @@ fn read_fetched(
     frame: &ResponseFrame,
     name: &TopicPartition,
     range: BatchRange,
+    skips_lost_segments: bool,
 ) -> Result<FetchedBatches, RequestError> {
     let refusal = |code, message| RequestError::from(Refusal { subject: name.to_string(), code, message });
     let response = frame.read::<FetchResponse<'_>>()?;
@@ -218,7 +223,8 @@ fn read_fetched(
         ErrorCode::OFFSET_OUT_OF_RANGE => return Ok(FetchedBatches::OutOfRange),
         code @ ErrorCode::CORRUPT_MESSAGE => {
             let text = format!(
-                "the broker can't read offset {}; `ottla cluster` names the damaged segment or the lost object",
+                "the broker can't read offset {}; `ottla cluster` reports a damaged segment or a lost object, and \
+                 `ottla topic delete-records` gives up oldest files that were removed",
                 range.from
             );
             return Err(refusal(code, Some(text)));
@@ -233,7 +239,18 @@ fn read_fetched(
     if batches.is_empty() && is_withheld {
         return Err(refusal(ErrorCode::OFFSET_NOT_AVAILABLE, None));
     }
-    Ok(FetchedBatches::Batches(Box::new(committed(frame, &data, &batches, range))))
+    // Kafka responds alike for both causes, so the offsets can't be skipped.
+    if batches.is_empty() && skips_lost_segments && range.from < range.until {
+        let text = format!(
+            "the broker sends no records from offset {} on; its tiered storage is slow, or it has lost its last \
+             segments and needs a new record",
+            range.from
+        );
+        return Err(refusal(ErrorCode::OFFSET_NOT_AVAILABLE, Some(text)));
+    }
+    let mut read = committed(frame, &data, &batches, range);
+    read.skipped.take_if(|_| !skips_lost_segments);
+    Ok(FetchedBatches::Batches(Box::new(read)))
 }
 
 fn committed(
@@ -252,11 +269,15 @@ fn committed(
         last: None,
         next: range.from,
         has_gap: false,
+        skipped: None,
     };
     let mut scratch = Vec::new();
     for batch in batches.iter().take_while(|batch| batch.header().base_offset < range.until) {
         let header = *batch.header();
         read.has_gap |= header.base_offset > read.next || header.record_count <= header.last_offset_delta;
+        if header.base_offset > read.next {
+            read.skipped.get_or_insert(read.next..header.base_offset);
+        }
         let is_kept = !aborted.skips(&batch, &mut scratch) && header.record_count > 0;
         if is_kept && !header.attributes.is_control() {
             read.batches.push(frame.share(batch.bytes()));
@@ -267,6 +288,7 @@ fn committed(
         (read.last, read.next) = (Some(header), header.next_offset());
     }
     if read.last.is_none() && read.next < range.until {
+        read.skipped = Some(read.next..range.until);
         (read.next, read.has_gap) = (range.until, true);
     }
     read

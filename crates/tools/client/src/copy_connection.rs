@@ -1,0 +1,27 @@
+//! A connection over which a backup or a link copies logs.
+
+use net::outgoing::{CallError, Connection};
+use record::BrokerId;
+use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
+
+use crate::{Client, RequestError};
+
+/// A connection to one broker, with the meaning of the gaps in its logs.
+pub(crate) struct CopyConnection {
+    pub(crate) connection: Connection,
+    /// `true` unless the broker is Ottla. That refuses to skip a lost segment for a copy, and has gaps for other
+    /// reasons, as in mirrors and restored topics.
+    pub(crate) skips_lost_segments: bool,
+}
+
+impl CopyConnection {
+    pub(crate) async fn open(client: &Client, broker: BrokerId) -> Result<CopyConnection, RequestError> {
+        let connection = client.open_connection(&client.address_of(broker)?).await?;
+        let request = DescribeClusterRequest { include_status: true, ..Default::default() };
+        let skips_lost_segments = match connection.call(&request).await {
+            Err(CallError::Unsupported { .. }) => true,
+            frame => frame?.read::<DescribeClusterResponse<'_>>()?.last_own_api_key == 0,
+        };
+        Ok(CopyConnection { connection, skips_lost_segments })
+    }
+}

@@ -1,0 +1,115 @@
+//! Sources that lose a segment before a link and a backup have copied it.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use harness::Broker;
+
+use super::{PROMOTE, Profiles, assert_refused, catch_up, on, pair, records, status, transact, until_shown, write};
+use crate::cluster::ended;
+use crate::mixed_cluster::kafka_node::KafkaNode;
+
+/// Writes three segments with one record each, of which the link and the backup get the first. Returns the command
+/// that continues the backup.
+fn fall_behind(source: &Broker, target: &Broker, profiles: &Profiles) -> String {
+    let (large, backup) = ("x".repeat(600_000), format!("backup {} --topic holed", profiles.path("holed").display()));
+    on(source, "topic create holed -c segment.bytes=1048576");
+    write(source, "holed", &large);
+    on(target, "link create old --topics holed --checkpoint-interval 200ms");
+    catch_up(target);
+    on(target, "link pause old");
+    on(source, &backup);
+    (0..2).for_each(|_| write(source, "holed", &large));
+    backup
+}
+
+fn second_segment(data_dir: &Path) -> PathBuf {
+    data_dir.join(format!("holed-0/{:020}.log", 1))
+}
+
+#[test]
+fn copies_wait_for_a_missing_segment_of_an_only_replica() {
+    let (mut source, target, profiles) = pair();
+    let backup = fall_behind(&source, &target, &profiles);
+    let segment = source.partition_dir("holed", 0).parent().map(second_segment).unwrap();
+    source.stop();
+    let bytes = fs::read(&segment).unwrap();
+    fs::remove_file(&segment).unwrap();
+    source.start_again_there();
+    on(&target, "link resume old");
+    assert_eq!(records(&source, "holed").len(), 2);
+    assert_refused(&source, &backup, "can't read offset 1");
+    until_shown(&target, "offset 1 can't be read");
+    assert_refused(&target, &format!("{PROMOTE} --timeout 1s"), "offset 1 can't be read");
+
+    source.stop();
+    fs::write(&segment, bytes).unwrap();
+    source.start_again_there();
+    on(&target, PROMOTE);
+    on(&source, &backup);
+    on(&target, &format!("{} --to restored", backup.replacen("backup", "restore", 1)));
+    assert_eq!(["holed", "restored"].map(|topic| records(&target, topic).len()), [3, 3]);
+}
+
+#[test]
+fn copies_notice_oldest_files_that_come_back() {
+    let (mut source, target, profiles) = pair();
+    let earlier = fall_behind(&source, &target, &profiles);
+    let later = format!("backup {}", profiles.path("later").display());
+    let segment = source.partition_dir("holed", 0).join(format!("{:020}.log", 0));
+    let bytes = fs::read(&segment).unwrap();
+    source.stop();
+    fs::remove_file(&segment).unwrap();
+    source.start_again_there();
+    on(&target, "link resume old");
+    catch_up(&target);
+    [&earlier, &later].into_iter().for_each(|backup| drop(on(&source, backup)));
+    source.stop();
+    fs::write(&segment, bytes).unwrap();
+    source.start_again_there();
+    assert!(on(&target, PROMOTE)[0]["notes"].to_string().contains("lack the oldest records of the source: `holed`"));
+    let said = format!("{:?}", ended(&source, &later.split(' ').collect::<Vec<_>>()));
+    assert!(said.contains("--anew") && said.contains("lacks records"), "{said}");
+    on(&source, &earlier);
+    on(&target, &format!("{} --to restored", earlier.replacen("backup", "restore", 1)));
+    assert_eq!(records(&target, "restored").len(), 3);
+}
+
+#[test]
+fn the_gaps_of_a_restored_topic_are_no_loss() {
+    let (source, target, profiles) = pair();
+    let [first, second] = ["first", "second"].map(|name| profiles.path(name).display().to_string());
+    on(&source, "topic create orders");
+    transact(&source, "orders", &["a", "aborted", "b"]);
+    on(&source, &format!("backup {first}"));
+    on(&source, &format!("restore {first} --topic orders --to restored"));
+    on(&target, "link create old --topics restored");
+    catch_up(&target);
+    let said = format!("{} {:?}", status(&target), ended(&source, &["backup", &second]));
+    assert!(!said.contains("has lost") && said.contains("Some(0)"), "{said}");
+}
+
+/// Kafka skips a missing segment without a word, also if it has other replicas.
+pub fn assert_names_gaps(kafka: &mut KafkaNode) {
+    let source = kafka.as_broker();
+    let profiles = Profiles::with_old(source.bootstrap());
+    let mut target = profiles.broker(&[]);
+    let backup = fall_behind(&source, &target, &profiles);
+    kafka.stop();
+    fs::remove_file(second_segment(&kafka.data_dir())).unwrap();
+    fs::write(kafka.data_dir().join(format!("holed-0/{:020}.log", 2)), []).unwrap();
+    kafka.start_again();
+    kafka.await_port();
+    on(&target, "link resume old");
+    until_shown(&target, "no records come from offset 1");
+    assert_refused(&source, &backup, "sends no records from offset 1");
+    write(&source, "holed", "new");
+    catch_up(&target);
+    target.kill();
+    target.start_again_there();
+    let notes = on(&target, PROMOTE)[0]["notes"].to_string();
+    assert!(notes.contains("holed-0 at offsets 1 to 1"), "{notes}");
+    assert_eq!(records(&target, "holed").len(), 2);
+    let said = format!("{:?}", ended(&source, &backup.split(' ').collect::<Vec<_>>()));
+    assert!(said.contains("no records at offsets 1 to 1") && said.contains("lacks records"), "{said}");
+}
