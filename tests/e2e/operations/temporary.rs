@@ -7,7 +7,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use harness::tools::{output_of, run};
+use harness::tools::{output_of, require, run};
 use harness::{Broker, PATIENCE, exits_in_time, lines_of, ottla_binary, pid_of};
 use rustix::process::{Signal, kill_process};
 use serde_json::Value;
@@ -162,6 +162,18 @@ fn run_gives_the_command_its_streams_and_ends_what_it_leaves() {
     let pids = fs::read_to_string(place.0.path().join("pids")).unwrap();
     assert_eq!(pids.split_whitespace().map(is_running).collect::<Vec<_>>(), [false, false]);
     assert_eq!(place.clusters(), 0);
+}
+
+#[test(needs_tools)]
+fn run_ends_what_the_command_leaves_although_a_listing_of_processes_fails() {
+    require("strace", &["-V"]);
+    let place = Workplace::with_seed("");
+    let mut command = Command::new("strace");
+    command.args(["-o", "trace", "-P", "/proc", "-e", "inject=getdents64:error=ENOMEM:when=1", ottla_binary()]);
+    command.args(["run", "--", "sh", "-c", "sleep 600 > /dev/null 2>&1 & echo $!"]);
+    let pid = String::from_utf8(output_of(place.prepare(&mut command), b"")).unwrap();
+    assert!(fs::read_to_string(place.0.path().join("trace")).unwrap().contains("INJECTED"));
+    assert!(!is_running(pid.trim()));
 }
 
 #[test]

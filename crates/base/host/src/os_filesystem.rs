@@ -150,12 +150,18 @@ pub(crate) fn exists(path: &Path) -> io::Result<bool> {
 }
 
 pub(crate) fn read_dir(path: &Path) -> io::Result<Vec<DirEntry>> {
-    fs::read_dir(path)?.map(|entry| dir_entry(&entry?)).collect()
-}
-
-fn dir_entry(entry: &fs::DirEntry) -> io::Result<DirEntry> {
-    let name = entry.file_name().to_string_lossy().into_owned();
-    Ok(DirEntry { name, is_dir: entry.file_type()?.is_dir() })
+    let mut entries = Vec::new();
+    for entry in fs::read_dir(path)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        match entry.file_type() {
+            Ok(kind) => entries.push(DirEntry { name, is_dir: kind.is_dir() }),
+            // `/proc` and some filesystems list names without their types. Such an entry may be gone before its `stat`.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(entries)
 }
 
 pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {

@@ -34,7 +34,7 @@ impl ChildProcesses {
     /// Makes this process the parent of all its descendants whose own parent ends.
     pub fn adopt_orphans() -> io::Result<ChildProcesses> {
         set_child_subreaper(Some(getpid()))?;
-        Ok(ChildProcesses { child_ended: unix::signal(SignalKind::child())?, earlier: children() })
+        Ok(ChildProcesses { child_ended: unix::signal(SignalKind::child())?, earlier: children()? })
     }
 
     /// Waits for the end of the child `pid`, and reaps others meanwhile. Returns its exit code as a shell does. Safe to
@@ -53,14 +53,17 @@ impl ChildProcesses {
         let (began, mut terminated) = (Instant::now(), HashSet::new());
         loop {
             while self.reap().is_some() {}
-            let left: Vec<Pid> = children().difference(&self.earlier).copied().collect();
-            if left.is_empty() {
+            let left = children().map(|all| &all - &self.earlier);
+            if left.as_ref().is_ok_and(HashSet::is_empty) {
                 return;
             }
             if began.elapsed() >= END_MAX {
-                return tracing::warn!("cannot end the processes {left:?}, which the command has left");
+                return match left {
+                    Ok(left) => tracing::warn!("cannot end the processes {left:?}, which the command has left"),
+                    Err(error) => tracing::warn!("cannot find the processes that the command has left: {error}"),
+                };
             }
-            for pid in left {
+            for pid in left.unwrap_or_default() {
                 // An error shows in the next round, as a process that is still there.
                 if began.elapsed() >= GRACE {
                     let _ = kill_process(pid, Signal::KILL);
@@ -85,23 +88,18 @@ pub fn is_in_foreground() -> bool {
     status_numbers("self").is_some_and(|[_, group, _, _, foreground]| group == foreground)
 }
 
-fn children() -> HashSet<Pid> {
+fn children() -> io::Result<HashSet<Pid>> {
     // Most commands leave nothing, and a machine may have thousands of processes.
     let flags = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
     if waitid(WaitId::All, flags).is_err() {
-        return HashSet::new();
+        return Ok(HashSet::new());
     }
     let own = getpid().as_raw_pid();
     let child = |name: &str| {
         let pid = Pid::from_raw(name.parse().ok()?)?;
         status_numbers(name).is_some_and(|[parent, ..]| parent == own).then_some(pid)
     };
-    Disk::real()
-        .read_dir(Path::new("/proc"))
-        .unwrap_or_default()
-        .iter()
-        .filter_map(|entry| child(&entry.name))
-        .collect()
+    Ok(Disk::real().read_dir(Path::new("/proc"))?.iter().filter_map(|entry| child(&entry.name)).collect())
 }
 
 /// Returns the parent, the process group, the session, the terminal and the terminal's foreground group of a process.
