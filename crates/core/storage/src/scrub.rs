@@ -106,9 +106,9 @@ impl LogReader {
         self.segment_list().all().last().is_some_and(|active| !active.damage().is_empty())
     }
 
-    /// Returns whether the segment at `base_offset` is known to be damaged.
-    pub fn has_known_damage(&self, base_offset: Offset) -> bool {
-        self.segment_list().from(base_offset).first().is_some_and(|segment| segment.is_damaged())
+    /// Returns whether the segment with `offset` is known to be damaged.
+    pub fn has_known_damage(&self, offset: Offset) -> bool {
+        self.segment_list().from(offset).first().is_some_and(|segment| segment.is_damaged())
     }
 
     /// Returns the number of segments that are known to be damaged.

@@ -55,8 +55,6 @@ fn last_with_records(log: &Partition, mut from: Offset, end: LogPosition) -> Res
 
 /// Requests a check of `log`, which marks and repairs its damage at `offset`. Returns the error until then.
 fn damaged(log: &Partition, offset: Offset) -> LinkError {
-    if !log.cleaning().awaits_check() && !log.reader().has_known_damage(offset) {
-        log.cleaning().suspect();
-    }
+    log.suspect_damage_at(offset);
     LinkError::new(format!("the mirror's log is damaged at offset {offset}"))
 }

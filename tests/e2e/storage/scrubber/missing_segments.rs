@@ -11,7 +11,7 @@ use wire::ErrorCode;
 use super::all_replicas::ALLOW;
 use super::last_batch::checked;
 use super::{SCRUBBING, has_logged, options, until};
-use crate::operations::links::on;
+use crate::operations::links::{on, write};
 use crate::replication::Nodes;
 use crate::transactions::writer::Writer;
 
@@ -125,5 +125,22 @@ fn a_read_reports_a_segment_that_was_shortened_while_the_broker_runs() {
         let response = Connection::open(node).call(FETCH, &fetch_request(&topic, 0, 3, 1 << 20));
         assert_ne!(response.responses[0].partitions[0].error_code, 0);
         until("the damage is found", || checked(node).contains("1 damaged segment"));
+    }
+}
+
+#[test]
+fn a_read_reports_a_shortened_segment_although_another_one_is_damaged() {
+    let nodes = Nodes::of(vec![Broker::own(&options(&["ottla.scrub.interval.ms=600000"]))]);
+    let node = nodes.node(1);
+    let topic = nodes.create("short", &["--partitions", "1", "--config", "segment.bytes=1048576"]);
+    (0..3).for_each(|_| write(node, &topic, &"x".repeat(600_000)));
+    for (base, finding) in [(0, "1 damaged segment"), (1, "2 damaged segments")] {
+        let segment = node.partition_dir(&topic, 0).join(format!("{base:020}.log"));
+        fs::File::options().write(true).open(segment).unwrap().set_len(300_000).unwrap();
+        until("the damage is found", || {
+            let response = Connection::open(node).call(FETCH, &fetch_request(&topic, 0, base, 1 << 20));
+            assert_ne!(response.responses[0].partitions[0].error_code, 0);
+            checked(node).contains(finding)
+        });
     }
 }

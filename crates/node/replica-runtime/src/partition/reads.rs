@@ -46,7 +46,7 @@ impl Partition {
             false => Ok(self.reader.read(from, options)?.map(|records| (records, Vec::new()))),
         };
         local(from).or_else(|refusal| {
-            self.suspect_shortened(&refusal);
+            self.suspect_shortened(from, &refusal);
             let remote = self.remote_part_with(from, refusal)?;
             let Some(batches) = remote.read(from, options.max_bytes)? else { return local(remote.offsets.end) };
             let records = batches.slice();
@@ -58,10 +58,16 @@ impl Partition {
         })
     }
 
-    /// Requests a check of the log if a read has met the end of a file too early.
-    fn suspect_shortened(&self, refusal: &ReadError) {
-        let is_short = matches!(refusal, ReadError::Io(error) if error.kind() == ErrorKind::UnexpectedEof);
-        if is_short && !self.cleaning.awaits_check() && self.reader.damaged_segments() == 0 {
+    /// Requests a check of the log if the read at `from` has met the end of a file too early.
+    fn suspect_shortened(&self, from: Offset, refusal: &ReadError) {
+        if matches!(refusal, ReadError::Io(error) if error.kind() == ErrorKind::UnexpectedEof) {
+            self.suspect_damage_at(from);
+        }
+    }
+
+    /// Requests a check of the log, unless one is under way, or the segment with `offset` is known to be damaged.
+    pub fn suspect_damage_at(&self, offset: Offset) {
+        if !self.cleaning.awaits_check() && !self.reader.has_known_damage(offset) {
             self.cleaning.suspect();
         }
     }
@@ -75,7 +81,7 @@ impl Partition {
     ) -> Result<BatchListing, ReadError> {
         let Range { start: from, end } = offsets;
         self.reader.list_batches(offsets, options, finds_aborted).or_else(|refusal| {
-            self.suspect_shortened(&refusal);
+            self.suspect_shortened(from, &refusal);
             let remote = self.remote_part_with(from, refusal)?;
             let Some(mut batches) = remote.read(from, options.max_bytes)? else {
                 let mut listing = self.reader.list_batches(remote.offsets.end..end, options, finds_aborted)?;

@@ -180,9 +180,7 @@ impl HostedSharePartition {
                 // Retention has just passed the offset.
                 Err(ReadError::OffsetOutOfRange { .. }) => continue,
                 Err(error @ ReadError::Corrupt { segment, .. }) => {
-                    if !partition.reader().has_known_damage(segment) && !partition.cleaning().awaits_check() {
-                        partition.cleaning().suspect();
-                    }
+                    partition.suspect_damage_at(segment);
                     return PartitionAttempt::Damaged(error);
                 }
                 Err(error) => {
