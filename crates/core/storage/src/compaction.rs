@@ -199,7 +199,7 @@ impl Compaction {
         let files = self.files();
         let mut sealed = self.reader.shared().sealed();
         // After a truncation, records that were never mapped may have offsets below `mapped.end`.
-        if self.dir.failed() || !sealed.may_compact(&files) || sealed.truncations != truncations {
+        if self.dir.failed() || !sealed.may_finish(&files, truncations) {
             return Err(CompactionError::GivenUp);
         }
         self.dir.note_compacted_to(files.name(), mapped.end)?;

@@ -76,6 +76,11 @@ impl SealedSegmentsLock {
     pub(crate) fn may_compact(&self, files: &LogFiles) -> bool {
         !self.is_closed && self.pauses == 0 && !files.is_deleted()
     }
+
+    /// Returns whether a compaction or repair that began after this number of `truncations` may still change files.
+    pub(crate) fn may_finish(&self, files: &LogFiles, truncations: u64) -> bool {
+        self.may_compact(files) && self.truncations == truncations
+    }
 }
 
 impl SharedLog {

@@ -1,10 +1,9 @@
 //! A connection over which a backup or a link copies logs.
 
-use net::outgoing::{CallError, Connection};
+use net::outgoing::Connection;
 use record::BrokerId;
-use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 
-use crate::{Client, RequestError};
+use crate::{Client, RequestError, own_api_probe};
 
 /// A connection to one broker, with the meaning of the gaps in its logs.
 pub(crate) struct CopyConnection {
@@ -17,11 +16,7 @@ pub(crate) struct CopyConnection {
 impl CopyConnection {
     pub(crate) async fn open(client: &Client, broker: BrokerId) -> Result<CopyConnection, RequestError> {
         let connection = client.open_connection(&client.address_of(broker)?).await?;
-        let request = DescribeClusterRequest { include_status: true, ..Default::default() };
-        let skips_lost_segments = match connection.call(&request).await {
-            Err(CallError::Unsupported { .. }) => true,
-            frame => frame?.read::<DescribeClusterResponse<'_>>()?.last_own_api_key == 0,
-        };
+        let skips_lost_segments = own_api_probe::last_key(connection.call(&own_api_probe::request()).await)? == 0;
         Ok(CopyConnection { connection, skips_lost_segments })
     }
 }

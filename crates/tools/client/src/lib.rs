@@ -54,6 +54,7 @@ mod group;
 mod isolation_level;
 mod metadata;
 mod mutex_poison_recovery;
+mod own_api_probe;
 mod producer;
 mod schema_registry;
 mod share;

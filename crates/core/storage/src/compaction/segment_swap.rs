@@ -43,7 +43,7 @@ pub(crate) fn replace(
     let segment = Arc::new(Segment::compacted(files, compacted));
     // Held until the list is replaced: retention and truncation rename the same files.
     let mut sealed = shared.sealed();
-    let is_current = sealed.may_compact(files) && sealed.truncations == truncations && !dir.failed();
+    let is_current = sealed.may_finish(files, truncations) && !dir.failed();
     if !is_current || shared.segments.load().replacing(replaced, &segment).is_none() {
         return Err(CompactionError::GivenUp);
     }

@@ -75,7 +75,11 @@ impl Inventory {
         let (file, bytes) = (disk.open(&dir.join(files::INVENTORY), OpenMode::ReadWrite)?, new.encode());
         let written = file.write_all_at(&bytes, 0).and_then(|()| file.set_len(bytes.len() as u64));
         match written.and_then(|()| file.sync_data()) {
-            Err(error) if is_storage_full(&error) => Inventory::remove(disk, dir),
+            Err(error) if is_storage_full(&error) => {
+                tracing::warn!(log = %dir.display(), "the disk has no room for the inventory of segments; a start \
+                    before it is written again may not notice lost ones");
+                Inventory::remove(disk, dir)
+            }
             written => written,
         }
     }

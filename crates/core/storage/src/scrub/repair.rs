@@ -168,7 +168,7 @@ impl SegmentRepair<'_> {
     pub(super) fn allow_gaps(&self) -> Result<(), SegmentRepairError> {
         let shared = self.reader.shared();
         let mut sealed = shared.sealed();
-        if self.dir.failed() || !sealed.may_compact(self.segment.files()) || sealed.truncations != self.truncations {
+        if self.dir.failed() || !sealed.may_finish(self.segment.files(), self.truncations) {
             return Err(SegmentRepairError::GivenUp);
         }
         Ok(self.dir.watch(shared.allow_gaps_below(&mut sealed, self.end))?)

@@ -1,10 +1,9 @@
 //! Requests of Ottla's own APIs to nodes that may lack them.
 
 use net::outgoing::ResponseFrame;
-use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 use wire::{ApiKey, ErrorCode, Message, Request};
 
-use crate::{Address, CallError, Client, Refusal, RequestError};
+use crate::{Address, Client, Refusal, RequestError, own_api_probe};
 
 impl Client {
     /// Sends a request of one of Ottla's APIs above key 20019 to the node at `address`, on the shared connection.
@@ -28,12 +27,7 @@ impl Client {
         api: ApiKey,
         subject: &str,
     ) -> Result<(), RequestError> {
-        let request = DescribeClusterRequest { include_status: true, ..Default::default() };
-        let last_own_api = match self.pinned(address).call_any(&request).await {
-            Ok(frame) => frame.read::<DescribeClusterResponse<'_>>()?.last_own_api_key,
-            Err(CallError::Unsupported { .. }) => 0,
-            Err(error) => return Err(error.into()),
-        };
+        let last_own_api = own_api_probe::last_key(self.pinned(address).call_any(&own_api_probe::request()).await)?;
         let code = if last_own_api >= api.0 { ErrorCode::NONE } else { ErrorCode::UNSUPPORTED_VERSION };
         let message = format!("the node at {address} is one of Apache Kafka or of an earlier release of Ottla");
         Ok(Refusal::check_with(code, Some(&message), || subject.to_owned())?)
