@@ -206,10 +206,12 @@ async fn update(
                 let is_schema_topic = topic.name == source.cx.node.config.registry.topic;
                 let configs = mirror_configs(configs, is_schema_topic, &mut findings.ignored_configs);
                 let needs_all = is_compacted(&configs) || is_repartition(&topic.name);
-                if old.is_none() && source.link.settings.since_ms >= 0 && !needs_all {
+                let skips_history = old.is_none() && source.link.settings.since_ms >= 0 && !needs_all;
+                if skips_history {
                     begins = offsets_since(&admin, topic, Timestamp(source.link.settings.since_ms)).await?;
                 }
-                let mirror = mirror_of(source, topic, old.as_deref(), &begins);
+                let mut mirror = mirror_of(source, topic, old.as_deref(), &begins);
+                mirror.has_chosen_begins |= skips_history;
                 changes.push((old, MirrorChange { mirror, is_new: old.is_none(), configs: Some(configs) }));
             }
             // A new topic that is not skipped holds up the checkpoints, as it must if a group writes to it.

@@ -140,7 +140,9 @@ impl<'s> Mirrors<'s> {
     pub fn shorter_than(&self, cut: &[TopicCut]) -> Vec<Arc<str>> {
         let shorter = |topic: &TopicCut| {
             let MirrorStatus { mirror, partitions } = self.of(topic)?;
-            topic.starts.iter().zip(partitions).any(|(start, own)| *start < own.start).then(|| Arc::clone(&mirror.name))
+            let mut starts = topic.starts.iter().zip(&mirror.begins).zip(partitions);
+            let wanted = |start: Offset, begin| if mirror.has_chosen_begins { start.max(begin) } else { start };
+            starts.any(|((start, begin), own)| wanted(*start, *begin) < own.start).then(|| Arc::clone(&mirror.name))
         };
         cut.iter().filter_map(shorter).collect()
     }

@@ -27,6 +27,15 @@ fn second_segment(data_dir: &Path) -> PathBuf {
     data_dir.join(format!("holed-0/{:020}.log", 1))
 }
 
+fn assert_promotes_only_with_consent(target: &Broker, reason: &str) {
+    assert_refused(target, PROMOTE, reason);
+    assert_eq!(status(target)["state"], "running");
+    let notes = on(target, &format!("{PROMOTE} --accept-gap"))[0]["notes"].to_string();
+    assert!(notes.contains(reason), "{notes}");
+    // A repeated command has nothing left to refuse.
+    on(target, PROMOTE);
+}
+
 #[test]
 fn copies_wait_for_a_missing_segment_of_an_only_replica() {
     let (mut source, target, profiles) = pair();
@@ -67,12 +76,28 @@ fn copies_notice_oldest_files_that_come_back() {
     source.stop();
     fs::write(&segment, bytes).unwrap();
     source.start_again_there();
-    assert!(on(&target, PROMOTE)[0]["notes"].to_string().contains("lack the oldest records of the source: `holed`"));
+    assert_promotes_only_with_consent(&target, "lack the oldest records of the source: `holed`");
     let said = format!("{:?}", ended(&source, &later.split(' ').collect::<Vec<_>>()));
     assert!(said.contains("--anew") && said.contains("lacks records"), "{said}");
     on(&source, &earlier);
     on(&target, &format!("{} --to restored", earlier.replacen("backup", "restore", 1)));
     assert_eq!(records(&target, "restored").len(), 3);
+}
+
+#[test]
+fn records_before_a_chosen_start_are_no_loss() {
+    let (source, mut target, _profiles) = pair();
+    on(&source, "topic create orders");
+    write(&source, "orders", "old");
+    on(&target, "link create old --topics orders --since 2100-01-01T00:00 --checkpoint-interval 200ms");
+    catch_up(&target);
+    write(&source, "orders", "new");
+    catch_up(&target);
+    target.kill();
+    target.start_again_there();
+    let notes = on(&target, PROMOTE)[0]["notes"].to_string();
+    assert!(!notes.contains("oldest records"), "{notes}");
+    assert_eq!(records(&target, "orders").len(), 1);
 }
 
 #[test]
@@ -107,9 +132,10 @@ pub fn assert_names_gaps(kafka: &mut KafkaNode) {
     catch_up(&target);
     target.kill();
     target.start_again_there();
-    let notes = on(&target, PROMOTE)[0]["notes"].to_string();
-    assert!(notes.contains("holed-0 at offsets 1 to 1"), "{notes}");
+    assert_promotes_only_with_consent(&target, "holed-0 at offsets 1 to 1");
     assert_eq!(records(&target, "holed").len(), 2);
-    let said = format!("{:?}", ended(&source, &backup.split(' ').collect::<Vec<_>>()));
-    assert!(said.contains("no records at offsets 1 to 1") && said.contains("lacks records"), "{said}");
+    for backup in [backup, format!("backup {} --topic holed", profiles.path("first").display())] {
+        let said = format!("{:?}", ended(&source, &backup.split(' ').collect::<Vec<_>>()));
+        assert!(said.contains("no records at offsets 1 to 1") && said.contains("lacks records"), "{said}");
+    }
 }

@@ -178,6 +178,9 @@ pub struct MirrorRecord {
     /// The place of the first offsets without records in a source topic that is not compacted; null if none was seen.
     #[kafka(tag = 0)]
     pub source_gap: Option<Arc<str>>,
+    /// `true` if `begins` stem from a time that the operator has chosen, so that nobody misses older records.
+    #[kafka(tag = 1)]
+    pub has_chosen_begins: bool,
 }
 
 /// The offsets up to which a mirror must have records for the last checkpoint to hold.

@@ -98,7 +98,7 @@ pub struct LinkReport {
     /// The groups that get no offsets, because they are share groups in only one of the two clusters.
     #[kafka(tag = 5)]
     pub conflicting_groups: Vec<Arc<str>>,
-    /// The mirrors that begin at a later offset than their sources.
+    /// The mirrors that lack the oldest records of their sources, although no operator has chosen that.
     #[kafka(tag = 6)]
     pub shorter_mirrors: Vec<Arc<str>>,
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use client::links::LinkStatus;
 
 use super::problems::{conflicting_groups, listed, open_transactions, passing};
+use super::summary::lacking_records;
 
 /// The conditions that an operator sets for a promotion.
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +43,13 @@ pub fn unpromotable_because(status: &LinkStatus, waited: Duration, rules: Promot
     let is_quiet = u128::try_from(report.quiet_ms).is_ok_and(|quiet_ms| quiet_ms >= rules.quiet.as_millis());
     let is_still = is_quiet && partitions.all(|one| one.lag_records() == Some(0));
     behind_because(status, waited).or((!is_still).then(|| "clients may still write or commit at the source".to_owned()))
+}
+
+/// Returns why a link that has caught up may lack records that consumers of the source have got, or can get.
+pub fn incomplete_because(status: &LinkStatus) -> Option<String> {
+    const REMEDY: &str = "once the source's leaders have these records, delete the mirrors for a new copy";
+    let reasons = lacking_records(status);
+    (status.link.state.is_mirroring() && !reasons.is_empty()).then(|| format!("{}; {REMEDY}", reasons.join("; ")))
 }
 
 /// Returns why share groups would repeat records if a link were promoted now that its source is quiet.

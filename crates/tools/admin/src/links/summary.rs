@@ -167,13 +167,10 @@ fn missing_records(of: &MirrorStatus) -> Option<u64> {
 
 fn notes(status: &LinkStatus) -> Vec<String> {
     let report = &status.report;
-    let named = |text: &str, names: &[Arc<str>]| (!names.is_empty()).then(|| format!("{text}: {}", listed(names)));
     let is_unwatched = status.link.state.has_ended() && report.uncopied_records < 0;
     let notes = [
         (report.has_listed_topics && status.mirrors.is_empty() && report.skipped.is_empty())
             .then(|| "no topic that the link may describe matches its patterns".to_owned()),
-        source_gaps(status),
-        named("these mirrors lack the oldest records of the source", &report.shorter_mirrors),
         named("these groups have consumed in this cluster, and keep their own offsets", &report.local_groups),
         named("these groups repeat records here that they have finished at the source", &report.trailing_groups),
         named(
@@ -211,14 +208,20 @@ fn notes(status: &LinkStatus) -> Vec<String> {
             )
         }),
     ];
-    notes.into_iter().flatten().collect()
+    lacking_records(status).into_iter().chain(notes.into_iter().flatten()).collect()
 }
 
-/// Returns a sentence with the first gap of each source topic that may have lost records before their copy.
-pub fn source_gaps(status: &LinkStatus) -> Option<String> {
-    const TEXT: &str = "the source has lost records before their copy, unless it has compacted them; the first gaps";
-    let places: Vec<_> = status.mirrors.iter().filter_map(|of| of.mirror.source_gap.as_ref()).collect();
-    (!places.is_empty()).then(|| format!("{TEXT}: {}", listed(&places)))
+/// Returns a sentence for each kind of records that running mirrors may lack for good.
+pub fn lacking_records(status: &LinkStatus) -> Vec<String> {
+    const GAPS: &str = "the source has lost records before their copy, unless it has compacted them; the first gap of \
+                        each topic";
+    let places: Vec<_> = status.mirrors.iter().filter_map(|of| of.mirror.source_gap.clone()).collect();
+    let shorter = named("these mirrors lack the oldest records of the source", &status.report.shorter_mirrors);
+    named(GAPS, &places).into_iter().chain(shorter).collect()
+}
+
+fn named(text: &str, names: &[Arc<str>]) -> Option<String> {
+    (!names.is_empty()).then(|| format!("{text}: {}", listed(names)))
 }
 
 /// Returns a sentence with the parts of the source that clients may miss after a promotion or failover.

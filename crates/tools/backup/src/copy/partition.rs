@@ -144,7 +144,7 @@ impl PartitionJob {
                 copied.copy.may_lack_tombstones |= may_lack;
             }
             if let Some(offsets) = read.skipped.clone().filter(|_| self.tombstone_retention_ms.is_none()) {
-                self.note_gap(&mut copied, offsets, complete_at.is_some());
+                self.note_gap(&mut copied, offsets);
             }
             has_records |= !read.batches.is_empty();
             self.store(&read, &mut copied, &mut writer, &mut late_commits).await?;
@@ -207,12 +207,9 @@ impl PartitionJob {
         (copy.start, copy.end) = (copy.start.max(start), copy.end.max(start));
     }
 
-    /// Warns of `offsets` without records. In a first copy they may stem from a compaction long ago, but records that
-    /// are newer than an earlier run were missed.
-    fn note_gap(&self, copied: &mut CopiedPartition, offsets: Range<Offset>, is_new: bool) {
-        if is_new {
-            copied.copy.missed_end = offsets.end;
-        }
+    /// Notes `offsets` without records as missed. Nothing tells a lost segment from a compaction long ago.
+    fn note_gap(&self, copied: &mut CopiedPartition, offsets: Range<Offset>) {
+        copied.copy.missed_end = offsets.end;
         if !copied.warnings.iter().any(|warning| matches!(warning, CopyWarning::Gap { .. })) {
             copied.warnings.push(CopyWarning::Gap { partition: self.partition.name.clone(), offsets });
         }

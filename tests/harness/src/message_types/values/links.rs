@@ -61,7 +61,10 @@ structs! {
         profile, topics, excluded_topics, groups, copies_acls, copies_schemas, rate, checkpoint_interval_ms,
         replication_factor, since_ms,
     }
-    MirrorRecord { name, topic_id, link_id, source_id, begins, ends, stop, running_since_ms, tombstones_ms, source_gap }
+    MirrorRecord {
+        name, topic_id, link_id, source_id, begins, ends, stop, running_since_ms, tombstones_ms, source_gap,
+        has_chosen_begins,
+    }
     MirrorStop { kind, reason }
     MirrorChange { mirror, is_new, configs }
     MirrorConfig { name, value }

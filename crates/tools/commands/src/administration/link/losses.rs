@@ -5,7 +5,7 @@ use std::sync::Arc;
 use admin::escape::on_one_line;
 use admin::formatting::{plural, time};
 use admin::links::problems::{is_damaged, listed, mirror_names};
-use admin::links::summary::{LinkSummary, is_unchecked, source_gaps, uncopied_parts};
+use admin::links::summary::{LinkSummary, is_unchecked, lacking_records, uncopied_parts};
 use client::Timestamp;
 use client::links::{LinkStatus, MirrorStatus, stop_kind};
 
@@ -30,7 +30,7 @@ pub fn losses(status: &LinkStatus) -> String {
         ),
     ];
     lines.extend(warnings(status));
-    lines.extend(source_gaps(status).map(|gaps| format!("note: {}", on_one_line(&gaps))));
+    lines.extend(lacking_records(status).iter().map(|note| format!("note: {}", on_one_line(note))));
     lines.push(format!("note: {}", uncopied_parts(status)));
     lines.join("\n")
 }
@@ -52,7 +52,6 @@ fn warnings(status: &LinkStatus) -> impl Iterator<Item = String> {
             "; if an unclean election loses records, groups may skip their writes to these",
         ),
         line("damaged segments", &topics(is_damaged), "; only another replica can bring their records back"),
-        line("without the oldest records of the source", &report.shorter_mirrors, ""),
         line("deleted here since the checkpoint", &status.deleted_mirrors, SKIPS),
         line("stopped or without a mirror", &left_out, SKIPS),
         line(

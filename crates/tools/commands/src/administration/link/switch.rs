@@ -10,7 +10,9 @@ use admin::datetime;
 use admin::escape::on_one_line;
 use admin::formatting::plural;
 use admin::links::problems::{self, is_damaged, listed};
-use admin::links::readiness::{PromotionRules, behind_because, repeats_because, unpromotable_because};
+use admin::links::readiness::{
+    PromotionRules, behind_because, incomplete_because, repeats_because, unpromotable_because,
+};
 use admin::links::summary::LinkSummary;
 use client::Admin;
 use client::links::{LinkAlteration, LinkReport, LinkState, LinkStatus, action};
@@ -52,6 +54,9 @@ pub struct LinkPromoteArgs {
     /// Promote although share groups may get records that they have finished or skipped at the source
     #[arg(long)]
     allow_repeats: bool,
+    /// Promote although mirrors may lack records that the source has lost, or has got back
+    #[arg(long)]
+    accept_gap: bool,
     /// Time after which the command fails, and the link keeps running
     #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = datetime::parse_duration)]
     timeout: i64,
@@ -89,9 +94,13 @@ pub async fn promote(args: &LinkPromoteArgs, admin: &Admin, output: OutputFormat
     let quiet = Duration::from_millis(args.quiet_time.unsigned_abs());
     let before =
         until_ready(link, args.timeout, Some(PromotionRules { quiet, ignores_members: args.ignore_members })).await?;
-    if let Some(reason) = repeats_because(&before).filter(|_| !args.allow_repeats) {
+    let objections = [
+        (incomplete_because(&before).filter(|_| !args.accept_gap), "--accept-gap promotes the link all the same"),
+        (repeats_because(&before).filter(|_| !args.allow_repeats), "--allow-repeats promotes the link all the same"),
+    ];
+    if let Some((reason, hint)) = objections.into_iter().find_map(|(reason, hint)| Some((reason?, hint))) {
         let error = CommandError::failed(format!("link `{}` is not promoted: {}", link.name, on_one_line(&reason)));
-        return Err(error.with_hint(Some("--allow-repeats promotes the link all the same")));
+        return Err(error.with_hint(Some(hint)));
     }
     link.alter(action::PROMOTE, LinkAlteration::default()).await?;
     if until_ended(link).await?.link.state != LinkState::Promoted {
