@@ -109,7 +109,33 @@ impl BatchTransfer {
         partition: &IdentifiedPartition,
         range: BatchRange,
     ) -> Result<FetchedBatches, RequestError> {
-        let Some(leader) = self.leader(partition).await? else { return Ok(FetchedBatches::Deleted) };
+        if let Some(fetched) = self.fetch_at(Isolation::ReadCommitted, partition, range).await? {
+            return Ok(fetched);
+        }
+        // Kafka also sends nothing if a gap reaches up to an open transaction. Only its first batch shows that.
+        match self.fetch_at(Isolation::ReadUncommitted, partition, BatchRange { max_bytes: 1, ..range }).await? {
+            Some(FetchedBatches::Batches(gap)) if gap.last.is_none() => Ok(FetchedBatches::Batches(gap)),
+            // Kafka responds alike for both causes, so the offsets can't be skipped.
+            _ => {
+                let message = Some(format!(
+                    "the broker sends no records from offset {} on; its tiered storage is slow, or it has lost its \
+                     last segments and needs a new record",
+                    range.from
+                ));
+                Err(Refusal { subject: partition.name.to_string(), code: ErrorCode::OFFSET_NOT_AVAILABLE, message }
+                    .into())
+            }
+        }
+    }
+
+    /// Makes one fetch. Returns `None` if Apache Kafka sends no batch for a range that has offsets.
+    async fn fetch_at(
+        &mut self,
+        isolation: Isolation,
+        partition: &IdentifiedPartition,
+        range: BatchRange,
+    ) -> Result<Option<FetchedBatches>, RequestError> {
+        let Some(leader) = self.leader(partition).await? else { return Ok(Some(FetchedBatches::Deleted)) };
         let wanted = FetchPartition {
             partition: partition.name.partition.0,
             fetch_offset: range.from.0,
@@ -121,7 +147,7 @@ impl BatchTransfer {
             FetchTopic { topic: &partition.name.topic, topic_id: partition.topic_id, partitions: vec![wanted].into() };
         let request = FetchRequest {
             max_bytes: range.max_bytes,
-            isolation_level: Isolation::ReadCommitted.code(),
+            isolation_level: isolation.code(),
             topics: vec![topic].into(),
             is_copy: true,
             ..FetchRequest::default()
@@ -210,7 +236,7 @@ fn read_fetched(
     name: &TopicPartition,
     range: BatchRange,
     skips_lost_segments: bool,
-) -> Result<FetchedBatches, RequestError> {
+) -> Result<Option<FetchedBatches>, RequestError> {
     let refusal = |code, message| RequestError::from(Refusal { subject: name.to_string(), code, message });
     let response = frame.read::<FetchResponse<'_>>()?;
     Refusal::check(response.error_code, || name.to_string())?;
@@ -218,9 +244,9 @@ fn read_fetched(
     let data = response.responses.iter().find_map(|topic| topic.partitions.iter().next());
     let data = data.ok_or_else(|| refusal(ErrorCode::THROTTLING_QUOTA_EXCEEDED, None))?;
     match data.error_code {
-        ErrorCode::NONE if data.diverging_epoch.end_offset >= 0 => return Ok(FetchedBatches::Diverged),
+        ErrorCode::NONE if data.diverging_epoch.end_offset >= 0 => return Ok(Some(FetchedBatches::Diverged)),
         ErrorCode::NONE => {}
-        ErrorCode::OFFSET_OUT_OF_RANGE => return Ok(FetchedBatches::OutOfRange),
+        ErrorCode::OFFSET_OUT_OF_RANGE => return Ok(Some(FetchedBatches::OutOfRange)),
         code @ ErrorCode::CORRUPT_MESSAGE => {
             let text = format!(
                 "the broker can't read offset {}; `ottla cluster` reports a damaged segment or a lost object, and \
@@ -239,18 +265,12 @@ fn read_fetched(
     if batches.is_empty() && is_withheld {
         return Err(refusal(ErrorCode::OFFSET_NOT_AVAILABLE, None));
     }
-    // Kafka responds alike for both causes, so the offsets can't be skipped.
     if batches.is_empty() && skips_lost_segments && range.from < range.until {
-        let text = format!(
-            "the broker sends no records from offset {} on; its tiered storage is slow, or it has lost its last \
-             segments and needs a new record",
-            range.from
-        );
-        return Err(refusal(ErrorCode::OFFSET_NOT_AVAILABLE, Some(text)));
+        return Ok(None);
     }
     let mut read = committed(frame, &data, &batches, range);
     read.skipped.take_if(|_| !skips_lost_segments);
-    Ok(FetchedBatches::Batches(Box::new(read)))
+    Ok(Some(FetchedBatches::Batches(Box::new(read))))
 }
 
 fn committed(
