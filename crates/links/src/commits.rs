@@ -9,7 +9,7 @@ use metadata::records::{LinkRecord, MirrorRecord};
 use record::{Offset, PartitionIndex, TopicId, Uuid};
 use replica_runtime::view::View;
 use tokio::time::timeout;
-use wire::messages::commit_link::{LinkChange, MirrorChange, MirrorStop, TopicNote};
+use wire::messages::commit_link::{LinkChange, MirrorChange, MirrorStop, SourceGap, TopicNote};
 use wire::{ErrorCode, KafkaError};
 
 use crate::context::Context;
@@ -77,8 +77,7 @@ pub fn replaced(mirror: MirrorRecord) -> MirrorChange {
 /// A fact about the source that the record of a mirror must have.
 pub enum Finding {
     Stop(MirrorStop),
-    /// The place of offsets without records.
-    Gap(Arc<str>),
+    Gap(SourceGap),
 }
 
 /// Stops mirrors of a link, each unless its record has changed since the accident was seen.
@@ -86,30 +85,34 @@ pub async fn stop(cx: &Context, link: Uuid, stops: Vec<(Arc<MirrorRecord>, Mirro
     note(cx, link, stops.into_iter().map(|(mirror, stop)| (mirror, Finding::Stop(stop))).collect()).await
 }
 
-/// Adds the first finding of each mirror to its record, unless that has changed since. The others are found again.
+/// Adds findings to the records of their mirrors, unless these have changed since. They are then found again.
 pub async fn note(cx: &Context, link: Uuid, findings: Vec<(Arc<MirrorRecord>, Finding)>) -> Result<(), LinkError> {
-    let findings: BTreeMap<_, _> = findings.into_iter().rev().map(|found| (found.0.topic_id, found)).collect();
     if findings.is_empty() {
         return Ok(());
     }
-    for (mirror, finding) in findings.values() {
+    let mut changed = BTreeMap::new();
+    for (old, finding) in &findings {
+        let (_, new) = changed.entry(old.topic_id).or_insert_with(|| (old, MirrorRecord::clone(old)));
         match finding {
+            // Several partitions of a topic may have found an accident.
+            Finding::Stop(_) if new.stop != old.stop => {}
             Finding::Stop(stop) => {
-                tracing::warn!(topic = &*mirror.name, reason = &*stop.reason, "a mirror stops, and keeps its records")
+                tracing::warn!(topic = &*old.name, reason = &*stop.reason, "a mirror stops, and keeps its records");
+                new.stop = Some(stop.clone());
             }
-            Finding::Gap(place) => tracing::warn!(place = &**place, "the source of a mirror lacks records"),
+            Finding::Gap(gap) => {
+                tracing::warn!(place = &*gap.place(&old.name), "the source of a mirror lacks records");
+                new.gaps.retain(|other| other.index != gap.index);
+                new.gaps.push(*gap);
+                new.source_gap = Some(gap.place(&old.name));
+            }
         }
     }
     let edit: Edit<'_> = &|links, request| {
-        for (old, finding) in findings.values().filter(|(mirror, _)| links.mirror(mirror.topic_id) == Some(mirror)) {
-            let mut new = MirrorRecord::clone(old);
-            match finding {
-                Finding::Stop(stop) => {
-                    (new.stop, new.tombstones_ms) = (Some(stop.clone()), tombstones_ms(&request.link, old))
-                }
-                Finding::Gap(place) => new.source_gap = Some(Arc::clone(place)),
-            }
-            request.mirrors.push(replaced(new));
+        for (old, new) in changed.values().filter(|(old, _)| links.mirror(old.topic_id) == Some(old)) {
+            let tombstones_ms =
+                if new.stop == old.stop { old.tombstones_ms } else { tombstones_ms(&request.link, old) };
+            request.mirrors.push(replaced(MirrorRecord { tombstones_ms, ..new.clone() }));
         }
         Ok(())
     };

@@ -22,6 +22,7 @@ use crate::progress::lock;
 use crate::source::Source;
 use checkpoints::Checkpoints;
 use share_configs::ShareConfigs;
+pub use topics::refresh_configs;
 
 /// The time between two checks whether the mirrors have reached a cut, and between two cuts of a link that hurries.
 const STEP: Duration = Duration::from_millis(200);

@@ -11,6 +11,7 @@ use backup::cut::{Cut, TopicCut, lost_logs};
 use client::{Admin, Topic, TopicPartition};
 use metadata::features::CHECKPOINT_ENDS;
 use metadata::image::Links;
+use metadata::records::MirrorRecord;
 use record::{BrokerId, PartitionIndex, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
@@ -22,10 +23,10 @@ use super::share_configs::ShareConfigs;
 use super::share_progress::ShareProgress;
 use super::{deleted_offsets, quiet};
 use crate::brokers;
-use crate::commits::{self, Edit};
+use crate::commits::{self, Edit, replaced};
 use crate::decide::checkpoint::{Mirrors, is_unchanged, only_seems_included, should_store_time};
 use crate::decide::selection::Selection;
-use crate::decide::topics::stop;
+use crate::decide::topics::{is_repartition, stop};
 use crate::error::LinkError;
 use crate::progress::{LinkProgress, age_ms, lock};
 use crate::source::Source;
@@ -121,6 +122,10 @@ impl<'c> Checkpoints<'c> {
         for topic in &mut cut.topics {
             let offsets = topic.offsets.as_mut().map_err(|refusal| refusal.clone())?;
             offsets.sort_unstable_by(|a, b| (&a.group, a.partition).cmp(&(&b.group, b.partition)));
+            // These records were deleted before this cut, also if a crash has brought them back. It needs none of them.
+            if let Some(mirror) = mirrors.get(&*topic.topic.name).filter(|mirror| is_repartition(&mirror.name)) {
+                topic.starts.iter_mut().zip(&mirror.begins).for_each(|(start, begin)| *start = *begin.max(start));
+            }
         }
         let read: HashSet<TopicId> = cut.topics.iter().map(|one| one.topic.id).collect();
         match mirrors.values().find(|mirror| mirror.stop.is_none() && !read.contains(&mirror.source_id)) {
@@ -151,7 +156,7 @@ impl<'c> Checkpoints<'c> {
         self.store_ends(&mirrors, &cut.topics).await?;
         let local_groups = self.apply_offsets(&mirrors, &cut).await?;
         self.raise_starts(&mirrors, &cut.topics).await?;
-        lock(&self.progress.report).shorter_mirrors = mirrors.shorter_than(&cut.topics);
+        self.note_shorter(&mirrors, &cut.topics).await?;
         self.waiting.pop_front();
         let included = mirrors.runs_in(&cut.topics);
         let counts = |links: &Links| {
@@ -250,6 +255,29 @@ impl<'c> Checkpoints<'c> {
         self.announced = present;
         self.announced.retain(|(group, ..)| !local.all.contains(group) && !local.conflicting.contains(group));
         Ok(())
+    }
+
+    /// Reports the oldest records that mirrors and groups lack. The mirrors' records keep that for a failover.
+    async fn note_shorter(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
+        let mut compared = mirrors.shorter_than(cut);
+        {
+            let mut report = lock(&self.progress.report);
+            let shorter = compared.iter().filter(|(_, is_shorter)| *is_shorter);
+            report.shorter_mirrors = shorter.map(|(mirror, _)| mirror.name.clone()).collect();
+            report.skipping_groups = mirrors.skipping_groups(cut);
+        }
+        compared.retain(|(mirror, is_shorter)| mirror.is_shorter != *is_shorter);
+        if compared.is_empty() {
+            return Ok(());
+        }
+        let edit: Edit<'_> = &|links, request| {
+            for (mirror, is_shorter) in &compared {
+                let changed = |stored: &MirrorRecord| MirrorRecord { is_shorter: *is_shorter, ..stored.clone() };
+                request.mirrors.extend(links.mirror(mirror.topic_id).map(|stored| replaced(changed(stored))));
+            }
+            Ok(())
+        };
+        commits::change(&self.source.cx, self.source.link.id, edit).await.map(drop)
     }
 
     async fn raise_starts(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {

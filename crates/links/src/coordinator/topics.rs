@@ -20,7 +20,7 @@ use wire::messages::commit_link::{LinkState, LinkedAcl, MirrorChange, MirrorConf
 use crate::commits::{self, Edit};
 use crate::decide::acls;
 use crate::decide::selection::Selection;
-use crate::decide::topics::{accident, is_repartition, mirror_configs, misses_topic};
+use crate::decide::topics::{accident, compacts, is_repartition, mirror_configs, misses_topic};
 use crate::error::LinkError;
 use crate::progress::lock;
 use crate::source::{Source, SourceTopics};
@@ -58,8 +58,7 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
         match mirror.filter(|mirror| mirror.link_id == source.link.id) {
             Some(mirror) if mirror.source_id == topic.id => {
                 // The cleaner must soon know if the source no longer compacts the topic.
-                let policy = view.image().topic(&topic.name).and_then(|own| own.configs.value("cleanup.policy"));
-                let needs_configs = refreshes || policy.is_some_and(|policy| policy.contains("compact"));
+                let needs_configs = refreshes || compacts(view.image(), mirror);
                 let has_news = mirror.stop.is_none() && (needs_configs || topic.partitions.len() > mirror.begins.len());
                 wanted.extend((has_news || misses_topic(mirror)).then(|| (topic, Some(Arc::clone(mirror)))));
             }
@@ -102,6 +101,15 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
     (report.has_listed_topics, report.skipped) = (true, findings.skipped);
     (report.outdated, report.ignored_configs) = (findings.outdated, findings.ignored_configs.into_iter().collect());
     Ok(())
+}
+
+/// Copies the configs of `mirrors` now. Any broker may do that, also beside the coordinator.
+pub async fn refresh_configs(source: &Source, mirrors: &[Arc<MirrorRecord>]) -> Result<(), LinkError> {
+    let client = source.client().await?;
+    let topics = SourceTopics::read(&client, mirrors.iter().map(|mirror| &*mirror.name).collect()).await?;
+    let wanted: Result<Vec<Wanted<'_>>, LinkError> =
+        mirrors.iter().map(|mirror| Ok((topics.of(mirror)?, Some(Arc::clone(mirror))))).collect();
+    update(source, &client, &wanted?, &mut Findings::default()).await
 }
 
 /// Removes the link's start time once all chosen topics have running mirrors. A topic that is created later
@@ -202,16 +210,16 @@ async fn update(
             {
                 refuse("its restore is unfinished".into())
             }
-            (Ok(configs), Ok(mut begins)) => {
+            (Ok(configs), Ok(starts)) => {
                 let is_schema_topic = topic.name == source.cx.node.config.registry.topic;
                 let configs = mirror_configs(configs, is_schema_topic, &mut findings.ignored_configs);
                 let needs_all = is_compacted(&configs) || is_repartition(&topic.name);
-                let skips_history = old.is_none() && source.link.settings.since_ms >= 0 && !needs_all;
-                if skips_history {
-                    begins = offsets_since(&admin, topic, Timestamp(source.link.settings.since_ms)).await?;
+                let mut mirror = mirror_of(source, topic, old.as_deref(), &starts);
+                if old.is_none() && source.link.settings.since_ms >= 0 && !needs_all {
+                    mirror.begins = offsets_since(&admin, topic, Timestamp(source.link.settings.since_ms)).await?;
+                    let chosen = |(begin, start): (&Offset, &Offset)| if begin > start { *begin } else { Offset(0) };
+                    mirror.chosen_begins = mirror.begins.iter().zip(&starts).map(chosen).collect();
                 }
-                let mut mirror = mirror_of(source, topic, old.as_deref(), &begins);
-                mirror.has_chosen_begins |= skips_history;
                 changes.push((old, MirrorChange { mirror, is_new: old.is_none(), configs: Some(configs) }));
             }
             // A new topic that is not skipped holds up the checkpoints, as it must if a group writes to it.

@@ -13,11 +13,11 @@ use replica_runtime::partition::{AckCondition, LeadershipTenure, Partition, Part
 use storage::AppendError;
 use tokio::time::{Instant, timeout_at};
 use wire::ErrorCode;
-use wire::messages::commit_link::MirrorStop;
+use wire::messages::commit_link::{MirrorStop, SourceGap};
 
 use crate::commits::Finding;
 use crate::decide::cursor::{Compaction, CopyError, Cursor};
-use crate::decide::topics::{is_repartition, stop, tombstones_ms};
+use crate::decide::topics::{is_repartition, noted_gaps_end, stop, tombstones_ms};
 use crate::error::LinkError;
 use crate::progress::{LinkProgress, SharedProgress, SourceEnds, age_ms, lock};
 
@@ -112,7 +112,8 @@ impl PartitionCopy {
 
     /// Continues with `cursor`, at a broker that `skips_lost_segments` or refuses to.
     pub fn open(&mut self, mut cursor: Cursor, skips_lost_segments: bool) {
-        cursor.reports_gap = skips_lost_segments && self.led.mirror.source_gap.is_none();
+        cursor.reports_gaps_above =
+            noted_gaps_end(&self.led.mirror, self.led.log.index()).filter(|_| skips_lost_segments);
         (self.cursor, self.withheld_since) = (Some(cursor), None);
     }
 
@@ -200,13 +201,8 @@ impl PartitionCopy {
         let is_at_damage = self.damaged_at == Some(cursor.next) && cursor.next < ends.last_stable;
         let since = self.withheld_since.or(is_empty.then_some(sent));
         self.withheld_since = since.filter(|_| cursor.next < ends.last_stable);
-        // Kafka responds alike for both causes, so the offsets can't be skipped.
         if self.withheld_since.is_some_and(|since| sent - since > WITHHELD_AFTER) {
-            lock(&self.progress).fail(&LinkError::at_source(format_args!(
-                "no records come from offset {} on; its tiered storage is slow, or it has lost its last segments and \
-                 needs a new record",
-                cursor.next
-            )));
+            lock(&self.progress).fail(&withheld(cursor.next, ends));
         } else if cursor.is_confirmed() && !is_at_damage {
             lock(&self.progress).confirm(sent, cursor.log_end, ends);
             self.pause = RETRY_PAUSE.0;
@@ -215,7 +211,8 @@ impl PartitionCopy {
 
     /// Drops the cursor until after a pause. Returns what the mirror's record must say about `error`.
     pub fn fail(&mut self, error: CopyError) -> Option<(Arc<MirrorRecord>, Finding)> {
-        (self.cursor, self.source_ends, self.retry_at) = (None, None, Instant::now() + self.pause);
+        let source_end = self.source_ends.take().map(|ends| ends.high_watermark).unwrap_or_default();
+        (self.cursor, self.retry_at) = (None, Instant::now() + self.pause);
         self.pause = (self.pause * 2).min(RETRY_PAUSE.1);
         let (error, finding) = match error {
             CopyError::Retry(error) => (error, None),
@@ -225,10 +222,11 @@ impl PartitionCopy {
                 (error, Some(Finding::Stop(stop)))
             }
             CopyError::Gap(offsets) => {
-                let TopicPartition { topic, partition } = self.name();
-                let place = format!("{topic}-{partition} at offsets {} to {}", offsets.start, offsets.end.0 - 1);
+                let (index, first, last) = (self.led.log.index(), offsets.start, Offset(offsets.end.0 - 1));
+                let gap = SourceGap { index, first, last, covered_end: source_end.max(offsets.end) };
+                let place = gap.place(&self.led.mirror.name);
                 let error = format!("the controller has yet to note a gap of the source in {place}");
-                (LinkError::new(error), Some(Finding::Gap(place.into())))
+                (LinkError::new(error), Some(Finding::Gap(gap)))
             }
         };
         tracing::debug!(partition = %self.name(), %error, "a mirror's partition copies nothing for now");
@@ -237,7 +235,23 @@ impl PartitionCopy {
     }
 }
 
+/// Returns the failure for a source that sends nothing from `next` on. Kafka responds alike for all causes, so the
+/// offsets can't be skipped.
+fn withheld(next: Offset, ends: SourceEnds) -> LinkError {
+    let cause = if ends.last_stable < ends.high_watermark {
+        "the next ones belong to an open transaction"
+    } else {
+        "it has lost its last segments and needs a new record"
+    };
+    LinkError::at_source(format_args!("no records come from offset {next} on; its tiered storage is slow, or {cause}"))
+}
+
 impl Append {
+    /// Returns whether the mirror's configs rule out a compaction at the source.
+    pub fn expects_no_compaction(&self) -> bool {
+        self.compaction == Compaction::None
+    }
+
     /// Converts the batches in `buffer`, and appends them. Blocks.
     pub fn run(self, buffer: &mut Vec<u8>, now: Timestamp) -> Result<Appended, CopyError> {
         let Append { log, mut cursor, compaction, mut fetched } = self;

@@ -17,7 +17,9 @@ use super::partition::{Append, LedPartition, PartitionCopy};
 use super::tail;
 use crate::commits::{self, Finding};
 use crate::context::blocking;
+use crate::coordinator;
 use crate::decide::cursor::{CopyError, Cursor};
+use crate::decide::topics::compacts;
 use crate::error::LinkError;
 use crate::progress::LinkProgress;
 use crate::source::{Source, SourceTopics};
@@ -228,15 +230,35 @@ impl Stream {
         }
         let results = blocking(move || {
             let mut buffer = Vec::new();
-            appends.into_iter().map(|(at, append)| (at, append.run(&mut buffer, now))).collect::<Vec<_>>()
+            let run = |(at, append): (_, Append)| (at, append.expects_no_compaction(), append.run(&mut buffer, now));
+            appends.into_iter().map(run).collect::<Vec<_>>()
         });
-        for (at, result) in results.await? {
+        let mut doubts = Vec::new();
+        for (at, expects_no_compaction, result) in results.await? {
             match result {
                 Ok(appended) => self.partitions[at].appended(appended),
+                Err(error) if expects_no_compaction && error.may_be_compaction() => doubts.push((at, error)),
                 Err(error) => self.fail(at, error),
             }
         }
+        if !doubts.is_empty() {
+            self.fail_unless_compacted(doubts).await;
+        }
         Ok(())
+    }
+
+    /// Copies the configs of the failed partitions first, because the source may have begun to compact them.
+    async fn fail_unless_compacted(&mut self, failures: Vec<(usize, CopyError)>) {
+        let mut mirrors = Vec::from_iter(failures.iter().map(|(at, _)| Arc::clone(&self.partitions[*at].led.mirror)));
+        mirrors.sort_by_key(|mirror| mirror.topic_id);
+        mirrors.dedup_by_key(|mirror| mirror.topic_id);
+        let refreshed = coordinator::refresh_configs(&self.copier.source, &mirrors).await;
+        let image = self.copier.source.cx.image();
+        for (at, error) in failures {
+            let is_compacted = compacts(&image, &self.partitions[at].led.mirror);
+            let retry = is_compacted.then(|| LinkError::at_source("the topic has become a compacted one"));
+            self.fail(at, retry.or(refreshed.clone().err()).map_or(error, CopyError::Retry));
+        }
     }
 }
 

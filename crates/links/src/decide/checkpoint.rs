@@ -1,13 +1,13 @@
 //! Decides when a cut of the source becomes a checkpoint, and what it then changes in this cluster.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use backup::GroupOffset;
 use backup::cut::TopicCut;
 use backup::cut::decisions::{has_reached, held_offsets};
 use metadata::image::Links;
-use record::{Offset, TopicId, Uuid};
+use record::{Offset, PartitionIndex, TopicId, Uuid};
 use wire::messages::commit_link::{CheckpointEndsRecord, LinkSettings, MirrorRecord, TopicNote};
 use wire::messages::describe_links::{LinkStatus, MirrorPartition, MirrorStatus};
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
@@ -135,17 +135,36 @@ impl<'s> Mirrors<'s> {
         rising
     }
 
-    /// Returns the mirrors that begin behind the starts in `cut`. Such a start may have fallen, because somebody has
-    /// put files back. That is no accident: with Kafka it also falls when a replica with expired records takes over.
-    pub fn shorter_than(&self, cut: &[TopicCut]) -> Vec<Arc<str>> {
-        let shorter = |topic: &TopicCut| {
+    /// Returns the mirrors of `cut`, each with whether it lacks the source's oldest records. A start falls if somebody
+    /// puts files back, or if a crash of Kafka undoes DeleteRecords.
+    pub fn shorter_than(&self, cut: &[TopicCut]) -> Vec<(&'s MirrorRecord, bool)> {
+        let compare = |topic: &TopicCut| {
             let MirrorStatus { mirror, partitions } = self.of(topic)?;
-            let mut starts = topic.starts.iter().zip(&mirror.begins).zip(partitions);
-            let wanted = |start: Offset, begin| if mirror.has_chosen_begins { start.max(begin) } else { start };
-            starts.any(|((start, begin), own)| wanted(*start, *begin) < own.start).then(|| Arc::clone(&mirror.name))
+            let mut starts = topic.starts.iter().zip(partitions);
+            let is_shorter = starts.any(|(start, own)| chosen_begin(mirror, own.index).max(*start) < own.start);
+            // Kafka Streams deletes only what it has processed.
+            Some((mirror, is_shorter && !is_repartition(&mirror.name)))
         };
-        cut.iter().filter_map(shorter).collect()
+        cut.iter().filter_map(compare).collect()
     }
+
+    /// Returns the groups that have yet to read records of `cut` which `--since` has left out.
+    pub fn skipping_groups(&self, cut: &[TopicCut]) -> Vec<Arc<str>> {
+        let mut groups = BTreeSet::new();
+        for (topic, status) in cut.iter().filter_map(|topic| Some((topic, self.of(topic)?))) {
+            for GroupOffset { group, partition, offset, .. } in topic.offsets.iter().flatten() {
+                let start = topic.starts.get(partition.0 as usize).filter(|_| offset.0 >= 0);
+                if start.is_some_and(|start| *start.max(offset) < chosen_begin(&status.mirror, *partition)) {
+                    groups.insert(group.as_str());
+                }
+            }
+        }
+        groups.into_iter().map(Arc::from).collect()
+    }
+}
+
+fn chosen_begin(mirror: &MirrorRecord, index: PartitionIndex) -> Offset {
+    mirror.chosen_begins.get(index.0 as usize).copied().unwrap_or_default()
 }
 
 fn offset_in(partition: &MirrorPartition, offset: Offset) -> LinkedOffset {

@@ -25,8 +25,8 @@ pub struct Cursor {
     pub next: Offset,
     /// The end of the mirror's log, once the batches from [`Cursor::take`] are appended.
     pub log_end: Offset,
-    /// `true` if a gap in an uncompacted source is a [`CopyError::Gap`].
-    pub reports_gap: bool,
+    /// The offset above which a gap in an uncompacted source is a [`CopyError::Gap`]; `None` if no gap is one.
+    pub reports_gaps_above: Option<Offset>,
     /// The mirror's last batch with records, until the source has shown the same one.
     expected: Option<BatchHeader>,
     /// The start of the mirror's log when the cursor was opened.
@@ -66,6 +66,17 @@ pub enum CopyError {
     Retry(LinkError),
 }
 
+impl CopyError {
+    /// Returns whether a compaction at the source may be the cause, if the cursor has ruled one out.
+    pub fn may_be_compaction(&self) -> bool {
+        match self {
+            CopyError::Accident(stop) => &*stop.kind == stop_kind::DIVERGED,
+            CopyError::Gap(_) => true,
+            CopyError::Retry(_) => false,
+        }
+    }
+}
+
 impl<E: Into<LinkError>> From<E> for CopyError {
     fn from(error: E) -> CopyError {
         CopyError::Retry(error.into())
@@ -96,7 +107,7 @@ impl Cursor {
         Ok(Cursor {
             next,
             log_end,
-            reports_gap: false,
+            reports_gaps_above: None,
             expected,
             log_start: tail.offsets.start,
             has_records: !tail.offsets.is_empty(),
@@ -198,7 +209,8 @@ impl Cursor {
         out: &mut Vec<u8>,
     ) -> Result<(), CopyError> {
         let (header, from) = (batch.header(), self.next.max(self.log_end));
-        if header.base_offset > from && self.reports_gap && compaction == Compaction::None {
+        let is_new_gap = self.reports_gaps_above.is_some_and(|noted| header.base_offset > from.max(noted));
+        if is_new_gap && compaction == Compaction::None {
             return Err(CopyError::Gap(from..header.base_offset));
         }
         let has_gap = header.base_offset > from || lacks_records(header);

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use backup::cut::configs::CopiedConfigs;
 use client::{Config, ConfigOrigin, Refusal, Topic};
+use metadata::Image;
 use metadata::mirror_rules::follows_source;
 use metadata::records::{LinkRecord, MirrorRecord};
-use record::TopicId;
+use record::{Offset, PartitionIndex, TopicId};
 use wire::ErrorCode;
 use wire::messages::commit_link::{MirrorConfig, MirrorStop, stop_kind};
 
@@ -44,6 +45,21 @@ pub fn accident(mirror: &MirrorRecord, described: Result<&Topic, &Refusal>) -> O
 /// that too, so such a mirror resumes when its topic is back.
 pub fn misses_topic(mirror: &MirrorRecord) -> bool {
     mirror.stop.as_ref().is_some_and(|stop| [stop_kind::DELETED, stop_kind::RECREATED].contains(&&*stop.kind))
+}
+
+/// Returns whether `mirror` is a compacted topic in `image`.
+pub fn compacts(image: &Image, mirror: &MirrorRecord) -> bool {
+    let policy = image.topic_by_id(mirror.topic_id).and_then(|own| own.configs.value("cleanup.policy"));
+    policy.is_some_and(|policy| policy.contains("compact"))
+}
+
+/// Returns the offset up to which the record of `mirror` covers the gaps of a partition; `None` if it covers all.
+pub fn noted_gaps_end(mirror: &MirrorRecord, index: PartitionIndex) -> Option<Offset> {
+    // An older controller stores only the text.
+    if mirror.gaps.is_empty() && mirror.source_gap.is_some() {
+        return None;
+    }
+    Some(mirror.gaps.iter().find(|gap| gap.index == index).map_or(Offset(0), |gap| gap.covered_end))
 }
 
 /// Returns whether `topic` is a repartition topic of Kafka Streams, which deletes records as soon as it has processed

@@ -3,11 +3,17 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use harness::Broker;
+use harness::batch::Record;
+use harness::{Broker, signal};
+use rustix::process::Signal;
 
-use super::{PROMOTE, Profiles, assert_refused, catch_up, on, pair, records, status, transact, until_shown, write};
+use super::{
+    CREATE, PROMOTE, Profiles, assert_refused, bounds, catch_up, commit, on, pair, records, status, transact,
+    until_shown, write,
+};
 use crate::cluster::ended;
 use crate::mixed_cluster::kafka_node::KafkaNode;
+use crate::transactions::writer::Writer;
 
 /// Writes three segments with one record each, of which the link and the backup get the first. Returns the command
 /// that continues the backup.
@@ -89,6 +95,8 @@ fn records_before_a_chosen_start_are_no_loss() {
     let (source, mut target, _profiles) = pair();
     on(&source, "topic create orders");
     write(&source, "orders", "old");
+    commit(&source, "behind", "orders", 0);
+    commit(&source, "current", "orders", 1);
     on(&target, "link create old --topics orders --since 2100-01-01T00:00 --checkpoint-interval 200ms");
     catch_up(&target);
     write(&source, "orders", "new");
@@ -96,8 +104,61 @@ fn records_before_a_chosen_start_are_no_loss() {
     target.kill();
     target.start_again_there();
     let notes = on(&target, PROMOTE)[0]["notes"].to_string();
-    assert!(!notes.contains("oldest records"), "{notes}");
+    assert!(!notes.contains("oldest records") && notes.contains("has left out: `behind`\""), "{notes}");
     assert_eq!(records(&target, "orders").len(), 1);
+}
+
+#[test]
+fn a_failover_names_oldest_records_that_came_back_within_a_chosen_time() {
+    let (mut source, mut target, _profiles) = pair();
+    let topics = ["holed", "app-repartition"];
+    for topic in topics {
+        on(&source, &format!("topic create {topic} -c segment.bytes=1048576"));
+        (0..2).for_each(|_| write(&source, topic, &"x".repeat(600_000)));
+    }
+    let segments = topics.map(|topic| source.partition_dir(topic, 0).join(format!("{:020}.log", 0)));
+    source.stop();
+    let contents = segments.each_ref().map(|segment| fs::read(segment).unwrap());
+    segments.iter().for_each(|segment| fs::remove_file(segment).unwrap());
+    source.start_again_there();
+    on(&target, &format!("{CREATE} --since 2000-01-01T00:00"));
+    catch_up(&target);
+    source.stop();
+    segments.iter().zip(contents).for_each(|(segment, bytes)| fs::write(segment, bytes).unwrap());
+    source.start_again_there();
+    assert_refused(&target, PROMOTE, "oldest records of the source: `holed`;");
+    source.kill();
+    target.kill();
+    target.start_again_there();
+    let notes = on(&target, "link failover old")[0]["notes"].to_string();
+    assert!(notes.contains("oldest records of the source: `holed`\""), "{notes}");
+}
+
+#[test]
+fn a_source_that_begins_to_compact_has_lost_nothing() {
+    let profiles = Profiles::new();
+    let (mut source, target) = (profiles.broker(&["--set", "log.cleaner.backoff.ms=50"]), profiles.broker(&[]));
+    profiles.add("old", source.bootstrap());
+    on(&source, "topic create table -c segment.ms=1 -c min.cleanable.dirty.ratio=0");
+    write(&source, "table -K", "key:copied");
+    // No regular checkpoint brings the new configs in time.
+    on(&target, "link create old --topics table --checkpoint-interval 10m");
+    testkit::wait_until("the record is copied", || ended(&target, &["consume", "table"]).1.contains("copied"));
+    signal(&target, Signal::STOP);
+    on(&source, "topic alter table --set cleanup.policy=compact");
+    // The fetch that is under way may still bring the record at offset 1.
+    testkit::wait_until("the source has compacted", || {
+        write(&source, "table -K", "key:later");
+        records(&source, "table")[0]["offset"].as_i64() > Some(1)
+    });
+    source.stop();
+    source.start_again_there();
+    signal(&target, Signal::CONT);
+    testkit::wait_until("the mirror continues", || {
+        assert!(!status(&target).to_string().contains("diverged"));
+        bounds(&target, "table", 0)[1] == bounds(&source, "table", 0)[1]
+    });
+    on(&target, PROMOTE);
 }
 
 #[test]
@@ -120,8 +181,10 @@ pub fn assert_names_gaps(kafka: &mut KafkaNode) {
     let profiles = Profiles::with_old(source.bootstrap());
     let mut target = profiles.broker(&[]);
     let backup = fall_behind(&source, &target, &profiles);
+    leave_open(&source);
     kafka.stop();
     fs::remove_file(second_segment(&kafka.data_dir())).unwrap();
+    fs::remove_file(kafka.data_dir().join(format!("held-0/{:020}.log", 1))).unwrap();
     fs::write(kafka.data_dir().join(format!("holed-0/{:020}.log", 2)), []).unwrap();
     kafka.start_again();
     kafka.await_port();
@@ -138,4 +201,28 @@ pub fn assert_names_gaps(kafka: &mut KafkaNode) {
         let said = format!("{:?}", ended(&source, &backup.split(' ').collect::<Vec<_>>()));
         assert!(said.contains("no records at offsets 1 to 1") && said.contains("lacks records"), "{said}");
     }
+    assert_forgets_deleted_gap(&source, &profiles);
+    assert_copies_up_to_open_transaction(&source, &profiles);
+}
+
+fn assert_forgets_deleted_gap(source: &Broker, profiles: &Profiles) {
+    let target = profiles.broker(&[]);
+    on(&target, "link create old --topics holed");
+    assert_refused(&target, PROMOTE, "holed-0 at offsets 1 to 1");
+    on(source, &format!("topic delete-records holed -p 0 --before {}", bounds(source, "holed", 0)[1]));
+    on(&target, PROMOTE);
+}
+
+/// Writes three segments with one record each. The last one belongs to an open transaction.
+fn leave_open(source: &Broker) {
+    let large = "x".repeat(600_000);
+    on(source, "topic create held -c segment.bytes=1048576");
+    (0..2).for_each(|_| write(source, "held", &large));
+    Writer::start(source, "open", 600_000).write("held", 0, &[Record::of(large)]);
+}
+
+/// Kafka sends nothing from a gap on that reaches up to an open transaction.
+fn assert_copies_up_to_open_transaction(source: &Broker, profiles: &Profiles) {
+    let (code, said) = ended(source, &["backup", profiles.path("held").to_str().unwrap(), "--topic", "held"]);
+    assert!(code == Some(0) && said.contains("no records at offsets 1 to 1"), "{said}");
 }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use record::{Offset, TopicId, Uuid};
+use record::{Offset, PartitionIndex, TopicId, Uuid};
 
 use crate::{DecodeError, Deferred, ErrorCode, Field, Message, Reader, Writer};
 
@@ -175,12 +175,35 @@ pub struct MirrorRecord {
     /// The time up to which the mirror has all tombstones that it needs, in milliseconds since 1970. It counts until a
     /// checkpoint includes the mirror.
     pub tombstones_ms: i64,
-    /// The place of the first offsets without records in a source topic that is not compacted; null if none was seen.
+    /// The place of one of `gaps`; null without any. Version 0.32 has stored only this, and notes no further gaps.
     #[kafka(tag = 0)]
     pub source_gap: Option<Arc<str>>,
-    /// `true` if `begins` stem from a time that the operator has chosen, so that nobody misses older records.
+    /// The offset in each partition below which `--since` has left out records of the source, or 0; may be empty.
     #[kafka(tag = 1)]
-    pub has_chosen_begins: bool,
+    pub chosen_begins: Vec<Offset>,
+    /// The latest noted gap of each partition that has one.
+    #[kafka(tag = 2)]
+    pub gaps: Vec<SourceGap>,
+    /// `true` if the source had older records than the mirror at the last checkpoint, and no operator has chosen that.
+    #[kafka(tag = 3)]
+    pub is_shorter: bool,
+}
+
+/// Offsets without records in a partition of Apache Kafka whose topic is not compacted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Message)]
+pub struct SourceGap {
+    pub index: PartitionIndex,
+    pub first: Offset,
+    pub last: Offset,
+    /// The source's high watermark when the gap was found. This entry also stands for all further gaps below it.
+    pub covered_end: Offset,
+}
+
+impl SourceGap {
+    /// Returns the partition and the offsets as text.
+    pub fn place(&self, topic: &str) -> Arc<str> {
+        format!("{topic}-{} at offsets {} to {}", self.index, self.first, self.last).into()
+    }
 }
 
 /// The offsets up to which a mirror must have records for the last checkpoint to hold.

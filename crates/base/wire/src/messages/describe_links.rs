@@ -101,6 +101,9 @@ pub struct LinkReport {
     /// The mirrors that lack the oldest records of their sources, although no operator has chosen that.
     #[kafka(tag = 6)]
     pub shorter_mirrors: Vec<Arc<str>>,
+    /// The groups that have yet to read records which `--since` has left out.
+    #[kafka(tag = 7)]
+    pub skipping_groups: Vec<Arc<str>>,
 }
 
 /// The state of one mirror.

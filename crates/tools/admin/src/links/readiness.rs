@@ -47,7 +47,8 @@ pub fn unpromotable_because(status: &LinkStatus, waited: Duration, rules: Promot
 
 /// Returns why a link that has caught up may lack records that consumers of the source have got, or can get.
 pub fn incomplete_because(status: &LinkStatus) -> Option<String> {
-    const REMEDY: &str = "once the source's leaders have these records, delete the mirrors for a new copy";
+    const REMEDY: &str = "if you need these records and the source's leaders have them, delete the mirrors for a new \
+                          copy";
     let reasons = lacking_records(status);
     (status.link.state.is_mirroring() && !reasons.is_empty()).then(|| format!("{}; {REMEDY}", reasons.join("; ")))
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use client::links::{LinkState, LinkStatus, MirrorPartition, MirrorStatus};
+use client::links::{LinkState, LinkStatus, MirrorPartition, MirrorStatus, SourceGap};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -172,6 +172,7 @@ fn notes(status: &LinkStatus) -> Vec<String> {
         (report.has_listed_topics && status.mirrors.is_empty() && report.skipped.is_empty())
             .then(|| "no topic that the link may describe matches its patterns".to_owned()),
         named("these groups have consumed in this cluster, and keep their own offsets", &report.local_groups),
+        named("these groups skip records that `--since` has left out", &report.skipping_groups),
         named("these groups repeat records here that they have finished at the source", &report.trailing_groups),
         named(
             "these share groups lack their dead-letter topic, or may have other configs than at the source",
@@ -213,11 +214,25 @@ fn notes(status: &LinkStatus) -> Vec<String> {
 
 /// Returns a sentence for each kind of records that running mirrors may lack for good.
 pub fn lacking_records(status: &LinkStatus) -> Vec<String> {
-    const GAPS: &str = "the source has lost records before their copy, unless it has compacted them; the first gap of \
-                        each topic";
-    let places: Vec<_> = status.mirrors.iter().filter_map(|of| of.mirror.source_gap.clone()).collect();
-    let shorter = named("these mirrors lack the oldest records of the source", &status.report.shorter_mirrors);
-    named(GAPS, &places).into_iter().chain(shorter).collect()
+    const GAPS: &str = "the source has lost records before their copy, unless it has compacted them; there are gaps \
+                        here, and maybe elsewhere in these partitions";
+    let places: Vec<_> = status.mirrors.iter().flat_map(gap_places).collect();
+    // An older controller doesn't store what the coordinator reports.
+    let mut shorter = [mirror_names(status, |of| of.mirror.is_shorter), status.report.shorter_mirrors.clone()].concat();
+    shorter.sort_unstable();
+    shorter.dedup();
+    let notes = [named(GAPS, &places), named("these mirrors lack the oldest records of the source", &shorter)];
+    notes.into_iter().flatten().collect()
+}
+
+/// Returns the places of the gaps that the start of a mirror may not have passed yet.
+fn gap_places(MirrorStatus { mirror, partitions }: &MirrorStatus) -> Vec<Arc<str>> {
+    if mirror.gaps.is_empty() {
+        return Vec::from_iter(mirror.source_gap.clone());
+    }
+    let is_passed =
+        |gap: &SourceGap| partitions.get(gap.index.0 as usize).is_some_and(|one| one.start >= gap.covered_end);
+    mirror.gaps.iter().filter(|gap| !is_passed(gap)).map(|gap| gap.place(&mirror.name)).collect()
 }
 
 fn named(text: &str, names: &[Arc<str>]) -> Option<String> {

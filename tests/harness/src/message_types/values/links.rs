@@ -63,8 +63,9 @@ structs! {
     }
     MirrorRecord {
         name, topic_id, link_id, source_id, begins, ends, stop, running_since_ms, tombstones_ms, source_gap,
-        has_chosen_begins,
+        chosen_begins, gaps, is_shorter,
     }
+    SourceGap { index, first, last, covered_end }
     MirrorStop { kind, reason }
     MirrorChange { mirror, is_new, configs }
     MirrorConfig { name, value }
@@ -77,7 +78,7 @@ structs! {
         has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
         local_groups, denied_groups, repeating_groups, local_principals, uncopied_topics, uncopied_records,
         trailing_groups, differing_share_groups, leftover_share_groups, knows_share_configs, unstarted_share_groups,
-        conflicting_groups, shorter_mirrors,
+        conflicting_groups, shorter_mirrors, skipping_groups,
     }
     MirrorStatus { mirror, partitions }
     MirrorPartition {

@@ -3,7 +3,7 @@
 pub use metadata::mirror_rules::follows_source;
 use wire::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 pub use wire::messages::alter_link::{LinkAlteration, action};
-pub use wire::messages::commit_link::{LinkSettings, LinkState, MIRROR, MirrorStop, stop_kind};
+pub use wire::messages::commit_link::{LinkSettings, LinkState, MIRROR, MirrorStop, SourceGap, stop_kind};
 use wire::messages::describe_links::{DescribeLinksRequest, DescribeLinksResponse};
 pub use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorPartition, MirrorStatus};
 

@@ -59,6 +59,7 @@ fn warnings(status: &LinkStatus) -> impl Iterator<Item = String> {
             &report.local_groups,
             "; these groups skip what they have read here, unless you run `ottla group reset`",
         ),
+        line("behind `--since`", &report.skipping_groups, "; these groups skip the records before it"),
         line("share groups in only one cluster", &report.conflicting_groups, "; they lack the source's offsets"),
         line(
             "no start at the source",
