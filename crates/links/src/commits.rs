@@ -4,20 +4,26 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use metadata::Image;
+use metadata::features::GIVEN_UP_OFFSETS;
 use metadata::image::Links;
 use metadata::records::{LinkRecord, MirrorRecord};
 use record::{Offset, PartitionIndex, TopicId, Uuid};
 use replica_runtime::view::View;
 use tokio::time::timeout;
-use wire::messages::commit_link::{LinkChange, MirrorChange, MirrorStop, SourceGap, TopicNote};
+use wire::messages::commit_link::{GivenUpOffsets, LinkChange, MirrorChange, MirrorStop, SourceGap, TopicNote};
 use wire::{ErrorCode, KafkaError};
 
 use crate::context::Context;
-use crate::decide::topics::tombstones_ms;
+use crate::decide::topics::{given_up_in, tombstones_ms};
 use crate::error::LinkError;
 
 /// The longest time for one change. Clients wait longer for their response.
 const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The largest numbers of given-up ranges that a partition and a link note. Each costs a fetch after every break, so
+/// further ones count as gaps.
+const GIVEN_UP_MAX: (usize, usize) = (16, 256);
 
 /// A function that fills in a request, which begins with the present record of the link.
 pub type Edit<'e> = &'e dyn Fn(&Links, &mut LinkChange) -> Result<(), LinkError>;
@@ -78,6 +84,8 @@ pub fn replaced(mirror: MirrorRecord) -> MirrorChange {
 pub enum Finding {
     Stop(MirrorStop),
     Gap(SourceGap),
+    GivenUp(SourceGap),
+    OutdatedNote(GivenUpOffsets),
 }
 
 /// Stops mirrors of a link, each unless its record has changed since the accident was seen.
@@ -90,7 +98,7 @@ pub async fn note(cx: &Context, link: Uuid, findings: Vec<(Arc<MirrorRecord>, Fi
     if findings.is_empty() {
         return Ok(());
     }
-    let mut changed = BTreeMap::new();
+    let (mut changed, mut room) = (BTreeMap::new(), room_for_given_up(&cx.image(), link));
     for (old, finding) in &findings {
         let (_, new) = changed.entry(old.topic_id).or_insert_with(|| (old, MirrorRecord::clone(old)));
         match finding {
@@ -100,7 +108,13 @@ pub async fn note(cx: &Context, link: Uuid, findings: Vec<(Arc<MirrorRecord>, Fi
                 tracing::warn!(topic = &*old.name, reason = &*stop.reason, "a mirror stops, and keeps its records");
                 new.stop = Some(stop.clone());
             }
-            Finding::Gap(gap) => {
+            Finding::OutdatedNote(noted) => new.given_up.retain(|other| other != noted),
+            Finding::GivenUp(gap) if room > 0 && given_up_in(new, gap.index).count() < GIVEN_UP_MAX.0 => {
+                tracing::warn!(place = &*gap.place(&old.name), "the source of a mirror has given up records");
+                new.given_up.push(GivenUpOffsets { index: gap.index, first: gap.first, last: gap.last });
+                room -= 1;
+            }
+            Finding::Gap(gap) | Finding::GivenUp(gap) => {
                 tracing::warn!(place = &*gap.place(&old.name), "the source of a mirror lacks records");
                 new.gaps.retain(|other| other.index != gap.index);
                 new.gaps.push(*gap);
@@ -117,6 +131,12 @@ pub async fn note(cx: &Context, link: Uuid, findings: Vec<(Arc<MirrorRecord>, Fi
         Ok(())
     };
     change(cx, link, edit).await.map(drop)
+}
+
+/// Returns the number of given-up ranges that a link may still note. An older node would drop or ignore them.
+fn room_for_given_up(image: &Image, link: Uuid) -> usize {
+    let noted: usize = image.links().mirrors_of(link).map(|mirror| mirror.given_up.len()).sum();
+    if image.node_below_ottla_level(GIVEN_UP_OFFSETS).is_some() { 0 } else { GIVEN_UP_MAX.1.saturating_sub(noted) }
 }
 
 /// Lets partitions of a link's mirrors begin at later offsets.

@@ -5,6 +5,7 @@ mod accidents;
 mod apache_kafka;
 mod failover;
 mod gaps;
+mod given_up;
 mod groups;
 mod losses;
 mod outages;

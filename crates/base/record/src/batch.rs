@@ -4,6 +4,7 @@
 //! writes new batches, and `remove_records` rewrites stored ones for a compaction.
 
 pub(crate) mod builder;
+pub(crate) mod given_up;
 pub(crate) mod header;
 pub(crate) mod malformed_record;
 pub(crate) mod record_pieces;

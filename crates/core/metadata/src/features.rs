@@ -64,6 +64,9 @@ pub const LINKS: i16 = 7;
 /// The level of [`OTTLA_FEATURE`] from which a node keeps the ends of a link's checkpoints in its metadata.
 pub const CHECKPOINT_ENDS: i16 = 8;
 
+/// The level of [`OTTLA_FEATURE`] from which a node keeps and checks the offsets that a mirror's source has given up.
+pub const GIVEN_UP_OFFSETS: i16 = 9;
+
 /// The feature by which a broker announces that its settings have `ottla.tier.url`. It is never finalized.
 pub const HAS_STORE: &str = "ottla.has.store";
 

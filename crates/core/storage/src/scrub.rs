@@ -111,6 +111,13 @@ impl LogReader {
         self.segment_list().from(offset).first().is_some_and(|segment| segment.is_damaged())
     }
 
+    /// Returns the base offset of the first segment from `offset` on without known damage, if its file is too short.
+    pub fn shortened_segment(&self, offset: Offset) -> Option<Offset> {
+        let list = self.segment_list();
+        let segment = list.from(offset).iter().find(|segment| !segment.is_damaged())?;
+        (segment.log().ok()?.len().ok()? < u64::from(segment.sealed_size()?)).then_some(segment.base_offset)
+    }
+
     /// Returns the number of segments that are known to be damaged.
     pub fn damaged_segments(&self) -> usize {
         let list = self.shared().segments.load();

@@ -24,9 +24,9 @@ use super::share_progress::ShareProgress;
 use super::{deleted_offsets, quiet};
 use crate::brokers;
 use crate::commits::{self, Edit, replaced};
-use crate::decide::checkpoint::{Mirrors, is_unchanged, only_seems_included, should_store_time};
+use crate::decide::checkpoint::{Mirrors, is_unchanged, only_seems_included, should_store_time, skip_processed};
 use crate::decide::selection::Selection;
-use crate::decide::topics::{is_repartition, stop};
+use crate::decide::topics::stop;
 use crate::error::LinkError;
 use crate::progress::{LinkProgress, age_ms, lock};
 use crate::source::Source;
@@ -122,9 +122,8 @@ impl<'c> Checkpoints<'c> {
         for topic in &mut cut.topics {
             let offsets = topic.offsets.as_mut().map_err(|refusal| refusal.clone())?;
             offsets.sort_unstable_by(|a, b| (&a.group, a.partition).cmp(&(&b.group, b.partition)));
-            // These records were deleted before this cut, also if a crash has brought them back. It needs none of them.
-            if let Some(mirror) = mirrors.get(&*topic.topic.name).filter(|mirror| is_repartition(&mirror.name)) {
-                topic.starts.iter_mut().zip(&mirror.begins).for_each(|(start, begin)| *start = *begin.max(start));
+            if let Some(mirror) = mirrors.get(&*topic.topic.name) {
+                skip_processed(topic, mirror);
             }
         }
         let read: HashSet<TopicId> = cut.topics.iter().map(|one| one.topic.id).collect();

@@ -36,6 +36,8 @@ struct Findings {
     skipped: Vec<TopicNote>,
     outdated: Option<Arc<str>>,
     ignored_configs: BTreeSet<Arc<str>>,
+    /// The topics whose configs can't be read for now, each with the reason.
+    unread: HashMap<String, LinkError>,
 }
 
 /// A topic of the source whose mirror is created or brought up to date, with that mirror if it exists.
@@ -75,16 +77,7 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
         }
     }
     check_replacements(&client.admin(), &mut findings.skipped).await?;
-    let mut rest = &wanted[..];
-    while !rest.is_empty() {
-        let totals = rest.iter().scan(0, |total, (topic, _)| {
-            *total += topic.partitions.len();
-            Some(*total)
-        });
-        let (some, others) = rest.split_at(totals.take_while(|total| *total <= PARTITIONS_PER_CHANGE).count().max(1));
-        update(source, client, some, &mut findings).await?;
-        rest = others;
-    }
+    update(source, client, &wanted, &mut findings).await?;
     if source.link.settings.copies_acls
         && (refreshes || wanted.iter().any(|(_, old)| old.is_none()))
         && let Err(error) = copy_acls(source, &client.admin()).await
@@ -103,13 +96,23 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
     Ok(())
 }
 
-/// Copies the configs of `mirrors` now. Any broker may do that, also beside the coordinator.
-pub async fn refresh_configs(source: &Source, mirrors: &[Arc<MirrorRecord>]) -> Result<(), LinkError> {
+/// Copies the configs of `mirrors` now. Any broker may do that, also beside the coordinator. Returns the topics
+/// whose configs can't be read for now, each with the reason.
+pub async fn refresh_configs(
+    source: &Source,
+    mirrors: &[Arc<MirrorRecord>],
+) -> Result<HashMap<String, LinkError>, LinkError> {
     let client = source.client().await?;
     let topics = SourceTopics::read(&client, mirrors.iter().map(|mirror| &*mirror.name).collect()).await?;
-    let wanted: Result<Vec<Wanted<'_>>, LinkError> =
-        mirrors.iter().map(|mirror| Ok((topics.of(mirror)?, Some(Arc::clone(mirror))))).collect();
-    update(source, &client, &wanted?, &mut Findings::default()).await
+    let (mut wanted, mut findings) = (Vec::new(), Findings::default());
+    for mirror in mirrors {
+        match topics.of(mirror) {
+            Ok(topic) => wanted.push((topic, Some(Arc::clone(mirror)))),
+            Err(error) => _ = findings.unread.insert(mirror.name.to_string(), error),
+        }
+    }
+    update(source, &client, &wanted, &mut findings).await?;
+    Ok(findings.unread)
 }
 
 /// Removes the link's start time once all chosen topics have running mirrors. A topic that is created later
@@ -187,8 +190,28 @@ async fn check_replacements(admin: &Admin, skipped: &mut [TopicNote]) -> Result<
     Ok(())
 }
 
-/// Creates or changes the mirrors of `wanted`, in one change of the cluster metadata.
+/// Creates or changes the mirrors of `wanted`.
 async fn update(
+    source: &Source,
+    client: &Client,
+    wanted: &[Wanted<'_>],
+    findings: &mut Findings,
+) -> Result<(), LinkError> {
+    let mut rest = wanted;
+    while !rest.is_empty() {
+        let totals = rest.iter().scan(0, |total, (topic, _)| {
+            *total += topic.partitions.len();
+            Some(*total)
+        });
+        let (some, others) = rest.split_at(totals.take_while(|total| *total <= PARTITIONS_PER_CHANGE).count().max(1));
+        update_together(source, client, some, findings).await?;
+        rest = others;
+    }
+    Ok(())
+}
+
+/// Creates or changes the mirrors of `wanted`, in one change of the cluster metadata.
+async fn update_together(
     source: &Source,
     client: &Client,
     wanted: &[Wanted<'_>],
@@ -223,7 +246,9 @@ async fn update(
                 changes.push((old, MirrorChange { mirror, is_new: old.is_none(), configs: Some(configs) }));
             }
             // A new topic that is not skipped holds up the checkpoints, as it must if a group writes to it.
-            (Err(refusal), _) | (_, Err(refusal)) if refusal.code.is_retriable() => {}
+            (Err(refusal), _) | (_, Err(refusal)) if refusal.code.is_retriable() => {
+                findings.unread.insert(topic.name.clone(), refusal.into());
+            }
             (Err(refusal), _) | (_, Err(refusal)) => refuse(LinkError::from(refusal).text()),
         }
     }

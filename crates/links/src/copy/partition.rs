@@ -17,7 +17,7 @@ use wire::messages::commit_link::{MirrorStop, SourceGap};
 
 use crate::commits::Finding;
 use crate::decide::cursor::{Compaction, CopyError, Cursor};
-use crate::decide::topics::{is_repartition, noted_gaps_end, stop, tombstones_ms};
+use crate::decide::topics::{given_up_in, is_repartition, noted_gaps_end, stop, tombstones_ms};
 use crate::error::LinkError;
 use crate::progress::{LinkProgress, SharedProgress, SourceEnds, age_ms, lock};
 
@@ -112,8 +112,11 @@ impl PartitionCopy {
 
     /// Continues with `cursor`, at a broker that `skips_lost_segments` or refuses to.
     pub fn open(&mut self, mut cursor: Cursor, skips_lost_segments: bool) {
-        cursor.reports_gaps_above =
-            noted_gaps_end(&self.led.mirror, self.led.log.index()).filter(|_| skips_lost_segments);
+        let (mirror, index) = (&self.led.mirror, self.led.log.index());
+        let gaps_end = noted_gaps_end(mirror, index);
+        cursor.reports_gaps_above = gaps_end.filter(|_| skips_lost_segments);
+        cursor.reports_given_up_from =
+            gaps_end.map(|end| given_up_in(mirror, index).map(|noted| noted.last + 1).fold(end, Offset::max));
         (self.cursor, self.withheld_since) = (Some(cursor), None);
     }
 
@@ -214,25 +217,31 @@ impl PartitionCopy {
         let source_end = self.source_ends.take().map(|ends| ends.high_watermark).unwrap_or_default();
         (self.cursor, self.retry_at) = (None, Instant::now() + self.pause);
         self.pause = (self.pause * 2).min(RETRY_PAUSE.1);
+        let index = self.led.log.index();
+        let gap =
+            |Range { start, end }| SourceGap { index, first: start, last: end + -1, covered_end: source_end.max(end) };
         let (error, finding) = match error {
             CopyError::Retry(error) => (error, None),
             CopyError::Accident(MirrorStop { kind, reason }) => {
                 let error = LinkError::new(reason);
-                let stop = stop(&kind, format!("in partition {}, {error}", self.led.log.index()));
+                let stop = stop(&kind, format!("in partition {index}, {error}"));
                 (error, Some(Finding::Stop(stop)))
             }
-            CopyError::Gap(offsets) => {
-                let (index, first, last) = (self.led.log.index(), offsets.start, Offset(offsets.end.0 - 1));
-                let gap = SourceGap { index, first, last, covered_end: source_end.max(offsets.end) };
-                let place = gap.place(&self.led.mirror.name);
-                let error = format!("the controller has yet to note a gap of the source in {place}");
-                (LinkError::new(error), Some(Finding::Gap(gap)))
+            CopyError::Gap(offsets) => (awaits_note(&offsets), Some(Finding::Gap(gap(offsets)))),
+            CopyError::GivenUp(offsets) => (awaits_note(&offsets), Some(Finding::GivenUp(gap(offsets)))),
+            CopyError::OutdatedNote(noted) => {
+                (awaits_note(&(noted.first..noted.last + 1)), Some(Finding::OutdatedNote(noted)))
             }
         };
         tracing::debug!(partition = %self.name(), %error, "a mirror's partition copies nothing for now");
         lock(&self.progress).fail(&error);
         Some((Arc::clone(&self.led.mirror), finding?))
     }
+}
+
+fn awaits_note(offsets: &Range<Offset>) -> LinkError {
+    let (first, last) = (offsets.start, offsets.end + -1);
+    LinkError::new(format!("the controller has yet to update the note of a gap at offsets {first} to {last}"))
 }
 
 /// Returns the failure for a source that sends nothing from `next` on. Kafka responds alike for all causes, so the

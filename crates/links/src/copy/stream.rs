@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::pace::{FIRST_FETCH_BYTES, Pace};
 use super::partition::{Append, LedPartition, PartitionCopy};
-use super::tail;
+use super::{given_up, tail};
 use crate::commits::{self, Finding};
 use crate::context::blocking;
 use crate::coordinator;
@@ -179,18 +179,22 @@ impl Stream {
         // After the offsets, which were requested by name.
         let topics = SourceTopics::read(&client, names.iter().map(|name| &*name.topic).collect()).await?;
         let (source, mut skips) = (Rc::clone(&self.copier.source), Vec::new());
+        let mut transfer = admin.batch_transfer();
         for (at, tail) in places.into_iter().zip(tails) {
             let (partition, name) = (&self.partitions[at], self.partitions[at].name());
-            let opened = topics.of(&partition.led.mirror).map_err(CopyError::from).and_then(|_| {
+            let opened = async {
+                topics.of(&partition.led.mirror)?;
                 let (tail, start) = (tail?, offset(starts.remove(&name))?);
                 if start > tail.offsets.end.max(partition.begin()) && partition.may_skip(&source.cx.image()) {
                     // Through the metadata, so that the coordinator knows which cuts the mirror can't reach.
                     skips.push((partition.led.mirror.topic_id, name.partition, start));
                     return Err(LinkError::at_source("Kafka Streams has deleted processed records").into());
                 }
-                Cursor::open(tail, partition.begin(), start..offset(ends.remove(&name))?)
-            });
-            match opened {
+                let cursor = Cursor::open(tail, partition.begin(), start..offset(ends.remove(&name))?)?;
+                given_up::check(&mut transfer, &partition.led.mirror, name, start, cursor.log_end).await?;
+                Ok(cursor)
+            };
+            match opened.await {
                 Ok(cursor) => self.partitions[at].open(cursor, skips_lost_segments),
                 Err(error) => self.fail(at, error),
             }
@@ -255,9 +259,13 @@ impl Stream {
         let refreshed = coordinator::refresh_configs(&self.copier.source, &mirrors).await;
         let image = self.copier.source.cx.image();
         for (at, error) in failures {
-            let is_compacted = compacts(&image, &self.partitions[at].led.mirror);
-            let retry = is_compacted.then(|| LinkError::at_source("the topic has become a compacted one"));
-            self.fail(at, retry.or(refreshed.clone().err()).map_or(error, CopyError::Retry));
+            let mirror = &self.partitions[at].led.mirror;
+            let retry = match &refreshed {
+                _ if compacts(&image, mirror) => Some(LinkError::at_source("the topic has become a compacted one")),
+                Ok(unread) => unread.get(&*mirror.name).cloned(),
+                Err(error) => Some(error.clone()),
+            };
+            self.fail(at, retry.map_or(error, CopyError::Retry));
         }
     }
 }

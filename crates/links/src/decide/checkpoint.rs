@@ -163,6 +163,14 @@ impl<'s> Mirrors<'s> {
     }
 }
 
+/// Raises the starts in the `cut` of a repartition topic to the begins of its `mirror`. The records in between were
+/// deleted before the cut, also if a crash has brought them back, so it needs none of them.
+pub fn skip_processed(cut: &mut TopicCut, mirror: &MirrorRecord) {
+    if is_repartition(&mirror.name) {
+        cut.starts.iter_mut().zip(&mirror.begins).for_each(|(start, begin)| *start = *begin.max(start));
+    }
+}
+
 fn chosen_begin(mirror: &MirrorRecord, index: PartitionIndex) -> Offset {
     mirror.chosen_begins.get(index.0 as usize).copied().unwrap_or_default()
 }

@@ -7,8 +7,8 @@
 
 use std::ops::Range;
 
-use record::{Batch, BatchError, BatchHeader, Offset, detach_from_cluster, placeholder_marker};
-use wire::messages::commit_link::{MirrorStop, stop_kind};
+use record::{Batch, BatchError, BatchHeader, Offset, detach_from_cluster, given_up_offsets, placeholder_marker};
+use wire::messages::commit_link::{GivenUpOffsets, MirrorStop, stop_kind};
 
 use super::topics::stop;
 use crate::error::LinkError;
@@ -27,6 +27,8 @@ pub struct Cursor {
     pub log_end: Offset,
     /// The offset above which a gap in an uncompacted source is a [`CopyError::Gap`]; `None` if no gap is one.
     pub reports_gaps_above: Option<Offset>,
+    /// The offset from which a marker of an unclean repair is a [`CopyError::GivenUp`]; `None` if none is one.
+    pub reports_given_up_from: Option<Offset>,
     /// The mirror's last batch with records, until the source has shown the same one.
     expected: Option<BatchHeader>,
     /// The start of the mirror's log when the cursor was opened.
@@ -62,6 +64,10 @@ pub enum CopyError {
     Accident(MirrorStop),
     /// The source may have lost the records at these offsets. The mirror passes them once its record says so.
     Gap(Range<Offset>),
+    /// The source has given up these offsets. The mirror passes them once its record says so.
+    GivenUp(Range<Offset>),
+    /// The mirror's record must first lose this note, because the mirror misses nothing there.
+    OutdatedNote(GivenUpOffsets),
     /// A new cursor may succeed.
     Retry(LinkError),
 }
@@ -72,7 +78,7 @@ impl CopyError {
         match self {
             CopyError::Accident(stop) => &*stop.kind == stop_kind::DIVERGED,
             CopyError::Gap(_) => true,
-            CopyError::Retry(_) => false,
+            CopyError::GivenUp(_) | CopyError::OutdatedNote(_) | CopyError::Retry(_) => false,
         }
     }
 }
@@ -108,6 +114,7 @@ impl Cursor {
             next,
             log_end,
             reports_gaps_above: None,
+            reports_given_up_from: None,
             expected,
             log_start: tail.offsets.start,
             has_records: !tail.offsets.is_empty(),
@@ -212,6 +219,11 @@ impl Cursor {
         let is_new_gap = self.reports_gaps_above.is_some_and(|noted| header.base_offset > from.max(noted));
         if is_new_gap && compaction == Compaction::None {
             return Err(CopyError::Gap(from..header.base_offset));
+        }
+        if self.reports_given_up_from.is_some_and(|noted| header.base_offset >= noted)
+            && let Some(offsets) = given_up_offsets(batch)
+        {
+            return Err(CopyError::GivenUp(offsets.start.max(from)..offsets.end));
         }
         let has_gap = header.base_offset > from || lacks_records(header);
         if has_gap && self.has_records && compaction == Compaction::MayHaveRemovedTombstones {

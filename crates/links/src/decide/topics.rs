@@ -10,7 +10,7 @@ use metadata::mirror_rules::follows_source;
 use metadata::records::{LinkRecord, MirrorRecord};
 use record::{Offset, PartitionIndex, TopicId};
 use wire::ErrorCode;
-use wire::messages::commit_link::{MirrorConfig, MirrorStop, stop_kind};
+use wire::messages::commit_link::{GivenUpOffsets, MirrorConfig, MirrorStop, stop_kind};
 
 /// The value of [`MirrorRecord::tombstones_ms`] after an operator has accepted that tombstones are missing.
 pub const NEEDS_NO_TOMBSTONES: i64 = i64::MAX;
@@ -60,6 +60,11 @@ pub fn noted_gaps_end(mirror: &MirrorRecord, index: PartitionIndex) -> Option<Of
         return None;
     }
     Some(mirror.gaps.iter().find(|gap| gap.index == index).map_or(Offset(0), |gap| gap.covered_end))
+}
+
+/// Returns the noted offsets that the source of `mirror` has given up in one partition.
+pub fn given_up_in(mirror: &MirrorRecord, index: PartitionIndex) -> impl Iterator<Item = &GivenUpOffsets> {
+    mirror.given_up.iter().filter(move |noted| noted.index == index)
 }
 
 /// Returns whether `topic` is a repartition topic of Kafka Streams, which deletes records as soon as it has processed

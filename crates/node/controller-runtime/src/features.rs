@@ -4,7 +4,7 @@
 
 use metadata::decide::SupportedFeature;
 use metadata::features::{
-    BOOTSTRAP_FEATURES, CHECKPOINT_ENDS, ELR_VERSION, GROUP_VERSION, HAS_STORE, KRAFT_VERSION, METADATA_VERSION,
+    BOOTSTRAP_FEATURES, ELR_VERSION, GIVEN_UP_OFFSETS, GROUP_VERSION, HAS_STORE, KRAFT_VERSION, METADATA_VERSION,
     OTTLA_FEATURE, SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION, WHOLE_SESSION,
 };
 use metadata::records::FeatureRange;
@@ -26,7 +26,8 @@ pub const SUPPORTED: &[SupportedFeature] = &[
 ];
 
 /// The feature that announces what the broker can do beyond Apache Kafka's protocol.
-const EXTENSIONS: SupportedFeature = SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: CHECKPOINT_ENDS };
+const EXTENSIONS: SupportedFeature =
+    SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: GIVEN_UP_OFFSETS };
 
 /// Returns the levels of each feature that the broker serves, with which it registers.
 pub fn ranges() -> Vec<FeatureRange> {

@@ -105,6 +105,9 @@ pub enum BackupError {
     /// The log of this partition was truncated or replaced while it was copied or restored.
     #[error("{0} was truncated or replaced meanwhile")]
     LogChanged(TopicPartition),
+    /// The topic with this name has become compacted since the run has read its configs.
+    #[error("topic `{0}` has become compacted during its copy; the next run copies it")]
+    BecameCompacted(String),
 }
 
 impl BackupError {

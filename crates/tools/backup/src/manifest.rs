@@ -8,6 +8,7 @@ mod file_checks;
 mod json;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use client::{Acl, QuotaOwner, ScramCredential};
 use record::{BatchHeader, LeaderEpoch, Offset, PartitionIndex, ReplicatedBatches, Timestamp, TopicId};
@@ -124,6 +125,8 @@ pub struct PartitionCopy {
     pub high_watermark: Offset,
     /// The offset after the last records that were deleted before their copy, or pruned; 0 if there are none.
     pub missed_end: Offset,
+    /// The offsets that the cluster had given up before their copy. Each run looks whether their records are back.
+    pub given_up: Vec<Range<Offset>>,
     /// The last batch that was read, which the next run looks for in the cluster; `None` without batches.
     pub last_batch: Option<LastBatch>,
     /// `true` if a compaction may have removed tombstones before they were read. The next run then copies again.

@@ -17,7 +17,7 @@ use crate::transactions::writer::Writer;
 
 /// Writes three segments with one record each, of which the link and the backup get the first. Returns the command
 /// that continues the backup.
-fn fall_behind(source: &Broker, target: &Broker, profiles: &Profiles) -> String {
+pub fn fall_behind(source: &Broker, target: &Broker, profiles: &Profiles) -> String {
     let (large, backup) = ("x".repeat(600_000), format!("backup {} --topic holed", profiles.path("holed").display()));
     on(source, "topic create holed -c segment.bytes=1048576");
     write(source, "holed", &large);
@@ -33,7 +33,7 @@ fn second_segment(data_dir: &Path) -> PathBuf {
     data_dir.join(format!("holed-0/{:020}.log", 1))
 }
 
-fn assert_promotes_only_with_consent(target: &Broker, reason: &str) {
+pub fn assert_promotes_only_with_consent(target: &Broker, reason: &str) {
     assert_refused(target, PROMOTE, reason);
     assert_eq!(status(target)["state"], "running");
     let notes = on(target, &format!("{PROMOTE} --accept-gap"))[0]["notes"].to_string();

@@ -144,3 +144,21 @@ fn a_read_reports_a_shortened_segment_although_another_one_is_damaged() {
         });
     }
 }
+
+#[test]
+fn a_read_reports_a_shortened_segment_that_it_reaches_through_a_gap() {
+    let mut node = Broker::own(&options(&["ottla.scrub.interval.ms=600000"]));
+    on(&node, "topic create short -c segment.bytes=1048576");
+    (0..4).for_each(|_| write(&node, "short", &"x".repeat(600_000)));
+    node.stop();
+    remove(&node, "short", 1, "");
+    node.start_again();
+    until("the gap is found", || checked(&node).contains("1 damaged segment"));
+    let segment = node.partition_dir("short", 0).join(format!("{:020}.log", 2));
+    fs::File::options().write(true).open(segment).unwrap().set_len(300_000).unwrap();
+    until("the damage is found", || {
+        let response = Connection::open(&node).call(FETCH, &fetch_request("short", 0, 1, 1 << 20));
+        assert_ne!(response.responses[0].partitions[0].error_code, 0);
+        checked(&node).contains("2 damaged segments")
+    });
+}

@@ -32,7 +32,7 @@ const ABORT: i16 = 0;
 const COMMIT: i16 = 1;
 
 /// The limits for reading a control batch, which is never compressed.
-const LIMITS: DecompressionLimits =
+pub(super) const LIMITS: DecompressionLimits =
     DecompressionLimits { max_decompressed_bytes: 1 << 10, max_ratio: 1, ratio_free_bytes: 1 << 10 };
 
 impl TransactionMarker {

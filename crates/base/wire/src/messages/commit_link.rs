@@ -187,9 +187,20 @@ pub struct MirrorRecord {
     /// `true` if the source had older records than the mirror at the last checkpoint, and no operator has chosen that.
     #[kafka(tag = 3)]
     pub is_shorter: bool,
+    /// The offsets at which the source must still lack records.
+    #[kafka(tag = 4)]
+    pub given_up: Vec<GivenUpOffsets>,
 }
 
-/// Offsets without records in a partition of Apache Kafka whose topic is not compacted.
+/// Offsets whose records the source has given up before their copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Message)]
+pub struct GivenUpOffsets {
+    pub index: PartitionIndex,
+    pub first: Offset,
+    pub last: Offset,
+}
+
+/// Offsets at which the source may have lost records, and at which the link doesn't look for them again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Message)]
 pub struct SourceGap {
     pub index: PartitionIndex,

@@ -72,7 +72,7 @@ impl<'a> LostMarkers<'a> {
     }
 
     /// Returns all markers for `gap` by their offsets. One takes its last offset, so that readers reach the end of a
-    /// log that ends with the gap.
+    /// log that ends with the gap. Each names the gap, so that links and backups notice if its records come back.
     pub(super) fn all_in(&self, gap: &Range<Offset>) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
         let mut markers = self.aborts_in(gap);
         let (result, mut ended) = match &self.behind_lost_index {
@@ -86,7 +86,7 @@ impl<'a> LostMarkers<'a> {
         let ends = ended.into_iter().zip(free).map(|(id, at)| (at, self.marker(result, id)));
         markers.extend(ends.collect::<Vec<_>>());
         markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_marker(*last));
-        Ok(markers)
+        Ok(markers.into_iter().map(|(offset, marker)| (offset, record::with_given_up(&marker, gap))).collect())
     }
 
     /// Returns and logs the producers whose transaction is not known to be aborted, to be open `behind` the segment, or

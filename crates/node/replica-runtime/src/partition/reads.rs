@@ -61,7 +61,8 @@ impl Partition {
     /// Requests a check of the log if the read at `from` has met the end of a file too early.
     fn suspect_shortened(&self, from: Offset, refusal: &ReadError) {
         if matches!(refusal, ReadError::Io(error) if error.kind() == ErrorKind::UnexpectedEof) {
-            self.suspect_damage_at(from);
+            // The read may have passed the missing end of a damaged segment.
+            self.suspect_damage_at(self.reader.shortened_segment(from).unwrap_or(from));
         }
     }
 

@@ -106,7 +106,9 @@ fn add_topic(
     let CopyReport { manifest, topics, warnings, .. } = report;
     let earlier = continued(manifest, &topic).map(|index| manifest.topics.swap_remove(index));
     let has_fewer_partitions = earlier.as_ref().is_some_and(|earlier| earlier.partitions.len() > partitions.len());
-    let is_truncated = has_fewer_partitions || partitions.iter().any(|one| one.restart == Some(Restart::Truncated));
+    let restarts_as = |reason| partitions.iter().any(|one| one.restart == Some(reason));
+    let (is_truncated, has_returned) =
+        (has_fewer_partitions || restarts_as(Restart::Truncated), restarts_as(Restart::Returned));
     let is_recopied = anew || is_truncated || partitions.iter().any(|one| one.restart.is_some());
     topics.push(CopiedTopic {
         name: topic.name.clone(),
@@ -139,9 +141,11 @@ fn add_topic(
         warnings.extend(partition.warnings);
     }
     if let Some(earlier) = earlier.filter(|_| is_recopied) {
-        let (label, is_superseded) = (earlier.label(), !anew && !is_truncated);
+        let (label, is_superseded) = (earlier.label(), !anew && !is_truncated && !has_returned);
         if is_truncated {
             warnings.push(CopyWarning::Truncated { label });
+        } else if has_returned {
+            warnings.push(CopyWarning::GivenUpReturned { label });
         } else if is_superseded && (earlier.was_uncompacted == Some(true) || !earlier.is_compacted()) {
             warnings.push(CopyWarning::Compacted { label });
         }

@@ -3,7 +3,9 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use client::{Admin, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition, OffsetSpec};
+use client::{
+    Admin, BatchRange, BatchTransfer, CommittedBatches, ConfigResource, FetchedBatches, IdentifiedPartition, OffsetSpec,
+};
 use host::Clock;
 use record::{BatchHeader, LeaderEpoch, Offset, Timestamp};
 
@@ -12,7 +14,7 @@ use super::file_writer::FileWriter;
 use super::late_commits::LateCommits;
 use super::warning::CopyWarning;
 use crate::error::BackupError;
-use crate::manifest::{LastBatch, PartitionCopy};
+use crate::manifest::{LastBatch, PartitionCopy, has_policy};
 use crate::progress::Progress;
 use crate::repository::Repository;
 
@@ -109,6 +111,11 @@ impl PartitionJob {
                 return Ok(Some(Restart::Truncated));
             }
         }
+        for offsets in &earlier.given_up {
+            if transfer.has_returned(&self.partition, offsets.start.max(self.bounds.start)..offsets.end).await? {
+                return Ok(Some(Restart::Returned));
+            }
+        }
         Ok(earlier.may_lack_tombstones.then_some(Restart::Compacted))
     }
 
@@ -144,8 +151,9 @@ impl PartitionJob {
                 copied.copy.may_lack_tombstones |= may_lack;
             }
             if let Some(offsets) = read.skipped.clone().filter(|_| self.tombstone_retention_ms.is_none()) {
-                self.note_gap(&mut copied, offsets);
+                self.note_gap(&mut copied, offsets).await?;
             }
+            note_given_up(&mut copied.copy, transfer.given_up());
             has_records |= !read.batches.is_empty();
             self.store(&read, &mut copied, &mut writer, &mut late_commits).await?;
         }
@@ -208,11 +216,19 @@ impl PartitionJob {
     }
 
     /// Notes `offsets` without records as missed. Nothing tells a lost segment from a compaction long ago.
-    fn note_gap(&self, copied: &mut CopiedPartition, offsets: Range<Offset>) {
+    async fn note_gap(&self, copied: &mut CopiedPartition, offsets: Range<Offset>) -> Result<(), BackupError> {
         copied.copy.missed_end = offsets.end;
-        if !copied.warnings.iter().any(|warning| matches!(warning, CopyWarning::Gap { .. })) {
-            copied.warnings.push(CopyWarning::Gap { partition: self.partition.name.clone(), offsets });
+        if copied.warnings.iter().any(|warning| matches!(warning, CopyWarning::Gap { .. })) {
+            return Ok(());
         }
+        let partition = self.partition.name.clone();
+        let configs = self.run.admin.describe_configs(&ConfigResource::Topic(partition.topic.clone())).await?;
+        let policy = configs.iter().find(|config| config.key == "cleanup.policy");
+        if has_policy(policy.and_then(|config| config.value.as_deref()), "compact") {
+            return Err(BackupError::BecameCompacted(partition.topic));
+        }
+        copied.warnings.push(CopyWarning::Gap { partition, offsets });
+        Ok(())
     }
 
     async fn store(
@@ -236,5 +252,16 @@ impl PartitionJob {
         copied.copy.last_batch = read.last.as_ref().map(LastBatch::of).or(copied.copy.last_batch);
         copied.copy.end = read.next;
         Ok(())
+    }
+}
+
+/// Adds the `found` offsets of the next batches to those that `copy` lacks because the cluster has given them up.
+fn note_given_up(copy: &mut PartitionCopy, found: &[Range<Offset>]) {
+    // The copy may have records that the cluster has given up since.
+    let read_end = copy.last_batch.map_or(copy.start, |last| last.end);
+    for offsets in found {
+        if copy.given_up.last().is_none_or(|noted| noted.end < offsets.end) {
+            copy.given_up.push(offsets.start.max(read_end)..offsets.end);
+        }
     }
 }

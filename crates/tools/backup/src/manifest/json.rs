@@ -1,6 +1,7 @@
 //! Converts the values of a manifest to JSON and back.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use base64::Engine as _;
@@ -18,6 +19,8 @@ use super::{
 #[derive(Debug, Default, thiserror::Error)]
 #[error("the field `{}` is missing or invalid", .0.join("."))]
 pub struct InvalidField(Vec<&'static str>);
+
+type OffsetRange = Range<Offset>;
 
 /// A value with a form as JSON.
 pub trait Json: Sized {
@@ -78,8 +81,9 @@ objects! {
     HeldOffsets { time, starts, latest }
     PartitionCopy {
         start, end, last_batch, may_lack_tombstones, files;
-        high_watermark, missed_end, markers_from, has_late_commit
+        high_watermark, missed_end, markers_from, has_late_commit, given_up
     }
+    OffsetRange { start, end }
     LastBatch { start, end, leader_epoch, records, crc32c }
     DataFile { run, start, end, bytes, records, max_timestamp, crc32c; markers }
     GroupOffset { group, is_share, partition, offset, metadata }

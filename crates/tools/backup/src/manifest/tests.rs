@@ -91,7 +91,8 @@ fn a_manifest_is_read_as_it_was_written_and_any_changed_byte_is_noticed() {
 fn fields_that_may_be_missing_keep_their_stored_names() {
     let file = String::from_utf8(full_manifest().encode()).unwrap();
     let names = "read_by failures left_out has_limited_rights schema_topic is_cut_pending earlier_runs held starts \
-                 latest was_uncompacted is_superseded high_watermark missed_end markers_from has_late_commit markers";
+                 latest was_uncompacted is_superseded high_watermark missed_end markers_from has_late_commit markers \
+                 given_up";
     names.split(' ').for_each(|name| assert!(file.contains(&format!("\"{name}\":")), "{name}"));
 }
 

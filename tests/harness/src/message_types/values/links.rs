@@ -63,8 +63,9 @@ structs! {
     }
     MirrorRecord {
         name, topic_id, link_id, source_id, begins, ends, stop, running_since_ms, tombstones_ms, source_gap,
-        chosen_begins, gaps, is_shorter,
+        chosen_begins, gaps, is_shorter, given_up,
     }
+    GivenUpOffsets { index, first, last }
     SourceGap { index, first, last, covered_end }
     MirrorStop { kind, reason }
     MirrorChange { mirror, is_new, configs }

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use net::outgoing::ResponseFrame;
-use record::{BatchHeader, BrokerId, LeaderEpoch, Offset, ProducerId, ReplicatedBatches, TopicId};
+use record::{Batch, BatchHeader, BrokerId, LeaderEpoch, Offset, ProducerId, ReplicatedBatches, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
@@ -16,10 +16,14 @@ use crate::copy_connection::CopyConnection;
 use crate::topic_partition::no_such_partition;
 use crate::{Admin, Isolation, Refusal, RequestError, TopicPartition};
 
+/// The size of one fetch of [`BatchTransfer::has_returned`] in bytes. It usually finds a single marker.
+const RETURN_CHECK_BYTES: i32 = 16 << 10;
+
 /// A reader and writer of whole batches. It has connections of its own, so that several transfers run side by side.
 pub struct BatchTransfer {
     admin: Admin,
     connections: HashMap<BrokerId, CopyConnection>,
+    given_up: Vec<Range<Offset>>,
 }
 
 /// A partition with the id of its topic. The id distinguishes topics that had the same name at different times.
@@ -80,7 +84,7 @@ pub struct CommittedBatches {
 impl Admin {
     /// Returns a reader and writer of whole batches, which has no connections yet.
     pub fn batch_transfer(&self) -> BatchTransfer {
-        BatchTransfer { admin: self.clone(), connections: HashMap::new() }
+        BatchTransfer { admin: self.clone(), connections: HashMap::new(), given_up: Vec::new() }
     }
 }
 
@@ -102,6 +106,43 @@ impl BatchTransfer {
                 Err(error) => self.pause_or_fail(partition, error, deadline).await?,
             }
         }
+    }
+
+    /// Returns the offsets that an unclean repair has given up, once for each of its markers in the last fetch.
+    pub fn given_up(&self) -> &[Range<Offset>] {
+        &self.given_up
+    }
+
+    /// Returns whether the leader serves committed records or their commit at `offsets`, which an unclean repair has
+    /// given up. Damaged batches don't count. Retries temporary errors until the request timeout.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn has_returned(
+        &mut self,
+        partition: &IdentifiedPartition,
+        offsets: Range<Offset>,
+    ) -> Result<bool, RequestError> {
+        let deadline = Instant::now() + self.admin.client.config().request_timeout;
+        let (from, until) = (offsets.start, offsets.end);
+        let mut range = BatchRange { from, last_epoch: LeaderEpoch::NONE, until, max_bytes: RETURN_CHECK_BYTES };
+        let is_original =
+            |marker: &Bytes| Batch::parse(marker).is_ok_and(|one| record::given_up_offsets(&one).is_none());
+        while range.from < range.until {
+            match self.fetch_once(partition, range).await {
+                Ok(FetchedBatches::Batches(read))
+                    if read.records > 0 || read.commit_markers.iter().any(is_original) =>
+                {
+                    return Ok(true);
+                }
+                Ok(FetchedBatches::Batches(read)) => range.from = read.next,
+                Err(error) if error.code() != Some(ErrorCode::CORRUPT_MESSAGE) => {
+                    self.pause_or_fail(partition, error, deadline).await?;
+                }
+                _ => break,
+            }
+        }
+        Ok(false)
     }
 
     async fn fetch_once(
@@ -153,7 +194,8 @@ impl BatchTransfer {
             ..FetchRequest::default()
         };
         let frame = leader.connection.call(&request).await?;
-        read_fetched(&frame, &partition.name, range, leader.skips_lost_segments)
+        let skips_lost_segments = leader.skips_lost_segments;
+        read_fetched(&frame, &partition.name, range, skips_lost_segments, &mut self.given_up)
     }
 
     /// Appends `batches` at their own offsets to a topic that is being restored, if the log ends at `log_end`. Returns
@@ -236,6 +278,7 @@ fn read_fetched(
     name: &TopicPartition,
     range: BatchRange,
     skips_lost_segments: bool,
+    given_up: &mut Vec<Range<Offset>>,
 ) -> Result<Option<FetchedBatches>, RequestError> {
     let refusal = |code, message| RequestError::from(Refusal { subject: name.to_string(), code, message });
     let response = frame.read::<FetchResponse<'_>>()?;
@@ -270,6 +313,8 @@ fn read_fetched(
     }
     let mut read = committed(frame, &data, &batches, range);
     read.skipped.take_if(|_| !skips_lost_segments);
+    let in_range = batches.iter().take_while(|batch| batch.header().base_offset < range.until);
+    *given_up = in_range.filter_map(|batch| record::given_up_offsets(&batch)).collect();
     Ok(Some(FetchedBatches::Batches(Box::new(read))))
 }
 

@@ -1,0 +1,77 @@
+//! The note in a marker that an unclean repair has written in place of lost records.
+//!
+//! Mirrors and restored logs have markers behind gaps too. Only the note tells a copy of the log that records are
+//! missing, which may come back. It is a header of the marker's record, and Kafka's clients and brokers ignore it.
+
+use std::ops::Range;
+
+use super::Batch;
+use super::builder::BatchBuilder;
+use super::header::BatchHeader;
+use super::records::Header;
+use super::transaction_marker::LIMITS;
+use crate::codec::Compression;
+use crate::ids::Offset;
+
+/// The key of the header. Its value has the first offset and the exclusive end, each in 8 bytes.
+const KEY: &[u8] = b"ottla.given.up";
+
+/// Returns `marker` with the note that its offset is one of the given-up `offsets`.
+///
+/// # Panics
+/// If `marker` is no valid batch with a record.
+pub fn with_given_up(marker: &[u8], offsets: &Range<Offset>) -> Vec<u8> {
+    let (batch, mut scratch) = (Batch::parse(marker).expect("the marker is valid"), Vec::new());
+    let record = batch.records(&LIMITS, &mut scratch).ok().and_then(|mut records| records.next()?.ok());
+    let (record, old) = (record.expect("the marker has a record"), batch.header());
+    let value = [offsets.start.0.to_be_bytes(), offsets.end.0.to_be_bytes()];
+    let note = Header { key: KEY, value: Some(value.as_flattened()) };
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.producer(old.producer_id, old.producer_epoch, -1).transactional(old.attributes.is_transactional());
+    builder.control(true).append(record.timestamp, record.key, record.value, &[note]);
+    let mut noted = builder.build();
+    let header = BatchHeader::decode(noted.first_chunk().expect("a batch has a header"));
+    super::restored::seal(BatchHeader { base_offset: old.base_offset, ..header }, &mut noted);
+    noted
+}
+
+/// Returns the given-up offsets that `batch` names; `None` if it is no marker of an unclean repair.
+pub fn given_up_offsets(batch: &Batch<'_>) -> Option<Range<Offset>> {
+    if !batch.header().attributes.is_control() {
+        return None;
+    }
+    let mut scratch = Vec::new();
+    let mut record = batch.records(&LIMITS, &mut scratch).ok()?.next()?.ok()?;
+    let (start, end) = record.headers.find(|header| header.key == KEY)?.value?.split_first_chunk()?;
+    let offsets = Offset(i64::from_be_bytes(*start))..Offset(i64::from_be_bytes(*end.first_chunk()?));
+    offsets.contains(&record.offset).then_some(offsets)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult, placeholder_marker};
+
+    #[test]
+    fn a_note_changes_nothing_else_in_a_marker() {
+        let abort = TransactionMarker { result: TransactionResult::Abort, coordinator_epoch: 0 };
+        let offsets = Offset(0)..Offset(5);
+        for plain in [placeholder_marker(Offset(4)), abort.to_batch(ProducerId(9), ProducerEpoch(3), Timestamp(7))] {
+            let noted = with_given_up(&plain, &offsets);
+            let [plain, noted] = [&plain, &noted].map(|bytes| Batch::parse(bytes).unwrap());
+            let BatchHeader { batch_length, crc, .. } = *plain.header();
+            assert!(noted.crc_ok());
+            assert_eq!(BatchHeader { batch_length, crc, ..*noted.header() }, *plain.header());
+            assert_eq!(TransactionMarker::read(&noted), TransactionMarker::read(&plain));
+            assert_eq!([&plain, &noted].map(given_up_offsets), [None, Some(offsets.clone())]);
+        }
+    }
+
+    #[test]
+    fn a_producer_cannot_write_a_note() {
+        let mut builder = BatchBuilder::new(Compression::None);
+        let value = [0_i64.to_be_bytes(), 5_i64.to_be_bytes()];
+        builder.append(Timestamp(0), None, None, &[Header { key: KEY, value: Some(value.as_flattened()) }]);
+        assert_eq!(given_up_offsets(&Batch::parse(&builder.build()).unwrap()), None);
+    }
+}
