@@ -24,8 +24,8 @@
 //! beyond the end leaves an empty log that begins there: a power failure took records that were deleted anyway, and
 //! their offsets must not be assigned twice. Segments below the start stay until retention looks at them.
 //!
-//! The steps are `file_listing`, `unfinished_files`, `last_segment`, `sealed_segments` and `producers_and_epochs`.
-//! `closed_log` skips them for a log that a clean shutdown has described.
+//! The steps are `file_listing`, `unfinished_files`, `returned_segments`, `last_segment`, `sealed_segments` and
+//! `producers_and_epochs`. `closed_log` skips them for a log that a clean shutdown has described.
 
 mod closed_log;
 mod context;
@@ -40,6 +40,7 @@ mod missing_segments;
 mod producers_and_epochs;
 mod quarantine;
 mod recovered_log;
+mod returned_segments;
 mod runtime_damage;
 mod sealed_segments;
 mod segment_verification;
@@ -231,6 +232,9 @@ impl RecoveryContext<'_> {
             let closed = if stop == LastShutdown::Clean { listing.logs.last().copied() } else { None };
             offset_gaps::expect_foreign(self.disk(), self.path, closed.unwrap_or_default())?;
             Inventory::remove(self.disk(), self.path)?;
+            listing = LogFileListing::read(self)?;
+        }
+        if returned_segments::set_aside(self, &listing)? {
             listing = LogFileListing::read(self)?;
         }
         missing_segments::restore_start(self, &mut listing)?;

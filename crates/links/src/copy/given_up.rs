@@ -20,7 +20,10 @@ pub async fn check(
     let partition = IdentifiedPartition { name, topic_id: mirror.source_id };
     for noted in given_up_in(mirror, partition.name.partition) {
         let (first, last) = (noted.first, noted.last);
-        let is_back = last >= start && transfer.has_returned(&partition, first.max(start)..last + 1).await?;
+        // An open transaction may begin at any later offset.
+        let stable = first.max(start)..log_end.clamp(first + 1, last + 1);
+        // Without retries, which would hold up the other partitions of the stream.
+        let is_back = transfer.has_returned(&partition, stable, false).await?;
         if is_back && first < log_end {
             let reason = format!("the source had given up offsets {first} to {last}, and has records there again");
             return Err(CopyError::Accident(stop(stop_kind::DIVERGED, reason)));

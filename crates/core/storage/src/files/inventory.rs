@@ -101,6 +101,11 @@ impl Inventory {
         (end == Some(offsets.end)).then_some(entries)
     }
 
+    /// Returns whether `offset` belongs to a segment that begins before it.
+    pub(crate) fn has_inside(&self, offset: Offset) -> bool {
+        self.within(&(Offset(0)..offset)).last().is_some_and(|entry| offset < entry.end)
+    }
+
     /// Returns whether a loss is noted at `offsets`.
     pub(crate) fn has_loss(&self, offsets: &Range<Offset>) -> bool {
         self.within(offsets).iter().any(|entry| entry.is_lost)

@@ -59,6 +59,8 @@ pub(super) fn judge_gap(
 ) -> io::Result<()> {
     let is_lost = match by_inventory(listing, &(segment.base_offset..gap.end), size) {
         Some(known) => known,
+        // Somebody has put back only some of the files that an unclean repair has replaced.
+        None if !opening.config.is_compacted && listing.inventory.has_inside(segment.base_offset) => true,
         None => size == 0 && !listing.has_gaps || by_offsets(opening, listing, &gap)?,
     };
     if !is_lost {

@@ -103,7 +103,7 @@ fn settle(
 }
 
 /// Returns the offset after the segment's last batch, or `None` if the segment is empty or doesn't end with a batch.
-fn end(segment: &Segment, size: u32) -> io::Result<Option<Offset>> {
+pub(super) fn end(segment: &Segment, size: u32) -> io::Result<Option<Offset>> {
     match find_end(segment, size) {
         Ok(end) => Ok(end.map(|(end, _)| end)),
         Err(BatchHeaderScanError::NoBatch { .. }) => Ok(None),

@@ -268,6 +268,8 @@ fn a_segment_under_another_name_and_overlapping_ones_lose_no_other_record() {
             let sim = closed();
             let disk = Disk::sim(sim.clone());
             let first = disk.read(&files(&sim, ".log")[0]).unwrap();
+            // Nothing else tells which of the files belongs to the log.
+            write(&sim, "sealed-segments", &[]);
             write(&sim, name, &first);
             let log = open(&sim, small(), stop);
             let reader = log.reader();
@@ -280,6 +282,17 @@ fn a_segment_under_another_name_and_overlapping_ones_lose_no_other_record() {
             }
             assert_eq!(disk.read(&path(name)).unwrap(), first, "it is kept");
         }
+    }
+}
+
+#[test]
+fn a_file_within_a_segment_of_the_inventory_is_set_aside_and_hides_nothing() {
+    for stop in STOPS {
+        let (sim, name) = (closed(), "00000000000000000002.log");
+        write(&sim, name, &batches()[1]);
+        assert_whole(&sim, stop);
+        let kept = Path::new("/data/quarantine").join(NAME).join(name);
+        assert_eq!(Disk::sim(sim.clone()).read(&kept).unwrap(), batches()[1], "{stop:?}");
     }
 }
 

@@ -112,7 +112,8 @@ impl PartitionJob {
             }
         }
         for offsets in &earlier.given_up {
-            if transfer.has_returned(&self.partition, offsets.start.max(self.bounds.start)..offsets.end).await? {
+            let passed = offsets.start.max(self.bounds.start)..offsets.end.min(earlier.end);
+            if transfer.has_returned(&self.partition, passed, true).await? {
                 return Ok(Some(Restart::Returned));
             }
         }

@@ -114,16 +114,17 @@ impl BatchTransfer {
     }
 
     /// Returns whether the leader serves committed records or their commit at `offsets`, which an unclean repair has
-    /// given up. Damaged batches don't count. Retries temporary errors until the request timeout.
+    /// given up. They end at the last stable offset or before. If it `retries`, it does so until the request timeout.
     ///
     /// # Errors
-    /// The broker refused or did not respond.
+    /// The broker refused or did not respond, or the batches are damaged.
     pub async fn has_returned(
         &mut self,
         partition: &IdentifiedPartition,
         offsets: Range<Offset>,
+        retries: bool,
     ) -> Result<bool, RequestError> {
-        let deadline = Instant::now() + self.admin.client.config().request_timeout;
+        let deadline = Instant::now() + self.admin.client.config().request_timeout * u32::from(retries);
         let (from, until) = (offsets.start, offsets.end);
         let mut range = BatchRange { from, last_epoch: LeaderEpoch::NONE, until, max_bytes: RETURN_CHECK_BYTES };
         let is_original =
@@ -136,10 +137,8 @@ impl BatchTransfer {
                     return Ok(true);
                 }
                 Ok(FetchedBatches::Batches(read)) => range.from = read.next,
-                Err(error) if error.code() != Some(ErrorCode::CORRUPT_MESSAGE) => {
-                    self.pause_or_fail(partition, error, deadline).await?;
-                }
-                _ => break,
+                Ok(FetchedBatches::OutOfRange | FetchedBatches::Diverged | FetchedBatches::Deleted) => break,
+                Err(error) => self.pause_or_fail(partition, error, deadline).await?,
             }
         }
         Ok(false)
@@ -264,10 +263,10 @@ impl BatchTransfer {
         error: RequestError,
         deadline: Instant,
     ) -> Result<(), RequestError> {
+        self.admin.client.forget_topic(&partition.name.topic);
         if !error.is_retriable() || Instant::now() >= deadline {
             return Err(error);
         }
-        self.admin.client.forget_topic(&partition.name.topic);
         self.admin.client.back_off().await;
         Ok(())
     }
