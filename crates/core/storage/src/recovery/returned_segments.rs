@@ -11,8 +11,8 @@ use super::file_listing::LogFileListing;
 use super::{quarantine, sealed_segments};
 use crate::files::inventory::InventoryEntry;
 
-/// Moves the segments that begin within an unchanged one of the inventory to `quarantine/`. Returns whether there were
-/// any.
+/// Moves each segment file to `quarantine/` whose base offset lies inside a segment that the inventory lists.
+/// Returns `true` if it has moved a file, which makes `listing` outdated.
 pub(super) fn set_aside(opening: RecoveryContext<'_>, listing: &LogFileListing) -> io::Result<bool> {
     let mut has_moved = false;
     for entry in listing.inventory.entries.iter().filter(|entry| !entry.is_lost) {
