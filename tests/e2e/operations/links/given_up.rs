@@ -1,6 +1,7 @@
 //! Sources that give up lost records before a link and a backup have copied them, and get their files back later.
 
 use std::fs;
+use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
 use harness::Broker;
@@ -95,6 +96,22 @@ fn copies_notice_given_up_records_that_come_back() {
     let files = give_up(&mut source, &[1]);
     on(&target, "link resume old");
     assert_notice_return(&mut source, &mut target, &backup, &files);
+}
+
+#[test]
+fn a_backup_names_the_return_of_its_given_up_last_batch() {
+    let (mut source, profiles) = (Broker::own(&QUICK_REPAIRS), Profiles::new());
+    on(&source, "topic create holed");
+    ["first", "last"].iter().for_each(|value| write(&source, "holed", value));
+    let path = source.partition_dir("holed", 0).join(format!("{:020}.log", 0));
+    let original = fs::read(&path).unwrap();
+    fs::File::options().write(true).open(&path).unwrap().write_all_at(b"?", original.len() as u64 - 2).unwrap();
+    on(&source, "topic alter holed --set ottla.unclean.repair.enable=true");
+    testkit::wait_until("the record is given up", || source.stderr().contains("were given up"));
+    let backup = format!("backup {} --topic holed", profiles.path("holed").display());
+    assert!(!begins_anew(&source, &backup));
+    restart_with(&mut source, vec![(path, original)]);
+    assert!(begins_anew(&source, &backup));
 }
 
 /// Writes a transaction and two records, each into a segment of its own. The second segment has the commit marker,
