@@ -52,7 +52,10 @@ impl SharedLog {
         for pair in list.all().windows(2).filter(|pair| !leaving.contains(&pair[0].base_offset)) {
             let (segment, end) = (&pair[0], pair[1].base_offset);
             let listed = old.within(&(segment.base_offset..end));
-            if segment.is_damaged() {
+            if segment.is_overwritten() {
+                let unknown = InventoryEntry::unknown(segment.base_offset);
+                entries.push(InventoryEntry { end, size: InventoryEntry::OVERWRITTEN, ..unknown });
+            } else if segment.is_damaged() {
                 entries.extend(damaged_entries(segment, listed));
             } else if !segment.is_removed() && (end <= durable_end || !listed.is_empty()) {
                 entries.push(entry(segment, end, listed.first())?);
@@ -93,12 +96,12 @@ impl SharedLog {
     }
 }
 
-/// Durably lets the damaged `segment` shrink to `size` bytes. Its entry stays, because it tells what the segment had.
+/// Durably lets the damaged `segment` get `size` bytes. Its entry stays, because it tells what the segment had.
 pub(crate) fn allow_size(segment: &Segment, size: u32) -> io::Result<()> {
     let (disk, dir) = (segment.files().disk(), segment.files().dir());
     let mut inventory = Inventory::load(disk, dir)?;
-    let is_larger = |entry: &&mut InventoryEntry| entry.base == segment.base_offset && entry.size > size;
-    let Some(entry) = inventory.entries.iter_mut().find(is_larger) else { return Ok(()) };
+    let differs = |entry: &&mut InventoryEntry| entry.base == segment.base_offset && entry.size != size;
+    let Some(entry) = inventory.entries.iter_mut().find(differs) else { return Ok(()) };
     entry.size = size;
     inventory.store(disk, dir, Durable::Yes).map(drop)
 }

@@ -249,6 +249,7 @@ impl RecoveryContext<'_> {
             failed_writeback::rewrite(self, &listing, recovery_point)?;
         }
         let recovered = self.recover(&listing, stop, recovery_point)?;
+        missing_segments::unlist_from(self, &listing, recovered.active.segment().base_offset)?;
         // A power failure may have taken records. New ones get their offsets, and must not count as written earlier.
         if stop != LastShutdown::ProcessCrash {
             let durable = if self.syncs == RecoverySyncMode::PerFile { Durable::Yes } else { Durable::No };

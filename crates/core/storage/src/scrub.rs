@@ -51,6 +51,7 @@ use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
 use crate::recovery;
+use crate::segment::overwritten::WrittenSegment;
 use crate::segment::{Damage, MissingBatches, Segment};
 use damaged_ranges::SegmentDamageReport;
 use repair::SegmentRepair;
@@ -111,6 +112,11 @@ impl LogReader {
         self.segment_list().from(offset).first().is_some_and(|segment| segment.is_damaged())
     }
 
+    /// Returns whether the file of the segment with `offset` is known to be overwritten with another version.
+    pub fn is_overwritten(&self, offset: Offset) -> bool {
+        self.segment_list().from(offset).first().is_some_and(|segment| segment.is_overwritten())
+    }
+
     /// Returns the base offset of the first segment from `offset` on without known damage, if its file is too short.
     pub fn shortened_segment(&self, offset: Offset) -> Option<Offset> {
         let list = self.segment_list();
@@ -133,6 +139,9 @@ impl LogScrub {
     /// page cache still has what the disk has lost. In any case [`LogScrub::repair`] is the next step.
     pub fn check(&self, base_offset: Offset, pace: IoThrottle<'_>) -> io::Result<Option<Vec<LostRecords>>> {
         let Some((segment, end)) = self.find(base_offset) else { return Ok(None) };
+        if segment.is_overwritten() || self.mark_if_overwritten(&segment, end)? {
+            return Ok(Some(vec![LostRecords::all_of(&segment, end)]));
+        }
         let Some(SegmentDamageReport { mut on_disk, lost, wrong_epoch }) = self.survey(&segment, end, pace)? else {
             return Ok(None);
         };
@@ -151,15 +160,17 @@ impl LogScrub {
     /// The segment is as before after any error. After an error of a write the log directory has failed.
     pub fn repair(&self, base_offset: Offset, run: &SegmentRepairOptions<'_>) -> Result<PathBuf, SegmentRepairError> {
         // Records that are not committed may differ between the replicas.
-        self.with_repair(base_offset, run, |repair| match repair.lost.last() {
-            Some(lost) if lost.offsets.end > run.stable => Err(SegmentRepairError::Unstable),
-            _ => repair.run(),
+        self.with_repair(base_offset, run, !self.reader.is_overwritten(base_offset), |repair| {
+            match repair.lost.last() {
+                Some(lost) if lost.offsets.end > run.stable => Err(SegmentRepairError::Unstable),
+                _ => repair.run(),
+            }
         })
     }
 
     /// Repairs like [`LogScrub::repair`], but calls `salvage` where `run.replica` fails with `NotFound`, and leaves
     /// out what that doesn't find. Also returns those offsets. The records need not be committed, because their damage
-    /// may hold up the followers.
+    /// may hold up the followers. Accepts the batches of an overwritten file if no other replica serves its offsets.
     ///
     /// # Errors
     /// A replica fails in another way, the segment has changed, or the disk fails. The segment is then as before.
@@ -169,13 +180,19 @@ impl LogScrub {
         run: &SegmentRepairOptions<'_>,
         salvage: SalvageReplicas<'_>,
     ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
-        self.with_repair(base_offset, run, |repair| unclean_repair::run(repair, salvage, &self.open_transactions))
+        let uses_file = !self.reader.is_overwritten(base_offset)
+            || unclean_repair::is_last_resort(base_offset.max(self.reader.log_start_offset()), run.replica, salvage)?;
+        self.with_repair(base_offset, run, uses_file, |repair| {
+            unclean_repair::run(repair, salvage, &self.open_transactions)
+        })
     }
 
+    /// Calls `work` with a repair. Unless that `uses_file`, all records of the segment count as lost.
     fn with_repair<T>(
         &self,
         base_offset: Offset,
         run: &SegmentRepairOptions<'_>,
+        uses_file: bool,
         work: impl FnOnce(&SegmentRepair<'_>) -> Result<T, SegmentRepairError>,
     ) -> Result<T, SegmentRepairError> {
         let (segment, end) = self.find(base_offset).ok_or(SegmentRepairError::GivenUp)?;
@@ -188,11 +205,16 @@ impl LogScrub {
             }
             sealed.truncations
         };
-        // The result of the check may be old, and the damage may have grown.
-        let survey = self.survey(&segment, end, run.pace)?.ok_or(SegmentRepairError::GivenUp)?;
+        let (lost, wrong_epoch) = if uses_file {
+            // The result of the check may be old, and the damage may have grown.
+            let survey = self.survey(&segment, end, run.pace)?.ok_or(SegmentRepairError::GivenUp)?;
+            (survey.lost, survey.wrong_epoch)
+        } else {
+            (vec![LostRecords::all_of(&segment, end)], None)
+        };
         let LogScrub { reader, dir, config, last_batches, epochs, .. } = self;
         let compacted_to = dir.compacted_to(&reader.log_name())?.unwrap_or_default();
-        let (segment, lost) = (&segment, &survey.lost[..]);
+        let (segment, lost) = (&segment, &lost[..]);
         work(&SegmentRepair {
             reader,
             dir,
@@ -203,7 +225,7 @@ impl LogScrub {
             segment,
             end,
             lost,
-            wrong_epoch: survey.wrong_epoch,
+            wrong_epoch,
             compacted_to,
             truncations,
         })
@@ -263,9 +285,31 @@ impl LogScrub {
             tracing::warn!(log = self.reader.log_name(), %error,
                 "the list of damaged bytes could not be stored for the next start");
         }
-        let (shared, replaced) = (self.reader.shared(), std::slice::from_ref(segment));
-        // Readers use the damage of a segment without a lock, so a new segment value replaces the old one.
-        let marked = Arc::new(segment.with_other_damage(damage));
+        self.publish(segment, segment.with_other_damage(damage))
+    }
+
+    /// Marks `segment`, which ends at the offset `end`, if its file was overwritten while the log was open.
+    fn mark_if_overwritten(&self, segment: &Arc<Segment>, end: Offset) -> io::Result<bool> {
+        let (disk, log, size) = (self.dir.disk(), segment.files().dir(), segment.sealed_size().unwrap_or_default());
+        // The survey reports a file that can't be read.
+        let found = disk.metadata_len(&files::path(log, segment.base_offset, files::LOG)).ok();
+        let Some(found) = found.and_then(|len| u32::try_from(len).ok()) else { return Ok(false) };
+        if found == size || !offset_gaps::are_allowed(disk, log)? {
+            return Ok(false);
+        }
+        let written = WrittenSegment { size, end, is_replicated: segment.files().stops_at_missing_batches() };
+        // If a compaction has changed the file, the segment has left the log.
+        let is_marked = segment.if_overwritten(found, written)?.is_some_and(|marked| self.publish(segment, marked));
+        if is_marked {
+            segment.report_overwritten();
+        }
+        Ok(is_marked)
+    }
+
+    /// Puts `marked` in the place of `segment`, because readers use the damage of a segment without a lock. Returns
+    /// `false` if the segment has left the log.
+    fn publish(&self, segment: &Arc<Segment>, marked: Segment) -> bool {
+        let (shared, replaced, marked) = (self.reader.shared(), std::slice::from_ref(segment), Arc::new(marked));
         // Held until the list is replaced, so that no compaction or retention takes the segment in between.
         let sealed = shared.sealed();
         if !sealed.may_compact(segment.files()) || shared.segments.load().replacing(replaced, &marked).is_none() {

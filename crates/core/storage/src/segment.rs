@@ -3,7 +3,8 @@
 //! - Writing: `active` stores the `pending_batches` of an append with one write. `roll` decides when the segment is
 //!   full, and `indexer` which batches get entries in an `index`. `unwritten_entries` collects the latest ones.
 //! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the headers from there.
-//!   `header_replay` does that across segments. `missing_batches` decides whether readers pass lost ones.
+//!   `header_replay` does that across segments. `missing_batches` decides whether readers pass lost ones, and
+//!   `overwritten` keeps them from a file that the broker has not written.
 //! - Leaving the log: `rename_for_deletion` renames the files, and `removed_batches` keeps the batches that a
 //!   truncation must not lose.
 
@@ -15,6 +16,7 @@ pub(crate) mod index;
 pub(crate) mod indexer;
 pub(crate) mod missing_batches;
 mod offset_lookup;
+pub(crate) mod overwritten;
 pub(crate) mod pending_batches;
 pub(crate) mod removed_batches;
 pub(crate) mod rename_for_deletion;
@@ -100,6 +102,8 @@ pub(crate) enum MissingBatches {
     AtEnd,
     /// The file, which was removed while the log was open.
     File,
+    /// All batches, because the file has those of another version of the segment.
+    Overwritten,
 }
 
 impl Damage {

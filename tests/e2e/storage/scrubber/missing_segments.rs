@@ -162,3 +162,45 @@ fn a_read_reports_a_shortened_segment_that_it_reaches_through_a_gap() {
         checked(&node).contains("2 damaged segments")
     });
 }
+
+#[test]
+fn replicas_become_equal_again_if_files_from_before_an_unclean_repair_are_put_back() {
+    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
+    // The files return to the first node, to the second one, and to both.
+    let topics = [(); 3].map(|()| filled(&nodes));
+    let file = |node: &Broker, topic: &str, base: i64| node.partition_dir(topic, 0).join(format!("{base:020}.log"));
+    let read = |topic| [0, 3].map(|base| (base, fs::read(file(nodes.node(1), topic, base)).unwrap()));
+    let originals = topics.each_ref().map(|topic| read(topic));
+    let alter =
+        |nodes: &Nodes, topic: &str, change| drop(on(nodes.running(), &format!("topic alter {topic} {change}")));
+    nodes.add(Broker::own(&[&options(&SCRUBBING)[..], &["--join", &nodes.addresses()]].concat()));
+    for topic in &topics {
+        on(nodes.node(1), &format!("topic replicas 2 {topic}"));
+        alter(&nodes, topic, ALLOW);
+    }
+    for id in [2, 1] {
+        nodes.node_mut(id).stop();
+        topics.iter().for_each(|topic| remove(nodes.node(id), topic, 3, ""));
+    }
+    nodes.start_together(None);
+    topics.iter().for_each(|topic| nodes.until_in_sync(topic));
+    until("the records are given up", || !checked(nodes.running()).contains("damaged segment"));
+    topics.iter().for_each(|topic| alter(&nodes, topic, "--unset ottla.unclean.repair.enable"));
+
+    for id in [2, 1] {
+        nodes.node_mut(id).stop();
+        for index in [id as usize - 1, 2] {
+            let (node, topic) = (nodes.node(id), &topics[index]);
+            originals[index].iter().for_each(|(base, bytes)| fs::write(file(node, topic, *base), bytes).unwrap());
+        }
+    }
+    nodes.start_together(None);
+    topics.iter().for_each(|topic| nodes.until_in_sync(topic));
+    assert!(checked(nodes.running()).contains("damaged segment"));
+    alter(&nodes, &topics[2], ALLOW);
+    until("all are repaired", || !checked(nodes.running()).contains("damaged segment"));
+    for (topic, wanted) in topics.iter().zip([&[0, 6][..], &[0, 6], &[0, 5, 6]]) {
+        nodes.assert_equal_logs(topic);
+        assert_eq!(committed(nodes.running(), topic), wanted);
+    }
+}

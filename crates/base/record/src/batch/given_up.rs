@@ -13,19 +13,19 @@ use super::transaction_marker::LIMITS;
 use crate::codec::Compression;
 use crate::ids::Offset;
 
-/// The key of the header. Its value has the first offset and the exclusive end, each in 8 bytes.
+/// The key of the header. Its value has the first offset and the exclusive end, each in 8 bytes, and any padding.
 const KEY: &[u8] = b"ottla.given.up";
 
-/// Returns `marker` with the note that its offset is one of the given-up `offsets`.
+/// Returns `marker` with the note that its offset is one of the given-up `offsets`, and `padding` unused bytes.
 ///
 /// # Panics
 /// If `marker` is no valid batch with a record.
-pub fn with_given_up(marker: &[u8], offsets: &Range<Offset>) -> Vec<u8> {
+pub fn with_given_up(marker: &[u8], offsets: &Range<Offset>, padding: usize) -> Vec<u8> {
     let (batch, mut scratch) = (Batch::parse(marker).expect("the marker is valid"), Vec::new());
     let record = batch.records(&LIMITS, &mut scratch).ok().and_then(|mut records| records.next()?.ok());
     let (record, old) = (record.expect("the marker has a record"), batch.header());
-    let value = [offsets.start.0.to_be_bytes(), offsets.end.0.to_be_bytes()];
-    let note = Header { key: KEY, value: Some(value.as_flattened()) };
+    let value = [&offsets.start.0.to_be_bytes()[..], &offsets.end.0.to_be_bytes(), &vec![0; padding]].concat();
+    let note = Header { key: KEY, value: Some(&value) };
     let mut builder = BatchBuilder::new(Compression::None);
     builder.producer(old.producer_id, old.producer_epoch, -1).transactional(old.attributes.is_transactional());
     builder.control(true).append(record.timestamp, record.key, record.value, &[note]);
@@ -57,7 +57,7 @@ mod tests {
         let abort = TransactionMarker { result: TransactionResult::Abort, coordinator_epoch: 0 };
         let offsets = Offset(0)..Offset(5);
         for plain in [placeholder_marker(Offset(4)), abort.to_batch(ProducerId(9), ProducerEpoch(3), Timestamp(7))] {
-            let noted = with_given_up(&plain, &offsets);
+            let noted = with_given_up(&plain, &offsets, 1);
             let [plain, noted] = [&plain, &noted].map(|bytes| Batch::parse(bytes).unwrap());
             let BatchHeader { batch_length, crc, .. } = *plain.header();
             assert!(noted.crc_ok());

@@ -82,9 +82,12 @@ fn prepare_inventory(
     size: u32,
 ) -> io::Result<()> {
     let (first, last) = (&replaced[0], &replaced[replaced.len() - 1]);
+    if first.missing().is_some() {
+        // A loss stays noted until it is repaired, and the note allows any size.
+        return dir.watch(shared.store_inventory(sealed).map(drop));
+    }
     if first.is_damaged() {
-        // A loss stays noted until it is repaired.
-        return if first.missing().is_some() { Ok(()) } else { dir.watch(inventory_updates::allow_size(first, size)) };
+        return dir.watch(inventory_updates::allow_size(first, size));
     }
     if ![first, last].iter().all(|segment| sealed.unlisted.contains(&segment.base_offset)) {
         let leaving = shared.with_next_segments(first.base_offset, last.base_offset);

@@ -80,6 +80,11 @@ impl<'a> CleanedSegmentWriter<'a> {
         self.transactions = Some((before, Vec::new()));
     }
 
+    /// Returns the number of bytes of all batches so far.
+    pub(crate) fn size(&self) -> u32 {
+        self.len
+    }
+
     /// Adds a batch that stays as it is.
     pub(crate) fn keep(&mut self, batch: &Batch<'_>) -> Result<(), CompactionError> {
         self.index(batch)?;

@@ -36,6 +36,7 @@ pub(crate) struct InventoryEntry {
     pub(crate) base: Offset,
     /// The base offset of the next segment; `base` if nothing is known about the segment but that it exists.
     pub(crate) end: Offset,
+    /// The size of its batches in bytes, or [`InventoryEntry::OVERWRITTEN`].
     pub(crate) size: u32,
     /// The size of its index of aborted transactions in bytes; `u64::MAX` if that is unknown.
     pub(crate) aborted_bytes: u64,
@@ -106,6 +107,16 @@ impl Inventory {
         self.within(&(Offset(0)..offset)).last().is_some_and(|entry| offset < entry.end)
     }
 
+    /// Returns the size that the file at `base` must have, which is 0 if no file is right there; `None` if that is
+    /// unknown. `compacted_below` is the current offset in `offset-gaps`.
+    pub(crate) fn size_at(&self, base: Offset, compacted_below: Offset) -> Option<u32> {
+        let entry = self.within(&(Offset(0)..base + 1)).last().filter(|entry| base < entry.end && !entry.is_lost)?;
+        if entry.size == InventoryEntry::OVERWRITTEN {
+            return Some(0);
+        }
+        (self.compacted_below == compacted_below).then_some(if entry.base == base { entry.size } else { 0 })
+    }
+
     /// Returns whether a loss is noted at `offsets`.
     pub(crate) fn has_loss(&self, offsets: &Range<Offset>) -> bool {
         self.within(offsets).iter().any(|entry| entry.is_lost)
@@ -132,6 +143,9 @@ impl Inventory {
 }
 
 impl InventoryEntry {
+    /// The size of a segment whose file is known to be overwritten. No file has it.
+    pub(crate) const OVERWRITTEN: u32 = u32::MAX;
+
     /// Returns an entry that only says that a segment begins at `base`.
     pub(crate) fn unknown(base: Offset) -> InventoryEntry {
         InventoryEntry { base, end: base, size: 0, aborted_bytes: 0, is_lost: false }

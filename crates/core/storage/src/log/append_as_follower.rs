@@ -119,22 +119,32 @@ impl Log {
         let reserved = self.reserve(batches.len() as u64, &first, first.base_offset, now);
         self.refusable(reserved)?;
         let end = self.next_offset;
-        if let Err(error) = self.write_replicated(batches, now) {
-            let undone = self.undo_to(end, error);
-            return self.refusable(undone);
-        }
+        let has_given_up = match self.write_replicated(batches, now) {
+            Ok(has_given_up) => has_given_up,
+            Err(error) => {
+                let undone = self.undo_to(end, error);
+                return self.refusable(undone);
+            }
+        };
         self.publish_appended(end, now);
+        if has_given_up {
+            // Only in a sealed segment would a start notice the return of the old file. The append counts either way.
+            let _ = self.seal();
+        }
         Ok(())
     }
 
-    fn write_replicated(&mut self, mut batches: &[u8], now: Timestamp) -> io::Result<()> {
+    /// Writes `batches`, and returns whether one of them is a marker for given-up records.
+    fn write_replicated(&mut self, mut batches: &[u8], now: Timestamp) -> io::Result<bool> {
+        let mut has_given_up = false;
         // The number of bytes at the start of `batches` that the next write stores in the active segment.
         let mut len = 0;
         for batch in whole_batches(batches) {
             let header = *batch.header();
             assert!(header.base_offset >= self.next_offset, "the offsets of a log are in order");
+            has_given_up |= record::given_up_offsets(&batch).is_some();
             // Durable before the batch is written. Otherwise recovery would doubt the offset of that batch.
-            if header.base_offset > self.next_offset {
+            if header.base_offset > self.next_offset || has_given_up {
                 self.allow_gaps()?;
             }
             if self.active.is_full_for(len as u32, &header, header.base_offset, &self.config, now) {
@@ -151,7 +161,7 @@ impl Log {
             len += header.total_len();
         }
         self.write_first(batches, len, now)?;
-        Ok(())
+        Ok(has_given_up)
     }
 
     /// Writes the first `len` bytes of `batches` to the active segment, and returns the rest.

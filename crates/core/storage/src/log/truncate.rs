@@ -99,13 +99,18 @@ impl Log {
         let Some((index, Damage { segment, position, .. })) = first_loss(&list) else { return Ok(Vec::new()) };
         let end = end_of_batches(segment, list.all()[index].scan(0, position));
         let (offset, start) = (self.refusable(end)?, self.shared.log_start_offset());
-        self.keeping_previous(offset, |log, keep| match offset < start {
+        let retired = self.keeping_previous(offset, |log, keep| match offset < start {
             true => log.restart_keeping(start, Some(keep)),
             false => log.truncate_at(
                 TruncationPoint { index, end: LogPosition { offset, segment, position }, pause },
                 Some(keep),
             ),
-        })
+        })?;
+        // Such a file may have the only copy of given-up records.
+        if list.all()[index..].iter().any(|segment| segment.is_overwritten()) {
+            self.preserve_previous()?;
+        }
+        Ok(retired)
     }
 
     fn truncate_at(
@@ -437,12 +442,13 @@ impl Log {
     }
 }
 
-/// Returns the first damage of a log, and the number of its segment. Leaves removed oldest files to the scrubber: all
-/// replicas may lack them, and then no copy could begin.
+/// Returns the first damage of a log, and the number of its segment. Leaves removed oldest files and overwritten ones
+/// to the scrubber: all replicas may lack the right ones, and then no copy could get past them.
 fn first_loss(list: &SegmentList) -> Option<(usize, Damage)> {
     let is_gone =
         |segment: &Segment| segment.is_removed() || segment.missing().is_some() && segment.sealed_size() == Some(0);
-    let mut rest = list.all().iter().enumerate().skip_while(|(_, segment)| is_gone(segment));
+    let rest = list.all().iter().enumerate().skip_while(|(_, segment)| is_gone(segment));
+    let mut rest = rest.filter(|(_, segment)| !segment.is_overwritten());
     rest.find_map(|(index, segment)| Some((index, segment.losses().next()?)))
 }
 

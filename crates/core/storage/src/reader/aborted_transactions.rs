@@ -186,7 +186,8 @@ impl LogReader {
         self.search_aborted(list, first, records, mode, |index, is_last| {
             let segment = &list.all()[index];
             if !segment.is_damaged() || segment.awaits_replica() {
-                return if is_last { Ok(()) } else { segment.check_passable(ReadPurpose::Consume) };
+                let is_complete = is_last && !segment.is_overwritten();
+                return if is_complete { Ok(()) } else { segment.check_passable(ReadPurpose::Consume) };
             }
             match doubtful_from(list.all(), index, mode).map_err(|error| segment.read_error(error))? {
                 Some(first) if first < records.end => {

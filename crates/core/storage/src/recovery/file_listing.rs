@@ -77,6 +77,12 @@ impl LogFileListing {
         }
     }
 
+    /// Returns the size that the broker has given a segment, if its file of `size` bytes may be an earlier version.
+    pub(super) fn other_size(&self, base_offset: Offset, size: u32) -> Option<u32> {
+        // The segments of a log without gaps have only one version.
+        self.inventory.size_at(base_offset, self.compacted_below).filter(|written| self.has_gaps && *written != size)
+    }
+
     pub(super) fn has_damage_file(&self, base_offset: Offset) -> bool {
         self.damage.binary_search(&base_offset).is_ok()
     }

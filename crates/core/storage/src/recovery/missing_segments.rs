@@ -9,7 +9,7 @@ use record::Offset;
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::transaction_index;
-use crate::files::inventory::InventoryEntry;
+use crate::files::inventory::{Inventory, InventoryEntry};
 use crate::files::{self, Durable};
 use crate::segment::Segment;
 
@@ -50,6 +50,17 @@ pub(super) fn known_below(listing: &LogFileListing) -> Offset {
     ends.rfind(|end| Some(end) <= listing.logs.last()).unwrap_or_default()
 }
 
+/// Takes the segments from the `active` one on out of the inventory, because they get other sizes. It lists them after
+/// a crash during a truncation.
+pub(super) fn unlist_from(opening: RecoveryContext<'_>, listing: &LogFileListing, active: Offset) -> io::Result<()> {
+    let sealed = listing.inventory.within(&(Offset(0)..active));
+    if sealed.len() == listing.inventory.entries.len() {
+        return Ok(());
+    }
+    let inventory = Inventory { entries: sealed.to_vec(), ..listing.inventory };
+    inventory.store(opening.disk(), opening.path, Durable::Yes).map(drop)
+}
+
 /// Marks `segment`, which has `size` bytes, as damaged if nothing explains the `gap` behind its last batch.
 pub(super) fn judge_gap(
     opening: RecoveryContext<'_>,
@@ -76,7 +87,7 @@ pub(super) fn judge_gap(
 fn by_inventory(listing: &LogFileListing, offsets: &Range<Offset>, size: u32) -> Option<bool> {
     let inventory = &listing.inventory;
     let bytes: u64 = inventory.within(offsets).iter().map(|entry| u64::from(entry.size)).sum();
-    if inventory.has_loss(offsets) {
+    if inventory.has_loss(offsets) || listing.other_size(offsets.start, size).is_some() {
         Some(true)
     } else if bytes > size.into() {
         (inventory.compacted_below == listing.compacted_below).then_some(true)

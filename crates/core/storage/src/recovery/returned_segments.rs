@@ -4,30 +4,38 @@
 
 use std::io;
 
-use record::Offset;
+use record::{BatchHeader, Offset};
 
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::{quarantine, sealed_segments};
 use crate::files::inventory::InventoryEntry;
+use crate::segment::Segment;
+use crate::segment::batch_scan::find_batches;
+use crate::segment::header_scan::LocatedBatch;
 
-/// Moves each segment file to `quarantine/` whose base offset lies inside a segment that the inventory lists.
-/// Returns `true` if it has moved a file, which makes `listing` outdated.
+/// Moves each segment file to `quarantine/` whose offsets an earlier segment has taken. Returns `true` if it has moved
+/// a file, which makes `listing` outdated.
 pub(super) fn set_aside(opening: RecoveryContext<'_>, listing: &LogFileListing) -> io::Result<bool> {
-    let mut has_moved = false;
-    for entry in listing.inventory.entries.iter().filter(|entry| !entry.is_lost) {
-        for base_offset in overlapping(opening, listing, entry)? {
+    let (mut rest, mut has_moved) = (&listing.logs[..], false);
+    while let Some((base, later)) = rest.split_first() {
+        let returned = match listing.inventory.within(&(*base..*base + 1)) {
+            [entry] if entry.end > entry.base && !entry.is_lost => by_inventory(opening, listing, entry)?,
+            _ => by_batches(opening, listing, *base, later)?,
+        };
+        for base_offset in returned {
             quarantine::take(opening, *base_offset)?;
-            tracing::warn!(log = %opening.path.display(), segment = base_offset.0, replaced_by = entry.base.0,
+            tracing::warn!(log = %opening.path.display(), segment = base_offset.0, replaced_by = base.0,
                 "a segment file was put back whose offsets another one has taken; it was moved to quarantine");
             has_moved = true;
         }
+        rest = &later[returned.len()..];
     }
     Ok(has_moved)
 }
 
 /// Returns the base offsets of the other files that begin before the last batch of the segment `entry` ends.
-fn overlapping<'l>(
+fn by_inventory<'l>(
     opening: RecoveryContext<'_>,
     listing: &'l LogFileListing,
     entry: &InventoryEntry,
@@ -43,4 +51,56 @@ fn overlapping<'l>(
     let segment = opening.segment(entry.base)?;
     let end = if segment.file_len()? == entry.size { sealed_segments::end(&segment, entry.size)? } else { None };
     Ok(&within[..within.partition_point(|base| Some(*base) < end)])
+}
+
+/// Returns the first of the `later` segments, as far as the one at `base` provably reaches over all of their offsets.
+fn by_batches<'l>(
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
+    base: Offset,
+    later: &'l [Offset],
+) -> io::Result<&'l [Offset]> {
+    // Only compactions and repairs merge segments, and never the active one.
+    let Some((_, sealed @ [next, ..])) = later.split_last().filter(|_| listing.has_gaps) else { return Ok(&[]) };
+    let segment = opening.segment(base)?;
+    if sealed_segments::end(&segment, segment.file_len()?)? <= Some(*next) {
+        return Ok(&[]);
+    }
+    let Some(reach) = proven_reach(&segment, *next)? else { return Ok(&[]) };
+    let mut covered = 0;
+    for other in sealed.iter().take_while(|other| **other < reach.next_offset()) {
+        let mut is_covered = true;
+        // With a later epoch, the earlier file is the old one: from before a truncation.
+        visit_batches(&opening.segment(*other)?, |header, _| {
+            is_covered &= header.next_offset() <= reach.next_offset()
+                && header.partition_leader_epoch <= reach.partition_leader_epoch;
+        })?;
+        if !is_covered {
+            break;
+        }
+        covered += 1;
+    }
+    Ok(&sealed[..covered])
+}
+
+/// Returns the last batch of `segment` if the segment provably reaches beyond `next`. One header is no proof, because
+/// its base offset has no checksum. Neither are the batches of a later segment under a wrong name.
+fn proven_reach(segment: &Segment, next: Offset) -> io::Result<Option<BatchHeader>> {
+    let (mut first, mut previous, mut last) = (None, None, None);
+    visit_batches(segment, |header, position| {
+        first.get_or_insert(header.base_offset);
+        previous = last.replace(LocatedBatch { position, header: *header, after_damage: false });
+    })?;
+    let Some(last) = last else { return Ok(None) };
+    let indexed = sealed_segments::newest_batch(segment, last.end())?;
+    let is_proved = indexed.is_some_and(|batch| batch.next_offset() > next)
+        || first < Some(next) && previous.is_some_and(|batch| batch.header.next_offset() > next)
+        || last.given_up(segment)?.is_some_and(|offsets| offsets.contains(&next));
+    Ok(is_proved.then_some(last.header))
+}
+
+/// Calls `see` with the header and the position of each valid batch.
+fn visit_batches(segment: &Segment, see: impl FnMut(&BatchHeader, u32)) -> io::Result<()> {
+    let offsets = segment.base_offset..segment.offset_limit();
+    find_batches(&*segment.log()?, 0, segment.file_len()?, offsets, true, see).map(drop)
 }

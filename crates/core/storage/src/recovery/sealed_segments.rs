@@ -2,7 +2,7 @@
 
 use std::io;
 
-use record::Offset;
+use record::{BatchHeader, Offset};
 
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
@@ -14,9 +14,10 @@ use super::verification_start::TrustedSegmentPrefix;
 use super::{segment_verification, stored_damage};
 use crate::read_error::BatchHeaderScanError;
 use crate::segment::Segment;
+use crate::segment::overwritten::WrittenSegment;
 
-/// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its last batch, its time
-/// index or its list of damage is wrong, the whole segment is verified.
+/// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its size, its last batch,
+/// its time index or its list of damage is wrong, the whole segment is verified.
 ///
 /// The segment may end before `next`, the base offset of the next segment: somebody removed the file of a segment in
 /// between, or the log was compacted.
@@ -28,12 +29,26 @@ pub(super) fn trust(
 ) -> io::Result<Segment> {
     let segment = opening.segment(base_offset)?;
     let size = segment.file_len()?;
-    let Some(known) = stored_damage::known(opening, listing, &segment, size)? else {
+    let (known, is_replicated) =
+        (stored_damage::known(opening, listing, &segment, size)?, listing.inventory.is_replicated);
+    // The inventory has the new size of a damaged file before the repair has replaced it.
+    if let Some(written) = listing.other_size(base_offset, size).filter(|_| known.as_ref().is_none_or(Vec::is_empty)) {
+        // In any other log, old files only bring given-up records back.
+        if (is_replicated || opening.config.is_compacted)
+            && let Some(found) =
+                segment.if_overwritten(size, WrittenSegment { size: written, end: next, is_replicated })?
+        {
+            found.report_overwritten();
+            return Ok(found);
+        }
+        return verify(opening, listing, base_offset, next, TrustedSegmentPrefix::Nothing);
+    }
+    let Some(known) = known else {
         return verify(opening, listing, base_offset, next, TrustedSegmentPrefix::Nothing);
     };
     let segment = segment.with_damage(known);
     let end = end(&segment, size)?;
-    if end.is_none_or(|end| end > next) || !indexes_fit(&segment, size)? {
+    if end.is_none_or(|end| end > next) || newest_batch(&segment, size)?.is_none() {
         return verify(opening, listing, base_offset, next, TrustedSegmentPrefix::Nothing);
     }
     let ends_in_damage = segment.damage().last().is_some_and(|damage| damage.end() == size);
@@ -111,12 +126,11 @@ pub(super) fn end(segment: &Segment, size: u32) -> io::Result<Option<Offset>> {
     }
 }
 
-/// Returns whether the last entry of the segment's time index fits the first `size` bytes of the segment's log file:
-/// the batch at the entry's offset exists, and its largest timestamp is that of the entry. Returns `false` for a
-/// segment without time entries, so that the segment is verified: it is small or has no timestamps.
-fn indexes_fit(segment: &Segment, size: u32) -> io::Result<bool> {
-    let Some(entry) = segment.time_index.last()? else { return Ok(false) };
+/// Returns the batch of the last entry in the segment's time index, if the first `size` bytes have one with that offset
+/// and timestamp. A segment without time entries is small or has no timestamps.
+pub(super) fn newest_batch(segment: &Segment, size: u32) -> io::Result<Option<BatchHeader>> {
+    let Some(entry) = segment.time_index.last()? else { return Ok(None) };
     let offset = segment.base_offset + i64::from(entry.relative_offset);
-    let batch = segment.find(offset, size);
-    Ok(batch.is_ok_and(|batch| batch.is_some_and(|batch| batch.header.max_timestamp == entry.timestamp)))
+    let header = segment.find(offset, size).ok().flatten().map(|batch| batch.header);
+    Ok(header.filter(|header| header.base_offset <= offset && header.max_timestamp == entry.timestamp))
 }

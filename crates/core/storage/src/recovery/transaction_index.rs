@@ -30,6 +30,7 @@ pub(super) fn check_all(
     end: Offset,
 ) -> io::Result<()> {
     let is_listed = |base: Offset| [&listing.aborted, &listing.noted].iter().any(|of| of.binary_search(&base).is_ok());
+    rebuild_for_returned_files(opening, listing, segments)?;
     if listing.aborted.is_empty() && listing.noted.is_empty() {
         return Ok(());
     }
@@ -42,6 +43,21 @@ pub(super) fn check_all(
         };
         check_last(&segments[..=index], size, end)?;
         segment.transactions.write_note_if_changed()?;
+    }
+    Ok(())
+}
+
+/// Rebuilds the indexes of the files that were put back into the log, because they may be those of a repair.
+fn rebuild_for_returned_files(
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
+    segments: &[Arc<Segment>],
+) -> io::Result<()> {
+    for (index, pair) in segments.windows(2).enumerate().filter(|(_, pair)| pair[1].base_offset > opening.start) {
+        let (segment, size) = (&pair[0], pair[0].sealed_size().unwrap_or_default());
+        if listing.other_size(segment.base_offset, size).is_some() && !segment.is_damaged() {
+            segment.transactions.replace(&aborted_transactions::in_last(&segments[..=index], size)?)?;
+        }
     }
     Ok(())
 }

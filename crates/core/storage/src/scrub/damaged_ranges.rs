@@ -22,6 +22,13 @@ pub struct LostRecords {
     pub offsets: Range<Offset>,
 }
 
+impl LostRecords {
+    /// Returns all records of a sealed `segment`, whose next one begins at the offset `end`.
+    pub(super) fn all_of(segment: &Segment, end: Offset) -> LostRecords {
+        LostRecords { positions: 0..segment.sealed_size().unwrap_or_default(), offsets: segment.base_offset..end }
+    }
+}
+
 /// The damaged parts of a segment, in ascending order.
 #[derive(Debug)]
 pub(super) struct SegmentDamageReport {
@@ -45,8 +52,7 @@ impl SegmentDamageReport {
         epochs: &LeaderEpochs,
         pace: IoThrottle<'_>,
     ) -> io::Result<SegmentDamageReport> {
-        let size = segment.sealed_size().unwrap_or_default();
-        let whole = LostRecords { positions: 0..size, offsets: segment.base_offset..end };
+        let whole = LostRecords::all_of(segment, end);
         let (mut wrong_epoch, mut wrong_count) = (None, 0_u32);
         let check_epoch = |header: &BatchHeader| {
             let both = [header.partition_leader_epoch, epochs.at(header.base_offset)];
@@ -96,7 +102,13 @@ fn lost_in(
     mut see: impl FnMut(&BatchHeader),
 ) -> io::Result<Vec<LostRecords>> {
     // Where recovery has found that batches are missing, no byte is damaged.
-    let is_marked = |position| segment.losses().any(|damage| damage.position == position);
+    let is_marked = |position| {
+        if segment.is_overwritten() {
+            // The segment may have had the records of later files too.
+            return Some(position) == segment.sealed_size();
+        }
+        segment.losses().any(|damage| damage.position == position)
+    };
     // The position and the offset at which the next batch should begin.
     let mut expected = (part.positions.start, part.offsets.start);
     let mut lost = Vec::new();

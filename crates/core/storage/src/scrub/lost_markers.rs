@@ -33,6 +33,8 @@ pub(super) struct LostMarkers<'a> {
     behind_lost_index: Option<ProducerStates>,
     /// The latest batch of each transaction that has had no marker so far.
     unended: BTreeMap<ProducerId, BatchHeader>,
+    /// The number of unused bytes in each marker that names a gap.
+    padding: usize,
 }
 
 impl<'a> LostMarkers<'a> {
@@ -40,14 +42,22 @@ impl<'a> LostMarkers<'a> {
     pub(super) fn new(
         repair: &'a SegmentRepair<'a>,
         still_open: &'a BTreeMap<ProducerId, Offset>,
+        padding: usize,
     ) -> Result<LostMarkers<'a>, CompactionError> {
         let (reader, start) = (repair.reader, repair.reader.log_start_offset());
         let known_end = reader.end().offset;
         let aborted = reader.known_aborted(&(start..known_end))?;
         let behind = || producers_from(repair.segment.files(), repair.end);
         let behind_lost_index = repair.segment.may_lack_aborts(repair.end)?.then(behind).transpose()?;
-        let mut markers =
-            LostMarkers { repair, still_open, aborted, known_end, behind_lost_index, unended: BTreeMap::new() };
+        let mut markers = LostMarkers {
+            repair,
+            still_open,
+            aborted,
+            known_end,
+            behind_lost_index,
+            unended: BTreeMap::new(),
+            padding,
+        };
         visit_batches(repair, start..repair.segment.base_offset, |header| {
             markers.see(header);
             ControlFlow::Continue(())
@@ -86,7 +96,8 @@ impl<'a> LostMarkers<'a> {
         let ends = ended.into_iter().zip(free).map(|(id, at)| (at, self.marker(result, id)));
         markers.extend(ends.collect::<Vec<_>>());
         markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_marker(*last));
-        Ok(markers.into_iter().map(|(offset, marker)| (offset, record::with_given_up(&marker, gap))).collect())
+        markers.values_mut().for_each(|marker| *marker = record::with_given_up(marker, gap, self.padding));
+        Ok(markers)
     }
 
     /// Returns and logs the producers whose transaction is not known to be aborted, to be open `behind` the segment, or

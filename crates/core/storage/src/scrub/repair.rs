@@ -142,6 +142,7 @@ impl SegmentRepair<'_> {
             compacted_to: self.compacted_to,
             markers: AbortMarkers::new(self.aborted()?, self.epochs, run.now),
             has_gaps: false,
+            has_given_up: false,
         };
         let copy_intact = |positions, output: &mut CleanedSegmentWriter<'_>| {
             self.intact(positions)?.map_or(Ok(()), |source| self.copy(source, deleted, output))
@@ -159,9 +160,8 @@ impl SegmentRepair<'_> {
             if !run.is_compacted && !offset_gaps::are_allowed(disk, log)? {
                 return Err(SegmentRepairError::Replica("it lacks some of the records".to_owned()));
             }
-            self.allow_gaps()?;
         }
-        Ok(())
+        if restore.has_gaps || restore.has_given_up { self.allow_gaps() } else { Ok(()) }
     }
 
     /// Must come before the swap of a segment with gaps. Otherwise recovery would take them for lost writes.

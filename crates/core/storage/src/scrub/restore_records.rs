@@ -33,6 +33,8 @@ pub(super) struct LostRecordRestorer<'a> {
     pub(super) markers: AbortMarkers<'a>,
     /// `true` if some of the lost offsets have no records now.
     pub(super) has_gaps: bool,
+    /// `true` if the other replica has markers for given-up records at the lost offsets.
+    pub(super) has_given_up: bool,
 }
 
 impl LostRecordRestorer<'_> {
@@ -75,6 +77,7 @@ impl LostRecordRestorer<'_> {
                     BatchRetentionDecision::Drop => continue,
                 }
                 self.has_gaps |= header.base_offset > written_to;
+                self.has_given_up |= record::given_up_offsets(&batch).is_some();
                 written_to = header.next_offset();
             }
         }

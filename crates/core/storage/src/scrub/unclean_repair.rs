@@ -16,9 +16,10 @@ use super::abort_markers::placed;
 use super::error::SegmentRepairError;
 use super::lost_markers::LostMarkers;
 use super::repair::SegmentRepair;
-use super::repair_options::SalvageReplicas;
+use super::repair_options::{ReadReplica, SalvageReplicas};
 use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
+use crate::files::inventory::Inventory;
 
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
 pub(super) fn run(
@@ -27,20 +28,48 @@ pub(super) fn run(
     open_transactions: &BTreeMap<ProducerId, Offset>,
 ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
     let SegmentRepair { segment, reader, .. } = *repair;
-    let mut given_up = Vec::new();
-    let kept = repair.replace(segment, |output| {
-        output.differ()?;
-        let mut writer = Writer { repair, salvage, markers: LostMarkers::new(repair, open_transactions)?, output };
-        let mut position = 0;
-        for lost in repair.lost {
-            writer.copy_intact(position..lost.positions.start)?;
-            given_up.extend(writer.fill(lost.offsets.start.max(reader.log_start_offset())..lost.offsets.end)?);
-            position = lost.positions.end;
+    let (size, inventory) = (segment.sealed_size(), Inventory::load(repair.dir.disk(), segment.files().dir())?);
+    let old_size = inventory.within(&(segment.base_offset..repair.end)).first().map(|entry| entry.size);
+    let mut padding = 0;
+    loop {
+        let (mut given_up, mut keeps_size) = (Vec::new(), false);
+        let kept = repair.replace(segment, |output| {
+            output.differ()?;
+            let markers = LostMarkers::new(repair, open_transactions, padding)?;
+            let (mut writer, mut position) = (Writer { repair, salvage, markers, output }, 0);
+            for lost in repair.lost {
+                writer.copy_intact(position..lost.positions.start)?;
+                given_up.extend(writer.fill(lost.offsets.start.max(reader.log_start_offset())..lost.offsets.end)?);
+                position = lost.positions.end;
+            }
+            writer.copy_intact(position..size.unwrap_or_default())?;
+            // Only its size tells the old file from this one, if somebody puts it back.
+            keeps_size = !given_up.is_empty() && [size, old_size].contains(&Some(output.size()));
+            if keeps_size { Err(SegmentRepairError::GivenUp) } else { repair.allow_gaps() }
+        });
+        if !keeps_size {
+            return Ok((kept?.expect("a repaired segment differs from the damaged one"), given_up));
         }
-        writer.copy_intact(position..segment.sealed_size().unwrap_or_default())?;
-        repair.allow_gaps()
-    })?;
-    Ok((kept.expect("a repaired segment differs from the damaged one"), given_up))
+        padding += 1;
+    }
+}
+
+/// Returns whether no other replica serves `offset`, so that an overwritten file is all that is left.
+///
+/// # Errors
+/// Nothing may be given up now, for example because a replica is down.
+pub(super) fn is_last_resort(
+    offset: Offset,
+    replica: ReadReplica<'_>,
+    salvage: SalvageReplicas<'_>,
+) -> Result<bool, SegmentRepairError> {
+    match replica(offset).map_err(SegmentRepairError::of_replica) {
+        // No replica has batches in an empty range, so this only asks for the permission.
+        Err(SegmentRepairError::Nowhere) => {
+            salvage(&(offset..offset)).map(|_| true).map_err(SegmentRepairError::of_replica)
+        }
+        served => served.map(|_| false),
+    }
 }
 
 struct Writer<'a, 'o> {

@@ -1,6 +1,7 @@
 //! Reads the batch headers of a segment one after the other, a few KiB at a time.
 
 use std::io;
+use std::ops::Range;
 
 use record::{Batch, BatchHeader, HEADER_LEN, MAGIC, Offset, TransactionMarker};
 
@@ -31,6 +32,11 @@ impl LocatedBatch {
             return Ok(None);
         }
         Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(TransactionMarker::read))
+    }
+
+    /// Returns the given-up offsets that this batch of `segment` names, if it is a marker of an unclean repair.
+    pub(crate) fn given_up(&self, segment: &Segment) -> io::Result<Option<Range<Offset>>> {
+        Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(record::given_up_offsets))
     }
 
     /// Updates the state of the producer for this batch of `segment`.

@@ -33,7 +33,7 @@ impl Segment {
 
     /// Returns whether the segment's file is known to be gone.
     pub(crate) fn is_removed(&self) -> bool {
-        self.missing.get().is_some_and(|missing| *missing != Some(MissingBatches::AtEnd))
+        matches!(self.missing.get(), Some(None | Some(MissingBatches::File)))
     }
 
     /// Returns whether the segment is known to have damaged bytes, or to lack batches.
@@ -77,6 +77,9 @@ impl Segment {
     /// Returns whether entries of aborted transactions may be gone with batches of this damaged segment. The next one
     /// begins at `end`.
     pub(crate) fn may_lack_aborts(&self, end: Offset) -> io::Result<bool> {
+        if self.is_overwritten() {
+            return Ok(true);
+        }
         let inventory = Inventory::load(self.files.disk(), self.files.dir())?;
         let Some(entries) = inventory.covering(&(self.base_offset..end)) else { return Ok(self.missing().is_some()) };
         match entries.iter().try_for_each(|entry| self.check_index(entry)) {
@@ -101,6 +104,9 @@ impl Segment {
             None => return Ok(()),
             Some(MissingBatches::AtEnd) => self.sealed_size().unwrap_or_default(),
             Some(MissingBatches::File) => 0,
+            Some(MissingBatches::Overwritten) => {
+                return Err(ReadError::Corrupt { segment: self.base_offset, position: 0 });
+            }
         };
         // No operator empties a file to get on.
         if purpose != ReadPurpose::Consume || self.awaits_replica() || self.sealed_size() == Some(0) {

@@ -5,6 +5,7 @@ mod compacted_logs;
 mod deleted_keys;
 mod lost_markers;
 mod missing_batches;
+mod returned_files;
 
 use std::cell::Cell;
 use std::io;

@@ -248,7 +248,10 @@ impl Scrubber {
                 partition.cleaning().suspect();
             }
         } else if let Some(lost) = scrub.check(base_offset, &pace)? {
-            self.report(partition, base_offset, &lost);
+            // The check has logged that, and the disk is not to blame.
+            if !partition.reader().is_overwritten(base_offset) {
+                self.report(partition, base_offset, &lost);
+            }
             self.repair(partition, base_offset, failures);
         }
         Ok(())

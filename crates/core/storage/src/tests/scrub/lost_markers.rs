@@ -29,7 +29,7 @@ fn shortened(segments: [&[Action]; 3], log_len: u64, index_len: u64) -> (SimDisk
     (sim, model)
 }
 
-fn give_up(log: &Log) -> Result<(), SegmentRepairError> {
+pub(super) fn give_up(log: &Log) -> Result<(), SegmentRepairError> {
     let run = repair_run(log, &|_| Err(io::ErrorKind::NotFound.into()), NOW);
     let Some(damage) = log.damage().pop() else { return Ok(()) };
     log.scrub().repair_uncleanly(damage.segment, &run, &|_| Ok(Vec::new())).map(drop)

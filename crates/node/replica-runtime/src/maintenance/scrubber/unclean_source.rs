@@ -76,7 +76,7 @@ impl<'a> UncleanSource<'a> {
         }
         let first = |bytes: &Vec<u8>| Batch::parse(bytes).map_or(offsets.end, |batch| batch.header().base_offset);
         let earliest = found.into_iter().min_by_key(first).unwrap_or_default();
-        match self.awaited.filter(|_| first(&earliest) > offsets.start) {
+        match self.awaited.filter(|_| offsets.is_empty() || first(&earliest) > offsets.start) {
             Some(broker) => Err(io::Error::other(format!("broker {broker} is down; start it, or remove its replica"))),
             None => Ok(earliest),
         }

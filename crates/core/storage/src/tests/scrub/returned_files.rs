@@ -1,0 +1,183 @@
+//! Tests of old files that somebody puts back after a compaction or an unclean repair.
+
+use record::TransactionResult::Commit;
+
+use super::lost_markers::give_up;
+use super::*;
+use crate::LogConfig;
+use crate::tests::compaction::{begin_segment, compact, keyed, records};
+use crate::tests::transactions::Action::{End, Write};
+use crate::tests::transactions::{TransactionModel, committed};
+
+const STOPS: [LastShutdown; 3] = [LastShutdown::Clean, LastShutdown::ProcessCrash, LastShutdown::PowerFailure];
+
+/// The path and the content of a file.
+type SavedFile = (PathBuf, Vec<u8>);
+
+fn save(sim: &SimDisk) -> Vec<SavedFile> {
+    files(sim, ".log").into_iter().map(|path| (path.clone(), Disk::sim(sim.clone()).read(&path).unwrap())).collect()
+}
+
+fn put_back(sim: &SimDisk, saved: &[SavedFile]) {
+    saved.iter().for_each(|(path, bytes)| Disk::sim(sim.clone()).write_atomic(path, bytes).unwrap());
+}
+
+fn remove_inventory(sim: &SimDisk) {
+    Disk::sim(sim.clone()).remove_file(&first_segment().with_file_name("sealed-segments")).unwrap();
+}
+
+fn compacting() -> LogConfig {
+    LogConfig { is_compacted: true, ..LogConfig::default() }
+}
+
+fn close(log: Log, is_replicated: bool) {
+    log.reader().stop_at_missing_batches(is_replicated);
+    log.dir().write_checkpoints().unwrap();
+    log.close().unwrap();
+}
+
+/// Returns a closed log in which a compaction has merged four segments, and its files from before. Each had a key of
+/// its own, and `stale` values of a common one.
+fn merged(stale: usize, is_replicated: bool) -> (SimDisk, Vec<SavedFile>) {
+    let sim = SimDisk::new();
+    let mut log = create(&sim, compacting());
+    for own in ["a", "b", "c", "d"] {
+        for key in std::iter::repeat_n("common", stale).chain([own]) {
+            append(&mut log, &[keyed(Compression::None, &[(key, Some(own))])]);
+        }
+        log.seal().unwrap();
+    }
+    begin_segment(&mut log);
+    let saved = save(&sim);
+    compact(&mut log, NOW.0);
+    assert_eq!(log.reader().segment_count(), 2);
+    close(log, is_replicated);
+    (sim, saved)
+}
+
+fn copy_of(sim: &SimDisk) -> Log {
+    open(&sim.fork_after_process_crash(), compacting(), LastShutdown::ProcessCrash)
+}
+
+/// Repairs all segments of a compacted `log`, and checks that it then has the records of the `other` one.
+#[track_caller]
+fn assert_repairs(log: &Log, other: &Log) {
+    let source = replica(other.reader());
+    let run = SegmentRepairOptions { is_compacted: true, ..repair_run(log, &source, NOW) };
+    log.damage().iter().for_each(|damage| drop(log.scrub().repair(damage.segment, &run).unwrap()));
+    assert_eq!((records(&log.reader()), log.damage()), (records(&other.reader()), vec![]));
+}
+
+#[test]
+fn a_replica_serves_no_file_from_before_a_compaction_and_is_repaired_whatever_crashes() {
+    for (stale, count, stop) in [(1, 1, STOPS[0]), (9, 1, STOPS[1]), (9, 2, STOPS[2]), (1, 4, STOPS[0])] {
+        let (sim, saved) = merged(stale, true);
+        let other = copy_of(&sim);
+        put_back(&sim, &saved[..count]);
+        let mut log = open(&sim, compacting(), stop);
+        log.reader().stop_at_missing_batches(true);
+        assert!(matches!(read_batch(&log.reader(), Offset(0)), Err(ReadError::Corrupt { .. })), "{stale} {count}");
+        assert!(log.truncate_damage().unwrap().is_empty());
+        sim.forget_history();
+        assert_repairs(&log, &other);
+        assert_eq!(copy_of(&sim).damage(), []);
+        sim.crash_points().for_each(|crashed| assert_repairs(&copy_of(&crashed), &other));
+        let kept = Path::new("/data/quarantine").join(NAME).join(first_segment().file_name().unwrap());
+        assert_eq!(Disk::sim(sim).read(&kept).unwrap(), saved[0].1);
+    }
+}
+
+#[test]
+fn the_scrubber_finds_a_file_that_is_overwritten_in_an_open_log() {
+    for stale in [1, 9] {
+        let (sim, saved) = merged(stale, true);
+        let (other, log) = (copy_of(&sim), open(&sim, compacting(), LastShutdown::Clean));
+        log.reader().stop_at_missing_batches(true);
+        put_back(&sim, &saved[..1]);
+        assert_eq!(check_all(&log).len(), 1);
+        assert!(matches!(read_batch(&log.reader(), Offset(0)), Err(ReadError::Corrupt { .. })));
+        assert_repairs(&log, &other);
+    }
+}
+
+#[test]
+fn an_only_replica_reports_what_an_old_file_lacks_and_an_unclean_repair_keeps_what_it_has() {
+    for (stale, config) in [(1, compacting()), (9, compacting()), (9, LogConfig::default())] {
+        let (sim, saved) = merged(stale, false);
+        put_back(&sim, &saved[..1]);
+        close(open(&sim, config.clone(), LastShutdown::Clean), false);
+        let log = open(&sim, config, LastShutdown::Clean);
+        assert_eq!(log.reader().damaged_segments(), 1, "{stale}");
+        give_up(&log).unwrap();
+        assert_eq!((records(&log.reader()).len(), copy_of(&sim).damage()), (stale + 1, vec![]));
+    }
+}
+
+#[test]
+fn old_files_hide_nothing_in_a_log_without_an_inventory() {
+    for (numbers, stop) in [1..2, 2..3, 1..4].into_iter().zip(STOPS) {
+        let (sim, saved) = merged(2, false);
+        let wanted = records(&copy_of(&sim).reader());
+        remove_inventory(&sim);
+        put_back(&sim, &saved[numbers]);
+        let log = open(&sim, compacting(), stop);
+        assert_eq!((log.damage(), records(&log.reader())), (vec![], wanted));
+    }
+}
+
+#[test]
+fn neither_a_wrong_offset_nor_a_wrong_name_displaces_other_segments() {
+    let healthy = SimDisk::new();
+    let (log, batches) = filled(&healthy);
+    let second = log.reader().sealed_segments()[1].base_offset.0;
+    close(log, false);
+    remove_inventory(&healthy);
+    crate::files::offset_gaps::allow(&Disk::sim(healthy.clone()), first_segment().parent().unwrap()).unwrap();
+    let (saved, (first, later)) = (save(&healthy), batches.split_at(batches.partition_point(|one| one.base < second)));
+    let mut flipped = saved[0].1.clone();
+    flipped[bytes_of(&first[..first.len() - 1]).len() + 7] ^= 32;
+    for bytes in [flipped, saved[2].1.clone()] {
+        let sim = healthy.fork_after_process_crash();
+        put_back(&sim, &[(first_segment(), bytes), (first_segment().with_extension("index"), Vec::new())]);
+        assert_lost(&open(&sim, small(), LastShutdown::Clean).reader(), later, &(0..0));
+    }
+}
+
+#[test]
+fn a_replica_notices_a_given_up_batch_that_returns_whatever_its_size() {
+    // One of these batches is as large as the marker that replaces it.
+    for value_len in 30..50 {
+        let sim = SimDisk::new();
+        let mut log = create(&sim, small());
+        append(&mut log, &[batch(Compression::None, &[1], value_len)]);
+        begin_segment(&mut log);
+        log.flush().unwrap();
+        let saved = save(&sim);
+        overwrite(&sim, 70, |byte| !byte, 1);
+        check_all(&log);
+        give_up(&log).unwrap();
+        close(log, true);
+        put_back(&sim, &saved[..1]);
+        assert_eq!(open(&sim, small(), LastShutdown::Clean).reader().damaged_segments(), 1, "{value_len}");
+    }
+}
+
+#[test]
+fn a_commit_that_returns_to_an_only_replica_counts() {
+    let sim = SimDisk::new();
+    let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
+    for action in [Write(1), End(1, Commit)] {
+        model.run(&mut log, action);
+        log.seal().unwrap();
+    }
+    close(log, false);
+    let saved = save(&sim);
+    remove_inventory(&sim);
+    put_back(&sim, &[(saved[1].0.clone(), Vec::new())]);
+    let log = open(&sim, small(), LastShutdown::Clean);
+    give_up(&log).unwrap();
+    assert_ne!(committed(&log.reader()), model.expected());
+    close(log, false);
+    put_back(&sim, &saved[1..2]);
+    assert_eq!(committed(&open(&sim, small(), LastShutdown::Clean).reader()), model.expected());
+}
