@@ -6,7 +6,7 @@ use record::Offset;
 use wire::messages::commit_link::stop_kind;
 
 use crate::decide::cursor::CopyError;
-use crate::decide::topics::{given_up_in, stop};
+use crate::decide::topics::{given_up_in, returned_reason, stop};
 
 /// Checks the notes of `mirror` for the partition `name`, whose source begins at `start` and whose copy has reached
 /// `log_end`.
@@ -25,8 +25,7 @@ pub async fn check(
         // Without retries, which would hold up the other partitions of the stream.
         let is_back = transfer.has_returned(&partition, stable, false).await?;
         if is_back && first < log_end {
-            let reason = format!("the source had given up offsets {first} to {last}, and has records there again");
-            return Err(CopyError::Accident(stop(stop_kind::DIVERGED, reason)));
+            return Err(CopyError::Accident(stop(stop_kind::DIVERGED, returned_reason(noted))));
         }
         if is_back || last < start {
             return Err(CopyError::OutdatedNote(*noted));

@@ -67,6 +67,11 @@ pub fn given_up_in(mirror: &MirrorRecord, index: PartitionIndex) -> impl Iterato
     mirror.given_up.iter().filter(move |noted| noted.index == index)
 }
 
+/// Returns the reason for the stop of a mirror whose source has records at the `noted` offsets.
+pub fn returned_reason(noted: &GivenUpOffsets) -> String {
+    format!("the source had given up offsets {} to {}, and has records there again", noted.first, noted.last)
+}
+
 /// Returns whether `topic` is a repartition topic of Kafka Streams, which deletes records as soon as it has processed
 /// them. A link that is a moment behind misses some, and that is no accident: until a checkpoint has their results, it
 /// has the offsets from which the application writes them again.

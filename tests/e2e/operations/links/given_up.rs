@@ -114,6 +114,29 @@ fn a_backup_names_the_return_of_its_given_up_last_batch() {
     assert!(begins_anew(&source, &backup));
 }
 
+#[test]
+fn a_link_notices_records_that_come_back_without_a_break() {
+    // Only the promotion can notice them with the long interval.
+    for interval in ["200ms", "5m"] {
+        let (mut source, target, _profiles) = pair();
+        on(&source, "topic create holed -c segment.ms=1");
+        (0..3).for_each(|_| write(&source, "holed", &"x".repeat(200)));
+        let files = give_up(&mut source, &[1]);
+        on(&target, &format!("link create old --topics holed --checkpoint-interval {interval}"));
+        until_shown(&target, "holed");
+        testkit::wait_until("the mirror has passed the gap", || bounds(&target, "holed", 0)[1] == 3);
+        let path = |base: i64| source.partition_dir("holed", 0).join(format!("{base:020}.log"));
+        let original = |base| &files.iter().find(|(name, _)| *name == path(base)).unwrap().1[..];
+        let file = fs::File::options().write(true).open(path(0)).unwrap();
+        file.write_all_at(&[original(0), original(1)].concat(), 0).unwrap();
+        testkit::wait_until("the file is accepted", || source.stderr().matches("segment was repaired").count() > 1);
+        if interval == "200ms" {
+            until_shown(&target, "has records there again");
+        }
+        assert_refused(&target, PROMOTE, "has records there again");
+    }
+}
+
 /// Writes a transaction and two records, each into a segment of its own. The second segment has the commit marker,
 /// and what `between` writes.
 fn write_around_marker(source: &Broker, between: impl FnOnce()) {
