@@ -26,6 +26,7 @@ mod idle_segment;
 mod intact_records;
 mod lost_markers;
 mod lost_tombstones;
+mod overwritten_file;
 mod progress_checkpoint;
 mod repair;
 mod repair_options;
@@ -45,13 +46,13 @@ use host::DirectFile;
 use record::{Offset, ProducerId};
 
 use crate::compaction::IoThrottle;
+use crate::files::inventory::InventoryEntry;
 use crate::files::{self, offset_gaps};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
 use crate::recovery;
-use crate::segment::overwritten::WrittenSegment;
 use crate::segment::{Damage, MissingBatches, Segment};
 use damaged_ranges::SegmentDamageReport;
 use repair::SegmentRepair;
@@ -170,7 +171,7 @@ impl LogScrub {
 
     /// Repairs like [`LogScrub::repair`], but calls `salvage` where `run.replica` fails with `NotFound`, and leaves
     /// out what that doesn't find. Also returns those offsets. The records need not be committed, because their damage
-    /// may hold up the followers. Accepts the batches of an overwritten file if no other replica serves its offsets.
+    /// may hold up the followers. Accepts the batches of an overwritten file where no other replica has any.
     ///
     /// # Errors
     /// A replica fails in another way, the segment has changed, or the disk fails. The segment is then as before.
@@ -180,9 +181,9 @@ impl LogScrub {
         run: &SegmentRepairOptions<'_>,
         salvage: SalvageReplicas<'_>,
     ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
-        let uses_file = !self.reader.is_overwritten(base_offset)
-            || unclean_repair::is_last_resort(base_offset.max(self.reader.log_start_offset()), run.replica, salvage)?;
-        self.with_repair(base_offset, run, uses_file, |repair| {
+        self.with_repair(base_offset, run, true, |repair| {
+            let with_own_file = |offsets: &_| Ok(overwritten_file::earliest(salvage(offsets)?, self.salvage(offsets)?));
+            let salvage = if repair.segment.is_overwritten() { &with_own_file } else { salvage };
             unclean_repair::run(repair, salvage, &self.open_transactions)
         })
     }
@@ -196,6 +197,10 @@ impl LogScrub {
         work: impl FnOnce(&SegmentRepair<'_>) -> Result<T, SegmentRepairError>,
     ) -> Result<T, SegmentRepairError> {
         let (segment, end) = self.find(base_offset).ok_or(SegmentRepairError::GivenUp)?;
+        // The check may have seen the file while somebody was writing it.
+        if self.mark_if_overwritten(&segment, end)? {
+            return Err(SegmentRepairError::GivenUp);
+        }
         let shared = self.reader.shared();
         // Read before the survey, so that the swap notices any truncation during the repair.
         let truncations = {
@@ -297,9 +302,12 @@ impl LogScrub {
         if found == size || !offset_gaps::are_allowed(disk, log)? {
             return Ok(false);
         }
-        let written = WrittenSegment { size, end, is_replicated: segment.files().stops_at_missing_batches() };
+        // As at a start, a short file of an uncompacted only replica has just lost its end.
+        let is_lost = !(segment.files().stops_at_missing_batches() || self.config.is_compacted);
+        let written = InventoryEntry { size, is_lost, ..InventoryEntry::unknown(segment.base_offset) };
         // If a compaction has changed the file, the segment has left the log.
-        let is_marked = segment.if_overwritten(found, written)?.is_some_and(|marked| self.publish(segment, marked));
+        let is_marked =
+            segment.if_overwritten(found, &written, end)?.is_some_and(|marked| self.publish(segment, marked));
         if is_marked {
             segment.report_overwritten();
         }

@@ -24,6 +24,7 @@ pub(crate) mod roll;
 mod unwritten_entries;
 
 use std::io;
+use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, OnceLock};
 
 use deletion::{Reason, delete_end};
@@ -53,6 +54,8 @@ pub(crate) struct Segment {
     missing: OnceLock<Option<MissingBatches>>,
     /// The first offset of the oldest transaction whose result may be lost with batches of this segment.
     pub(crate) doubtful_from: OnceLock<Option<Offset>>,
+    /// The position of the batches that were salvaged last. It stands in for the index of an overwritten file.
+    pub(crate) salvaged_at: AtomicU32,
     /// The size of the segment's file of batches in bytes, set when the segment is sealed.
     size: OnceLock<u32>,
     /// The largest timestamp of a sealed segment, set by the first lookup that needs it; `None` in it means that no
@@ -146,6 +149,7 @@ impl Segment {
             damage: Box::default(),
             missing: OnceLock::new(),
             doubtful_from: OnceLock::new(),
+            salvaged_at: AtomicU32::new(0),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,
@@ -166,6 +170,7 @@ impl Segment {
             damage: Box::default(),
             missing: OnceLock::new(),
             doubtful_from: OnceLock::new(),
+            salvaged_at: AtomicU32::new(0),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,

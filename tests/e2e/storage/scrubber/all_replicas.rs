@@ -254,3 +254,24 @@ fn an_unclean_repair_waits_for_a_replica_that_is_down_until_it_returns_or_is_rem
     nodes.start_together(None);
     assert_whole_except(&nodes, &kept, 0..0);
 }
+
+#[test]
+fn old_files_on_all_replicas_do_not_override_a_marker_that_one_still_serves() {
+    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
+    let topic = filled(&nodes);
+    let original = fs::read(first_segment(nodes.node(1), &topic)).unwrap();
+    damage(nodes.node(1), &topic, 20..21);
+    // The new replica gets smaller segments, so its marker is not in the first one.
+    on(nodes.node(1), &format!("topic alter {topic} {ALLOW} --set segment.bytes=1048576"));
+    until("the batch is given up", || has_logged(nodes.node(1), &["were given up"]));
+    nodes.add(Broker::own(&[&options(&SCRUBBING)[..], &["--join", &nodes.addresses()]].concat()));
+    on(nodes.node(1), &format!("topic replicas 2 {topic}"));
+    for id in [2, 1] {
+        nodes.node_mut(id).stop();
+        fs::write(first_segment(nodes.node(id), &topic), &original).unwrap();
+    }
+    nodes.start_together(None);
+    nodes.until_in_sync(&topic);
+    until("all are repaired", || !super::last_batch::checked(nodes.running()).contains("damaged segment"));
+    nodes.assert_equal_logs(&topic);
+}

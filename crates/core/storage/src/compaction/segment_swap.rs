@@ -83,8 +83,8 @@ fn prepare_inventory(
 ) -> io::Result<()> {
     let (first, last) = (&replaced[0], &replaced[replaced.len() - 1]);
     if first.missing().is_some() {
-        // A loss stays noted until it is repaired, and the note allows any size.
-        return dir.watch(shared.store_inventory(sealed).map(drop));
+        // A loss stays noted until it is repaired.
+        dir.watch(shared.store_inventory(sealed))?;
     }
     if first.is_damaged() {
         return dir.watch(inventory_updates::allow_size(first, size));

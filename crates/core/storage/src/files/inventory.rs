@@ -7,6 +7,8 @@
 //! 1500 true           the offset in `offset-gaps`; whether the partition is replicated, tiered or a mirror
 //! 0 700 4096 0 false  base offset, next base offset, sizes of `.log` and `.txnindex`, whether batches are lost
 //! ```
+//!
+//! The line of a segment whose file is known to be another version ends with `overwritten`.
 
 use std::io;
 use std::ops::Range;
@@ -36,12 +38,13 @@ pub(crate) struct InventoryEntry {
     pub(crate) base: Offset,
     /// The base offset of the next segment; `base` if nothing is known about the segment but that it exists.
     pub(crate) end: Offset,
-    /// The size of its batches in bytes, or [`InventoryEntry::OVERWRITTEN`].
     pub(crate) size: u32,
     /// The size of its index of aborted transactions in bytes; `u64::MAX` if that is unknown.
     pub(crate) aborted_bytes: u64,
     /// `true` if batches are known to be missing.
     pub(crate) is_lost: bool,
+    /// `true` if the file is known to have been another version of the segment.
+    pub(crate) is_overwritten: bool,
 }
 
 impl Inventory {
@@ -107,14 +110,12 @@ impl Inventory {
         self.within(&(Offset(0)..offset)).last().is_some_and(|entry| offset < entry.end)
     }
 
-    /// Returns the size that the file at `base` must have, which is 0 if no file is right there; `None` if that is
-    /// unknown. `compacted_below` is the current offset in `offset-gaps`.
-    pub(crate) fn size_at(&self, base: Offset, compacted_below: Offset) -> Option<u32> {
-        let entry = self.within(&(Offset(0)..base + 1)).last().filter(|entry| base < entry.end && !entry.is_lost)?;
-        if entry.size == InventoryEntry::OVERWRITTEN {
-            return Some(0);
-        }
-        (self.compacted_below == compacted_below).then_some(if entry.base == base { entry.size } else { 0 })
+    /// Returns the entry that the file at `base` must fit, if that is known. Its size is 0 if no file is right there.
+    /// `compacted_below` is the current offset in `offset-gaps`.
+    pub(crate) fn written_at(&self, base: Offset, compacted_below: Offset) -> Option<InventoryEntry> {
+        let entry = *self.within(&(Offset(0)..base + 1)).last().filter(|entry| base < entry.end)?;
+        let size = if entry.base == base { entry.size } else { 0 };
+        (entry.is_overwritten || self.compacted_below == compacted_below).then_some(InventoryEntry { size, ..entry })
     }
 
     /// Returns whether a loss is noted at `offsets`.
@@ -123,8 +124,9 @@ impl Inventory {
     }
 
     fn encode(&self) -> Vec<u8> {
-        let line = |&InventoryEntry { base, end, size, aborted_bytes, is_lost }| {
-            format!("{base} {end} {size} {aborted_bytes} {is_lost}")
+        let line = |&InventoryEntry { base, end, size, aborted_bytes, is_lost, is_overwritten }| {
+            let note = if is_overwritten { " overwritten" } else { "" };
+            format!("{base} {end} {size} {aborted_bytes} {is_lost}{note}")
         };
         let mut lines = vec![format!("{} {}", self.compacted_below, self.is_replicated)];
         lines.extend(self.entries.iter().map(line));
@@ -143,12 +145,9 @@ impl Inventory {
 }
 
 impl InventoryEntry {
-    /// The size of a segment whose file is known to be overwritten. No file has it.
-    pub(crate) const OVERWRITTEN: u32 = u32::MAX;
-
     /// Returns an entry that only says that a segment begins at `base`.
     pub(crate) fn unknown(base: Offset) -> InventoryEntry {
-        InventoryEntry { base, end: base, size: 0, aborted_bytes: 0, is_lost: false }
+        InventoryEntry { base, end: base, size: 0, aborted_bytes: 0, is_lost: false, is_overwritten: false }
     }
 
     fn decode(line: &str) -> Option<InventoryEntry> {
@@ -159,6 +158,7 @@ impl InventoryEntry {
             size: number(words.next()?)?,
             aborted_bytes: number(words.next()?)?,
             is_lost: words.next()?.parse().ok()?,
+            is_overwritten: words.next() == Some("overwritten"),
         })
     }
 }

@@ -6,7 +6,7 @@ use deletion::DirKind;
 use record::Offset;
 
 use super::context::RecoveryContext;
-use crate::files::inventory::Inventory;
+use crate::files::inventory::{Inventory, InventoryEntry};
 use crate::files::{self, offset_gaps};
 
 /// The files of a log by their kind, each in ascending order. Unknown files are left alone.
@@ -77,10 +77,11 @@ impl LogFileListing {
         }
     }
 
-    /// Returns the size that the broker has given a segment, if its file of `size` bytes may be an earlier version.
-    pub(super) fn other_size(&self, base_offset: Offset, size: u32) -> Option<u32> {
+    /// Returns the entry of a segment whose file, of `size` bytes, may be another version, or has been one.
+    pub(super) fn changed(&self, base_offset: Offset, size: u32) -> Option<InventoryEntry> {
         // The segments of a log without gaps have only one version.
-        self.inventory.size_at(base_offset, self.compacted_below).filter(|written| self.has_gaps && *written != size)
+        let written = self.inventory.written_at(base_offset, self.compacted_below).filter(|_| self.has_gaps);
+        written.filter(|entry| entry.size != size || entry.is_overwritten)
     }
 
     pub(super) fn has_damage_file(&self, base_offset: Offset) -> bool {

@@ -87,7 +87,7 @@ pub(super) fn judge_gap(
 fn by_inventory(listing: &LogFileListing, offsets: &Range<Offset>, size: u32) -> Option<bool> {
     let inventory = &listing.inventory;
     let bytes: u64 = inventory.within(offsets).iter().map(|entry| u64::from(entry.size)).sum();
-    if inventory.has_loss(offsets) || listing.other_size(offsets.start, size).is_some() {
+    if inventory.has_loss(offsets) || listing.changed(offsets.start, size).is_some_and(|entry| entry.size != size) {
         Some(true)
     } else if bytes > size.into() {
         (inventory.compacted_below == listing.compacted_below).then_some(true)

@@ -45,7 +45,8 @@ fn by_inventory<'l>(
     };
     let within = listing.logs.get(own + 1..next).unwrap_or_default();
     // A listed file has been a part of the log, because an older version has let it in.
-    if within.is_empty() || listing.inventory.within(&(entry.base..entry.end)).len() > 1 {
+    let listed = listing.inventory.within(&(entry.base + 1..entry.end));
+    if within.is_empty() || listed.iter().any(|other| !other.is_overwritten) {
         return Ok(&[]);
     }
     let segment = opening.segment(entry.base)?;

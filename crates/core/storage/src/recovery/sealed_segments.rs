@@ -14,7 +14,6 @@ use super::verification_start::TrustedSegmentPrefix;
 use super::{segment_verification, stored_damage};
 use crate::read_error::BatchHeaderScanError;
 use crate::segment::Segment;
-use crate::segment::overwritten::WrittenSegment;
 
 /// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its size, its last batch,
 /// its time index or its list of damage is wrong, the whole segment is verified.
@@ -29,14 +28,12 @@ pub(super) fn trust(
 ) -> io::Result<Segment> {
     let segment = opening.segment(base_offset)?;
     let size = segment.file_len()?;
-    let (known, is_replicated) =
-        (stored_damage::known(opening, listing, &segment, size)?, listing.inventory.is_replicated);
+    let known = stored_damage::known(opening, listing, &segment, size)?;
     // The inventory has the new size of a damaged file before the repair has replaced it.
-    if let Some(written) = listing.other_size(base_offset, size).filter(|_| known.as_ref().is_none_or(Vec::is_empty)) {
+    if let Some(written) = listing.changed(base_offset, size).filter(|_| known.as_ref().is_none_or(Vec::is_empty)) {
         // In any other log, old files only bring given-up records back.
-        if (is_replicated || opening.config.is_compacted)
-            && let Some(found) =
-                segment.if_overwritten(size, WrittenSegment { size: written, end: next, is_replicated })?
+        if (listing.inventory.is_replicated || opening.config.is_compacted || written.is_overwritten)
+            && let Some(found) = segment.if_overwritten(size, &written, next)?
         {
             found.report_overwritten();
             return Ok(found);

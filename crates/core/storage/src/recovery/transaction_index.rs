@@ -55,7 +55,7 @@ fn rebuild_for_returned_files(
 ) -> io::Result<()> {
     for (index, pair) in segments.windows(2).enumerate().filter(|(_, pair)| pair[1].base_offset > opening.start) {
         let (segment, size) = (&pair[0], pair[0].sealed_size().unwrap_or_default());
-        if listing.other_size(segment.base_offset, size).is_some() && !segment.is_damaged() {
+        if listing.changed(segment.base_offset, size).is_some() && !segment.is_damaged() {
             segment.transactions.replace(&aborted_transactions::in_last(&segments[..=index], size)?)?;
         }
     }

@@ -5,6 +5,7 @@ use std::cell::Cell;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use host::{FileSlice, OpenMode};
 use record::Offset;
@@ -13,7 +14,9 @@ use super::LogScrub;
 use super::bad_sectors::BadSectorReader;
 use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
+use crate::segment::Segment;
 use crate::segment::batch_scan::find_batches;
+use crate::segment::header_scan::LocatedBatch;
 use crate::segment::removed_batches::{PREVIOUS, segments_in};
 
 /// The size in bytes from which on no further batch is added to the result.
@@ -41,15 +44,17 @@ impl LogScrub {
 
     fn run_in_log(&self, offsets: &Range<Offset>, has_gaps: bool) -> io::Result<Option<IntactRun>> {
         let (end, list) = (self.reader.end(), self.reader.segment_list());
-        for segment in list.from(offsets.start).iter().take_while(|segment| segment.base_offset < offsets.end) {
+        let segments = list.from(offsets.start);
+        for (index, segment) in segments.iter().enumerate().take_while(|(_, one)| one.base_offset < offsets.end) {
             let Some(file) = unless_missing(segment.log())? else { continue };
             let size = segment.bytes_before(end).min(file.len()? as u32);
-            let near = segment.scan_for(offsets.start.max(segment.base_offset), size, ReadMode::MayBlock);
-            let near = near.ok().filter(|scan| scan.position() > 0).and_then(|mut scan| scan.next().ok()?);
-            let (position, first) =
-                near.map_or((0, segment.base_offset), |batch| (batch.position, batch.header.base_offset));
+            let (position, first) = batch_before(segment, size, offsets.start)
+                .map_or((0, segment.base_offset), |batch| (batch.position, batch.header.base_offset));
             let part = FileSlice { file, position: position.into(), len: size - position };
-            if let Some(run) = first_run(&part, first, offsets, has_gaps)? {
+            // An overwritten file may reach into the next segment.
+            let own_end = segments.get(index + 1).map_or(offsets.end, |next| next.base_offset.min(offsets.end));
+            if let Some(run) = first_run(&part, first, &(offsets.start..own_end), has_gaps)? {
+                segment.salvaged_at.store(run.1.position as u32, Relaxed);
                 return Ok(Some(run));
             }
         }
@@ -69,6 +74,16 @@ impl LogScrub {
         }
         Ok(None)
     }
+}
+
+/// Returns a batch in the first `size` bytes of `segment` at which a search for `offset` can begin.
+fn batch_before(segment: &Segment, size: u32, offset: Offset) -> Option<LocatedBatch> {
+    if segment.is_overwritten() {
+        let last = segment.bare_file(size).scan(segment.salvaged_at.load(Relaxed), size).next().ok()?;
+        return last.filter(|batch| batch.position > 0 && batch.header.base_offset <= offset);
+    }
+    let scan = segment.scan_for(offset.max(segment.base_offset), size, ReadMode::MayBlock).ok();
+    scan.filter(|scan| scan.position() > 0)?.next().ok()?
 }
 
 /// Returns the first intact batches with records at `offsets` in `part`, whose own offsets begin at `first`.

@@ -15,8 +15,9 @@ use record::{Batch, Offset, ProducerId, ReplicatedBatches};
 use super::abort_markers::placed;
 use super::error::SegmentRepairError;
 use super::lost_markers::LostMarkers;
+use super::overwritten_file;
 use super::repair::SegmentRepair;
-use super::repair_options::{ReadReplica, SalvageReplicas};
+use super::repair_options::SalvageReplicas;
 use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::inventory::Inventory;
@@ -27,24 +28,16 @@ pub(super) fn run(
     salvage: SalvageReplicas<'_>,
     open_transactions: &BTreeMap<ProducerId, Offset>,
 ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
-    let SegmentRepair { segment, reader, .. } = *repair;
-    let (size, inventory) = (segment.sealed_size(), Inventory::load(repair.dir.disk(), segment.files().dir())?);
-    let old_size = inventory.within(&(segment.base_offset..repair.end)).first().map(|entry| entry.size);
-    let mut padding = 0;
+    let (segment, inventory) = (repair.segment, Inventory::load(repair.dir.disk(), repair.segment.files().dir())?);
+    let listed_size = inventory.within(&(segment.base_offset..repair.end)).first().map(|entry| entry.size);
+    let (doubtful, mut padding) = (&overwritten_file::without_marker(repair)?, 0);
     loop {
         let (mut given_up, mut keeps_size) = (Vec::new(), false);
         let kept = repair.replace(segment, |output| {
-            output.differ()?;
             let markers = LostMarkers::new(repair, open_transactions, padding)?;
-            let (mut writer, mut position) = (Writer { repair, salvage, markers, output }, 0);
-            for lost in repair.lost {
-                writer.copy_intact(position..lost.positions.start)?;
-                given_up.extend(writer.fill(lost.offsets.start.max(reader.log_start_offset())..lost.offsets.end)?);
-                position = lost.positions.end;
-            }
-            writer.copy_intact(position..size.unwrap_or_default())?;
+            given_up = Writer { repair, salvage, markers, doubtful, output }.write()?;
             // Only its size tells the old file from this one, if somebody puts it back.
-            keeps_size = !given_up.is_empty() && [size, old_size].contains(&Some(output.size()));
+            keeps_size = !given_up.is_empty() && [segment.sealed_size(), listed_size].contains(&Some(output.size()));
             if keeps_size { Err(SegmentRepairError::GivenUp) } else { repair.allow_gaps() }
         });
         if !keeps_size {
@@ -54,32 +47,37 @@ pub(super) fn run(
     }
 }
 
-/// Returns whether no other replica serves `offset`, so that an overwritten file is all that is left.
-///
-/// # Errors
-/// Nothing may be given up now, for example because a replica is down.
-pub(super) fn is_last_resort(
-    offset: Offset,
-    replica: ReadReplica<'_>,
-    salvage: SalvageReplicas<'_>,
-) -> Result<bool, SegmentRepairError> {
-    match replica(offset).map_err(SegmentRepairError::of_replica) {
-        // No replica has batches in an empty range, so this only asks for the permission.
-        Err(SegmentRepairError::Nowhere) => {
-            salvage(&(offset..offset)).map(|_| true).map_err(SegmentRepairError::of_replica)
-        }
-        served => served.map(|_| false),
-    }
-}
-
 struct Writer<'a, 'o> {
     repair: &'a SegmentRepair<'a>,
     salvage: SalvageReplicas<'a>,
     markers: LostMarkers<'a>,
+    /// The offset from which on each producer's salvaged batches are left out, because they may be aborted.
+    doubtful: &'a BTreeMap<ProducerId, Offset>,
     output: &'a mut CleanedSegmentWriter<'o>,
 }
 
 impl Writer<'_, '_> {
+    /// Writes the whole segment, and returns the offsets that are given up.
+    fn write(mut self) -> Result<Vec<Range<Offset>>, SegmentRepairError> {
+        let SegmentRepair { segment, reader, dir, lost, end, .. } = *self.repair;
+        self.output.differ()?;
+        if segment.is_overwritten() {
+            let given_up = self.fill(segment.base_offset.max(reader.log_start_offset())..end)?;
+            // Otherwise the next compaction would remove tombstones, and keep the old values of their keys.
+            dir.lower_compacted_to(&reader.log_name(), segment.base_offset)?;
+            dir.write_checkpoints()?;
+            return Ok(given_up);
+        }
+        let (mut given_up, mut position) = (Vec::new(), 0);
+        for lost in lost {
+            self.copy_intact(position..lost.positions.start)?;
+            given_up.extend(self.fill(lost.offsets.start.max(reader.log_start_offset())..lost.offsets.end)?);
+            position = lost.positions.end;
+        }
+        self.copy_intact(position..segment.sealed_size().unwrap_or_default())?;
+        Ok(given_up)
+    }
+
     fn copy_intact(&mut self, positions: Range<u32>) -> Result<(), SegmentRepairError> {
         let Some(mut source) = self.repair.intact(positions)? else { return Ok(()) };
         while let Some(batch) = source.next()? {
@@ -121,8 +119,22 @@ impl Writer<'_, '_> {
         let gap = lost.start..batches.first().map_or(lost.end, |first| first.base_offset.clamp(lost.start, lost.end));
         self.skip(gap.clone())?;
         lost.start = gap.end;
-        batches.iter().try_for_each(|batch| self.copy(&batch, lost))?;
-        Ok(Some(gap).filter(|gap| !gap.is_empty()))
+        for batch in batches.iter() {
+            let header = batch.header();
+            if self.doubtful.get(&header.producer_id).is_some_and(|first| *first <= header.base_offset) {
+                tracing::error!(log = self.repair.reader.log_name(), offset = %header.base_offset,
+                    "a batch of an overwritten file is left out, because its transaction may be aborted");
+                lost.start = header.next_offset();
+            } else {
+                self.copy(&batch, lost)?;
+            }
+        }
+        Ok(Some(gap).filter(|gap| self.is_loss(gap)))
+    }
+
+    /// Returns whether `gap` may have had records. An overwritten file also has the gaps of earlier compactions.
+    fn is_loss(&self, gap: &Range<Offset>) -> bool {
+        self.repair.lost.iter().any(|lost| lost.offsets.start.max(gap.start) < lost.offsets.end.min(gap.end))
     }
 
     fn copy(&mut self, batch: &Batch<'_>, lost: &mut Range<Offset>) -> Result<(), SegmentRepairError> {
@@ -138,7 +150,7 @@ impl Writer<'_, '_> {
     }
 
     fn skip(&mut self, gap: Range<Offset>) -> Result<(), SegmentRepairError> {
-        if gap.is_empty() { Ok(()) } else { self.place(self.markers.all_in(&gap)?) }
+        if self.is_loss(&gap) { self.place(self.markers.all_in(&gap)?) } else { Ok(()) }
     }
 
     /// Writes `batches` at their offsets, with the leader epochs that the log has there.

@@ -7,35 +7,39 @@ use std::io;
 
 use record::Offset;
 
+use super::index::{OffsetIndexEntry, SparseIndex};
 use super::{ClosedSegmentSizes, Damage, MissingBatches, Segment};
+use crate::files::inventory::InventoryEntry;
+use crate::files::open_files::ReadMode;
 use crate::read_error::BatchHeaderScanError;
 
-/// The facts about a segment from before its file has changed.
-#[derive(Clone, Copy)]
-pub(crate) struct WrittenSegment {
-    /// The size in bytes; 0 if the broker has written no such file.
-    pub(crate) size: u32,
-    /// The base offset of the next segment.
-    pub(crate) end: Offset,
-    pub(crate) is_replicated: bool,
-}
-
 impl Segment {
-    /// Returns this segment as an overwritten one if its file, of `size` bytes, has other batches than were `written`.
-    pub(crate) fn if_overwritten(&self, size: u32, written: WrittenSegment) -> io::Result<Option<Segment>> {
+    /// Returns this segment as an overwritten one, if its file has `size` bytes of other batches than were `written`.
+    /// The next segment begins at `next`.
+    pub(crate) fn if_overwritten(
+        &self,
+        size: u32,
+        written: &InventoryEntry,
+        next: Offset,
+    ) -> io::Result<Option<Segment>> {
         if size == written.size {
             return Ok(None);
         }
-        // The indexes may belong to either version.
-        let sizes = ClosedSegmentSizes { base_offset: self.base_offset, size, offset_entries: 0, time_entries: 0 };
-        let found = Segment::compacted(&self.files, &sizes);
+        let found = self.bare_file(size);
         let Some(end) = found.end_of_headers(size)? else { return Ok(None) };
-        // Kafka's operators cut files at damage. That loss is reported, and an only replica serves the rest.
-        if size < written.size && end < written.end && !written.is_replicated {
+        // The rest of a shortened file is right. The start that notes its loss also rebuilds its index.
+        if size < written.size && end < next && (written.is_lost || self.is_cut_at(size)?) {
             return Ok(None);
         }
         found.missing.get_or_init(|| Some(MissingBatches::Overwritten));
         Ok(Some(found.with_damage(vec![Damage { segment: self.base_offset, position: 0, len: size }])))
+    }
+
+    /// Returns the first `size` bytes of the file as a sealed segment without damage. It has no indexes, because those
+    /// may belong to another version.
+    pub(crate) fn bare_file(&self, size: u32) -> Segment {
+        let sizes = ClosedSegmentSizes { base_offset: self.base_offset, size, offset_entries: 0, time_entries: 0 };
+        Segment::compacted(&self.files, &sizes)
     }
 
     pub(crate) fn is_overwritten(&self) -> bool {
@@ -46,6 +50,16 @@ impl Segment {
         tracing::error!(log = %self.files.dir().display(), segment = self.base_offset.0,
             "a segment file was overwritten or put back after a compaction or a repair; it isn't served until another \
              replica has replaced it, or ottla.unclean.repair.enable accepts it");
+    }
+
+    /// Returns whether the offset index fits the first `size` bytes of the file, and continues behind them.
+    fn is_cut_at(&self, size: u32) -> io::Result<bool> {
+        // The index file may have changed too.
+        let index = SparseIndex::<OffsetIndexEntry>::open(&self.files, self.base_offset)?;
+        match index.last_where(|entry| entry.position < size, ReadMode::MayBlock)? {
+            Some(entry) if index.last()?.is_some_and(|last| last.position >= size) => self.agrees(entry, size),
+            _ => Ok(false),
+        }
     }
 
     /// Returns the offset after the last batch; `None` unless whole batches fill the first `size` bytes.

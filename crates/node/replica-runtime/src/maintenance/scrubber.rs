@@ -80,6 +80,8 @@ pub struct Scrubber {
 
 /// The longest time between two searches for due segments.
 const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(60);
+/// The time from the start to the first search.
+const FIRST_SEARCH: Duration = Duration::from_secs(2);
 /// The shortest time between two searches for due segments.
 const SEARCH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 /// The time without a write after which an active segment is checked, in milliseconds. Others end by `segment.ms`.
@@ -120,13 +122,18 @@ impl Scrubber {
         let (mut failures, mut stuck) = (FailedSegmentRepairs::default(), StuckFollowers::default());
         let mut unchecked = HashSet::new();
         self.repairs.set_rate(REPAIR_RATE);
+        // Consumers wait at the damage that the start has found, so the first searches come sooner.
+        let mut pause_max = FIRST_SEARCH;
         loop {
             let interval =
                 effective_settings::scrub_interval(self.interval, self.published.load().image().as_ref(), self.broker);
             let pause = if interval.is_zero() { SEARCH_INTERVAL_MAX } else { interval / 100 };
-            if self.stop.wait(pause.clamp(SEARCH_INTERVAL_MIN, SEARCH_INTERVAL_MAX)) {
+            if self.stop.wait(pause.clamp(SEARCH_INTERVAL_MIN, pause_max)) {
                 return;
             }
+            let has_damage = || self.partitions().iter().any(|partition| partition.reader().damaged_segments() > 0);
+            let is_urgent = pause_max < SEARCH_INTERVAL_MAX / 2 && has_damage();
+            pause_max = if is_urgent { pause_max * 2 } else { SEARCH_INTERVAL_MAX };
             if !interval.is_zero() {
                 self.repair_known(&mut failures, interval);
                 stuck.suspect_damage(&self.partitions(), |bytes| self.pace(bytes, &self.repairs).is_ok());

@@ -1,6 +1,6 @@
 //! Tests of old files that somebody puts back after a compaction or an unclean repair.
 
-use record::TransactionResult::Commit;
+use record::TransactionResult::{Abort, Commit};
 
 use super::lost_markers::give_up;
 use super::*;
@@ -106,8 +106,9 @@ fn an_only_replica_reports_what_an_old_file_lacks_and_an_unclean_repair_keeps_wh
         let (sim, saved) = merged(stale, false);
         put_back(&sim, &saved[..1]);
         close(open(&sim, config.clone(), LastShutdown::Clean), false);
-        let log = open(&sim, config, LastShutdown::Clean);
+        let log = open(&sim, config.clone(), LastShutdown::Clean);
         assert_eq!(log.reader().damaged_segments(), 1, "{stale}");
+        assert_eq!(read_batch(&log.reader(), Offset(0)).is_err(), config.is_compacted, "{stale}");
         give_up(&log).unwrap();
         assert_eq!((records(&log.reader()).len(), copy_of(&sim).damage()), (stale + 1, vec![]));
     }
@@ -180,4 +181,92 @@ fn a_commit_that_returns_to_an_only_replica_counts() {
     close(log, false);
     put_back(&sim, &saved[1..2]);
     assert_eq!(committed(&open(&sim, small(), LastShutdown::Clean).reader()), model.expected());
+}
+
+#[test]
+fn the_right_file_ends_the_damage() {
+    for count in [1, 3] {
+        let (sim, old) = merged(9, false);
+        let (right, wanted) = (save(&sim), records(&copy_of(&sim).reader()));
+        put_back(&sim, &old[..count]);
+        close(open(&sim, compacting(), LastShutdown::Clean), false);
+        put_back(&sim, &right[..1]);
+        let log = open(&sim, compacting(), LastShutdown::Clean);
+        assert_eq!((log.damage(), records(&log.reader())), (vec![], wanted));
+    }
+}
+
+#[test]
+fn an_old_file_is_no_replacement_for_a_lost_one() {
+    let (sim, old) = merged(9, true);
+    Disk::sim(sim.clone()).remove_file(&first_segment()).unwrap();
+    close(open(&sim, compacting(), LastShutdown::Clean), true);
+    put_back(&sim, &old[..4]);
+    assert_eq!(open(&sim, compacting(), LastShutdown::Clean).reader().damaged_segments(), 4);
+}
+
+#[test]
+fn a_shortened_file_of_a_log_with_gaps_stays_readable() {
+    let sim = SimDisk::new();
+    let mut log = create(&sim, LogConfig { index_interval_bytes: 100, ..compacting() });
+    (0..20).for_each(|key| _ = append(&mut log, &[keyed(Compression::None, &[(&key.to_string(), Some("value"))])]));
+    begin_segment(&mut log);
+    compact(&mut log, NOW.0);
+    let batches = read_all(&log.reader()).unwrap();
+    close(log, true);
+    put_back(&sim, &[(first_segment(), bytes_of(&batches[..10]))]);
+    for _ in 0..2 {
+        let log = open(&sim, compacting(), LastShutdown::Clean);
+        log.reader().stop_at_missing_batches(true);
+        assert_lost(&log.reader(), &batches, &(10..20));
+        close(log, true);
+    }
+}
+
+/// Repairs all segments of a compacted `log` uncleanly, and returns the offsets that are given up.
+fn accept(log: &Log, replica: ReadReplica<'_>) -> Vec<Range<Offset>> {
+    let run = SegmentRepairOptions { is_compacted: true, ..repair_run(log, replica, NOW) };
+    let repair = |base| log.scrub().repair_uncleanly(base, &run, &|_| Ok(Vec::new())).unwrap().1;
+    log.damage().iter().flat_map(|damage| repair(damage.segment)).collect()
+}
+
+fn nobody(_: Offset) -> io::Result<RepairSourceRecords> {
+    Err(io::ErrorKind::NotFound.into())
+}
+
+#[test]
+fn old_files_fill_the_holes_of_another_replica_and_are_compacted_again() {
+    let (sim, old) = merged(9, true);
+    let wanted = records(&copy_of(&sim).reader());
+    put_back(&sim, &old[..4]);
+    let mut log = open(&sim, compacting(), LastShutdown::Clean);
+    let first = record::Batch::parse(&old[0].1).unwrap().bytes();
+    let only_first = |from| match from {
+        Offset(0) => Ok(RepairSourceRecords { batches: first.to_vec(), ..RepairSourceRecords::default() }),
+        _ => nobody(from),
+    };
+    assert_eq!((accept(&log, &only_first), records(&log.reader()).len()), (vec![], 40));
+    compact(&mut log, NOW.0);
+    assert_eq!(records(&log.reader()), wanted);
+}
+
+#[test]
+fn an_accepted_file_brings_back_no_aborted_record() {
+    // The first compaction removes the aborted record, and later ones its marker.
+    for compactions in 1..4 {
+        let sim = SimDisk::new();
+        let config = LogConfig { segment_bytes: 100, ..compacting() };
+        let (mut log, mut model) = (create(&sim, config.clone()), TransactionModel::default());
+        [Write(1), End(1, Abort), Write(1), End(1, Commit)].into_iter().for_each(|one| model.run(&mut log, one));
+        let old = save(&sim);
+        for round in 0..compactions {
+            begin_segment(&mut log);
+            compact(&mut log, NOW.0 + round * 2 * RULES.delete_retention_ms);
+        }
+        close(log, false);
+        put_back(&sim, &old[..1]);
+        let log = open(&sim, config, LastShutdown::Clean);
+        accept(&log, &nobody);
+        assert!(!committed(&log.reader()).0.contains(&0), "{compactions}");
+    }
 }

@@ -75,8 +75,12 @@ impl<'a> UncleanSource<'a> {
             return Err(io::Error::other("the leader has not given up the records"));
         }
         let first = |bytes: &Vec<u8>| Batch::parse(bytes).map_or(offsets.end, |batch| batch.header().base_offset);
-        let earliest = found.into_iter().min_by_key(first).unwrap_or_default();
-        match self.awaited.filter(|_| offsets.is_empty() || first(&earliest) > offsets.start) {
+        let end =
+            |bytes: &Vec<u8>| record::batches(bytes).map_while(Result::ok).last().map(|one| one.header().next_offset());
+        // The shortest ones, because their replica may serve the next offsets, and an overwritten file have others.
+        let earliest = found.into_iter().min_by_key(|bytes| (first(bytes), end(bytes))).unwrap_or_default();
+        let is_unclean = first(&earliest) > offsets.start || self.partition.reader().is_overwritten(offsets.start);
+        match self.awaited.filter(|_| is_unclean) {
             Some(broker) => Err(io::Error::other(format!("broker {broker} is down; start it, or remove its replica"))),
             None => Ok(earliest),
         }

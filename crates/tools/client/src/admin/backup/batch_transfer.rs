@@ -291,8 +291,8 @@ fn read_fetched(
         ErrorCode::OFFSET_OUT_OF_RANGE => return Ok(Some(FetchedBatches::OutOfRange)),
         code @ ErrorCode::CORRUPT_MESSAGE => {
             let text = format!(
-                "the broker can't read offset {}; `ottla cluster` reports a damaged segment or a lost object, and \
-                 `ottla topic delete-records` gives up oldest files that were removed",
+                "the broker can't read offset {}; `ottla cluster` reports a damaged segment or a lost object there or \
+                 behind it. If the oldest files were removed, `ottla topic delete-records` gives them up",
                 range.from
             );
             return Err(refusal(code, Some(text)));
