@@ -13,6 +13,8 @@ use crate::files::{self, offset_gaps};
 #[derive(Debug, Default)]
 pub(super) struct LogFileListing {
     pub(super) logs: Vec<Offset>,
+    /// The segments with an offset index.
+    pub(super) indexes: Vec<Offset>,
     pub(super) snapshots: Vec<Offset>,
     pub(super) windows: Vec<Offset>,
     pub(super) damage: Vec<Offset>,
@@ -59,6 +61,7 @@ impl LogFileListing {
     fn add(&mut self, name: String) {
         let kinds = [
             (files::LOG, &mut self.logs),
+            (files::OFFSET_INDEX, &mut self.indexes),
             (files::SNAPSHOT, &mut self.snapshots),
             (files::WINDOWS, &mut self.windows),
             (files::DAMAGE, &mut self.damage),
@@ -82,6 +85,11 @@ impl LogFileListing {
         // The segments of a log without gaps have only one version.
         let written = self.inventory.written_at(base_offset, self.compacted_below).filter(|_| self.has_gaps);
         written.filter(|entry| entry.size != size || entry.is_overwritten)
+    }
+
+    /// Returns whether a segment has an index of aborted transactions, or a note about one.
+    pub(super) fn has_transaction_index(&self, base_offset: Offset) -> bool {
+        [&self.aborted, &self.noted].iter().any(|bases| bases.binary_search(&base_offset).is_ok())
     }
 
     pub(super) fn has_damage_file(&self, base_offset: Offset) -> bool {

@@ -29,12 +29,10 @@ pub(super) fn check_all(
     last_size: u32,
     end: Offset,
 ) -> io::Result<()> {
-    let is_listed = |base: Offset| [&listing.aborted, &listing.noted].iter().any(|of| of.binary_search(&base).is_ok());
-    rebuild_for_returned_files(opening, listing, segments)?;
-    if listing.aborted.is_empty() && listing.noted.is_empty() {
-        return Ok(());
-    }
-    for (index, segment) in segments.iter().enumerate().filter(|(_, segment)| is_listed(segment.base_offset)) {
+    rebuild_doubtful(opening, listing, segments, last_size)?;
+    for (index, segment) in
+        segments.iter().enumerate().filter(|(_, one)| listing.has_transaction_index(one.base_offset))
+    {
         let (size, end) = match segments.get(index + 1) {
             // Nobody reads below the log start offset.
             Some(next) if next.base_offset <= opening.start => continue,
@@ -47,19 +45,59 @@ pub(super) fn check_all(
     Ok(())
 }
 
-/// Rebuilds the indexes of the files that were put back into the log, because they may be those of a repair.
-fn rebuild_for_returned_files(
+/// Rebuilds the indexes that their notes don't vouch for, because somebody has put back or removed files.
+fn rebuild_doubtful(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
     segments: &[Arc<Segment>],
+    last_size: u32,
 ) -> io::Result<()> {
-    for (index, pair) in segments.windows(2).enumerate().filter(|(_, pair)| pair[1].base_offset > opening.start) {
-        let (segment, size) = (&pair[0], pair[0].sealed_size().unwrap_or_default());
-        if listing.changed(segment.base_offset, size).is_some() && !segment.is_damaged() {
-            segment.transactions.replace(&aborted_transactions::in_last(&segments[..=index], size)?)?;
+    let mut doubtful = Vec::new();
+    for (index, segment) in segments.iter().enumerate() {
+        let is_read = segments.get(index + 1).map_or(last_size > 0, |next| next.base_offset > opening.start);
+        if is_read && !segment.is_damaged() && is_doubtful(listing, segment)? {
+            doubtful.push(index);
+        }
+    }
+    // Neighbours share one pass, because their snapshots may be gone too.
+    for run in doubtful.chunk_by(|one, next| one + 1 == *next) {
+        let (first, end) = (run[0], run[0] + run.len());
+        let mut found = aborted_transactions::in_batches(&segments[..end], first, last_size)?;
+        for segment in &segments[first..end] {
+            let entries = found.remove(&segment.base_offset).unwrap_or_default();
+            if !entries.is_empty() || listing.has_transaction_index(segment.base_offset) {
+                replace(segment, &entries)?;
+            }
         }
     }
     Ok(())
+}
+
+/// Returns whether the index of `segment` may belong to another version of it, or be gone together with its note.
+fn is_doubtful(listing: &LogFileListing, segment: &Segment) -> io::Result<bool> {
+    let base = segment.base_offset;
+    // As in Kafka, a missing offset index stands for all indexes.
+    if listing.indexes.binary_search(&base).is_err() && !listing.has_transaction_index(base) {
+        return Ok(true);
+    }
+    let Some(size) = segment.sealed_size() else { return Ok(false) };
+    match listing.inventory.written_at(base, listing.compacted_below) {
+        _ if listing.changed(base, size).is_some() => Ok(true),
+        Some(entry) if entry.size == size && entry.aborted_bytes > 0 => {
+            Ok(segment.transactions.file_len()? < entry.aborted_bytes)
+        }
+        _ => Ok(false),
+    }
+}
+
+fn replace(segment: &Segment, entries: &[AbortedTransaction]) -> io::Result<()> {
+    tracing::warn!(
+        log = segment.files().name(),
+        segment = segment.base_offset.0,
+        entries = entries.len(),
+        "the index of aborted transactions was missing or damaged, and has been rebuilt from the batches"
+    );
+    segment.transactions.replace(entries)
 }
 
 /// Checks the index of the last one of `segments`, which has `size` bytes and ends at the offset `end`. Rebuilds the
@@ -67,16 +105,7 @@ fn rebuild_for_returned_files(
 pub(super) fn check_last(segments: &[Arc<Segment>], size: u32, end: Offset) -> io::Result<()> {
     let segment = segments.last().expect("a log has a segment");
     match segment.transactions.check(end) {
-        Err(error) if is_loss(&error) => {
-            let entries = aborted_transactions::in_last(segments, size)?;
-            tracing::warn!(
-                log = segment.files().name(),
-                segment = segment.base_offset.0,
-                entries = entries.len(),
-                "the index of aborted transactions was missing or damaged, and has been rebuilt from the batches"
-            );
-            segment.transactions.replace(&entries)?;
-        }
+        Err(error) if is_loss(&error) => replace(segment, &aborted_transactions::in_last(segments, size)?)?,
         checked => checked?,
     }
     segment.transactions.close();

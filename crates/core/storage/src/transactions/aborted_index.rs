@@ -341,6 +341,14 @@ impl TransactionIndex {
         Ok(self.found.get().is_some() || self.count(ReadMode::MayBlock)? > 0)
     }
 
+    /// Returns the size of the file in bytes; 0 if there is none.
+    pub(crate) fn file_len(&self) -> io::Result<u64> {
+        match self.file.len() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
+            len => len,
+        }
+    }
+
     /// Opens the file, if there is one, and keeps it open. See [`LazyFile::pin`].
     pub(crate) fn pin(&self) -> io::Result<()> {
         if self.found.get().is_none() && self.has_any()? { self.file.pin() } else { Ok(()) }
@@ -365,11 +373,7 @@ impl TransactionIndex {
         if mode == ReadMode::CachedOnly {
             return Err(io::ErrorKind::WouldBlock.into());
         }
-        let len = match self.file.len() {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
-            len => len?,
-        };
-        let count = u32::try_from(len / ENTRY_LEN as u64).unwrap_or(UNKNOWN - 1);
+        let count = u32::try_from(self.file_len()? / ENTRY_LEN as u64).unwrap_or(UNKNOWN - 1);
         let note = files::read_if_there(self.file.disk(), &self.file.beside(files::TXN_NOTE))?;
         if let Some(note) = note.as_deref().and_then(TxnIndexChecksum::decode) {
             // Entries are appended between two notes, so the file may have more than the note says, but never fewer.

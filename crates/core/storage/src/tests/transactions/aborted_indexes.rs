@@ -1,6 +1,7 @@
 //! Tests that consumers of committed records get no others if an index of aborted transactions is missing, cut or
 //! damaged, and that the next start rebuilds the file. Nothing but the batches is irreplaceable.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use host::sim::{DiskOperationKind, PowerLossOutcome};
@@ -108,6 +109,46 @@ fn a_start_rebuilds_each_lost_index() {
                 assert!(Disk::sim(copy).read(path).unwrap() == before, "{context}");
             }
         }
+    }
+}
+
+#[test]
+fn a_start_rebuilds_an_index_that_is_gone_with_its_note() {
+    let (sim, model) = written(true);
+    let indexes = files(&sim, ".txnindex");
+    // Without the inventory, only the missing offset index shows the loss.
+    let losses = [(&indexes[..indexes.len() - 1], "aborted"), (&indexes[..], "index")];
+    for (stop, (indexes, extension)) in STOPS.into_iter().flat_map(|stop| losses.map(|loss| (stop, loss))) {
+        for lost in indexes.chunks(1).chain([indexes]) {
+            let copy = sim.fork_after_process_crash();
+            let disk = Disk::sim(copy.clone());
+            let mut gone: BTreeSet<_> = lost
+                .iter()
+                .flat_map(|path| ["txnindex", "aborted", extension].map(|one| path.with_extension(one)))
+                .collect();
+            if extension == "index" {
+                gone.extend(files(&copy, "sealed-segments"));
+            }
+            gone.iter().for_each(|path| disk.remove_file(path).unwrap());
+            assert_eq!(committed(&open(&copy, small(), stop).reader()), model.expected(), "{stop:?} {gone:?}");
+            assert_eq!(files(&copy, ".txnindex"), files(&sim, ".txnindex"));
+        }
+    }
+}
+
+#[test]
+fn a_lost_segment_that_comes_back_without_its_indexes_shows_no_aborted_record() {
+    let (sim, model) = written(true);
+    let segments = files(&sim, ".log");
+    for path in &segments[..segments.len() - 1] {
+        let copy = sim.fork_after_process_crash();
+        let disk = Disk::sim(copy.clone());
+        let bytes = disk.read(path).unwrap();
+        let own = files(&copy, "").into_iter().filter(|other| other.file_stem() == path.file_stem());
+        own.for_each(|other| disk.remove_file(&other).unwrap());
+        open(&copy, small(), LastShutdown::Clean).close().unwrap();
+        disk.write_atomic(path, &bytes).unwrap();
+        assert_eq!(committed(&open(&copy, small(), LastShutdown::Clean).reader()), model.expected(), "{path:?}");
     }
 }
 
