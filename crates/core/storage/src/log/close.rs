@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::Log;
 use super::flush::CloseError;
-use crate::files::Durable;
+use crate::files::{self, Durable};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::closed_logs::{self, ClosedLogSummary};
 use crate::producers::snapshot;
@@ -117,6 +117,9 @@ impl Log {
             time_entries: segment.time_index.count(),
         });
         let segments: Vec<_> = segments.collect();
+        if !self.has_only_own_files(&segments)? {
+            return Ok(None);
+        }
         let bases = segments.iter().map(|segment| segment.base_offset);
         Ok(Some(ClosedLogSummary {
             topic_id: self.dir.topic_id(self.name())?,
@@ -130,5 +133,18 @@ impl Log {
             epochs: self.epochs.starts().to_vec(),
             producers: snapshot::to_files(&self.producers),
         }))
+    }
+
+    /// Returns whether nobody has put back, overwritten or cut a file of sealed `segments` while the log was open. The
+    /// fingerprint only shows later changes.
+    fn has_only_own_files(&self, segments: &[ClosedSegmentSizes]) -> io::Result<bool> {
+        let (disk, dir) = (self.dir.disk(), self.files().dir());
+        let [sealed @ .., _] = segments else { return Ok(true) };
+        for segment in sealed {
+            if disk.metadata_len(&files::path(dir, segment.base_offset, files::LOG))? != u64::from(segment.size) {
+                return Ok(false);
+            }
+        }
+        Ok(sealed.is_empty() || files::offsets(disk, dir, files::LOG)?.len() == segments.len())
     }
 }

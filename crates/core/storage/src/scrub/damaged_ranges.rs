@@ -64,7 +64,7 @@ impl SegmentDamageReport {
         let on_disk = match file {
             Some(file) => {
                 let disk = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
-                lost_in(segment, &whole, may_have_gaps, &disk, check_epoch)?
+                lost_in(segment, &whole, may_have_gaps, (&disk, whole.positions.end), check_epoch)?
             }
             None => vec![whole],
         };
@@ -87,18 +87,20 @@ fn not_cached(
             file => file?,
         };
         let cached = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
-        lost.extend(lost_in(segment, part, may_have_gaps, &cached, |_| ())?);
+        // A read beyond the end of a shortened file fails as a whole, which would hide its last intact batches.
+        let len = file.len()?.min(part.positions.end.into()) as u32;
+        lost.extend(lost_in(segment, part, may_have_gaps, (&cached, len), |_| ())?);
     }
     Ok(lost)
 }
 
-/// Returns the records that are lost in `part` of a segment, according to `bytes`. Before and behind the part are valid
-/// batches. Calls `see` with each valid batch.
+/// Returns the records that are lost in `part` of a segment, according to its first `len` `bytes`. Before and behind the
+/// part are valid batches. Calls `see` with each valid batch.
 fn lost_in(
     segment: &Segment,
     part: &LostRecords,
     may_have_gaps: bool,
-    bytes: &dyn ReadAt,
+    (bytes, len): (&dyn ReadAt, u32),
     mut see: impl FnMut(&BatchHeader),
 ) -> io::Result<Vec<LostRecords>> {
     // Where recovery has found that batches are missing, no byte is damaged.
@@ -119,7 +121,7 @@ fn lost_in(
         expected = end;
     };
     let end = (part.positions.end, part.offsets.end);
-    find_batches(bytes, part.positions.start, end.0, part.offsets.clone(), may_have_gaps, |header, position| {
+    find_batches(bytes, part.positions.start, len, part.offsets.clone(), may_have_gaps, |header, position| {
         see(header);
         pass((position, header.base_offset), (position + header.total_len() as u32, header.next_offset()));
     })?;

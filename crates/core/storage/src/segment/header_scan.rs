@@ -180,7 +180,10 @@ impl<'a> BatchHeaderScan<'a> {
         let is_buffered = self.position >= self.buffered_from
             && (self.position - self.buffered_from) as usize + HEADER_LEN <= self.buffered_len;
         if !is_buffered {
-            let len = BUFFER_LEN.min((self.end - self.position) as usize);
+            // Damaged bytes may be unreadable, or lie beyond the end of a shortened file.
+            let mut ahead = self.segment.damage().iter().map(|damage| damage.position.saturating_sub(self.position));
+            let intact = ahead.find(|len| *len as usize >= HEADER_LEN).unwrap_or(u32::MAX);
+            let len = BUFFER_LEN.min(intact.min(self.end - self.position) as usize);
             // A failed read leaves the buffer partly overwritten.
             self.buffered_len = 0;
             let buffer = &mut self.buffer[..len];

@@ -163,6 +163,25 @@ fn an_unclean_repair_gives_up_only_the_damaged_batch_and_outlasts_a_crash() {
 }
 
 #[test]
+fn a_file_that_is_cut_in_an_open_log_keeps_its_whole_batches() {
+    let healthy = SimDisk::new();
+    let (good, batches) = filled(&healthy);
+    let second = good.reader().sealed_segments()[1].base_offset;
+    for len in [0, 1, batches[1].bytes.len() - 1].map(|part| batches[0].bytes.len() + part) {
+        let sim = healthy.fork_after_process_crash();
+        let log = open(&sim, small(), LastShutdown::ProcessCrash);
+        Disk::sim(sim).open(&first_segment(), OpenMode::ReadWrite).unwrap().set_len(len as u64).unwrap();
+        check_all(&log);
+        assert_lost(&log.reader(), &batches, &(batches[1].base..second.0));
+        let nobody = |_| Err(io::ErrorKind::NotFound.into());
+        let (_, given_up) =
+            log.scrub().repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Vec::new())).unwrap();
+        assert_eq!(given_up, Vec::from_iter(Some(Offset(batches[1].base)..second)));
+        assert_eq!(read_all(&log.reader()).unwrap()[0], batches[0]);
+    }
+}
+
+#[test]
 fn a_flipped_leader_epoch_spreads_to_no_other_batch_and_is_repaired_without_help() {
     let healthy = SimDisk::new();
     let (good, batches) = filled(&healthy);

@@ -1,13 +1,15 @@
 //! Tests of old files that somebody puts back after a compaction or an unclean repair.
 
+use std::sync::Arc;
+
 use record::TransactionResult::{Abort, Commit};
 
 use super::lost_markers::give_up;
 use super::*;
-use crate::LogConfig;
 use crate::tests::compaction::{begin_segment, compact, keyed, records};
 use crate::tests::transactions::Action::{End, Write};
 use crate::tests::transactions::{TransactionModel, committed};
+use crate::{LogConfig, NewLog};
 
 const STOPS: [LastShutdown; 3] = [LastShutdown::Clean, LastShutdown::ProcessCrash, LastShutdown::PowerFailure];
 
@@ -97,6 +99,28 @@ fn the_scrubber_finds_a_file_that_is_overwritten_in_an_open_log() {
         assert_eq!(check_all(&log).len(), 1);
         assert!(matches!(read_batch(&log.reader(), Offset(0)), Err(ReadError::Corrupt { .. })));
         assert_repairs(&log, &other);
+    }
+}
+
+#[test]
+fn a_start_after_a_graceful_shutdown_finds_files_that_were_put_back_before_it() {
+    for (number, damaged) in [(0, 1), (1, 0)] {
+        let (sim, saved) = merged(9, false);
+        let (names, log) = (files(&sim, ".log"), open(&sim, compacting(), LastShutdown::Clean));
+        // Only the shutdown of many logs describes them for the next start.
+        let (dir, new) = (Arc::clone(log.dir()), |index| NewLog {
+            name: format!("other-{index}"),
+            topic_id: TOPIC_ID,
+            config: small().into(),
+        });
+        let others = dir.create_logs((0..5).map(new).collect(), 1).into_iter().map(Result::unwrap);
+        put_back(&sim, &saved[number..=number]);
+        assert!(dir.close_logs(others.chain([log]).collect(), 1).iter().all(Result::is_ok));
+        dir.mark_clean_shutdown().unwrap();
+        let dir = log_dir(&sim);
+        let stop = dir.begin_session().unwrap();
+        let log = dir.open_logs(&[(NAME.to_owned(), compacting().into())], stop, 1, &|_| {}).remove(0).unwrap();
+        assert_eq!((log.reader().damaged_segments(), files(&sim, ".log")), (damaged, names));
     }
 }
 
