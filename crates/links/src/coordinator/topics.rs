@@ -245,11 +245,13 @@ async fn update_together(
                 }
                 changes.push((old, MirrorChange { mirror, is_new: old.is_none(), configs: Some(configs) }));
             }
-            // A new topic that is not skipped holds up the checkpoints, as it must if a group writes to it.
-            (Err(refusal), _) | (_, Err(refusal)) if refusal.code.is_retriable() => {
+            (Err(refusal), _) | (_, Err(refusal)) => {
+                // A new topic that is not skipped holds up the checkpoints, as it must if a group writes to it.
+                if !refusal.code.is_retriable() {
+                    refuse(LinkError::from(refusal.clone()).text());
+                }
                 findings.unread.insert(topic.name.clone(), refusal.into());
             }
-            (Err(refusal), _) | (_, Err(refusal)) => refuse(LinkError::from(refusal).text()),
         }
     }
     // Configs were requested by name. Those of a re-created topic could delete the mirror's records.

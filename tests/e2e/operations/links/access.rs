@@ -13,7 +13,7 @@ use super::{
 use crate::cli::ottla;
 use crate::client_library::{block_on, connect};
 
-const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+pub const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const SECRET: &str = "a-secret-of-the-source";
 
 #[test]

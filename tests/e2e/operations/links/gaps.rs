@@ -7,6 +7,7 @@ use harness::batch::Record;
 use harness::{Broker, signal};
 use rustix::process::Signal;
 
+use super::access::AUTHORIZER;
 use super::{
     CREATE, PROMOTE, Profiles, assert_refused, bounds, catch_up, commit, on, pair, records, status, transact,
     until_shown, write,
@@ -137,28 +138,41 @@ fn a_failover_names_oldest_records_that_came_back_within_a_chosen_time() {
 #[test]
 fn a_source_that_begins_to_compact_has_lost_nothing() {
     let profiles = Profiles::new();
-    let (mut source, target) = (profiles.broker(&["--set", "log.cleaner.backoff.ms=50"]), profiles.broker(&[]));
+    let settings = ["log.cleaner.backoff.ms=50", AUTHORIZER, "allow.everyone.if.no.acl.found=true"];
+    let mut source = profiles.broker(settings.map(|setting| ["--set", setting]).as_flattened());
+    let (target, topics) = (profiles.broker(&[]), ["hidden", "table"]);
     profiles.add("old", source.bootstrap());
-    on(&source, "topic create table -c segment.ms=1 -c min.cleanable.dirty.ratio=0");
-    write(&source, "table -K", "key:copied");
+    for topic in topics {
+        on(&source, &format!("topic create {topic} -c segment.ms=1 -c min.cleanable.dirty.ratio=0"));
+        write(&source, &format!("{topic} -K"), "key:copied");
+    }
     // No regular checkpoint brings the new configs in time.
-    on(&target, "link create old --topics table --checkpoint-interval 10m");
-    testkit::wait_until("the record is copied", || ended(&target, &["consume", "table"]).1.contains("copied"));
+    on(&target, "link create old --topics .* --checkpoint-interval 10m");
+    let is_copied = |topic| ended(&target, &["consume", topic]).1.contains("copied");
+    testkit::wait_until("the records are copied", || topics.into_iter().all(is_copied));
     signal(&target, Signal::STOP);
-    on(&source, "topic alter table --set cleanup.policy=compact");
-    // The fetch that is under way may still bring the record at offset 1.
-    testkit::wait_until("the source has compacted", || {
-        write(&source, "table -K", "key:later");
-        records(&source, "table")[0]["offset"].as_i64() > Some(1)
-    });
+    for topic in topics {
+        on(&source, &format!("topic alter {topic} --set cleanup.policy=compact"));
+        // The fetch that is under way may still bring the record at offset 1.
+        testkit::wait_until("the source has compacted", || {
+            write(&source, &format!("{topic} -K"), "key:later");
+            records(&source, topic)[0]["offset"].as_i64() > Some(1)
+        });
+    }
+    // A topic whose configs can't be read waits, and holds up no other one.
+    on(&source, "acl add --user ANONYMOUS --do read --topic hidden");
     source.stop();
     source.start_again_there();
     signal(&target, Signal::CONT);
-    testkit::wait_until("the mirror continues", || {
-        assert!(!status(&target).to_string().contains("diverged"));
-        bounds(&target, "table", 0)[1] == bounds(&source, "table", 0)[1]
+    testkit::wait_until("one mirror continues, and the other one waits", || {
+        let shown = status(&target);
+        assert!(!shown.to_string().contains("diverged"), "{shown}");
+        let is_waiting = shown["mirrors"][0].to_string().contains("TOPIC_AUTHORIZATION_FAILED");
+        is_waiting && bounds(&target, "table", 0)[1] == bounds(&source, "table", 0)[1]
     });
+    on(&source, "acl remove --user ANONYMOUS");
     on(&target, PROMOTE);
+    assert_eq!(records(&target, "hidden").last(), records(&source, "hidden").last());
 }
 
 #[test]
