@@ -153,6 +153,7 @@ fn the_overview_tells_what_a_dead_node_lacks_and_when_too_few_are_in_sync() {
     });
     let problems = cluster["problems"].to_string();
     assert!(problems.contains("node 3 is down") && problems.contains("too few replicas are in sync"), "{problems}");
+    assert!(problems.contains("consumers may not get the latest records"), "{problems}");
 
     nodes.ottla(&["topic", "alter", &topic, "--set", "min.insync.replicas=2"], "");
     nodes.ottla(&["produce", &topic], "a\nb\nc\n");

@@ -170,7 +170,8 @@ pub fn of_partitions(nodes: &[NodeSummary], topics: &[Topic], too_few_in_sync: u
         count(&|one| !is_led(one) && all_run(one)),
         count(&|one| is_led(one) && one.isr.len() < one.replicas.len()),
     );
-    let (refused, fragile) = (", so producers with acks=all get errors", ", so no further node should be stopped");
+    let refused = ", so producers with acks=all get errors, and consumers may not get the latest records";
+    let fragile = ", so no further node should be stopped";
     let found = [
         waiting(topics, runs),
         finding(Severity::Outage, abandoned, "no broker leads", "", remedy),
