@@ -145,6 +145,8 @@ impl Log {
                 return Ok(false);
             }
         }
-        Ok(sealed.is_empty() || files::offsets(disk, dir, files::LOG)?.len() == segments.len())
+        let count = |extension| files::offsets(disk, dir, extension).map(|bases| bases.len());
+        // A file that has come back without its offset index may lack its index of aborted transactions too.
+        Ok(sealed.is_empty() || [count(files::LOG)?, count(files::OFFSET_INDEX)?] == [segments.len(); 2])
     }
 }

@@ -94,8 +94,8 @@ fn not_cached(
     Ok(lost)
 }
 
-/// Returns the records that are lost in `part` of a segment, according to its first `len` `bytes`. Before and behind the
-/// part are valid batches. Calls `see` with each valid batch.
+/// Returns the records that are lost in `part` of a segment, according to the first `len` of its `bytes`. Before and
+/// behind the part are valid batches. Calls `see` with each valid batch.
 fn lost_in(
     segment: &Segment,
     part: &LostRecords,

@@ -102,26 +102,38 @@ fn the_scrubber_finds_a_file_that_is_overwritten_in_an_open_log() {
     }
 }
 
+/// Restarts gracefully with so many other logs that the shutdown describes them for the next start.
+fn restart_among_many(sim: &SimDisk, log: Log) -> Log {
+    let dir = Arc::clone(log.dir());
+    let new = |index| NewLog { name: format!("other-{index}"), topic_id: TOPIC_ID, config: small().into() };
+    let others = dir.create_logs((0..5).map(new).collect(), 1).into_iter().map(Result::unwrap);
+    assert!(dir.close_logs(others.chain([log]).collect(), 1).iter().all(Result::is_ok));
+    dir.mark_clean_shutdown().unwrap();
+    let dir = log_dir(sim);
+    let stop = dir.begin_session().unwrap();
+    dir.open_logs(&[(NAME.to_owned(), compacting().into())], stop, 1, &|_| {}).remove(0).unwrap()
+}
+
 #[test]
 fn a_start_after_a_graceful_shutdown_finds_files_that_were_put_back_before_it() {
     for (number, damaged) in [(0, 1), (1, 0)] {
         let (sim, saved) = merged(9, false);
         let (names, log) = (files(&sim, ".log"), open(&sim, compacting(), LastShutdown::Clean));
-        // Only the shutdown of many logs describes them for the next start.
-        let (dir, new) = (Arc::clone(log.dir()), |index| NewLog {
-            name: format!("other-{index}"),
-            topic_id: TOPIC_ID,
-            config: small().into(),
-        });
-        let others = dir.create_logs((0..5).map(new).collect(), 1).into_iter().map(Result::unwrap);
         put_back(&sim, &saved[number..=number]);
-        assert!(dir.close_logs(others.chain([log]).collect(), 1).iter().all(Result::is_ok));
-        dir.mark_clean_shutdown().unwrap();
-        let dir = log_dir(&sim);
-        let stop = dir.begin_session().unwrap();
-        let log = dir.open_logs(&[(NAME.to_owned(), compacting().into())], stop, 1, &|_| {}).remove(0).unwrap();
-        assert_eq!((log.reader().damaged_segments(), files(&sim, ".log")), (damaged, names));
+        assert_eq!((restart_among_many(&sim, log).reader().damaged_segments(), files(&sim, ".log")), (damaged, names));
     }
+}
+
+#[test]
+fn a_start_after_a_graceful_shutdown_rebuilds_indexes_that_were_removed_before_it() {
+    let sim = SimDisk::new();
+    let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
+    [Write(1), End(1, Abort)].into_iter().for_each(|action| model.run(&mut log, action));
+    log.seal().unwrap();
+    for extension in ["index", "txnindex", "aborted"] {
+        Disk::sim(sim.clone()).remove_file(&first_segment().with_extension(extension)).unwrap();
+    }
+    assert_eq!(committed(&restart_among_many(&sim, log).reader()), model.expected());
 }
 
 #[test]
