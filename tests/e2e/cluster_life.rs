@@ -77,6 +77,7 @@ fn a_cluster_keeps_its_promises_all_its_life() {
                 live(&mut site, &life, &mut random, Duration::from_secs(seconds));
             });
             site.await_health();
+            operators::finish_removals(&life);
             if site.archive.is_some() {
                 archive::check_end(&life);
             }

@@ -104,6 +104,6 @@ pub fn check_end(life: &Life) {
         behind.map_or(Ok(()), |one| Err(one.to_string()))
     });
     life.insist("forks finish their copies, and discarded topics leave no object", || {
-        life.ottla("tier status").and_then(|said| if said.contains(" still ") { Err(said) } else { Ok(()) })
+        life.ottla("tier status")?.lines().find(|line| line.contains(" still ")).map_or(Ok(()), |line| Err(line.into()))
     });
 }

@@ -32,12 +32,14 @@ pub struct Life {
     pub is_quiet: AtomicBool,
     /// `true` once the readers are to stop too.
     pub is_over: AtomicBool,
+    /// The topics for which `ottla topic delete --now` has failed.
+    pub failed_removals: Mutex<Vec<String>>,
 }
 
 impl Life {
     pub fn new(seed: u64) -> Life {
-        let (model, events, broken, is_quiet, is_over) = Default::default();
-        Life { seed, began: Instant::now(), model, events, broken, is_quiet, is_over }
+        let (model, events, broken, is_quiet, is_over, failed_removals) = Default::default();
+        Life { seed, began: Instant::now(), model, events, broken, is_quiet, is_over, failed_removals }
     }
 
     pub fn model(&self) -> MutexGuard<'_, Model> {

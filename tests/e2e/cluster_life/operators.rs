@@ -258,9 +258,21 @@ async fn grow(life: &Life, client: &Client, topic: &str) {
     }
 }
 
-/// Deletes a topic that nobody needs any more. One that stays after a failure harms nothing.
+/// Deletes a topic that nobody needs any more.
 fn remove(life: &Life, topic: &str) {
-    let _ = life.ottla(&format!("topic delete --now {topic}"));
+    if life.ottla(&format!("topic delete --now {topic}")).is_err() {
+        life.failed_removals.lock().unwrap().push(topic.to_owned());
+    }
+}
+
+/// Repeats the removals that have failed. Their topics may be deleted, but still kept for an undelete.
+pub fn finish_removals(life: &Life) {
+    for topic in std::mem::take(&mut *life.failed_removals.lock().unwrap()) {
+        life.insist("a removal can be repeated", || match life.ottla(&format!("topic delete --now {topic}")) {
+            Err(error) if !error.contains("UNKNOWN_TOPIC_OR_PARTITION") => Err(error),
+            _ => Ok(()),
+        });
+    }
 }
 
 /// Deletes a topic under its queue or its transactions, and brings it back. The model checks the records.
