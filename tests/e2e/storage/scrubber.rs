@@ -2,6 +2,7 @@
 
 mod all_replicas;
 mod last_batch;
+mod missed_repairs;
 mod missing_segments;
 mod queues;
 

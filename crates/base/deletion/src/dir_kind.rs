@@ -49,6 +49,7 @@ const LOG_FILES: &[&str] = &[
     "partition.metadata",
     "remote_log_snapshot",
     "append-times",
+    "last-abort",
     "may-be-committed",
     "offset-gaps",
     "partition.metadata.copy",

@@ -7,6 +7,7 @@
 pub(crate) mod checkpoint;
 pub(crate) mod inventory;
 pub(crate) mod io_errors;
+pub(crate) mod last_abort;
 pub(crate) mod offset_gaps;
 pub(crate) mod open_files;
 pub(crate) mod partition_metadata;
@@ -50,6 +51,8 @@ pub(crate) const APPEND_TIMES: &str = "append-times";
 pub(crate) const OFFSET_GAPS: &str = "offset-gaps";
 /// The name of the file that lists the sealed segments of a log; written by Ottla only.
 pub(crate) const INVENTORY: &str = "sealed-segments";
+/// The name of the file that names the newest segment with aborted transactions; written by Ottla only.
+pub(crate) const LAST_ABORT: &str = "last-abort";
 /// The file with what a replica knows of its records in tiered storage. The crate `tier` has its format.
 pub(crate) const REMOTE_LOG: &str = "remote-log";
 

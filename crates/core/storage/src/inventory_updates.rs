@@ -127,8 +127,10 @@ fn entry(segment: &Segment, end: Offset, listed: Option<&InventoryEntry>) -> io:
     let path = |extension| files::path(segment.files().dir(), base, extension);
     let listed = listed.filter(|old| !old.is_lost && !old.is_overwritten);
     // Somebody may have removed the files unnoticed.
+    let known_bytes = segment.transactions.known_bytes();
     let aborted_bytes = match listed.filter(|old| (old.base, old.end, old.size) == (base, end, size)) {
         Some(old) => old.aborted_bytes,
+        None if known_bytes > 0 => known_bytes,
         None if disk.exists(&path(files::TXN_INDEX))? => disk.metadata_len(&path(files::TXN_INDEX))?,
         None if disk.exists(&path(files::LOG))? => 0,
         None => u64::MAX,

@@ -319,15 +319,20 @@ fn read_in(
 ) -> Result<Option<(LogPosition, FileSlice)>, ReadError> {
     for (index, segment) in segments.iter().enumerate() {
         let end = readable_bytes(&segments[index..], options)?;
-        let found = match find(segment, from, end, options) {
+        let file_len = segment.checked_len(options.mode).map_err(|error| segment.scan_error(error));
+        let found = match file_len.and_then(|len| Ok(find(segment, from, end, options)?.map(|first| (first, len)))) {
             Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => {
                 segment.look_for_file();
                 None
             }
             found => found?,
         };
-        if let Some(first) = found {
+        if let Some((first, file_len)) = found {
             let slice = slice(segment, &first, end, options).map_err(|error| segment.read_error(error))?;
+            // Once the response has begun, a short file can only end the connection, and nobody learns which one it was.
+            if slice.as_ref().zip(file_len).is_some_and(|(slice, len)| len < first.position + slice.len) {
+                return Err(ReadError::Io(io::ErrorKind::UnexpectedEof.into()));
+            }
             return Ok(slice.map(|slice| (position_at(segment, &first, from), slice)));
         }
         segment.check_passable(options.purpose)?;
@@ -407,10 +412,5 @@ fn slice(segment: &Segment, first: &LocatedBatch, end: u32, options: &ReadOption
     let damaged_from = segment.damage().iter().map(|damage| damage.position).find(|at| *at > first.position);
     let end = damaged_from.map_or(end, |at| end.min(at));
     let len = max_bytes.min(end - first.position);
-    let (file, position) = (segment.log()?, u64::from(first.position));
-    // Once the response has begun, a short file can only end the connection, and nobody learns which one it was.
-    if segment.sealed_size().is_some() && file.len()? < position + u64::from(len) {
-        return Err(io::ErrorKind::UnexpectedEof.into());
-    }
-    Ok(Some(FileSlice { file, position, len }))
+    Ok(Some(FileSlice { file: segment.log()?, position: u64::from(first.position), len }))
 }

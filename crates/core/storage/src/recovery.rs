@@ -60,8 +60,8 @@ use record::Offset;
 use crate::files::Durable;
 use crate::files::START_MAX;
 use crate::files::inventory::Inventory;
-use crate::files::offset_gaps;
 use crate::files::open_files::LogFiles;
+use crate::files::{last_abort, offset_gaps};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::{LastShutdown, LogDir, LogDirFailed};
 use crate::producers::ProducerStates;
@@ -232,6 +232,7 @@ impl RecoveryContext<'_> {
             let closed = if stop == LastShutdown::Clean { listing.logs.last().copied() } else { None };
             offset_gaps::expect_foreign(self.disk(), self.path, closed.unwrap_or_default())?;
             Inventory::remove(self.disk(), self.path)?;
+            last_abort::remove(self.disk(), self.path)?;
             listing = LogFileListing::read(self)?;
         }
         if returned_segments::set_aside(self, &listing)? {

@@ -46,7 +46,7 @@ use host::DirectFile;
 use record::{Offset, ProducerId};
 
 use crate::compaction::IoThrottle;
-use crate::files::inventory::InventoryEntry;
+use crate::files::open_files::ReadMode;
 use crate::files::{self, offset_gaps};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
@@ -59,7 +59,7 @@ use repair::SegmentRepair;
 
 pub use damaged_ranges::LostRecords;
 pub use error::SegmentRepairError;
-pub use repair_options::{ReadReplica, RepairSourceRecords, SalvageReplicas, SegmentRepairOptions};
+pub use repair_options::{AnnounceLoss, ReadReplica, RepairSourceRecords, SalvageReplicas, SegmentRepairOptions};
 
 /// A log whose old segments are to be checked and repaired. [`crate::Log::scrub`] creates it.
 #[derive(Debug)]
@@ -125,14 +125,25 @@ impl LogReader {
         (segment.log().ok()?.len().ok()? < u64::from(segment.sealed_size()?)).then_some(segment.base_offset)
     }
 
-    /// Returns the number of segments that are known to be damaged.
+    /// Returns the number of segments that are known to be damaged, or whose files readers refuse.
     pub fn damaged_segments(&self) -> usize {
         let list = self.shared().segments.load();
-        list.all().iter().filter(|segment| segment.is_damaged()).count()
+        list.all().iter().filter(|segment| segment.is_damaged() || segment.is_refused()).count()
     }
 }
 
 impl LogScrub {
+    /// Marks the segments as overwritten whose files readers have refused, unless the right ones are back. Blocks.
+    pub fn mark_refused_files(&self) {
+        for pair in self.reader.segment_list().all().windows(2).filter(|pair| pair[0].is_refused()) {
+            // Another file may have got the name. After an error the segment stays refused, and the next call tries again.
+            pair[0].close_files();
+            if pair[0].checked_len(ReadMode::MayBlock).is_err() {
+                let _ = self.mark_if_overwritten(&pair[0], pair[1].base_offset);
+            }
+        }
+    }
+
     /// Reads the segment at `base_offset` from the disk, and verifies its batches. Returns `None` if they are valid, or
     /// if the segment has left the log.
     ///
@@ -180,11 +191,12 @@ impl LogScrub {
         base_offset: Offset,
         run: &SegmentRepairOptions<'_>,
         salvage: SalvageReplicas<'_>,
+        announce: AnnounceLoss<'_>,
     ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
         self.with_repair(base_offset, run, true, |repair| {
             let with_own_file = |offsets: &_| Ok(overwritten_file::earliest(salvage(offsets)?, self.salvage(offsets)?));
             let salvage = if repair.segment.is_overwritten() { &with_own_file } else { salvage };
-            unclean_repair::run(repair, salvage, &self.open_transactions)
+            unclean_repair::run(repair, (salvage, announce), &self.open_transactions)
         })
     }
 
@@ -295,19 +307,12 @@ impl LogScrub {
 
     /// Marks `segment`, which ends at the offset `end`, if its file was overwritten while the log was open.
     fn mark_if_overwritten(&self, segment: &Arc<Segment>, end: Offset) -> io::Result<bool> {
-        let (disk, log, size) = (self.dir.disk(), segment.files().dir(), segment.sealed_size().unwrap_or_default());
+        let (disk, log) = (self.dir.disk(), segment.files().dir());
         // The survey reports a file that can't be read.
         let found = disk.metadata_len(&files::path(log, segment.base_offset, files::LOG)).ok();
         let Some(found) = found.and_then(|len| u32::try_from(len).ok()) else { return Ok(false) };
-        if found == size || !offset_gaps::are_allowed(disk, log)? {
-            return Ok(false);
-        }
-        // As at a start, a short file of an uncompacted only replica has just lost its end.
-        let is_lost = !(segment.files().stops_at_missing_batches() || self.config.is_compacted);
-        let written = InventoryEntry { size, is_lost, ..InventoryEntry::unknown(segment.base_offset) };
         // If a compaction has changed the file, the segment has left the log.
-        let is_marked =
-            segment.if_overwritten(found, &written, end)?.is_some_and(|marked| self.publish(segment, marked));
+        let is_marked = segment.if_overwritten_since(found, end)?.is_some_and(|marked| self.publish(segment, marked));
         if is_marked {
             segment.report_overwritten();
         }

@@ -37,6 +37,7 @@ use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::transactions::TransactionIndex;
 use index::{OffsetIndexEntry, SparseIndex, TimeIndexEntry};
+use overwritten::ExaminedLengths;
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one:
 /// readers take that from the end of the log. Its files are opened on first use.
@@ -56,6 +57,7 @@ pub(crate) struct Segment {
     pub(crate) doubtful_from: OnceLock<Option<Offset>>,
     /// The position of the batches that were salvaged last. It stands in for the index of an overwritten file.
     pub(crate) salvaged_at: AtomicU32,
+    examined: ExaminedLengths,
     /// The size of the segment's file of batches in bytes, set when the segment is sealed.
     size: OnceLock<u32>,
     /// The largest timestamp of a sealed segment, set by the first lookup that needs it; `None` in it means that no
@@ -73,6 +75,15 @@ pub(crate) struct ClosedSegmentSizes {
     pub(crate) size: u32,
     pub(crate) offset_entries: u32,
     pub(crate) time_entries: u32,
+    /// The number of entries that the index of aborted transactions must have at least.
+    pub(crate) aborted_entries: u32,
+}
+
+impl ClosedSegmentSizes {
+    /// Returns the sizes of a segment with `size` bytes of batches, and no index entries.
+    pub(crate) fn unindexed(base_offset: Offset, size: u32) -> ClosedSegmentSizes {
+        ClosedSegmentSizes { base_offset, size, offset_entries: 0, time_entries: 0, aborted_entries: 0 }
+    }
 }
 
 /// The largest timestamp of a range of offsets, and the first batch that has it.
@@ -150,6 +161,7 @@ impl Segment {
             missing: OnceLock::new(),
             doubtful_from: OnceLock::new(),
             salvaged_at: AtomicU32::new(0),
+            examined: ExaminedLengths::default(),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,
@@ -166,11 +178,12 @@ impl Segment {
             log: LazyFile::new(files, base_offset, SegmentFileKind::Log),
             offset_index: SparseIndex::known(files, base_offset, closed.offset_entries),
             time_index: SparseIndex::known(files, base_offset, closed.time_entries),
-            transactions: TransactionIndex::new(files, base_offset),
+            transactions: TransactionIndex::expecting(files, base_offset, closed.aborted_entries),
             damage: Box::default(),
             missing: OnceLock::new(),
             doubtful_from: OnceLock::new(),
             salvaged_at: AtomicU32::new(0),
+            examined: ExaminedLengths::default(),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,
@@ -227,15 +240,24 @@ impl Segment {
     /// Returns this sealed segment with `damage` in place of the damage that it had.
     pub(crate) fn with_other_damage(&self, damage: Vec<Damage>) -> Segment {
         let size = self.sealed_size().expect("the segment is sealed");
-        let (offset_entries, time_entries) = (self.offset_index.count(), self.time_index.count());
-        let same = ClosedSegmentSizes { base_offset: self.base_offset, size, offset_entries, time_entries };
         let other = Segment {
             is_compacted: self.is_compacted,
             missing: self.missing.clone(),
-            ..Segment::closed(&self.files, &same)
+            ..Segment::closed(&self.files, &self.sizes(size))
         };
         other.seal(size);
         other.with_damage(damage)
+    }
+
+    /// Returns the sizes of the segment, which has `size` bytes of batches.
+    pub(crate) fn sizes(&self, size: u32) -> ClosedSegmentSizes {
+        ClosedSegmentSizes {
+            base_offset: self.base_offset,
+            size,
+            offset_entries: self.offset_index.count(),
+            time_entries: self.time_index.count(),
+            aborted_entries: self.transactions.known_entries(),
+        }
     }
 
     /// Returns the shared state of the files of the segment's log.

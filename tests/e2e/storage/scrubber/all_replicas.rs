@@ -29,7 +29,7 @@ pub(super) fn damage(node: &Broker, topic: &str, numbers: Range<usize>) {
     }
 }
 
-fn filled(nodes: &Nodes) -> String {
+pub(super) fn filled(nodes: &Nodes) -> String {
     let topic = nodes.create("damaged", &["--partitions", "1"]);
     write(&mut Connection::open(nodes.node(nodes.partitions(&topic)[0].leader)), &topic);
     nodes.until_in_sync(&topic);
@@ -38,7 +38,7 @@ fn filled(nodes: &Nodes) -> String {
 
 /// Waits until all nodes serve all batches but those with the numbers `lost`, and checks that the topic takes writes.
 #[track_caller]
-fn assert_whole_except(nodes: &Nodes, topic: &str, lost: Range<usize>) {
+pub(super) fn assert_whole_except(nodes: &Nodes, topic: &str, lost: Range<usize>) {
     nodes.until_in_sync(topic);
     for id in 1..=3 {
         let mut connection = Connection::open(nodes.node(id));

@@ -2,6 +2,8 @@
 //!
 //! Mirrors and restored logs have markers behind gaps too. Only the note tells a copy of the log that records are
 //! missing, which may come back. It is a header of the marker's record, and Kafka's clients and brokers ignore it.
+//!
+//! A marker with such a note behind the given-up offsets is an announcement for the other replicas.
 
 use std::ops::Range;
 
@@ -16,7 +18,7 @@ use crate::ids::Offset;
 /// The key of the header. Its value has the first offset and the exclusive end, each in 8 bytes, and any padding.
 const KEY: &[u8] = b"ottla.given.up";
 
-/// Returns `marker` with the note that its offset is one of the given-up `offsets`, and `padding` unused bytes.
+/// Returns `marker` with a note that names the given-up `offsets`, and `padding` unused bytes.
 ///
 /// # Panics
 /// If `marker` is no valid batch with a record.
@@ -35,16 +37,29 @@ pub fn with_given_up(marker: &[u8], offsets: &Range<Offset>, padding: usize) -> 
     noted
 }
 
-/// Returns the given-up offsets that `batch` names; `None` if it is no marker of an unclean repair.
+/// Returns a marker for the end of a log, which announces that the earlier `offsets` are given up.
+pub fn given_up_announcement(offsets: &Range<Offset>) -> Vec<u8> {
+    with_given_up(&super::restored::placeholder_marker(offsets.end), offsets, 0)
+}
+
+/// Returns the given-up offsets in whose place `batch` stands; `None` if it is no marker of an unclean repair.
 pub fn given_up_offsets(batch: &Batch<'_>) -> Option<Range<Offset>> {
+    noted_offsets(batch).filter(|offsets| offsets.contains(&batch.header().base_offset))
+}
+
+/// Returns the earlier offsets that `batch` announces as given up; `None` if it is no announcement.
+pub fn announced_offsets(batch: &Batch<'_>) -> Option<Range<Offset>> {
+    noted_offsets(batch).filter(|offsets| offsets.end <= batch.header().base_offset)
+}
+
+fn noted_offsets(batch: &Batch<'_>) -> Option<Range<Offset>> {
     if !batch.header().attributes.is_control() {
         return None;
     }
     let mut scratch = Vec::new();
     let mut record = batch.records(&LIMITS, &mut scratch).ok()?.next()?.ok()?;
     let (start, end) = record.headers.find(|header| header.key == KEY)?.value?.split_first_chunk()?;
-    let offsets = Offset(i64::from_be_bytes(*start))..Offset(i64::from_be_bytes(*end.first_chunk()?));
-    offsets.contains(&record.offset).then_some(offsets)
+    Some(Offset(i64::from_be_bytes(*start))..Offset(i64::from_be_bytes(*end.first_chunk()?)))
 }
 
 #[cfg(test)]
@@ -64,7 +79,15 @@ mod tests {
             assert_eq!(BatchHeader { batch_length, crc, ..*noted.header() }, *plain.header());
             assert_eq!(TransactionMarker::read(&noted), TransactionMarker::read(&plain));
             assert_eq!([&plain, &noted].map(given_up_offsets), [None, Some(offsets.clone())]);
+            assert_eq!(announced_offsets(&noted), None);
         }
+    }
+
+    #[test]
+    fn an_announcement_stands_in_for_no_records() {
+        let bytes = given_up_announcement(&(Offset(2)..Offset(5)));
+        let marker = Batch::parse(&bytes).unwrap();
+        assert_eq!((announced_offsets(&marker), given_up_offsets(&marker)), (Some(Offset(2)..Offset(5)), None));
     }
 
     #[test]

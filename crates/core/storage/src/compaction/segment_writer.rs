@@ -189,9 +189,10 @@ impl<'a> CleanedSegmentWriter<'a> {
         file.forget_cached(0, u64::from(self.len));
         let mut indexes =
             vec![(files::OFFSET_INDEX, index::encode(&self.offsets)), (files::TIME_INDEX, index::encode(&self.times))];
+        let aborted = aborted.or(self.transactions.as_ref().map(|(_, found)| &found[..]));
         // An empty index replaces one whose transactions have left the log.
-        if let Some(aborted) = aborted.or(self.transactions.as_ref().map(|(_, found)| &found[..]))
-            && (!aborted.is_empty() || self.first.transactions.has_any()?)
+        if let Some(aborted) = aborted
+            && (!aborted.is_empty() || self.first.transactions.has_had_any()?)
         {
             let entries = encode_aborted(aborted);
             indexes.push((files::TXN_NOTE, TxnIndexChecksum::of(aborted.len(), &entries).encode()));
@@ -207,6 +208,7 @@ impl<'a> CleanedSegmentWriter<'a> {
             size: self.len,
             offset_entries: self.offsets.len() as u32,
             time_entries: self.times.len() as u32,
+            aborted_entries: aborted.map_or(self.first.transactions.known_entries(), |all| all.len() as u32),
         }))
     }
 }

@@ -28,6 +28,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use arc_swap::ArcSwapOption;
+use config_types::log::LogConfig;
 use host::{Disk, File, OpenMode, PageCacheMissCounter};
 use record::Offset;
 
@@ -81,6 +82,8 @@ pub(crate) struct LogFiles {
     stops_at_missing_batches: AtomicBool,
     /// `true` if the log is a mirror or tiered. Its source or its store is like another replica.
     has_outside_copy: AtomicBool,
+    /// `true` if the log's settings ask for compactions.
+    is_compacted: AtomicBool,
     misses: PageCacheMissCounter,
 }
 
@@ -253,7 +256,7 @@ impl LogFiles {
     pub(crate) fn new(open_files: &Arc<OpenFiles>, dir: &Path) -> Arc<LogFiles> {
         let (open_files, dir) = (Arc::clone(open_files), Box::from(dir));
         let (is_deleted, moved, misses) = (AtomicBool::new(false), OnceLock::new(), PageCacheMissCounter::default());
-        let (has_retired, stops_at_missing_batches, has_outside_copy) = Default::default();
+        let (has_retired, stops_at_missing_batches, has_outside_copy, is_compacted) = Default::default();
         Arc::new(LogFiles {
             open_files,
             dir,
@@ -262,6 +265,7 @@ impl LogFiles {
             has_retired,
             stops_at_missing_batches,
             has_outside_copy,
+            is_compacted,
             misses,
         })
     }
@@ -284,8 +288,14 @@ impl LogFiles {
         self.stops_at_missing_batches.load(Ordering::Relaxed) || self.has_outside_copy.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn set_outside_copy(&self, has_outside_copy: bool) {
-        self.has_outside_copy.store(has_outside_copy, Ordering::Relaxed);
+    pub(crate) fn is_compacted(&self) -> bool {
+        self.is_compacted.load(Ordering::Relaxed)
+    }
+
+    /// Notes those settings of the log that its readers need.
+    pub(crate) fn configure(&self, config: &LogConfig) {
+        self.has_outside_copy.store(config.is_mirror || config.is_tiered, Ordering::Relaxed);
+        self.is_compacted.store(config.is_compacted, Ordering::Relaxed);
     }
 
     pub(crate) fn stop_at_missing_batches(&self, stops: bool) {
@@ -369,6 +379,14 @@ impl LazyFile {
             ReadMode::CachedOnly => self.if_open().map_or(Ok(false), |file| file.read_cached_at(buffer, position))?,
         };
         if is_read { Ok(()) } else { Err(io::ErrorKind::WouldBlock.into()) }
+    }
+
+    /// Returns this file like [`LazyFile::file`]. Fails with `WouldBlock` if it is closed, and `mode` forbids to open it.
+    pub(crate) fn file_with(&self, mode: ReadMode) -> io::Result<Arc<File>> {
+        match mode {
+            ReadMode::MayBlock => self.file(),
+            ReadMode::CachedOnly => self.if_open().ok_or_else(|| io::ErrorKind::WouldBlock.into()),
+        }
     }
 
     /// Returns the file for a caller that looks at many files and reads none. A closed file is opened for this caller

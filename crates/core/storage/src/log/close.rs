@@ -110,13 +110,7 @@ impl Log {
         if !is_plain || self.files().has_retired() {
             return Ok(None);
         }
-        let segments = list.all().iter().map(|segment| ClosedSegmentSizes {
-            base_offset: segment.base_offset,
-            size: segment.bytes_before(end),
-            offset_entries: segment.offset_index.count(),
-            time_entries: segment.time_index.count(),
-        });
-        let segments: Vec<_> = segments.collect();
+        let segments: Vec<_> = list.all().iter().map(|segment| segment.sizes(segment.bytes_before(end))).collect();
         if !self.has_only_own_files(&segments)? {
             return Ok(None);
         }
@@ -145,8 +139,6 @@ impl Log {
                 return Ok(false);
             }
         }
-        let count = |extension| files::offsets(disk, dir, extension).map(|bases| bases.len());
-        // A file that has come back without its offset index may lack its index of aborted transactions too.
-        Ok(sealed.is_empty() || [count(files::LOG)?, count(files::OFFSET_INDEX)?] == [segments.len(); 2])
+        Ok(sealed.is_empty() || files::offsets(disk, dir, files::LOG)?.len() == segments.len())
     }
 }

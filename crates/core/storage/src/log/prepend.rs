@@ -74,7 +74,7 @@ impl Drop for EarlierSegment {
 impl Log {
     /// Begins a segment for `offsets`, which end where the log's first segment begins.
     pub fn earlier_segment(&self, offsets: Range<Offset>) -> EarlierSegment {
-        let sizes = ClosedSegmentSizes { base_offset: offsets.start, size: 0, offset_entries: 0, time_entries: 0 };
+        let sizes = ClosedSegmentSizes::unindexed(offsets.start, 0);
         EarlierSegment {
             dir: Arc::clone(&self.dir),
             shared: Arc::clone(&self.shared),

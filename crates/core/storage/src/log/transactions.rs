@@ -10,6 +10,7 @@ use record::{
 
 use super::append::{AppendError, AppendOutcome, AppendOutcomes};
 use super::writer::Log;
+use crate::files::last_abort;
 use crate::files::open_files::ReadMode;
 use crate::log_position::LogPosition;
 use crate::producers::{SequenceCheckResult, SequenceError, TransactionChange};
@@ -193,6 +194,9 @@ impl Log {
     /// entries are lost. If that has happened already, rebuilds the index.
     pub(super) fn note_aborted(&self) -> io::Result<()> {
         let index = &self.active.segment().transactions;
+        if index.needs_first_note() || index.has_lost() {
+            last_abort::store(self.dir.disk(), self.files().dir(), self.active.segment().base_offset)?;
+        }
         if index.has_lost() {
             self.rebuild_aborted()?;
         }

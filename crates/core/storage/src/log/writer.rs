@@ -52,6 +52,8 @@ pub struct Log {
     /// The end offset at which the last process closed the log, or -1 if it did not close the log. If the log still
     /// ends there, closing it again writes nothing.
     pub(super) closed_at: Offset,
+    /// The end offset at which the log was opened.
+    pub(super) opened_at: Offset,
     /// `true` if a truncation has lowered offsets of the checkpoints, and found no room to store them.
     pub(super) owes_checkpoints: bool,
     /// `true` if the file `offset-gaps` is known to exist. It allows the log to have gaps between its batches.
@@ -99,11 +101,12 @@ impl Log {
             is_retiring,
             durable_start,
             closed_at,
+            opened_at: next_offset,
             owes_checkpoints: false,
             may_have_gaps: false,
             inherited_end: Offset(0),
         };
-        log.files().set_outside_copy(log.config.is_mirror || log.config.is_tiered);
+        log.files().configure(&log.config);
         log.restore_transactions();
         log
     }
@@ -140,7 +143,7 @@ impl Log {
     /// Changes the settings of the log, from the next append on.
     pub fn set_config(&mut self, config: impl Into<Arc<LogConfig>>) {
         self.config = config.into();
-        self.files().set_outside_copy(self.config.is_mirror || self.config.is_tiered);
+        self.files().configure(&self.config);
     }
 
     /// Notes that the batches below `end` were produced to another topic, of which this log's topic is a fork or the

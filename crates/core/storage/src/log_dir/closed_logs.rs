@@ -29,7 +29,7 @@ use crate::segment::index::TimeIndexEntry;
 pub(crate) const CLOSED_LOGS: &str = ".ottla-closed-logs";
 
 /// The version of the rules by which a log counts as whole. A start ignores descriptions of other versions.
-const RULES_VERSION: u64 = 1;
+const RULES_VERSION: u64 = 2;
 
 /// The description of a closed log: everything that the next start needs to use the log, except for its settings and
 /// its log start offset.
@@ -153,7 +153,8 @@ impl ClosedLogSummary {
         put(out, self.segments.len() as i64);
         for segment in &self.segments {
             put(out, segment.base_offset.0);
-            [segment.size, segment.offset_entries, segment.time_entries].iter().for_each(|n| put(out, i64::from(*n)));
+            let sizes = [segment.size, segment.offset_entries, segment.time_entries, segment.aborted_entries];
+            sizes.into_iter().for_each(|size| put(out, i64::from(size)));
         }
         put(out, self.next_offset.0);
         put(out, i64::from(self.unindexed_bytes));
@@ -179,6 +180,7 @@ impl ClosedLogSummary {
                     size: fields.small()?,
                     offset_entries: fields.small()?,
                     time_entries: fields.small()?,
+                    aborted_entries: fields.small()?,
                 })
             })?,
             next_offset: Offset(fields.number()?),
@@ -252,6 +254,7 @@ mod tests {
             size: u32::MAX,
             offset_entries: 300,
             time_entries: 0,
+            aborted_entries: 2,
         };
         ClosedLogSummary {
             topic_id: Some(Uuid([7; 16])),

@@ -21,7 +21,7 @@ use super::source::LogSource;
 use crate::files::open_files::ReadMode;
 use crate::files::{self, Durable, offset_gaps, partition_metadata};
 use crate::log_dir::{LogDirFailed, StagedLog};
-use crate::read_error::ReadError;
+use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::recovery;
 use crate::segment::Segment;
 use crate::shared_log::CompactionPause;
@@ -193,21 +193,31 @@ impl LogStaging<'_> {
     }
 
     /// Gives the log the first `len` bytes of `segment`. Links a whole sealed segment, and adds any other to `copies`.
-    fn take_segment(&mut self, segment: &Arc<Segment>, len: u32) -> io::Result<()> {
+    fn take_segment(&mut self, segment: &Arc<Segment>, len: u32) -> Result<(), StageError> {
         let (disk, base) = (self.source.dir.disk(), segment.base_offset);
         let (from, to) = (segment.files().dir(), self.log.path());
-        let log = files::path(&to, base, files::LOG);
-        if segment.sealed_size() == Some(len) && disk.hard_link(&files::path(from, base, files::LOG), &log).is_ok() {
-            link_if_possible(disk, from, &to, base, [files::OFFSET_INDEX, files::TIME_INDEX]);
+        let (own, log) = (files::path(from, base, files::LOG), files::path(&to, base, files::LOG));
+        // Without any indexes, the new log finds its aborted transactions in the batches.
+        let has_all_aborts = segment.transactions.known_bytes() <= segment.transactions.file_len()?;
+        let is_whole = segment.sealed_size() == Some(len) && disk.metadata_len(&own).is_ok_and(|own| own == len.into());
+        if is_whole && disk.hard_link(&own, &log).is_ok() {
+            if has_all_aborts {
+                link_if_possible(disk, from, &to, base, [files::OFFSET_INDEX, files::TIME_INDEX]);
+            }
             self.unsynced.push(log);
+        } else if let Err(BatchHeaderScanError::NoBatch { .. }) = segment.checked_len(ReadMode::MayBlock) {
+            return Err(StageError::Damaged);
         } else {
             self.copies.push((Arc::clone(segment), len));
         }
         self.copy_small(&files::path(from, base, files::DAMAGE))?;
-        // The index of aborted transactions is small, and is changed in place, so it is never shared. Its note is read
-        // first, because the index may have more entries than the note says, but never fewer.
-        self.copy_small(&files::path(from, base, files::TXN_NOTE))?;
-        self.copy_small(&files::path(from, base, files::TXN_INDEX))
+        if has_all_aborts {
+            // The index of aborted transactions is small, and is changed in place, so it is never shared. Its note is
+            // read first, because the index may have more entries than the note says, but never fewer.
+            self.copy_small(&files::path(from, base, files::TXN_NOTE))?;
+            self.copy_small(&files::path(from, base, files::TXN_INDEX))?;
+        }
+        Ok(())
     }
 
     /// Copies the file `from` into the log, if it exists.

@@ -33,7 +33,7 @@ pub(super) fn resume(opening: RecoveryContext<'_>, closed: ClosedLogSummary) -> 
     let active = ActiveSegment::new(open(last), last.size, indexer, closed.first_timestamp);
     segments.push(Arc::clone(active.segment()));
     let producers = snapshot::from_files(&closed.producers)?;
-    if producers.had_transactions() {
+    if producers.had_transactions() || last.aborted_entries > 0 {
         transaction_index::check_last(&segments, last.size, closed.next_offset).ok()?;
     }
     Some(RecoveredLog {

@@ -7,7 +7,7 @@ use record::Offset;
 
 use super::context::RecoveryContext;
 use crate::files::inventory::{Inventory, InventoryEntry};
-use crate::files::{self, offset_gaps};
+use crate::files::{self, last_abort, offset_gaps};
 
 /// The files of a log by their kind, each in ascending order. Unknown files are left alone.
 #[derive(Debug, Default)]
@@ -29,6 +29,8 @@ pub(super) struct LogFileListing {
     /// `true` if the file `offset-gaps` is empty or damaged, so that any two segments may have a gap.
     pub(super) has_gaps_anywhere: bool,
     pub(super) inventory: Inventory,
+    /// The base offset of the newest segment that is known to have had aborted transactions.
+    pub(super) last_abort: Option<Offset>,
     /// The offset below which a compaction may have removed batches. All others there were synced before.
     pub(super) compacted_below: Offset,
     /// The names of files that an interrupted operation left in the log's directory.
@@ -45,6 +47,8 @@ impl LogFileListing {
                 listing.unknown.push(entry.name);
             } else if entry.name == files::INVENTORY {
                 listing.inventory = Inventory::load(opening.disk(), opening.path)?;
+            } else if entry.name == files::LAST_ABORT {
+                listing.last_abort = last_abort::load(opening.disk(), opening.path)?;
             } else if !entry.is_dir {
                 listing.add(entry.name);
             }

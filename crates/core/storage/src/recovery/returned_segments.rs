@@ -9,7 +9,8 @@ use record::{BatchHeader, Offset};
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::{quarantine, sealed_segments};
-use crate::files::inventory::InventoryEntry;
+use crate::files::Durable;
+use crate::files::inventory::{Inventory, InventoryEntry};
 use crate::segment::Segment;
 use crate::segment::batch_scan::find_batches;
 use crate::segment::header_scan::LocatedBatch;
@@ -55,6 +56,9 @@ fn by_inventory<'l>(
 }
 
 /// Returns the first of the `later` segments, as far as the one at `base` provably reaches over all of their offsets.
+///
+/// A compaction may have removed the last records of the last one. But only its file shows that, and it may have deleted
+/// keys. So it is returned too, and its further offsets count as lost.
 fn by_batches<'l>(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -70,18 +74,33 @@ fn by_batches<'l>(
     let Some(reach) = proven_reach(&segment, *next)? else { return Ok(&[]) };
     let mut covered = 0;
     for other in sealed.iter().take_while(|other| **other < reach.next_offset()) {
-        let mut is_covered = true;
-        // With a later epoch, the earlier file is the old one: from before a truncation.
+        let (mut is_older, mut is_covered) = (true, true);
         visit_batches(&opening.segment(*other)?, |header, _| {
-            is_covered &= header.next_offset() <= reach.next_offset()
-                && header.partition_leader_epoch <= reach.partition_leader_epoch;
+            // With a later epoch, the earlier file is the old one: from before a truncation.
+            is_older &= header.base_offset >= reach.next_offset()
+                || header.partition_leader_epoch <= reach.partition_leader_epoch;
+            is_covered &= header.next_offset() <= reach.next_offset();
         })?;
-        if !is_covered {
+        // A listed file has been a part of the log, because an older version has let it in.
+        let may_be_merged = opening.config.is_compacted && listing.inventory.within(&(*other..*other + 1)).is_empty();
+        if !is_older || !is_covered && !may_be_merged {
             break;
+        }
+        if !is_covered {
+            note_loss(opening, base)?;
         }
         covered += 1;
     }
     Ok(&sealed[..covered])
+}
+
+/// Notes durably that the segment at `base` may lack batches up to the next one.
+fn note_loss(opening: RecoveryContext<'_>, base: Offset) -> io::Result<()> {
+    let mut inventory = Inventory::load(opening.disk(), opening.path)?;
+    inventory.entries.retain(|entry| entry.base != base);
+    let index = inventory.entries.partition_point(|entry| entry.base < base);
+    inventory.entries.insert(index, InventoryEntry { is_lost: true, ..InventoryEntry::unknown(base) });
+    inventory.store(opening.disk(), opening.path, Durable::Yes).map(drop)
 }
 
 /// Returns the last batch of `segment` if the segment provably reaches beyond `next`. One header is no proof, because

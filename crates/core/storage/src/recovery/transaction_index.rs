@@ -11,6 +11,7 @@ use record::Offset;
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::segment_verification::damage_in;
+use crate::files::last_abort;
 use crate::files::open_files::ReadMode;
 use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::reader::aborted_transactions::{self, TransactionReplay};
@@ -42,7 +43,19 @@ pub(super) fn check_all(
         check_last(&segments[..=index], size, end)?;
         segment.transactions.write_note_if_changed()?;
     }
-    Ok(())
+    note_last_abort(opening, segments, listing.last_abort)
+}
+
+/// Stores which of `segments` is the newest one with aborted transactions, unless that is `noted`.
+fn note_last_abort(opening: RecoveryContext<'_>, segments: &[Arc<Segment>], noted: Option<Offset>) -> io::Result<()> {
+    match segments.iter().rfind(|segment| segment.transactions.known_entries() > 0) {
+        // A staged log has no inventory, so its next start would read all segments.
+        Some(newest) if Some(newest.base_offset) != noted && !opening.is_aside => {
+            last_abort::store(opening.disk(), opening.path, newest.base_offset)
+        }
+        None if noted.is_some() => last_abort::remove(opening.disk(), opening.path),
+        _ => Ok(()),
+    }
 }
 
 /// Rebuilds the indexes that their notes don't vouch for, because somebody has put back or removed files.
@@ -80,13 +93,14 @@ fn is_doubtful(listing: &LogFileListing, segment: &Segment) -> io::Result<bool> 
     if listing.indexes.binary_search(&base).is_err() && !listing.has_transaction_index(base) {
         return Ok(true);
     }
-    let Some(size) = segment.sealed_size() else { return Ok(false) };
+    let may_have_lost_note = Some(base) <= listing.last_abort && listing.noted.binary_search(&base).is_err();
+    let Some(size) = segment.sealed_size() else { return Ok(may_have_lost_note) };
     match listing.inventory.written_at(base, listing.compacted_below) {
         _ if listing.changed(base, size).is_some() => Ok(true),
-        Some(entry) if entry.size == size && entry.aborted_bytes > 0 => {
-            Ok(segment.transactions.file_len()? < entry.aborted_bytes)
+        Some(entry) if entry.size == size => {
+            Ok(entry.aborted_bytes > 0 && segment.transactions.file_len()? < entry.aborted_bytes)
         }
-        _ => Ok(false),
+        _ => Ok(may_have_lost_note),
     }
 }
 
@@ -151,7 +165,7 @@ pub(super) fn restore(
         let own: Vec<_> = entries.split_off(&segment.base_offset).into_values().collect();
         correct(opening, segment, from, &own)?;
     }
-    Ok(())
+    note_last_abort(opening, segments, listing.last_abort)
 }
 
 /// Makes `entries` the only ones in the index of `segment` whose markers are at the offset `from` or above. Leaves

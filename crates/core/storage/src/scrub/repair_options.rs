@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use record::{Offset, Timestamp};
 
+use super::error::SegmentRepairError;
 use crate::compaction::{CompactionMemory, IoThrottle};
 use crate::transactions::AbortedTransaction;
 
@@ -50,3 +51,6 @@ pub type ReadReplica<'a> = &'a dyn Fn(Offset) -> io::Result<RepairSourceRecords>
 
 /// A function that returns the earliest result of [`crate::LogScrub::salvage`] among all other replicas.
 pub type SalvageReplicas<'a> = &'a dyn Fn(&Range<Offset>) -> io::Result<Vec<u8>>;
+
+/// A function that tells the other replicas which offsets a repair is about to give up. Its error ends the repair.
+pub type AnnounceLoss<'a> = &'a dyn Fn(&[Range<Offset>]) -> Result<(), SegmentRepairError>;

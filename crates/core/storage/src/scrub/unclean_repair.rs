@@ -17,7 +17,7 @@ use super::error::SegmentRepairError;
 use super::lost_markers::LostMarkers;
 use super::overwritten_file;
 use super::repair::SegmentRepair;
-use super::repair_options::SalvageReplicas;
+use super::repair_options::{AnnounceLoss, SalvageReplicas};
 use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::inventory::Inventory;
@@ -25,7 +25,7 @@ use crate::files::inventory::Inventory;
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
 pub(super) fn run(
     repair: &SegmentRepair<'_>,
-    salvage: SalvageReplicas<'_>,
+    (salvage, announce): (SalvageReplicas<'_>, AnnounceLoss<'_>),
     open_transactions: &BTreeMap<ProducerId, Offset>,
 ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
     let (segment, inventory) = (repair.segment, Inventory::load(repair.dir.disk(), repair.segment.files().dir())?);
@@ -38,7 +38,12 @@ pub(super) fn run(
             given_up = Writer { repair, salvage, markers, doubtful, output }.write()?;
             // Only its size tells the old file from this one, if somebody puts it back.
             keeps_size = !given_up.is_empty() && [segment.sealed_size(), listed_size].contains(&Some(output.size()));
-            if keeps_size { Err(SegmentRepairError::GivenUp) } else { repair.allow_gaps() }
+            if keeps_size {
+                return Err(SegmentRepairError::GivenUp);
+            }
+            // Before the file is replaced, so that no crash leaves a repair unannounced.
+            announce(&given_up)?;
+            repair.allow_gaps()
         });
         if !keeps_size {
             return Ok((kept?.expect("a repaired segment differs from the damaged one"), given_up));

@@ -39,6 +39,14 @@ impl LocatedBatch {
         Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(record::given_up_offsets))
     }
 
+    /// Returns the given-up offsets that this batch of `segment` announces, if it is such a marker.
+    pub(crate) fn announced(&self, segment: &Segment) -> io::Result<Option<Range<Offset>>> {
+        if !self.header.attributes.is_control() {
+            return Ok(None);
+        }
+        Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(record::announced_offsets))
+    }
+
     /// Updates the state of the producer for this batch of `segment`.
     pub(crate) fn replay_into(&self, producers: &mut ProducerStates, segment: &Segment) -> io::Result<()> {
         self.marker(segment).map(|marker| producers.replay_with(&self.header, marker))

@@ -4,16 +4,79 @@
 //! deleted keys, lack the records of merged segments, and contradict other replicas. So all of it counts as damage.
 
 use std::io;
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 
 use record::Offset;
 
 use super::index::{OffsetIndexEntry, SparseIndex};
 use super::{ClosedSegmentSizes, Damage, MissingBatches, Segment};
 use crate::files::inventory::InventoryEntry;
+use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
 use crate::read_error::BatchHeaderScanError;
 
+/// The unexpected lengths that readers have found a segment's file to have, so that each is examined only once.
+#[derive(Debug)]
+pub(super) struct ExaminedLengths {
+    /// A length with which the file only has lost or gained bytes at its end.
+    harmless: AtomicU32,
+    /// The length of the file while it is another version. A segment isn't marked for that, because somebody may be
+    /// in the middle of copying the right file.
+    refused: AtomicU32,
+}
+
+/// No file of batches is as long as this.
+const NO_LENGTH: u32 = u32::MAX;
+
+impl Default for ExaminedLengths {
+    fn default() -> ExaminedLengths {
+        ExaminedLengths { harmless: AtomicU32::new(NO_LENGTH), refused: AtomicU32::new(NO_LENGTH) }
+    }
+}
+
 impl Segment {
+    /// Returns the length of a sealed segment's file before a read; `None` if the segment is active or empty.
+    ///
+    /// # Errors
+    /// `NoBatch` if the file is another version, and `WouldBlock` if `mode` forbids to find that out.
+    pub(crate) fn checked_len(&self, mode: ReadMode) -> Result<Option<u32>, BatchHeaderScanError> {
+        let Some(size) = self.sealed_size().filter(|size| *size > 0) else { return Ok(None) };
+        let len = self.log.file_with(mode)?.len()?.min(i32::MAX as u64) as u32;
+        let (ExaminedLengths { harmless, refused }, known) = (&self.examined, self.examined.refused.load(Relaxed));
+        if len != size && len != known && len != harmless.load(Relaxed) {
+            if mode == ReadMode::CachedOnly {
+                return Err(io::Error::from(io::ErrorKind::WouldBlock).into());
+            }
+            let is_other = self.if_overwritten_since(len, Offset(i64::MAX))?.is_some();
+            (if is_other { refused } else { harmless }).store(len, Relaxed);
+        }
+        if len == refused.load(Relaxed) {
+            return Err(BatchHeaderScanError::NoBatch { position: 0 });
+        }
+        if known != NO_LENGTH {
+            refused.store(NO_LENGTH, Relaxed);
+        }
+        Ok(Some(len))
+    }
+
+    /// Returns whether the last reader has found another version of the file.
+    pub(crate) fn is_refused(&self) -> bool {
+        self.examined.refused.load(Relaxed) != NO_LENGTH
+    }
+
+    /// Returns this sealed segment as an overwritten one, if its file has got `len` bytes of other batches while the
+    /// log was open. The next segment begins at `next`.
+    pub(crate) fn if_overwritten_since(&self, len: u32, next: Offset) -> io::Result<Option<Segment>> {
+        let size = self.sealed_size().unwrap_or_default();
+        if len == size || !offset_gaps::are_allowed(self.files.disk(), self.files.dir())? {
+            return Ok(None);
+        }
+        // As at a start, a short file of an uncompacted only replica has just lost its end.
+        let is_lost = !(self.files.stops_at_missing_batches() || self.files.is_compacted());
+        self.if_overwritten(len, &InventoryEntry { size, is_lost, ..InventoryEntry::unknown(self.base_offset) }, next)
+    }
+
     /// Returns this segment as an overwritten one, if its file has `size` bytes of other batches than were `written`.
     /// The next segment begins at `next`.
     pub(crate) fn if_overwritten(
@@ -25,21 +88,25 @@ impl Segment {
         if size == written.size {
             return Ok(None);
         }
-        let found = self.bare_file(size);
-        let Some(end) = found.end_of_headers(size)? else { return Ok(None) };
+        let Some(end) = self.bare_file(size).end_of_headers(size)? else { return Ok(None) };
         // The rest of a shortened file is right. The start that notes its loss also rebuilds its index.
         if size < written.size && end < next && (written.is_lost || self.is_cut_at(size)?) {
             return Ok(None);
         }
+        Ok(Some(self.as_overwritten(size)))
+    }
+
+    /// Returns this segment with a file of `size` bytes, all of which count as damaged.
+    pub(crate) fn as_overwritten(&self, size: u32) -> Segment {
+        let found = self.bare_file(size);
         found.missing.get_or_init(|| Some(MissingBatches::Overwritten));
-        Ok(Some(found.with_damage(vec![Damage { segment: self.base_offset, position: 0, len: size }])))
+        found.with_damage(vec![Damage { segment: self.base_offset, position: 0, len: size }])
     }
 
     /// Returns the first `size` bytes of the file as a sealed segment without damage. It has no indexes, because those
     /// may belong to another version.
     pub(crate) fn bare_file(&self, size: u32) -> Segment {
-        let sizes = ClosedSegmentSizes { base_offset: self.base_offset, size, offset_entries: 0, time_entries: 0 };
-        Segment::compacted(&self.files, &sizes)
+        Segment::compacted(&self.files, &ClosedSegmentSizes::unindexed(self.base_offset, size))
     }
 
     pub(crate) fn is_overwritten(&self) -> bool {

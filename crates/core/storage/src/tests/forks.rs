@@ -29,7 +29,7 @@ pub(super) fn filled(sim: &SimDisk, batches: i64) -> Log {
     log
 }
 
-fn stage(source: &LogSource, prefix: &LogPrefix) -> Result<StagedContent, StageError> {
+pub(super) fn stage(source: &LogSource, prefix: &LogPrefix) -> Result<StagedContent, StageError> {
     source.stage(TARGET, prefix, Duration::ZERO)
 }
 
@@ -46,7 +46,7 @@ pub(super) fn fork_of(dir: &Arc<LogDir>, source: &LogSource, end: i64) -> Log {
     Log::open(dir, FORK, small(), LastShutdown::ProcessCrash).unwrap()
 }
 
-fn fork(log: &Log, end: i64) -> Log {
+pub(super) fn fork(log: &Log, end: i64) -> Log {
     fork_of(log.dir(), &log.source(log.reader().end().offset), end)
 }
 

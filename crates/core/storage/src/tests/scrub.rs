@@ -4,6 +4,7 @@
 mod compacted_logs;
 mod deleted_keys;
 mod lost_markers;
+mod missed_repairs;
 mod missing_batches;
 mod returned_files;
 
@@ -150,8 +151,10 @@ fn an_unclean_repair_gives_up_only_the_damaged_batch_and_outlasts_a_crash() {
         overwrite(&sim, position - 1, |byte| !byte, 1);
         check_all(&log);
         let nobody = |_| Err(io::ErrorKind::NotFound.into());
-        let (_, given_up) =
-            log.scrub().repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Vec::new())).unwrap();
+        let (_, given_up) = log
+            .scrub()
+            .repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Vec::new()), &|_| Ok(()))
+            .unwrap();
         assert_eq!(given_up, Vec::from_iter(Some(Offset(lost.base)..Offset(lost.next))));
         for log in [log, open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash)] {
             let read = read_all(&log.reader()).unwrap();
@@ -174,8 +177,10 @@ fn a_file_that_is_cut_in_an_open_log_keeps_its_whole_batches() {
         check_all(&log);
         assert_lost(&log.reader(), &batches, &(batches[1].base..second.0));
         let nobody = |_| Err(io::ErrorKind::NotFound.into());
-        let (_, given_up) =
-            log.scrub().repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Vec::new())).unwrap();
+        let (_, given_up) = log
+            .scrub()
+            .repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Vec::new()), &|_| Ok(()))
+            .unwrap();
         assert_eq!(given_up, Vec::from_iter(Some(Offset(batches[1].base)..second)));
         assert_eq!(read_all(&log.reader()).unwrap()[0], batches[0]);
     }

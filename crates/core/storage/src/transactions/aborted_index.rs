@@ -114,6 +114,8 @@ fn damaged() -> io::Error {
 pub(crate) struct TransactionIndex {
     file: LazyFile,
     count: AtomicU32,
+    /// The number of entries that the file must have at the first look. It still counts if the note is gone too.
+    expected: u32,
     /// The number of entries in the note beside the file; 0 if there is none.
     noted: AtomicU32,
     /// `true` if entries were written since the last sync.
@@ -127,7 +129,13 @@ pub(crate) struct TransactionIndex {
 impl TransactionIndex {
     /// Returns the index of the segment at `base_offset`, without looking at its file.
     pub(crate) fn new(log: &Arc<LogFiles>, base_offset: Offset) -> TransactionIndex {
+        TransactionIndex::expecting(log, base_offset, 0)
+    }
+
+    /// Returns the index like [`TransactionIndex::new`], if it is known to have `expected` entries.
+    pub(crate) fn expecting(log: &Arc<LogFiles>, base_offset: Offset, expected: u32) -> TransactionIndex {
         TransactionIndex {
+            expected,
             file: LazyFile::new(log, base_offset, SegmentFileKind::TransactionIndex),
             count: AtomicU32::new(UNKNOWN),
             noted: AtomicU32::new(0),
@@ -147,6 +155,25 @@ impl TransactionIndex {
         self.count.load(Ordering::Relaxed) == UNKNOWN
     }
 
+    /// Returns the number of entries that the index is known to have, without looking at the file.
+    pub(crate) fn known_entries(&self) -> u32 {
+        match (self.found.get(), self.count.load(Ordering::Acquire)) {
+            (Some(found), _) => found.len() as u32,
+            (None, UNKNOWN) => self.expected,
+            (None, count) => count,
+        }
+    }
+
+    /// Returns the size in bytes that the file must have at least.
+    pub(crate) fn known_bytes(&self) -> u64 {
+        u64::from(self.known_entries()) * ENTRY_LEN as u64
+    }
+
+    /// Returns whether the index has entries, but no note about any of them yet.
+    pub(crate) fn needs_first_note(&self) -> bool {
+        !self.is_unread() && !self.is_known_to_be_empty() && self.noted.load(Ordering::Relaxed) == 0
+    }
+
     /// Appends the entry of a transaction whose marker will be written next. Only the owner of the log may call this.
     pub(crate) fn append(&self, entry: AbortedTransaction) -> io::Result<()> {
         let count = self.count(ReadMode::MayBlock)?;
@@ -164,10 +191,8 @@ impl TransactionIndex {
 
     /// Removes the entries that an earlier file of this name has left in the index of a new segment.
     pub(crate) fn clear(&self) -> io::Result<()> {
-        match self.file.len() {
-            Ok(0) => {}
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            len => len.and_then(|_| self.file.file()?.set_len(0))?,
+        if self.file_len()? > 0 {
+            self.file.file()?.set_len(0)?;
         }
         self.count.store(0, Ordering::Release);
         Ok(())
@@ -341,6 +366,11 @@ impl TransactionIndex {
         Ok(self.found.get().is_some() || self.count(ReadMode::MayBlock)? > 0)
     }
 
+    /// Returns whether the index has entries, or has lost some.
+    pub(crate) fn has_had_any(&self) -> io::Result<bool> {
+        self.has_any().or_else(|error| if is_loss(&error) { Ok(true) } else { Err(error) })
+    }
+
     /// Returns the size of the file in bytes; 0 if there is none.
     pub(crate) fn file_len(&self) -> io::Result<u64> {
         match self.file.len() {
@@ -351,7 +381,7 @@ impl TransactionIndex {
 
     /// Opens the file, if there is one, and keeps it open. See [`LazyFile::pin`].
     pub(crate) fn pin(&self) -> io::Result<()> {
-        if self.found.get().is_none() && self.has_any()? { self.file.pin() } else { Ok(()) }
+        if self.found.get().is_none() && self.has_had_any()? { self.file.pin() } else { Ok(()) }
     }
 
     /// Closes the file. The next use opens it again.
@@ -374,6 +404,9 @@ impl TransactionIndex {
             return Err(io::ErrorKind::WouldBlock.into());
         }
         let count = u32::try_from(self.file_len()? / ENTRY_LEN as u64).unwrap_or(UNKNOWN - 1);
+        if count < self.expected {
+            return Err(damaged());
+        }
         let note = files::read_if_there(self.file.disk(), &self.file.beside(files::TXN_NOTE))?;
         if let Some(note) = note.as_deref().and_then(TxnIndexChecksum::decode) {
             // Entries are appended between two notes, so the file may have more than the note says, but never fewer.

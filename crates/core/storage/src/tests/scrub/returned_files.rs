@@ -6,10 +6,11 @@ use record::TransactionResult::{Abort, Commit};
 
 use super::lost_markers::give_up;
 use super::*;
-use crate::tests::compaction::{begin_segment, compact, keyed, records};
+use crate::tests::compaction::{begin_segment, compact, keyed, records, try_compact};
+use crate::tests::forks::stage;
 use crate::tests::transactions::Action::{End, Write};
 use crate::tests::transactions::{TransactionModel, committed};
-use crate::{LogConfig, NewLog};
+use crate::{CompactionError, LogConfig, NewLog, StageError};
 
 const STOPS: [LastShutdown; 3] = [LastShutdown::Clean, LastShutdown::ProcessCrash, LastShutdown::PowerFailure];
 
@@ -102,6 +103,53 @@ fn the_scrubber_finds_a_file_that_is_overwritten_in_an_open_log() {
     }
 }
 
+/// Writes into the files, as `cp` does, so that open descriptors see the change.
+fn copy_over(sim: &SimDisk, (path, bytes): &SavedFile) {
+    let file = Disk::sim(sim.clone()).open(path, OpenMode::ReadWrite).unwrap();
+    file.set_len(0).and_then(|()| file.write_all_at(bytes, 0)).unwrap();
+}
+
+#[test]
+fn nobody_reads_a_file_that_is_overwritten_in_an_open_log() {
+    type Read = fn(&mut Log) -> bool;
+    let refusals: [Read; 4] = [
+        |log| matches!(read_batch(&log.reader(), Offset(0)), Err(ReadError::Corrupt { .. })),
+        |log| matches!(log.reader().offset_for_timestamp(Timestamp(0), Offset(99)), Err(ReadError::Corrupt { .. })),
+        |log| {
+            begin_segment(log);
+            log.flush().unwrap();
+            matches!(try_compact(log, NOW, MEMORY), Err(CompactionError::Damaged { .. }))
+        },
+        |log| {
+            let source = log.source(log.reader().end().offset);
+            matches!(stage(&source, &source.prefix(source.summary().end).unwrap()), Err(StageError::Damaged))
+        },
+    ];
+    for (stale, (number, is_refused)) in [1, 9].into_iter().flat_map(|n| [n; 4].into_iter().zip((0..).zip(refusals))) {
+        let (sim, old) = merged(stale, false);
+        let mut log = open(&sim, compacting(), LastShutdown::Clean);
+        copy_over(&sim, &old[0]);
+        assert!(is_refused(&mut log), "{stale} {number}");
+        assert_eq!(log.reader().damaged_segments(), 1, "{stale} {number}");
+        log.scrub().mark_refused_files();
+        assert!(log.reader().is_overwritten(Offset(0)), "{stale} {number}");
+    }
+}
+
+#[test]
+fn an_open_log_serves_the_right_file_once_it_is_back() {
+    for restore in [copy_over, |sim: &SimDisk, file: &SavedFile| put_back(sim, std::slice::from_ref(file))] {
+        let (sim, old) = merged(9, true);
+        let log = open(&sim, compacting(), LastShutdown::Clean);
+        let (right, wanted) = (save(&sim), records(&log.reader()));
+        copy_over(&sim, &old[0]);
+        assert!(read_batch(&log.reader(), Offset(0)).is_err());
+        restore(&sim, &right[0]);
+        log.scrub().mark_refused_files();
+        assert_eq!((log.reader().damaged_segments(), records(&log.reader())), (0, wanted));
+    }
+}
+
 /// Restarts gracefully with so many other logs that the shutdown describes them for the next start.
 fn restart_among_many(sim: &SimDisk, log: Log) -> Log {
     let dir = Arc::clone(log.dir());
@@ -159,6 +207,34 @@ fn old_files_hide_nothing_in_a_log_without_an_inventory() {
         put_back(&sim, &saved[numbers]);
         let log = open(&sim, compacting(), stop);
         assert_eq!((log.damage(), records(&log.reader())), (vec![], wanted));
+    }
+}
+
+#[test]
+fn an_old_file_whose_end_was_compacted_away_brings_nothing_back_without_an_inventory() {
+    let sim = SimDisk::new();
+    let mut log = create(&sim, compacting());
+    for keys in [&["a"][..], &["b", "c", "gone"]] {
+        keys.iter().for_each(|key| _ = append(&mut log, &[keyed(Compression::None, &[(key, Some("old"))])]));
+        log.seal().unwrap();
+    }
+    let old = save(&sim);
+    // The last segment is too large to be merged.
+    append(&mut log, &[keyed(Compression::None, &[("gone", Some(&"new".repeat(400)))])]);
+    begin_segment(&mut log);
+    log.set_config(LogConfig { segment_bytes: 1000, ..compacting() });
+    compact(&mut log, NOW.0);
+    let (wanted, names) = (records(&log.reader()), files(&sim, ".log"));
+    assert!(!names.contains(&old[1].0) && names.contains(&old[2].0), "{names:?}");
+    close(log, false);
+    remove_inventory(&sim);
+    put_back(&sim, &old[1..2]);
+    sim.forget_history();
+    drop(open(&sim, compacting(), LastShutdown::Clean));
+    for crashed in sim.crash_points().chain([sim.clone()]) {
+        let log = copy_of(&crashed);
+        // Nothing proves that the last record of the file was compacted away, so the status tells of it.
+        assert_eq!((records(&log.reader()), log.reader().damaged_segments()), (wanted.clone(), 1));
     }
 }
 
@@ -262,7 +338,7 @@ fn a_shortened_file_of_a_log_with_gaps_stays_readable() {
 /// Repairs all segments of a compacted `log` uncleanly, and returns the offsets that are given up.
 fn accept(log: &Log, replica: ReadReplica<'_>) -> Vec<Range<Offset>> {
     let run = SegmentRepairOptions { is_compacted: true, ..repair_run(log, replica, NOW) };
-    let repair = |base| log.scrub().repair_uncleanly(base, &run, &|_| Ok(Vec::new())).unwrap().1;
+    let repair = |base| log.scrub().repair_uncleanly(base, &run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap().1;
     log.damage().iter().flat_map(|damage| repair(damage.segment)).collect()
 }
 

@@ -2,13 +2,17 @@
 //! damaged, and that the next start rebuilds the file. Nothing but the batches is irreplaceable.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use host::sim::{DiskOperationKind, PowerLossOutcome};
 use host::{Disk, OpenMode, SimDisk};
+use record::Offset;
 use record::TransactionResult::{Abort, Commit};
 
 use super::{Action, TransactionModel, committed};
+use crate::tests::compaction::{begin_segment, compact};
+use crate::tests::forks::fork;
 use crate::tests::support::*;
 use crate::{LastShutdown, Log, LogConfig, NewLog, ReadError};
 
@@ -114,26 +118,87 @@ fn a_start_rebuilds_each_lost_index() {
 
 #[test]
 fn a_start_rebuilds_an_index_that_is_gone_with_its_note() {
-    let (sim, model) = written(true);
-    let indexes = files(&sim, ".txnindex");
-    // Without the inventory, only the missing offset index shows the loss.
-    let losses = [(&indexes[..indexes.len() - 1], "aborted"), (&indexes[..], "index")];
-    for (stop, (indexes, extension)) in STOPS.into_iter().flat_map(|stop| losses.map(|loss| (stop, loss))) {
-        for lost in indexes.chunks(1).chain([indexes]) {
-            let copy = sim.fork_after_process_crash();
-            let disk = Disk::sim(copy.clone());
-            let mut gone: BTreeSet<_> = lost
-                .iter()
-                .flat_map(|path| ["txnindex", "aborted", extension].map(|one| path.with_extension(one)))
-                .collect();
-            if extension == "index" {
-                gone.extend(files(&copy, "sealed-segments"));
+    // Each of these is enough to show the loss.
+    let signs = ["sealed-segments", "last-abort", ".index"];
+    for (is_closed, stop) in [(true, STOPS[0]), (true, STOPS[2]), (false, STOPS[1]), (false, STOPS[2])] {
+        let (sim, model) = written(is_closed);
+        let indexes = files(&sim, ".txnindex");
+        let cases = indexes.chunks(1).chain([&indexes[..]]).flat_map(|lost| signs.map(|sign| (lost, sign)));
+        for (lost, sign) in cases {
+            // Only a graceful shutdown has listed segments, and only sealed ones.
+            if sign == signs[0] && (!is_closed || lost.last() == indexes.last()) {
+                continue;
             }
-            gone.iter().for_each(|path| disk.remove_file(path).unwrap());
+            let copy = sim.fork_after_process_crash();
+            let mut gone: BTreeSet<_> = lost.iter().flat_map(|path| with_note(path)).collect();
+            gone.extend(lost.iter().filter(|_| sign == signs[2]).map(|path| path.with_extension("index")));
+            gone.extend(signs[..2].iter().filter(|other| **other != sign).flat_map(|other| files(&copy, other)));
+            remove(&copy, &gone);
             assert_eq!(committed(&open(&copy, small(), stop).reader()), model.expected(), "{stop:?} {gone:?}");
             assert_eq!(files(&copy, ".txnindex"), files(&sim, ".txnindex"));
         }
     }
+}
+
+fn with_note(index: &Path) -> [PathBuf; 2] {
+    [index.to_owned(), index.with_extension("aborted")]
+}
+
+/// Removes those of the files that exist.
+fn remove<'p>(sim: &SimDisk, paths: impl IntoIterator<Item = &'p PathBuf>) {
+    let disk = Disk::sim(sim.clone());
+    paths.into_iter().filter(|path| disk.exists(path).unwrap()).for_each(|path| disk.remove_file(path).unwrap());
+}
+
+fn remove_all_with_notes(sim: &SimDisk) {
+    files(sim, ".txnindex").iter().for_each(|path| remove(sim, &with_note(path)));
+}
+
+#[test]
+fn the_log_of_an_earlier_version_is_protected_from_its_first_start_on() {
+    let sim = SimDisk::new();
+    with_abort(&sim).close().unwrap();
+    remove(&sim, &files(&sim, "last-abort"));
+    open(&sim, LogConfig::default(), LastShutdown::Clean).close().unwrap();
+    remove_all_with_notes(&sim);
+    assert_eq!(committed(&open(&sim, LogConfig::default(), LastShutdown::Clean).reader()), (vec![2], 3));
+}
+
+#[test]
+fn indexes_and_notes_may_be_removed_before_their_first_use() {
+    type Use = fn(&SimDisk, Vec<Log>) -> Log;
+    let uses: [Use; 4] = [
+        |_, mut logs| logs.remove(0),
+        |_, logs| fork(&logs[0], i64::MAX),
+        |sim, _| open(sim, small(), LastShutdown::ProcessCrash),
+        |sim, logs| {
+            close_all(logs);
+            open_all(sim).remove(0)
+        },
+    ];
+    for (number, used) in uses.into_iter().enumerate() {
+        let (sim, model) = many();
+        let logs = open_all(&sim);
+        logs[0].reader().segment_list().all().iter().for_each(|segment| segment.close_files());
+        remove_all_with_notes(&sim);
+        assert_eq!(committed(&used(&sim, logs).reader()), model.expected(), "use {number}");
+    }
+}
+
+#[test]
+fn an_index_and_its_note_may_be_removed_after_a_compaction() {
+    let sim = SimDisk::new();
+    let (mut log, mut model) = (create(&sim, LogConfig::default()), TransactionModel::default());
+    for action in [Action::Plain, Action::Write(1), Action::End(1, Abort)] {
+        model.run(&mut log, action);
+        log.seal().unwrap();
+    }
+    begin_segment(&mut log);
+    compact(&mut log, NOW.0);
+    let aborted = |log: &Log| log.reader().aborted_among(&(Offset(0)..Offset(3))).unwrap().len();
+    assert_eq!((files(&sim, ".txnindex").len(), log.reader().segment_count()), (1, 2));
+    remove_all_with_notes(&sim);
+    assert_eq!(aborted(&log), 1);
 }
 
 #[test]
@@ -180,9 +245,23 @@ fn many() -> (SimDisk, TransactionModel) {
         names.map(|name| NewLog { name: name.to_owned(), topic_id: TOPIC_ID, config: small().into() }).to_vec();
     let mut logs: Vec<Log> = dir.create_logs(wanted, 1).into_iter().map(Result::unwrap).collect();
     write(&mut logs[0], &mut model);
+    close_all(logs);
+    (sim, model)
+}
+
+fn close_all(logs: Vec<Log>) {
+    let dir = Arc::clone(logs[0].dir());
     assert!(dir.close_logs(logs, 1).iter().all(Result::is_ok));
     dir.mark_clean_shutdown().unwrap();
-    (sim, model)
+}
+
+/// Opens all logs after a graceful shutdown. The one with transactions comes first.
+fn open_all(sim: &SimDisk) -> Vec<Log> {
+    let dir = log_dir(sim);
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
+    let mut wanted: Vec<_> = dir.logs().unwrap().into_iter().map(|name| (name, small().into())).collect();
+    wanted.sort_by_key(|(name, _)| name != NAME);
+    dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {}).into_iter().map(Result::unwrap).collect()
 }
 
 #[test]
@@ -195,15 +274,9 @@ fn a_start_that_looks_at_no_file_serves_no_aborted_record_either() {
             let before = Disk::sim(copy.clone()).read(path).unwrap();
             lose(&copy, path, loss);
             for round in 0..2 {
-                let dir = log_dir(&copy);
-                assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
-                let wanted: Vec<_> = dir.logs().unwrap().into_iter().map(|name| (name, small().into())).collect();
-                let logs = dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {});
-                let logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
-                let log = logs.iter().find(|log| log.name() == NAME).unwrap();
-                assert_eq!(committed(&log.reader()), model.expected(), "round {round}, {} {what}", path.display());
-                assert!(dir.close_logs(logs, 1).iter().all(Result::is_ok));
-                dir.mark_clean_shutdown().unwrap();
+                let logs = open_all(&copy);
+                assert_eq!(committed(&logs[0].reader()), model.expected(), "round {round}, {} {what}", path.display());
+                close_all(logs);
             }
             let now = Disk::sim(copy).read(path).unwrap();
             assert!(now == before || what == "with garbage behind", "{} {what}", path.display());
@@ -223,8 +296,8 @@ fn an_index_may_be_removed_while_its_log_is_open() {
         files(&sim, ".txnindex").iter().for_each(|path| disk.remove_file(path).unwrap());
         let options = ReadOptions { max_bytes: 100, ..ReadOptions::up_to(reader.end()) };
         // Opens the other files of the segment again.
-        reader.read(record::Offset(0), options).unwrap();
-        let cached = reader.read_committed(record::Offset(0), ReadOptions { mode: ReadMode::CachedOnly, ..options });
+        reader.read(Offset(0), options).unwrap();
+        let cached = reader.read_committed(Offset(0), ReadOptions { mode: ReadMode::CachedOnly, ..options });
         // In the second round the entries are in memory.
         assert!(round == 1 || matches!(cached, Err(ReadError::NotCached)), "{cached:?}");
         assert_eq!(committed(&reader), model.expected());

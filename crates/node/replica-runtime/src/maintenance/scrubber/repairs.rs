@@ -30,6 +30,7 @@ impl Scrubber {
         for partition in self.partitions().into_iter().filter(|partition| partition.reader().damaged_segments() > 0) {
             let (reader, active) = (partition.reader(), partition.reader().end().segment);
             reader.look_for_files();
+            partition.scrub().inspect(LogScrub::mark_refused_files);
             if reader.has_damaged_active_segment() && self.can_repair(&partition, active) {
                 partition.seal_for_scrub();
             }
@@ -117,7 +118,8 @@ impl Scrubber {
         }
         let source = UncleanSource::new(partition, &replicas, self.published.load().image(), self.broker);
         let run = SegmentRepairOptions { replica: &|from| source.read(from), ..run };
-        let (kept, given_up) = scrub.repair_uncleanly(base_offset, &run, &|offsets| source.salvage(offsets))?;
+        let (salvage, announce) = (|offsets: &_| source.salvage(offsets), |lost: &_| source.announce(lost, run.now));
+        let (kept, given_up) = scrub.repair_uncleanly(base_offset, &run, &salvage, &announce)?;
         if !given_up.is_empty() {
             tracing::error!(
                 log = partition.reader().log_name(),

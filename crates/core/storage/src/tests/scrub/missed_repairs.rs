@@ -1,0 +1,95 @@
+//! Tests of replicas that have missed an unclean repair, or whose leader has.
+
+use std::cell::RefCell;
+
+use record::ReplicatedBatches;
+
+use super::*;
+use crate::LogConfig;
+use crate::tests::compaction::{begin_segment, compact, header, keyed};
+
+/// Returns a log that has given up its first batch and announced that, and a copy of its disk from before the damage.
+fn repaired(sim: &SimDisk, config: LogConfig) -> (Log, SimDisk) {
+    let mut log = create(sim, config);
+    (0..3).for_each(|key| _ = append(&mut log, &[keyed(Compression::None, &[(&key.to_string(), Some("value"))])]));
+    log.flush().unwrap();
+    let snapshot = sim.fork_after_process_crash();
+    log.seal().unwrap();
+    log.flush().unwrap();
+    overwrite(sim, 65, |byte| !byte, 1);
+    check_all(&log);
+    let (scrub, run) = (log.scrub(), repair_run(&log, &|_| Err(io::ErrorKind::NotFound.into()), NOW));
+    let log = RefCell::new(log);
+    let announce = |lost: &[_]| {
+        lost.iter().for_each(|offsets| log.borrow_mut().announce_given_up(offsets, EPOCH, NOW).unwrap());
+        Ok(())
+    };
+    scrub.repair_uncleanly(Offset(0), &run, &|_| Ok(Vec::new()), &announce).unwrap();
+    (log.into_inner(), snapshot)
+}
+
+fn catch_up(follower: &mut Log, leader: &Log) {
+    let mut batches = read_all(&leader.reader()).unwrap();
+    batches.retain(|batch| batch.base >= follower.reader().end().offset.0);
+    follower.append_as_follower(&ReplicatedBatches::check(&bytes_of(&batches)).unwrap(), NOW).unwrap();
+}
+
+#[track_caller]
+fn assert_becomes_equal(follower: &mut Log, leader: &Log) {
+    catch_up(follower, leader);
+    repair_all(follower, &leader.reader()).unwrap();
+    assert_eq!(
+        (read_all(&follower.reader()).unwrap(), follower.damage()),
+        (read_all(&leader.reader()).unwrap(), vec![])
+    );
+}
+
+#[test]
+fn a_replica_from_before_the_repair_gives_up_the_same_records_whatever_crashes() {
+    let (leader, snapshot) = repaired(&SimDisk::new(), small());
+    let original = Disk::sim(snapshot.clone()).read(&first_segment()).unwrap();
+    let mut follower = open(&snapshot, small(), LastShutdown::ProcessCrash);
+    snapshot.forget_history();
+    catch_up(&mut follower, &leader);
+    assert!(matches!(read_batch(&follower.reader(), Offset(0)), Err(ReadError::Corrupt { .. })));
+    assert_becomes_equal(&mut follower, &leader);
+    for crashed in snapshot.crash_points() {
+        let lost_all = crashed.power_failure(PowerLossOutcome::None);
+        assert_becomes_equal(&mut open(&crashed, small(), LastShutdown::ProcessCrash), &leader);
+        assert_becomes_equal(&mut open(&lost_all, small(), LastShutdown::PowerFailure), &leader);
+    }
+    let kept = Path::new("/data/quarantine").join(NAME).join(first_segment().file_name().unwrap());
+    assert_eq!(Disk::sim(snapshot).read(&kept).unwrap(), original);
+}
+
+#[test]
+fn an_announcement_changes_nothing_in_a_replica_that_has_the_markers_or_the_damage() {
+    let sim = SimDisk::new();
+    let (leader, snapshot) = repaired(&sim, small());
+    let mut log = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
+    log.truncate_to(Offset(3)).unwrap();
+    overwrite(&snapshot, 65, |byte| !byte, 1);
+    for mut follower in [log, open(&snapshot, small(), LastShutdown::Clean), create(&SimDisk::new(), small())] {
+        catch_up(&mut follower, &leader);
+        assert!(!follower.reader().is_overwritten(Offset(0)));
+    }
+}
+
+#[test]
+fn a_replica_takes_the_records_back_if_its_leader_is_from_before_the_repair() {
+    let (mut follower, snapshot) = repaired(&SimDisk::new(), small());
+    follower.truncate_to_quarantine(Offset(3)).unwrap();
+    assert_becomes_equal(&mut follower, &open(&snapshot, small(), LastShutdown::ProcessCrash));
+}
+
+#[test]
+fn compactions_keep_an_announcement() {
+    let (mut log, _) = repaired(&SimDisk::new(), LogConfig { is_compacted: true, ..small() });
+    for round in 0..3 {
+        begin_segment(&mut log);
+        compact(&mut log, NOW.0 + round * 2 * RULES.delete_retention_ms);
+    }
+    let marker = read_all(&log.reader()).unwrap().into_iter().find(|batch| header(batch).base_offset == Offset(3));
+    let announced = record::announced_offsets(&record::Batch::parse(&marker.unwrap().bytes).unwrap());
+    assert_eq!(announced, Some(Offset(0)..Offset(1)));
+}
