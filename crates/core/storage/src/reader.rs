@@ -329,7 +329,7 @@ fn read_in(
         };
         if let Some((first, file_len)) = found {
             let slice = slice(segment, &first, end, options).map_err(|error| segment.read_error(error))?;
-            // Once the response has begun, a short file can only end the connection, and nobody learns which one it was.
+            // Once the response has begun, a short file can only end the connection, and nobody learns its name.
             if slice.as_ref().zip(file_len).is_some_and(|(slice, len)| len < first.position + slice.len) {
                 return Err(ReadError::Io(io::ErrorKind::UnexpectedEof.into()));
             }

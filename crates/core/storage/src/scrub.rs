@@ -136,7 +136,7 @@ impl LogScrub {
     /// Marks the segments as overwritten whose files readers have refused, unless the right ones are back. Blocks.
     pub fn mark_refused_files(&self) {
         for pair in self.reader.segment_list().all().windows(2).filter(|pair| pair[0].is_refused()) {
-            // Another file may have got the name. After an error the segment stays refused, and the next call tries again.
+            // Another file may have got the name. After an error the segment stays refused until the next call.
             pair[0].close_files();
             if pair[0].checked_len(ReadMode::MayBlock).is_err() {
                 let _ = self.mark_if_overwritten(&pair[0], pair[1].base_offset);

@@ -4,12 +4,13 @@
 //!   full, and `indexer` which batches get entries in an `index`. `unwritten_entries` collects the latest ones.
 //! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the headers from there.
 //!   `header_replay` does that across segments. `missing_batches` decides whether readers pass lost ones, and
-//!   `overwritten` keeps them from a file that the broker has not written.
+//!   `overwritten` keeps them from a file that the broker has not written, with `examined_lengths`.
 //! - Leaving the log: `rename_for_deletion` renames the files, and `removed_batches` keeps the batches that a
 //!   truncation must not lose.
 
 pub(crate) mod active;
 pub(crate) mod batch_scan;
+mod examined_lengths;
 pub(crate) mod header_replay;
 pub(crate) mod header_scan;
 pub(crate) mod index;
@@ -36,8 +37,8 @@ use crate::files::open_files::{LazyFile, LogFiles, ReadMode};
 use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::transactions::TransactionIndex;
+use examined_lengths::ExaminedLengths;
 use index::{OffsetIndexEntry, SparseIndex, TimeIndexEntry};
-use overwritten::ExaminedLengths;
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one:
 /// readers take that from the end of the log. Its files are opened on first use.

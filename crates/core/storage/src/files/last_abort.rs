@@ -2,8 +2,8 @@
 //! the format of `offset-gaps`.
 //!
 //! A segment whose index of aborted transactions is gone with its note looks like one that never had an index. The
-//! inventory knows better, but only of older segments. For the others, this file tells a start when to read the batches.
-//! It is not synced, and an offset that is too high only costs time.
+//! inventory knows better, but only of older segments. For the others, this file tells a start when to read the
+//! batches. It is not synced, and an offset that is too high only costs time.
 
 use std::io;
 use std::path::Path;

@@ -381,7 +381,7 @@ impl LazyFile {
         if is_read { Ok(()) } else { Err(io::ErrorKind::WouldBlock.into()) }
     }
 
-    /// Returns this file like [`LazyFile::file`]. Fails with `WouldBlock` if it is closed, and `mode` forbids to open it.
+    /// Returns this file like [`LazyFile::file`]. Fails with `WouldBlock` if `mode` forbids opening it.
     pub(crate) fn file_with(&self, mode: ReadMode) -> io::Result<Arc<File>> {
         match mode {
             ReadMode::MayBlock => self.file(),

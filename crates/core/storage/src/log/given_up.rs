@@ -18,7 +18,7 @@ use crate::segment::Segment;
 use crate::segment::header_replay::replay;
 use crate::transactions::is_loss;
 
-/// What a replica may have at offsets that an unclean repair has given up.
+/// The batches that a replica may have at offsets that an unclean repair has given up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Content {
     /// The batches from before the damage.

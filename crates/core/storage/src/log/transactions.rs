@@ -186,6 +186,7 @@ impl Log {
     }
 
     fn rebuild_aborted(&self) -> io::Result<()> {
+        self.note_last_abort()?;
         let (list, end) = (self.shared.segments.load(), self.active.end(self.next_offset));
         self.active.segment().transactions.replace(&aborted_transactions::in_last(list.all(), end.position)?)
     }
@@ -194,13 +195,16 @@ impl Log {
     /// entries are lost. If that has happened already, rebuilds the index.
     pub(super) fn note_aborted(&self) -> io::Result<()> {
         let index = &self.active.segment().transactions;
-        if index.needs_first_note() || index.has_lost() {
-            last_abort::store(self.dir.disk(), self.files().dir(), self.active.segment().base_offset)?;
-        }
         if index.has_lost() {
             self.rebuild_aborted()?;
+        } else if index.needs_first_note() {
+            self.note_last_abort()?;
         }
         index.write_note_if_changed()
+    }
+
+    fn note_last_abort(&self) -> io::Result<()> {
+        last_abort::store(self.dir.disk(), self.files().dir(), self.active.segment().base_offset)
     }
 
     /// Replaces the transactions that hold back the last stable offset by those that are open according to the

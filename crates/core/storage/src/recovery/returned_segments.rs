@@ -57,8 +57,8 @@ fn by_inventory<'l>(
 
 /// Returns the first of the `later` segments, as far as the one at `base` provably reaches over all of their offsets.
 ///
-/// A compaction may have removed the last records of the last one. But only its file shows that, and it may have deleted
-/// keys. So it is returned too, and its further offsets count as lost.
+/// The last one may have further offsets, whose records a compaction has removed. Nothing proves that, but the file may
+/// bring back deleted keys. So it is returned too, and those offsets count as lost.
 fn by_batches<'l>(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,

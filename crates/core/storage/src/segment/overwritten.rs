@@ -4,8 +4,6 @@
 //! deleted keys, lack the records of merged segments, and contradict other replicas. So all of it counts as damage.
 
 use std::io;
-use std::sync::atomic::AtomicU32;
-use std::sync::atomic::Ordering::Relaxed;
 
 use record::Offset;
 
@@ -16,25 +14,6 @@ use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
 use crate::read_error::BatchHeaderScanError;
 
-/// The unexpected lengths that readers have found a segment's file to have, so that each is examined only once.
-#[derive(Debug)]
-pub(super) struct ExaminedLengths {
-    /// A length with which the file only has lost or gained bytes at its end.
-    harmless: AtomicU32,
-    /// The length of the file while it is another version. A segment isn't marked for that, because somebody may be
-    /// in the middle of copying the right file.
-    refused: AtomicU32,
-}
-
-/// No file of batches is as long as this.
-const NO_LENGTH: u32 = u32::MAX;
-
-impl Default for ExaminedLengths {
-    fn default() -> ExaminedLengths {
-        ExaminedLengths { harmless: AtomicU32::new(NO_LENGTH), refused: AtomicU32::new(NO_LENGTH) }
-    }
-}
-
 impl Segment {
     /// Returns the length of a sealed segment's file before a read; `None` if the segment is active or empty.
     ///
@@ -43,26 +22,23 @@ impl Segment {
     pub(crate) fn checked_len(&self, mode: ReadMode) -> Result<Option<u32>, BatchHeaderScanError> {
         let Some(size) = self.sealed_size().filter(|size| *size > 0) else { return Ok(None) };
         let len = self.log.file_with(mode)?.len()?.min(i32::MAX as u64) as u32;
-        let (ExaminedLengths { harmless, refused }, known) = (&self.examined, self.examined.refused.load(Relaxed));
-        if len != size && len != known && len != harmless.load(Relaxed) {
-            if mode == ReadMode::CachedOnly {
-                return Err(io::Error::from(io::ErrorKind::WouldBlock).into());
-            }
-            let is_other = self.if_overwritten_since(len, Offset(i64::MAX))?.is_some();
-            (if is_other { refused } else { harmless }).store(len, Relaxed);
-        }
-        if len == refused.load(Relaxed) {
+        let is_other_version = match self.examined.is_other_version(len) {
+            _ if len == size => false,
+            Some(known) => known,
+            None if mode == ReadMode::CachedOnly => return Err(io::Error::from(io::ErrorKind::WouldBlock).into()),
+            None => self.if_overwritten_since(len, Offset(i64::MAX))?.is_some(),
+        };
+        if is_other_version {
+            self.examined.note_refused(len);
             return Err(BatchHeaderScanError::NoBatch { position: 0 });
         }
-        if known != NO_LENGTH {
-            refused.store(NO_LENGTH, Relaxed);
-        }
+        self.examined.note_accepted(len);
         Ok(Some(len))
     }
 
     /// Returns whether the last reader has found another version of the file.
     pub(crate) fn is_refused(&self) -> bool {
-        self.examined.refused.load(Relaxed) != NO_LENGTH
+        self.examined.is_refused()
     }
 
     /// Returns this sealed segment as an overwritten one, if its file has got `len` bytes of other batches while the

@@ -87,6 +87,7 @@ fn compactions_keep_an_announcement() {
     let (mut log, _) = repaired(&SimDisk::new(), LogConfig { is_compacted: true, ..small() });
     for round in 0..3 {
         begin_segment(&mut log);
+        log.seal().unwrap();
         compact(&mut log, NOW.0 + round * 2 * RULES.delete_retention_ms);
     }
     let marker = read_all(&log.reader()).unwrap().into_iter().find(|batch| header(batch).base_offset == Offset(3));
