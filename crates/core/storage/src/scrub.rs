@@ -118,6 +118,13 @@ impl LogReader {
         self.segment_list().from(offset).first().is_some_and(|segment| segment.is_overwritten())
     }
 
+    /// Returns whether the overwritten segment at `base_offset` has a file of the right size again. Blocks.
+    pub fn has_right_file_again(&self, base_offset: Offset) -> bool {
+        let list = self.segment_list();
+        let [segment, next, ..] = list.from(base_offset) else { return false };
+        segment.is_overwritten() && segment.has_listed_size(next.base_offset).unwrap_or(false)
+    }
+
     /// Returns the base offset of the first segment from `offset` on without known damage, if its file is too short.
     pub fn shortened_segment(&self, offset: Offset) -> Option<Offset> {
         let list = self.segment_list();
@@ -133,12 +140,14 @@ impl LogReader {
 }
 
 impl LogScrub {
-    /// Marks the segments as overwritten whose files readers have refused, unless the right ones are back. Blocks.
-    pub fn mark_refused_files(&self) {
-        for pair in self.reader.segment_list().all().windows(2).filter(|pair| pair[0].is_refused()) {
-            // Another file may have got the name. After an error the segment stays refused until the next call.
+    /// Marks the segments as overwritten whose files readers have refused, unless the right ones are back. Also notes
+    /// the new sizes of those that were overwritten again. Blocks.
+    pub fn mark_changed_files(&self) {
+        let list = self.reader.segment_list();
+        for pair in list.all().windows(2).filter(|pair| pair[0].is_refused() || pair[0].is_overwritten()) {
+            // Another file may have got the name. After an error the segment stays as it is until the next call.
             pair[0].close_files();
-            if pair[0].checked_len(ReadMode::MayBlock).is_err() {
+            if pair[0].is_overwritten() || pair[0].checked_len(ReadMode::MayBlock).is_err() {
                 let _ = self.mark_if_overwritten(&pair[0], pair[1].base_offset);
             }
         }
@@ -173,6 +182,12 @@ impl LogScrub {
     pub fn repair(&self, base_offset: Offset, run: &SegmentRepairOptions<'_>) -> Result<PathBuf, SegmentRepairError> {
         // Records that are not committed may differ between the replicas.
         self.with_repair(base_offset, run, !self.reader.is_overwritten(base_offset), |repair| {
+            if self.reader.has_right_file_again(base_offset) {
+                match repair.accept_file() {
+                    Err(SegmentRepairError::MoreDamage { .. }) => {}
+                    accepted => return accepted,
+                }
+            }
             match repair.lost.last() {
                 Some(lost) if lost.offsets.end > run.stable => Err(SegmentRepairError::Unstable),
                 _ => repair.run(),
@@ -311,6 +326,9 @@ impl LogScrub {
         // The survey reports a file that can't be read.
         let found = disk.metadata_len(&files::path(log, segment.base_offset, files::LOG)).ok();
         let Some(found) = found.and_then(|len| u32::try_from(len).ok()) else { return Ok(false) };
+        if segment.is_overwritten() {
+            return Ok(Some(found) != segment.sealed_size() && self.publish(segment, segment.as_overwritten(found)));
+        }
         // If a compaction has changed the file, the segment has left the log.
         let is_marked = segment.if_overwritten_since(found, end)?.is_some_and(|marked| self.publish(segment, marked));
         if is_marked {

@@ -7,6 +7,7 @@ use harness::tools::output_of;
 use harness::{BrokerPlacement, ottla_binary};
 
 use super::{Cluster, ListenerSecurity, TOPIC, ids};
+use crate::replication::Nodes;
 
 /// The brokers of a cluster whose first node is its only controller.
 const BROKERS: [i32; 3] = [2, 3, 4];
@@ -67,6 +68,15 @@ fn the_operator_continues_without_a_node_and_gets_the_best_log() {
     cluster.until("all get leaders", &["cluster", "elect"], |_| true);
     cluster.assert_works();
     assert_eq!(cluster.ottla(&["cluster", "elect"]), "every partition has a leader\n");
+}
+
+#[test]
+fn an_election_names_a_leader_that_does_not_count_as_down_yet() {
+    let mut nodes = Nodes::start_with(3, &["--set", "broker.session.timeout.ms=600000"]);
+    let topic = nodes.create("single", &["--partitions", "3", "--replication-factor", "1"]);
+    nodes.node_mut(3).kill();
+    let said = nodes.ottla(&["cluster", "elect", "--topic", &topic], "");
+    assert!(said.starts_with("elected no leader; the leader of 1 partition doesn't answer"), "{said}");
 }
 
 /// The controller has missed elections, new replicas of a partition, and ids of producers.

@@ -4,12 +4,13 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use harness::batch::{self, Identity, Record};
 use harness::connection::Connection;
 use harness::tools::output_of;
 
 use super::all_replicas::{ALLOW, assert_whole_except, damage, filled};
 use super::last_batch::checked;
-use super::{BATCHES, KEYS, SCRUBBING, has_logged, options, until, write};
+use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, options, until, write};
 use crate::cluster::ended;
 use crate::operations::links::on;
 use crate::replication::Nodes;
@@ -73,4 +74,59 @@ fn the_other_replica_takes_the_records_back_if_the_node_is_elected() {
     until("the segment is replaced", || !checked(nodes.running()).contains("damaged segment"));
     nodes.assert_equal_logs(&topic);
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
+}
+
+#[test]
+fn a_follower_that_has_compacted_with_given_up_records_gets_the_older_values_back() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let waits = "min.compaction.lag.ms=3600000";
+    let configs = ["cleanup.policy=compact", "segment.bytes=1048576", "min.cleanable.dirty.ratio=0", waits];
+    let topic = nodes.create("compacted", &configs.map(|config| ["--config", config]).concat());
+    let leader = nodes.partitions(&topic)[0].leader;
+    // Each batch fills a segment.
+    for (key, value) in [("key", "old"), ("key", "new"), ("other", "end")] {
+        let record = Record { key: Some(key.into()), ..Record::of(value.repeat(200_000)) };
+        Connection::open(nodes.node(leader)).produce(&topic, 0, batch::encode(Identity::NONE, &[record])).unwrap();
+    }
+    nodes.until_in_sync(&topic);
+    // The snapshot is compacted, and then all nodes go back to the time before.
+    let [earlier @ .., snapshot] = [(); 4].map(|()| tempfile::tempdir().unwrap());
+    let data = [1, 2, 3].map(|id| nodes.node(id).data_dir());
+    let restart_all = |nodes: &mut Nodes, change: &dyn Fn(&Path, &Path)| {
+        (1..=3).for_each(|id| nodes.node_mut(id).kill());
+        data.iter().zip(&earlier).for_each(|(data, earlier)| change(data, earlier.path()));
+        nodes.start_together(None);
+        nodes.until_led_by_another(&topic, 0, -1);
+    };
+    restart_all(&mut nodes, &replace);
+    on(nodes.running(), &format!("topic alter {topic} --set min.compaction.lag.ms=0"));
+    let log = nodes.node(3).partition_dir(&topic, 0);
+    until("the old value is gone", || fs::metadata(first_segment(nodes.node(3), &topic)).unwrap().len() < 1000);
+    copy_while_stopped(&mut nodes, 3, &log, snapshot.path());
+    let second = "00000000000000000001.log";
+    restart_all(&mut nodes, &|data, earlier| {
+        replace(earlier, data);
+        fs::write(data.join(format!("{topic}-0/{second}")), b"").unwrap();
+    });
+    on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
+    until("the new value is given up", || (1..=3).any(|id| has_logged(nodes.node(id), &["were given up"])));
+    nodes.until_in_sync(&topic);
+    // With the damage, the follower gets the markers before their announcement.
+    for has_damage in [false, true] {
+        if has_damage {
+            let mut bytes = fs::read(snapshot.path().join(second)).unwrap();
+            bytes[16] ^= 1;
+            fs::write(snapshot.path().join(second), bytes).unwrap();
+        }
+        nodes.node_mut(3).kill();
+        replace(snapshot.path(), &log);
+        nodes.until(&topic, "the node is out of sync", |all| !all[0].isr.contains(&3));
+        nodes.node_mut(3).start_again();
+        nodes.until_in_sync(&topic);
+        until("the old value is back", || {
+            fs::metadata(first_segment(nodes.node(3), &topic)).is_ok_and(|file| file.len() > 1000)
+        });
+        until("all is repaired", || !checked(nodes.running()).contains("damaged segment"));
+        nodes.assert_equal_logs(&topic);
+    }
 }

@@ -11,22 +11,50 @@ use super::Batch;
 use super::builder::BatchBuilder;
 use super::header::BatchHeader;
 use super::records::Header;
+use super::restored::placeholder_marker;
 use super::transaction_marker::LIMITS;
 use crate::codec::Compression;
 use crate::ids::Offset;
 
-/// The key of the header. Its value has the first offset and the exclusive end, each in 8 bytes, and any padding.
+/// The key of the header. Its value has the first offset and the exclusive end, each in 8 bytes. Any padding follows,
+/// or in an announcement the third offset.
 const KEY: &[u8] = b"ottla.given.up";
 
-/// Returns `marker` with a note that names the given-up `offsets`, and `padding` unused bytes.
+/// The content of a marker at the end of a log, with which a leader tells its followers of an unclean repair.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GivenUpAnnouncement {
+    /// The given-up offsets.
+    pub offsets: Range<Offset>,
+    /// The offset up to which the leader's log was compacted. Given-up records below it have replaced older ones.
+    pub compacted_to: Offset,
+}
+
+impl GivenUpAnnouncement {
+    /// Returns the marker.
+    pub fn to_batch(&self) -> Vec<u8> {
+        with_note(&placeholder_marker(self.offsets.end), &self.offsets, &self.compacted_to.0.to_be_bytes())
+    }
+
+    /// Returns the announcement in `batch`, if it is one.
+    pub fn read(batch: &Batch<'_>) -> Option<GivenUpAnnouncement> {
+        let (offsets, compacted_to) = note(batch).filter(|(offsets, _)| offsets.end <= batch.header().base_offset)?;
+        Some(GivenUpAnnouncement { offsets, compacted_to: compacted_to? })
+    }
+}
+
+/// Returns `marker` with the note that its offset is one of the given-up `offsets`, and `padding` unused bytes.
 ///
 /// # Panics
 /// If `marker` is no valid batch with a record.
 pub fn with_given_up(marker: &[u8], offsets: &Range<Offset>, padding: usize) -> Vec<u8> {
+    with_note(marker, offsets, &vec![0; padding])
+}
+
+fn with_note(marker: &[u8], offsets: &Range<Offset>, rest: &[u8]) -> Vec<u8> {
     let (batch, mut scratch) = (Batch::parse(marker).expect("the marker is valid"), Vec::new());
     let record = batch.records(&LIMITS, &mut scratch).ok().and_then(|mut records| records.next()?.ok());
     let (record, old) = (record.expect("the marker has a record"), batch.header());
-    let value = [&offsets.start.0.to_be_bytes()[..], &offsets.end.0.to_be_bytes(), &vec![0; padding]].concat();
+    let value = [&offsets.start.0.to_be_bytes()[..], &offsets.end.0.to_be_bytes(), rest].concat();
     let note = Header { key: KEY, value: Some(&value) };
     let mut builder = BatchBuilder::new(Compression::None);
     builder.producer(old.producer_id, old.producer_epoch, -1).transactional(old.attributes.is_transactional());
@@ -37,35 +65,27 @@ pub fn with_given_up(marker: &[u8], offsets: &Range<Offset>, padding: usize) -> 
     noted
 }
 
-/// Returns a marker for the end of a log, which announces that the earlier `offsets` are given up.
-pub fn given_up_announcement(offsets: &Range<Offset>) -> Vec<u8> {
-    with_given_up(&super::restored::placeholder_marker(offsets.end), offsets, 0)
-}
-
 /// Returns the given-up offsets in whose place `batch` stands; `None` if it is no marker of an unclean repair.
 pub fn given_up_offsets(batch: &Batch<'_>) -> Option<Range<Offset>> {
-    noted_offsets(batch).filter(|offsets| offsets.contains(&batch.header().base_offset))
+    note(batch).map(|(offsets, _)| offsets).filter(|offsets| offsets.contains(&batch.header().base_offset))
 }
 
-/// Returns the earlier offsets that `batch` announces as given up; `None` if it is no announcement.
-pub fn announced_offsets(batch: &Batch<'_>) -> Option<Range<Offset>> {
-    noted_offsets(batch).filter(|offsets| offsets.end <= batch.header().base_offset)
-}
-
-fn noted_offsets(batch: &Batch<'_>) -> Option<Range<Offset>> {
+/// Returns the given-up offsets in the note of `batch`, and any offset that follows them.
+fn note(batch: &Batch<'_>) -> Option<(Range<Offset>, Option<Offset>)> {
     if !batch.header().attributes.is_control() {
         return None;
     }
     let mut scratch = Vec::new();
     let mut record = batch.records(&LIMITS, &mut scratch).ok()?.next()?.ok()?;
-    let (start, end) = record.headers.find(|header| header.key == KEY)?.value?.split_first_chunk()?;
-    Some(Offset(i64::from_be_bytes(*start))..Offset(i64::from_be_bytes(*end.first_chunk()?)))
+    let (words, _) = record.headers.find(|header| header.key == KEY)?.value?.as_chunks();
+    let mut offsets = words.iter().map(|word| Offset(i64::from_be_bytes(*word)));
+    Some((offsets.next()?..offsets.next()?, offsets.next()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult, placeholder_marker};
+    use crate::{ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult};
 
     #[test]
     fn a_note_changes_nothing_else_in_a_marker() {
@@ -79,15 +99,16 @@ mod tests {
             assert_eq!(BatchHeader { batch_length, crc, ..*noted.header() }, *plain.header());
             assert_eq!(TransactionMarker::read(&noted), TransactionMarker::read(&plain));
             assert_eq!([&plain, &noted].map(given_up_offsets), [None, Some(offsets.clone())]);
-            assert_eq!(announced_offsets(&noted), None);
+            assert_eq!(GivenUpAnnouncement::read(&noted), None);
         }
     }
 
     #[test]
     fn an_announcement_stands_in_for_no_records() {
-        let bytes = given_up_announcement(&(Offset(2)..Offset(5)));
+        let announcement = GivenUpAnnouncement { offsets: Offset(2)..Offset(5), compacted_to: Offset(3) };
+        let bytes = announcement.to_batch();
         let marker = Batch::parse(&bytes).unwrap();
-        assert_eq!((announced_offsets(&marker), given_up_offsets(&marker)), (Some(Offset(2)..Offset(5)), None));
+        assert_eq!((GivenUpAnnouncement::read(&marker), given_up_offsets(&marker)), (Some(announcement), None));
     }
 
     #[test]

@@ -80,7 +80,7 @@ impl CompactionRecordFilter<'_> {
             // Consumers need the marker as long as the log has a batch of its transaction.
             _ if is_needed => Ok(BatchRetentionDecision::Keep),
             // Later links and backups must learn of the loss too, and so must replicas that return.
-            _ if record::given_up_offsets(batch).or_else(|| record::announced_offsets(batch)).is_some() => {
+            _ if record::given_up_offsets(batch).is_some() || record::GivenUpAnnouncement::read(batch).is_some() => {
                 Ok(BatchRetentionDecision::Keep)
             }
             Some(horizon) if self.has_passed(horizon) => Ok(self.without_records(header)),

@@ -52,8 +52,6 @@ pub struct Log {
     /// The end offset at which the last process closed the log, or -1 if it did not close the log. If the log still
     /// ends there, closing it again writes nothing.
     pub(super) closed_at: Offset,
-    /// The end offset at which the log was opened.
-    pub(super) opened_at: Offset,
     /// `true` if a truncation has lowered offsets of the checkpoints, and found no room to store them.
     pub(super) owes_checkpoints: bool,
     /// `true` if the file `offset-gaps` is known to exist. It allows the log to have gaps between its batches.
@@ -101,7 +99,6 @@ impl Log {
             is_retiring,
             durable_start,
             closed_at,
-            opened_at: next_offset,
             owes_checkpoints: false,
             may_have_gaps: false,
             inherited_end: Offset(0),

@@ -58,7 +58,7 @@ impl<'a> LostMarkers<'a> {
             unended: BTreeMap::new(),
             padding,
         };
-        visit_batches(repair, start..repair.segment.base_offset, |header| {
+        visit_batches(repair, start..repair.segment.base_offset, |header, _| {
             markers.see(header);
             ControlFlow::Continue(())
         })?;
@@ -125,10 +125,10 @@ impl<'a> LostMarkers<'a> {
     ) -> Result<BTreeSet<ProducerId>, CompactionError> {
         let (mut continued, mut committed) = (BTreeSet::new(), BTreeSet::new());
         let mut next = from;
-        visit_batches(self.repair, from..self.known_end, |header| {
+        visit_batches(self.repair, from..self.known_end, |header, may_hide_records| {
             let (id, is_marker) = (header.producer_id, header.attributes.is_control());
             // Another loss, repaired or not, may hide a marker and a restart of the producer.
-            let is_unbroken = header.base_offset == next && !(is_marker && id.0 < 0);
+            let is_unbroken = header.base_offset == next && !may_hide_records;
             next = header.next_offset();
             if !is_unbroken || next > self.known_end {
                 return ControlFlow::Break(());
@@ -150,7 +150,7 @@ impl<'a> LostMarkers<'a> {
     fn without_commit_marker(&self, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
         let (mut sought, mut lacking) = (self.unended.clone(), Vec::new());
         sought.retain(|_, latest| self.is_committed(latest));
-        visit_batches(self.repair, from..Offset(i64::MAX), |header| {
+        visit_batches(self.repair, from..Offset(i64::MAX), |header, _| {
             if header.attributes.is_control()
                 && let Some(latest) = sought.remove(&header.producer_id)
                 && self.aborts_before(&latest, header.next_offset())
@@ -179,11 +179,12 @@ impl<'a> LostMarkers<'a> {
     }
 }
 
-/// Calls `visit` with the intact batches at `offsets`, until it breaks. Reads only their headers.
+/// Calls `visit` with the intact batches at `offsets`, until it breaks. It also gets whether the batch is a marker that
+/// may stand in for records.
 fn visit_batches(
     repair: &SegmentRepair<'_>,
     offsets: Range<Offset>,
-    mut visit: impl FnMut(&BatchHeader) -> ControlFlow<()>,
+    mut visit: impl FnMut(&BatchHeader, bool) -> ControlFlow<()>,
 ) -> Result<(), CompactionError> {
     let (end, list) = (repair.reader.end(), repair.reader.segment_list());
     for segment in list.from(offsets.start).iter().take_while(|segment| segment.base_offset < offsets.end) {
@@ -193,7 +194,9 @@ fn visit_batches(
         let mut scan = segment.scan(0, segment.bytes_before(end));
         while let Some(batch) = scan.next().map_err(|error| segment.scan_error(error))? {
             (repair.run.pace)(record::HEADER_LEN as u64)?;
-            if batch.header.next_offset() > offsets.start && visit(&batch.header).is_break() {
+            let is_placeholder = batch.header.attributes.is_control() && batch.header.producer_id.0 < 0;
+            let may_hide_records = is_placeholder && batch.announced(segment)?.is_none();
+            if batch.header.next_offset() > offsets.start && visit(&batch.header, may_hide_records).is_break() {
                 return Ok(());
             }
         }

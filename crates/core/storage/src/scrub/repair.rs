@@ -74,6 +74,18 @@ impl SegmentRepair<'_> {
         Ok(kept.expect("a repaired segment differs from the damaged one"))
     }
 
+    /// Writes an overwritten segment again with all batches of its file, which is the right one again. The indexes may
+    /// belong to another version.
+    pub(super) fn accept_file(&self) -> Result<PathBuf, SegmentRepairError> {
+        let bare = self.segment.bare_file(self.segment.sealed_size().unwrap_or_default());
+        let kept = self.replace(self.segment, |output| {
+            let source = SegmentBatchReader::open(&bare, 0, self.run.memory.buffer_bytes, self.run.pace)?;
+            output.differ()?;
+            self.copy(source, &LastOffsetsByKey::new(&self.run.secret), output)
+        })?;
+        Ok(kept.expect("the file was written again"))
+    }
+
     /// Returns the lost offsets of a compacted log whose tombstones may not have removed earlier values yet.
     fn uncompacted_losses(&self) -> Vec<Range<Offset>> {
         let start = self.reader.log_start_offset().max(self.compacted_to);

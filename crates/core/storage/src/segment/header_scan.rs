@@ -3,7 +3,7 @@
 use std::io;
 use std::ops::Range;
 
-use record::{Batch, BatchHeader, HEADER_LEN, MAGIC, Offset, TransactionMarker};
+use record::{Batch, BatchHeader, GivenUpAnnouncement, HEADER_LEN, MAGIC, Offset, TransactionMarker};
 
 use super::Segment;
 use crate::files::open_files::ReadMode;
@@ -44,7 +44,7 @@ impl LocatedBatch {
         if !self.header.attributes.is_control() {
             return Ok(None);
         }
-        Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(record::announced_offsets))
+        Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(GivenUpAnnouncement::read).map(|one| one.offsets))
     }
 
     /// Updates the state of the producer for this batch of `segment`.

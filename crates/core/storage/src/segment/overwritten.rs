@@ -9,7 +9,7 @@ use record::Offset;
 
 use super::index::{OffsetIndexEntry, SparseIndex};
 use super::{ClosedSegmentSizes, Damage, MissingBatches, Segment};
-use crate::files::inventory::InventoryEntry;
+use crate::files::inventory::{Inventory, InventoryEntry};
 use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
 use crate::read_error::BatchHeaderScanError;
@@ -83,6 +83,13 @@ impl Segment {
     /// may belong to another version.
     pub(crate) fn bare_file(&self, size: u32) -> Segment {
         Segment::compacted(&self.files, &ClosedSegmentSizes::unindexed(self.base_offset, size))
+    }
+
+    /// Returns whether the inventory has the segment, which ends at `end`, with its present size.
+    pub(crate) fn has_listed_size(&self, end: Offset) -> io::Result<bool> {
+        let inventory = Inventory::load(self.files.disk(), self.files.dir())?;
+        let size = self.sealed_size().filter(|size| *size > 0);
+        Ok(matches!(inventory.covering(&(self.base_offset..end)), Some([entry]) if Some(entry.size) == size))
     }
 
     pub(crate) fn is_overwritten(&self) -> bool {

@@ -151,17 +151,7 @@ impl Partition {
         now: Timestamp,
     ) -> Result<RemovedSegmentFiles, FollowerAppendError> {
         // Checksums are checked before the lock of the log is taken.
-        let batches = ReplicatedBatches::check(records)?;
-        match batches.last() {
-            // This node must learn of that epoch from the metadata first, or its log would be ahead of its own leader
-            // epoch.
-            Some(last) if last.partition_leader_epoch > fetched.epoch => {
-                return Err(FollowerAppendError::LaterEpoch(last.partition_leader_epoch));
-            }
-            // Every response holds the first batch as a whole, or nothing.
-            None if !records.is_empty() => return Err(FollowerAppendError::Cut(fetched.end)),
-            _ => {}
-        }
+        let batches = checked_batches(fetched, records)?;
         let mut removed = self.change_copy(fetched.epoch, |log, copy| {
             let end = self.reader.end().offset;
             if end != fetched.end {
@@ -180,6 +170,7 @@ impl Partition {
                 let start = leader.log_start.max(self.log_start_offset()).min(end);
                 return Ok(truncated_records::start_recopy(log, copy, start)?);
             }
+            log.follow_announcements(&batches, copy.fresh.is_some())?;
             let appended = log.append_as_follower(&batches, now);
             let has_all = batches.is_empty() && end >= leader.high_watermark;
             // Also after a full disk has refused the batches, because it may make space.
@@ -489,6 +480,24 @@ impl FollowerFlushFuture<'_> {
 impl Drop for FollowerFlushFuture<'_> {
     fn drop(&mut self) {
         self.withdraw();
+    }
+}
+
+/// Returns the batches in `records`, the leader's response to a fetch from `fetched`, if the follower may append them.
+fn checked_batches<'r>(
+    fetched: &FollowerFetchPosition,
+    records: &'r [u8],
+) -> Result<ReplicatedBatches<'r>, FollowerAppendError> {
+    let batches = ReplicatedBatches::check(records)?;
+    match batches.last() {
+        // This node must learn of that epoch from the metadata first, or its log would be ahead of its own leader
+        // epoch.
+        Some(last) if last.partition_leader_epoch > fetched.epoch => {
+            Err(FollowerAppendError::LaterEpoch(last.partition_leader_epoch))
+        }
+        // Every response holds the first batch as a whole, or nothing.
+        None if !records.is_empty() => Err(FollowerAppendError::Cut(fetched.end)),
+        _ => Ok(batches),
     }
 }
 

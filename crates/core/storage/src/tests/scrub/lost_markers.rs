@@ -74,7 +74,7 @@ fn a_lack_of_descriptors_aborts_no_committed_transaction() {
 
 /// Appends one batch for each character: `w` has a record of producer 1, `+` commits and `-` aborts its transaction,
 /// and `x` aborts one of producer 2. `|` begins a segment. Each transaction has its own epoch (KIP-890),
-/// unless `a` aborts it.
+/// unless `a` aborts it. `!` announces a repair.
 fn write_with_epochs(log: &mut Log, steps: &str) {
     let (id, mut epoch, mut sequence) = (ProducerId(1), ProducerEpoch(0), 0);
     for step in steps.chars() {
@@ -91,6 +91,7 @@ fn write_with_epochs(log: &mut Log, steps: &str) {
             }
             'x' => _ = log.end_transaction(&end(2, Abort), EPOCH, NOW).unwrap(),
             'a' => _ = log.end_transaction(&end(1, Abort), EPOCH, NOW).unwrap(),
+            '!' => log.announce_given_up(&(Offset(0)..Offset(0)), EPOCH, NOW).unwrap(),
             '|' => log.seal().unwrap(),
             _ => {
                 (epoch, sequence) = (ProducerEpoch(epoch.0 + 1), 0);
@@ -104,7 +105,9 @@ fn write_with_epochs(log: &mut Log, steps: &str) {
 
 #[test]
 fn the_epoch_of_a_transaction_shows_that_it_spans_a_gap() {
-    for (steps, expected) in [("w|x|w+|", &[0, 2][..]), ("w|x|w-|", &[]), ("w|-|w+|", &[2]), ("w|-w|+|", &[])] {
+    for (steps, expected) in
+        [("w|x|w+|", &[0, 2][..]), ("w|x|!w+|", &[0, 3]), ("w|x|w-|", &[]), ("w|-|w+|", &[2]), ("w|-w|+|", &[])]
+    {
         let sim = SimDisk::new();
         let mut log = create(&sim, small());
         write_with_epochs(&mut log, steps);

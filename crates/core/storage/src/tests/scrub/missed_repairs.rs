@@ -4,6 +4,8 @@ use std::cell::RefCell;
 
 use record::ReplicatedBatches;
 
+use super::lost_markers::give_up;
+use super::returned_files::assert_repairs;
 use super::*;
 use crate::LogConfig;
 use crate::tests::compaction::{begin_segment, compact, header, keyed};
@@ -31,7 +33,10 @@ fn repaired(sim: &SimDisk, config: LogConfig) -> (Log, SimDisk) {
 fn catch_up(follower: &mut Log, leader: &Log) {
     let mut batches = read_all(&leader.reader()).unwrap();
     batches.retain(|batch| batch.base >= follower.reader().end().offset.0);
-    follower.append_as_follower(&ReplicatedBatches::check(&bytes_of(&batches)).unwrap(), NOW).unwrap();
+    let bytes = bytes_of(&batches);
+    let batches = ReplicatedBatches::check(&bytes).unwrap();
+    follower.follow_announcements(&batches, false).unwrap();
+    follower.append_as_follower(&batches, NOW).unwrap();
 }
 
 #[track_caller]
@@ -83,6 +88,43 @@ fn a_replica_takes_the_records_back_if_its_leader_is_from_before_the_repair() {
 }
 
 #[test]
+fn a_replica_that_has_never_stopped_gives_up_the_same_records() {
+    let (leader, snapshot) = repaired(&SimDisk::new(), small());
+    let mut follower = create(&SimDisk::new(), small());
+    catch_up(&mut follower, &open(&snapshot, small(), LastShutdown::ProcessCrash));
+    assert_becomes_equal(&mut follower, &leader);
+}
+
+#[test]
+fn a_replica_gets_the_values_back_that_only_it_has_compacted_away_for_given_up_records() {
+    // The first segment becomes empty, or keeps another key.
+    for first_keys in [&["key"][..], &["key", "other"]] {
+        let (config, sim) = (LogConfig { is_compacted: true, segment_bytes: 100, ..small() }, SimDisk::new());
+        let mut leader = create(&sim, config.clone());
+        for keys in [first_keys, &["key"]] {
+            append(&mut leader, &[keyed(Compression::None, &Vec::from_iter(keys.iter().map(|key| (*key, Some("v")))))]);
+            leader.seal().unwrap();
+        }
+        leader.flush().unwrap();
+        let copies = [(); 3].map(|()| sim.fork_after_process_crash());
+        let [mut further, mut equal, mut compacted] =
+            copies.each_ref().map(|copy| open(copy, config.clone(), LastShutdown::ProcessCrash));
+        [&mut further, &mut equal, &mut compacted].into_iter().for_each(|log| _ = compact(log, NOW.0));
+        let lost = Offset(first_keys.len() as i64)..Offset(first_keys.len() as i64 + 1);
+        Disk::sim(sim.clone()).open(&files(&sim, ".log")[1], OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
+        check_all(&leader);
+        give_up(&leader).unwrap();
+        [&mut leader, &mut compacted].into_iter().for_each(|log| log.announce_given_up(&lost, EPOCH, NOW).unwrap());
+
+        catch_up(&mut further, &leader);
+        assert_repairs(&open(&copies[0].fork_after_process_crash(), config, LastShutdown::ProcessCrash), &leader);
+        assert_repairs(&further, &leader);
+        catch_up(&mut equal, &compacted);
+        assert!(!equal.reader().has_known_damage(Offset(0)));
+    }
+}
+
+#[test]
 fn compactions_keep_an_announcement() {
     let (mut log, _) = repaired(&SimDisk::new(), LogConfig { is_compacted: true, ..small() });
     for round in 0..3 {
@@ -91,6 +133,6 @@ fn compactions_keep_an_announcement() {
         compact(&mut log, NOW.0 + round * 2 * RULES.delete_retention_ms);
     }
     let marker = read_all(&log.reader()).unwrap().into_iter().find(|batch| header(batch).base_offset == Offset(3));
-    let announced = record::announced_offsets(&record::Batch::parse(&marker.unwrap().bytes).unwrap());
-    assert_eq!(announced, Some(Offset(0)..Offset(1)));
+    let announced = record::GivenUpAnnouncement::read(&record::Batch::parse(&marker.unwrap().bytes).unwrap());
+    assert_eq!(announced.map(|one| one.offsets), Some(Offset(0)..Offset(1)));
 }

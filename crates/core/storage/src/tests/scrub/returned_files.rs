@@ -64,7 +64,7 @@ fn copy_of(sim: &SimDisk) -> Log {
 
 /// Repairs all segments of a compacted `log`, and checks that it then has the records of the `other` one.
 #[track_caller]
-fn assert_repairs(log: &Log, other: &Log) {
+pub(super) fn assert_repairs(log: &Log, other: &Log) {
     let source = replica(other.reader());
     let run = SegmentRepairOptions { is_compacted: true, ..repair_run(log, &source, NOW) };
     log.damage().iter().for_each(|damage| drop(log.scrub().repair(damage.segment, &run).unwrap()));
@@ -131,7 +131,7 @@ fn nobody_reads_a_file_that_is_overwritten_in_an_open_log() {
         copy_over(&sim, &old[0]);
         assert!(is_refused(&mut log), "{stale} {number}");
         assert_eq!(log.reader().damaged_segments(), 1, "{stale} {number}");
-        log.scrub().mark_refused_files();
+        log.scrub().mark_changed_files();
         assert!(log.reader().is_overwritten(Offset(0)), "{stale} {number}");
     }
 }
@@ -145,8 +145,27 @@ fn an_open_log_serves_the_right_file_once_it_is_back() {
         copy_over(&sim, &old[0]);
         assert!(read_batch(&log.reader(), Offset(0)).is_err());
         restore(&sim, &right[0]);
-        log.scrub().mark_refused_files();
+        log.scrub().mark_changed_files();
         assert_eq!((log.reader().damaged_segments(), records(&log.reader())), (0, wanted));
+    }
+}
+
+#[test]
+fn the_right_file_needs_no_restart_after_the_old_one_was_marked() {
+    for (stale, is_marked_by_start) in [(1, false), (9, false), (9, true)] {
+        let (sim, old) = merged(stale, false);
+        let (right, wanted) = (save(&sim), records(&copy_of(&sim).reader()));
+        let early = (!is_marked_by_start).then(|| open(&sim, compacting(), LastShutdown::Clean));
+        copy_over(&sim, &old[0]);
+        let log = early.unwrap_or_else(|| open(&sim, compacting(), LastShutdown::Clean));
+        check_all(&log);
+        log.reader().update_inventory().unwrap();
+        assert!(log.reader().is_overwritten(Offset(0)) && !log.reader().has_right_file_again(Offset(0)));
+        copy_over(&sim, &right[0]);
+        log.scrub().mark_changed_files();
+        assert!(log.reader().has_right_file_again(Offset(0)));
+        log.scrub().repair(Offset(0), &repair_run(&log, &nobody, NOW)).unwrap();
+        assert_eq!((log.damage(), records(&log.reader()), copy_of(&sim).damage()), (vec![], wanted, vec![]));
     }
 }
 

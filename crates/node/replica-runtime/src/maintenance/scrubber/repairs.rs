@@ -30,7 +30,7 @@ impl Scrubber {
         for partition in self.partitions().into_iter().filter(|partition| partition.reader().damaged_segments() > 0) {
             let (reader, active) = (partition.reader(), partition.reader().end().segment);
             reader.look_for_files();
-            partition.scrub().inspect(LogScrub::mark_refused_files);
+            partition.scrub().inspect(LogScrub::mark_changed_files);
             if reader.has_damaged_active_segment() && self.can_repair(&partition, active) {
                 partition.seal_for_scrub();
             }
@@ -168,7 +168,9 @@ impl Scrubber {
     }
 
     fn can_repair(&self, partition: &Partition, base_offset: Offset) -> bool {
-        self.has_source(partition, base_offset) || partition.allows_unclean_repair() && partition.is_led_here()
+        self.has_source(partition, base_offset)
+            || partition.reader().has_right_file_again(base_offset)
+            || partition.allows_unclean_repair() && partition.is_led_here()
     }
 
     pub(super) fn has_source(&self, partition: &Partition, base_offset: Offset) -> bool {

@@ -119,7 +119,10 @@ pub fn may_miss_deletions(
         false => copy.fresh.map(|fresh| fresh.advance(now)),
     };
     let may_pass = copy.fresh.is_some_and(|fresh| fresh.may_pass_gaps(epoch, rules.delete_retention_ms));
-    !may_pass && has_gap(end, batches.iter().map(|batch| *batch.header()))
+    // The kept part of the log may have been compacted with given-up records that lay behind its damage.
+    let has_lost_own =
+        || batches.iter().any(|one| record::given_up_offsets(&one).is_some()) && log.previous_dir().is_some();
+    !may_pass && (has_gap(end, batches.iter().map(|batch| *batch.header())) || has_lost_own())
 }
 
 /// Empties the log, so that the follower copies it again from `start` on.

@@ -51,8 +51,11 @@ pub async fn run(
     output: OutputFormat,
 ) -> Result<(), CommandError> {
     let lost = LostLogs::of(nodes, |topic| args.includes(topic));
-    let mut leaderless = leaderless(args, admin).await?;
-    leaderless.retain(|partition| !lost.partitions.contains(partition));
+    let leaders = leaders(args, admin).await?;
+    let silent = leaders.iter().filter(|(_, leader)| *leader != BrokerId::NONE && nodes.is_silent(*leader)).count();
+    let leaderless =
+        leaders.into_iter().filter(|(_, leader)| *leader == BrokerId::NONE).map(|(partition, _)| partition);
+    let leaderless: Vec<_> = leaderless.filter(|partition| !lost.partitions.contains(partition)).collect();
     let absent = if lost.partitions.is_empty() { "absent nodes" } else { "absent nodes or lost logs" };
     let waiting = leaderless.len() + lost.partitions.len();
     if waiting > 0 {
@@ -76,7 +79,8 @@ pub async fn run(
             }
         }
     }
-    let text = match waiting {
+    let mut text = match waiting {
+        0 if silent > 0 => "elected no leader".to_owned(),
         0 => "every partition has a leader".to_owned(),
         _ if elected.is_empty() => "elected no leader".to_owned(),
         _ => format!(
@@ -84,6 +88,10 @@ pub async fn run(
             plural(elected.len() as u64, "partition")
         ),
     };
+    if silent > 0 {
+        let count = plural(silent as u64, "partition");
+        text += &format!("; the leader of {count} doesn't answer: run the command again once its node counts as down");
+    }
     output.line(&text, &json!({"elected": elected, "without_leader": refused}))?;
     let Some(first) = refused.first() else { return Ok(()) };
     let count = plural(refused.len() as u64, "partition");
@@ -91,16 +99,16 @@ pub async fn run(
     Err(CommandError::failed(format!("no running node is ready to lead {count}, such as {first}")).with_hint(hint))
 }
 
-/// Returns the partitions without a leader, of the topics that `args` name.
-async fn leaderless(args: &UncleanElectionArgs, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
+/// Returns the partitions of the topics that `args` name, each with its leader or [`BrokerId::NONE`].
+async fn leaders(args: &UncleanElectionArgs, admin: &Admin) -> Result<Vec<(TopicPartition, BrokerId)>, CommandError> {
     let topics = admin.list_topics().await?;
     if let Some(unknown) = args.topics.iter().find(|name| topics.iter().all(|topic| topic.name != **name)) {
         return Err(CommandError::of(CommandFailureKind::Existence, format!("the cluster has no topic {unknown:?}")));
     }
-    let mut leaderless = Vec::new();
+    let mut leaders = Vec::new();
     for topic in topics.iter().filter(|topic| args.includes(&topic.name)) {
-        let partitions = topic.partitions.iter().filter(|partition| partition.leader == BrokerId::NONE);
-        leaderless.extend(partitions.map(|one| TopicPartition { topic: topic.name.clone(), partition: one.index }));
+        let named = |partition| TopicPartition { topic: topic.name.clone(), partition };
+        leaders.extend(topic.partitions.iter().map(|one| (named(one.index), one.leader)));
     }
-    Ok(leaderless)
+    Ok(leaders)
 }
