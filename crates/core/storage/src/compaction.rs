@@ -143,6 +143,7 @@ impl Compaction {
         let truncations = self.begin(run.part.end)?;
         let aborted = aborted(self, run.part.end)?;
         let mapped = self.map_keys(&aborted, run)?;
+        self.allow_gaps(run.part.end, truncations)?;
         let list = self.reader.segment_list();
         let segments = list.from(self.reader.log_start_offset());
         let end = segments.partition_point(|segment| segment.base_offset < mapped.end);
@@ -172,8 +173,7 @@ impl Compaction {
     }
 
     /// Makes durable what the log's records will no longer tell once some are gone: the leader epochs, and the
-    /// producers at `end`. Also notes that the log may have gaps below `end`. Returns the number of truncations of the
-    /// log so far.
+    /// producers at `end`. Returns the number of truncations of the log so far.
     fn begin(&self, end: Offset) -> Result<u64, CompactionError> {
         let (disk, files) = (self.dir.disk(), self.files());
         // Recovery rebuilds epochs and producers from the batches, which is impossible once batches are gone.
@@ -184,14 +184,28 @@ impl Compaction {
                 file => self.dir.watch_sync(file?.sync_data())?,
             }
         }
-        // Under this lock no deletion or move takes the directory between the check and the write.
-        let mut sealed = self.reader.shared().sealed();
+        let sealed = self.reader.shared().sealed();
         if self.dir.failed() || !sealed.may_compact(&files) {
             return Err(CompactionError::GivenUp);
         }
-        // Durable before the first gap exists. Otherwise recovery would take the gap for a lost write.
-        self.dir.watch(self.reader.shared().allow_gaps_below(&mut sealed, end))?;
         Ok(sealed.truncations)
+    }
+
+    /// Notes that the log may have gaps below `end`. That comes after the keys are read, because it also tells a
+    /// follower whether records that are given up later may have replaced others.
+    fn allow_gaps(&self, end: Offset, truncations: u64) -> Result<(), CompactionError> {
+        // Under this lock no deletion or move takes the directory between the check and the write.
+        let (mut sealed, list) = (self.reader.shared().sealed(), self.reader.segment_list());
+        if self.dir.failed() || !sealed.may_finish(&self.files(), truncations) {
+            return Err(CompactionError::GivenUp);
+        }
+        // Its records may have been given up since their keys were read.
+        let mut read = list.from(self.first_offset(&list)).iter().take_while(|segment| segment.base_offset < end);
+        if let Some(segment) = read.find(|segment| segment.is_overwritten()) {
+            return Err(CompactionError::Damaged { segment: segment.base_offset, position: 0 });
+        }
+        // Durable before the first gap exists. Otherwise recovery would take the gap for a lost write.
+        Ok(self.dir.watch(self.reader.shared().allow_gaps_below(&mut sealed, end))?)
     }
 
     /// Notes that the log is compacted up to the end of the mapped part.

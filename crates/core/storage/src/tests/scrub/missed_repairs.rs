@@ -8,7 +8,7 @@ use super::lost_markers::give_up;
 use super::returned_files::assert_repairs;
 use super::*;
 use crate::LogConfig;
-use crate::tests::compaction::{begin_segment, compact, header, keyed};
+use crate::tests::compaction::{begin_segment, compact, header, keyed, try_compact};
 
 /// Returns a log that has given up its first batch and announced that, and a copy of its disk from before the damage.
 fn repaired(sim: &SimDisk, config: LogConfig) -> (Log, SimDisk) {
@@ -122,6 +122,23 @@ fn a_replica_gets_the_values_back_that_only_it_has_compacted_away_for_given_up_r
         catch_up(&mut equal, &compacted);
         assert!(!equal.reader().has_known_damage(Offset(0)));
     }
+}
+
+#[test]
+fn a_compaction_that_has_failed_at_the_damage_outdates_no_segment() {
+    let (sim, config) = (SimDisk::new(), LogConfig { is_compacted: true, ..small() });
+    let mut follower = create(&sim, config.clone());
+    for _ in 0..2 {
+        append(&mut follower, &[keyed(Compression::None, &[("key", Some("value"))])]);
+        follower.seal().unwrap();
+    }
+    follower.flush().unwrap();
+    let mut leader = open(&sim.fork_after_process_crash(), config, LastShutdown::ProcessCrash);
+    leader.announce_given_up(&(Offset(1)..Offset(2)), EPOCH, NOW).unwrap();
+    Disk::sim(sim.clone()).open(&files(&sim, ".log")[1], OpenMode::ReadWrite).unwrap().write_all_at(b"x", 30).unwrap();
+    try_compact(&follower, NOW, MEMORY).unwrap_err();
+    catch_up(&mut follower, &leader);
+    assert!(!follower.reader().has_known_damage(Offset(0)));
 }
 
 #[test]
