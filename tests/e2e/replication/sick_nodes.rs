@@ -37,6 +37,17 @@ fn assert_logged(node: &Broker, parts: &[&str]) {
     assert_eventually!(is_logged(), "no line has {parts:?}");
 }
 
+/// Starts three nodes whose sessions don't end, and waits until each has the connections for its reports of stalls. A
+/// node opens them a moment after it is ready, and can't once it has no descriptors or the others accept none.
+fn start_reporting(more: &[&str]) -> Nodes {
+    let nodes = Nodes::start_with(3, &[&ENDLESS_SESSION[..], &METRICS, more].concat());
+    for id in 1..=3 {
+        let reports = || scrape(&endpoint(nodes.node(id))).value("ottla_requests_total", &[("api", "ReportStall")]);
+        assert_eventually!(reports() >= Some(2.0), "the others have not connected to node {id}");
+    }
+    nodes
+}
+
 /// No session ends, so only the leader can take the follower out. By its lag that would take 30 s.
 #[test]
 fn a_follower_that_copies_nothing_leaves_early_and_the_log_says_so() {
@@ -135,7 +146,7 @@ fn hang(node: &Broker, topic: &str) -> Tracer {
 #[test(needs_tools)]
 fn a_leader_whose_disk_hangs_steps_aside_and_frees_its_producers() {
     require_strace();
-    let nodes = Nodes::start_with(3, &[&ENDLESS_SESSION[..], &["--set", "ottla.slow.disk.ms=0"]].concat());
+    let nodes = start_reporting(&["--set", "ottla.slow.disk.ms=0"]);
     let (topic, alone) = (unique("hung"), unique("alone"));
     let mut producer = Connection::open(nodes.node(2));
     producer.create_topic_on(&topic, &[2, 3, 1], &[]);
@@ -171,7 +182,7 @@ fn a_leader_whose_disk_hangs_steps_aside_and_frees_its_producers() {
 #[test(needs_tools)]
 fn nobody_steps_aside_while_all_disks_hang() {
     require_strace();
-    let nodes = Nodes::start_with(3, &[&ENDLESS_SESSION[..], &["--set", "num.network.threads=1"]].concat());
+    let nodes = start_reporting(&["--set", "num.network.threads=1"]);
     let topics = [[1, 2, 3], [2, 3, 1], [3, 1, 2]].map(|replicas| {
         let topic = unique("all");
         Connection::open(nodes.node(replicas[0])).create_topic_on(&topic, &replicas, &[]);
@@ -263,7 +274,7 @@ fn a_node_that_waits_for_descriptors_stops_on_a_signal() {
 
 #[test]
 fn a_leader_without_descriptors_steps_aside_and_returns_when_it_has_some() {
-    let nodes = Nodes::start_with(3, &ENDLESS_SESSION);
+    let nodes = start_reporting(&[]);
     let topic = unique("short");
     let mut producer = Connection::open(nodes.node(2));
     producer.create_topic_on(&topic, &[2, 3, 1], &[("segment.bytes", "1048576")]);
