@@ -126,9 +126,18 @@ impl Nodes {
         self.add(joined);
     }
 
-    /// Adds a node that has joined. If it is the third, waits until the cluster has three controllers, so that each
-    /// node may fail.
-    pub fn add(&mut self, node: Broker) {
+    /// Adds a broker that has joined, and waits until the node that gets the commands of the test lists it. As in
+    /// Kafka, a broker can be ready before the others know that.
+    pub fn add(&mut self, broker: Broker) {
+        self.add_node(broker);
+        let (id, request) = (self.0.len() as i32, MetadataRequest::default().with_topics(Some(Vec::new())));
+        let is_listed = || self.connection().call(12, &request).brokers.iter().any(|broker| broker.node_id.0 == id);
+        assert_eventually!(is_listed(), "broker {id} is not listed");
+    }
+
+    /// Adds a node with any roles that has joined. If it is the third, waits until the cluster has three controllers,
+    /// so that each node may fail.
+    pub fn add_node(&mut self, node: Broker) {
         self.0.push(node);
         if self.0.len() == 3 {
             until(&self.0[0], &["cluster", "quorum"], |quorum| {

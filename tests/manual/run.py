@@ -21,7 +21,8 @@ Comments:
   <!-- test: until -->      repeats each command of the next block until it passes
   <!-- test: fails -->      expects a non-zero exit code from each command of the next block; `until fails` does both
   <!-- setup: COMMANDS -->  runs hidden commands, on one or several lines; each must succeed. setup.sh defines
-                            `start_broker [OPTIONS]` (job %1) and `start_cluster [OPTIONS]` (jobs %1 to %3).
+                            `start_broker [OPTIONS]` (job %1), `start_cluster [OPTIONS]` (jobs %1 to %3)
+                            and `await_brokers COUNT`.
 """
 
 import argparse

@@ -23,6 +23,13 @@ start_cluster() { # [OPTION]...
   done
 }
 
+# Waits until the cluster lists this many running brokers. A node can be ready before the others know that.
+await_brokers() { # COUNT
+  until (($(ottla cluster --json | grep -o '"state":"running"' | wc -l) == $1)); do
+    sleep 0.05
+  done
+}
+
 await_ready() { # PID LOG
   until grep -qs ' ready on ' "$2"; do
     kill -0 "$1" || { cat "$2" && return 1; }

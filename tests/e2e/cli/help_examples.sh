@@ -78,6 +78,10 @@ start_standby() {
 start_two_more_nodes() {
   start ottla serve --data second --listen "$FREE_2" --join "$OTTLA_BOOTSTRAP"
   start ottla serve --data third --listen "$FREE_4" --join "$OTTLA_BOOTSTRAP"
+  # A node can be ready before the others know that.
+  until ottla cluster --json | command jq -e '[.brokers[] | select(.state == "running")] | length == 3'; do
+    sleep 0.1
+  done
 }
 
 # Brings about the state that the example $1 needs.

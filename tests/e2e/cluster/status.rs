@@ -109,7 +109,7 @@ fn with_separate_controller(brokers: usize) -> Nodes {
         ["process.roles=controller", "controller.listener.names=CONTROLLER", "listeners=CONTROLLER://127.0.0.1:0"];
     let mut options: Vec<&str> = controller.iter().flat_map(|setting| ["--set", setting]).collect();
     options.extend(["--join", nodes.node(1).bootstrap()]);
-    nodes.add(Broker::own(&options));
+    nodes.add_node(Broker::own(&options));
     until_check_passes(nodes.node(1));
     nodes
 }

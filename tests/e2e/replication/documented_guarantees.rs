@@ -96,7 +96,11 @@ impl Cluster {
     /// Starts another node, and returns its id.
     fn join(&mut self) -> i32 {
         self.join_at(BrokerPlacement::default(), Vec::new());
-        self.nodes.len() as i32
+        let id = self.nodes.len() as i32;
+        self.until("the new node is listed", &["cluster"], |cluster| {
+            cluster["brokers"].as_array().unwrap().iter().any(|row| row["id"] == id && row["state"] == "running")
+        });
+        id
     }
 
     fn join_at(&mut self, place: BrokerPlacement, mut options: Vec<String>) {
