@@ -21,6 +21,7 @@ start_cluster() { # [OPTION]...
   for id in 1 2 3; do
     await_ready "${pids[id]}" "$logs/$id" || return
   done
+  await_brokers 3
 }
 
 # Waits until the cluster lists this many running brokers. A node can be ready before the others know that.

@@ -109,7 +109,6 @@ fn the_relief_of_a_disk_waits_for_the_deletion_of_moved_replicas() {
     let place = |id: i32| BrokerPlacement { log_dirs: vec![disks.path(id as usize - 1).join("data")], network: None };
     let nodes =
         Nodes::start_at(2, |id| (place(id), ["--set", "ottla.balance.moves.per.node=1"].map(Into::into).into()));
-    until(nodes.node(1), &["cluster"], |cluster| cluster["brokers"][1]["state"] == "running");
     let topic = nodes.create("even", &["--partitions", "4", "--replication-factor", "1"]);
     let lines = format!("{}\n", "x".repeat(9_999)).repeat(480);
     nodes.ottla(&["produce", &topic, "--partitioner", "round-robin"], &lines);
