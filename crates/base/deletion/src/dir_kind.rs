@@ -57,6 +57,7 @@ const LOG_FILES: &[&str] = &[
     "remote-log",
     "sealed-segments",
     "stray-start",
+    "unclean-repairs",
     "verified",
 ];
 /// The files of a data directory, besides those whose names begin with `.ottla-`.

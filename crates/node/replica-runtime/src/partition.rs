@@ -20,6 +20,7 @@ mod copy_source;
 mod errors;
 mod flush_queue;
 mod follower;
+mod given_up;
 mod isr_change_queue;
 mod leader;
 mod leadership;
@@ -399,6 +400,11 @@ impl Partition {
         flush.run()?;
         self.end_flush(flush);
         Ok(())
+    }
+
+    /// Returns the time for a batch that the partition writes by itself.
+    fn now(&self) -> Timestamp {
+        Timestamp(self.flush_queue.clock().stamp_ms())
     }
 
     fn lock_syncing(&self) -> MutexGuard<'_, ()> {

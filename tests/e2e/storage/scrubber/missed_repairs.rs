@@ -13,7 +13,9 @@ use super::last_batch::checked;
 use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, options, until, write};
 use crate::cluster::ended;
 use crate::operations::links::on;
-use crate::replication::Nodes;
+use crate::replication::{Nodes, log_bytes};
+
+const THROTTLE: &str = "ottla.reassignment.bytes.per.second";
 
 /// Replaces the directory `to` with a copy of `from`.
 fn replace(from: &Path, to: &Path) {
@@ -73,6 +75,62 @@ fn the_other_replica_takes_the_records_back_if_the_node_is_elected() {
     nodes.until_in_sync(&topic);
     until("the segment is replaced", || !checked(nodes.running()).contains("damaged segment"));
     nodes.assert_equal_logs(&topic);
+    assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
+}
+
+/// Gives up records of an only replica, and lets another node copy the markers but not their announcement. Then kills
+/// the leader, and puts its log from before the repair back. Returns the topic, the leader and the other node.
+fn with_markers_alone(nodes: &mut Nodes) -> (String, i32, i32) {
+    let options = ["--partitions", "1", "--replication-factor", "1", "--config", "min.insync.replicas=1"];
+    let topic = nodes.create("damaged", &[&options[..], &["--config", "segment.bytes=1048576"]].concat());
+    let leader = nodes.partitions(&topic)[0].leader;
+    write(&mut Connection::open(nodes.node(leader)), &topic);
+    let (data, snapshot) = (nodes.node(leader).partition_dir(&topic, 0), tempfile::tempdir().unwrap());
+    copy_while_stopped(nodes, leader, &data, snapshot.path());
+    give_up(nodes, &topic);
+    on(nodes.running(), &format!("config alter --broker-defaults --set {THROTTLE}=1000"));
+    on(nodes.running(), &format!("topic replicas 2 {topic} --no-wait"));
+    let replicas = nodes.until(&topic, "a replica is added", |all| all[0].replicas.len() == 2).remove(0).replicas;
+    let id = replicas.into_iter().find(|id| *id != leader).unwrap();
+    let copy = nodes.node(id).partition_dir(&topic, 0);
+    until("the markers are copied", || {
+        fs::metadata(first_segment(nodes.node(id), &topic)).is_ok_and(|of| of.len() > 0)
+    });
+    nodes.node_mut(leader).kill();
+    assert!(log_bytes(&copy).len() < log_bytes(&data).len());
+    replace(snapshot.path(), &data);
+    nodes.until(&topic, "nobody leads", |all| all[0].leader < 0);
+    on(nodes.running(), &format!("config alter --broker-defaults --unset {THROTTLE}"));
+    (topic, leader, id)
+}
+
+/// Starts the node `id`, and waits until all replicas of `topic` are in sync and equal.
+fn assert_equal_with(nodes: &mut Nodes, id: i32, topic: &str) {
+    nodes.node_mut(id).start_again();
+    nodes.until_in_sync(topic);
+    let replicas = nodes.partitions(topic).remove(0).replicas;
+    let first = |id: &i32| fs::read(first_segment(nodes.node(*id), topic)).ok();
+    until("the first segments are equal", || first(&replicas[0]) == first(&replicas[1]));
+    until("the segment is served", || !checked(nodes.running()).contains("damaged segment"));
+    nodes.assert_equal_logs(topic);
+}
+
+#[test]
+fn a_replica_that_is_elected_without_the_announcement_makes_its_own() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let (topic, former, id) = with_markers_alone(&mut nodes);
+    until("the node is elected", || ended(nodes.node(id), &["cluster", "elect", "--yes"]).0 == Some(0));
+    nodes.until_led_by_another(&topic, 0, -1);
+    let served = on(nodes.node(id), &format!("consume {topic}"));
+    assert_equal_with(&mut nodes, former, &topic);
+    assert!(on(nodes.running(), &format!("consume {topic}")) == served);
+}
+
+#[test]
+fn a_replica_without_the_announcement_takes_the_records_back_from_its_leader() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let (topic, leader, _) = with_markers_alone(&mut nodes);
+    assert_equal_with(&mut nodes, leader, &topic);
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
 }
 

@@ -3,7 +3,8 @@
 //! Mirrors and restored logs have markers behind gaps too. Only the note tells a copy of the log that records are
 //! missing, which may come back. It is a header of the marker's record, and Kafka's clients and brokers ignore it.
 //!
-//! A marker with such a note behind the given-up offsets is an announcement for the other replicas.
+//! A marker with such a note behind the given-up offsets is an announcement for the other replicas. The notes of both
+//! kinds are equal, so any replica that has the markers can repeat their announcement.
 
 use std::ops::Range;
 
@@ -16,8 +17,8 @@ use super::transaction_marker::LIMITS;
 use crate::codec::Compression;
 use crate::ids::Offset;
 
-/// The key of the header. Its value has the first offset and the exclusive end, each in 8 bytes. Any padding follows,
-/// or in an announcement the third offset.
+/// The key of the header. Its value has the three offsets of a [`GivenUpAnnouncement`], each in 8 bytes, and less than
+/// that of padding. Before version 0.37, only announcements had the third one.
 const KEY: &[u8] = b"ottla.given.up";
 
 /// The content of a marker at the end of a log, with which a leader tells its followers of an unclean repair.
@@ -32,7 +33,7 @@ pub struct GivenUpAnnouncement {
 impl GivenUpAnnouncement {
     /// Returns the marker.
     pub fn to_batch(&self) -> Vec<u8> {
-        with_note(&placeholder_marker(self.offsets.end), &self.offsets, &self.compacted_to.0.to_be_bytes())
+        with_given_up(&placeholder_marker(self.offsets.end), self, 0)
     }
 
     /// Returns the announcement in `batch`, if it is one.
@@ -40,21 +41,26 @@ impl GivenUpAnnouncement {
         let (offsets, compacted_to) = note(batch).filter(|(offsets, _)| offsets.end <= batch.header().base_offset)?;
         Some(GivenUpAnnouncement { offsets, compacted_to: compacted_to? })
     }
+
+    /// Returns the announcement that belongs to `batch`, if that is a marker in the place of given-up records.
+    pub fn of_marker(batch: &Batch<'_>) -> Option<GivenUpAnnouncement> {
+        let (offsets, compacted_to) =
+            note(batch).filter(|(offsets, _)| offsets.contains(&batch.header().base_offset))?;
+        Some(GivenUpAnnouncement { offsets, compacted_to: compacted_to? })
+    }
 }
 
-/// Returns `marker` with the note that its offset is one of the given-up `offsets`, and `padding` unused bytes.
+/// Returns `marker` with `announcement` as its note, and `padding` unused bytes.
 ///
 /// # Panics
 /// If `marker` is no valid batch with a record.
-pub fn with_given_up(marker: &[u8], offsets: &Range<Offset>, padding: usize) -> Vec<u8> {
-    with_note(marker, offsets, &vec![0; padding])
-}
-
-fn with_note(marker: &[u8], offsets: &Range<Offset>, rest: &[u8]) -> Vec<u8> {
+pub fn with_given_up(marker: &[u8], announcement: &GivenUpAnnouncement, padding: usize) -> Vec<u8> {
     let (batch, mut scratch) = (Batch::parse(marker).expect("the marker is valid"), Vec::new());
     let record = batch.records(&LIMITS, &mut scratch).ok().and_then(|mut records| records.next()?.ok());
     let (record, old) = (record.expect("the marker has a record"), batch.header());
-    let value = [&offsets.start.0.to_be_bytes()[..], &offsets.end.0.to_be_bytes(), rest].concat();
+    let GivenUpAnnouncement { offsets, compacted_to } = announcement;
+    let words = [offsets.start, offsets.end, *compacted_to].map(|offset| offset.0.to_be_bytes());
+    let value = [words.as_flattened(), &vec![0; padding]].concat();
     let note = Header { key: KEY, value: Some(&value) };
     let mut builder = BatchBuilder::new(Compression::None);
     builder.producer(old.producer_id, old.producer_epoch, -1).transactional(old.attributes.is_transactional());
@@ -90,15 +96,16 @@ mod tests {
     #[test]
     fn a_note_changes_nothing_else_in_a_marker() {
         let abort = TransactionMarker { result: TransactionResult::Abort, coordinator_epoch: 0 };
-        let offsets = Offset(0)..Offset(5);
+        let announcement = GivenUpAnnouncement { offsets: Offset(0)..Offset(5), compacted_to: Offset(3) };
         for plain in [placeholder_marker(Offset(4)), abort.to_batch(ProducerId(9), ProducerEpoch(3), Timestamp(7))] {
-            let noted = with_given_up(&plain, &offsets, 1);
+            let noted = with_given_up(&plain, &announcement, 1);
             let [plain, noted] = [&plain, &noted].map(|bytes| Batch::parse(bytes).unwrap());
             let BatchHeader { batch_length, crc, .. } = *plain.header();
             assert!(noted.crc_ok());
             assert_eq!(BatchHeader { batch_length, crc, ..*noted.header() }, *plain.header());
             assert_eq!(TransactionMarker::read(&noted), TransactionMarker::read(&plain));
-            assert_eq!([&plain, &noted].map(given_up_offsets), [None, Some(offsets.clone())]);
+            assert_eq!([&plain, &noted].map(given_up_offsets), [None, Some(announcement.offsets.clone())]);
+            assert_eq!(GivenUpAnnouncement::of_marker(&noted).as_ref(), Some(&announcement));
             assert_eq!(GivenUpAnnouncement::read(&noted), None);
         }
     }
@@ -109,6 +116,7 @@ mod tests {
         let bytes = announcement.to_batch();
         let marker = Batch::parse(&bytes).unwrap();
         assert_eq!((GivenUpAnnouncement::read(&marker), given_up_offsets(&marker)), (Some(announcement), None));
+        assert_eq!(GivenUpAnnouncement::of_marker(&marker), None);
     }
 
     #[test]

@@ -67,6 +67,7 @@ impl Log {
         self.dir.check().map_err(AppendError::from)?;
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else { return Ok(()) };
         self.check_order(&first)?;
+        self.list_repairs_in(batches)?;
         let start = self.shared.log_start_offset();
         let holds_start = first.base_offset < self.next_offset;
         // A batch is stored whole, so the log begins at the batch for now, and its start is raised again below.

@@ -2,46 +2,78 @@
 //!
 //! Replicas compare only the ends of their logs, but a repair changes old segments. A replica that returns from a
 //! snapshot, or after it was removed, may still have the given-up records. So the leader announces their offsets in a
-//! marker at the end of the log, which such a replica copies before it is in sync. Its segment then counts as
-//! overwritten, and is repaired from the others. So are all earlier ones if it has compacted with these records.
+//! marker at the end of the log, which such a replica copies before it is in sync. It then disowns its segment, and
+//! all earlier ones if it has compacted with these records.
+//!
+//! A log gets the markers of a repair before their announcement, and an election may come in between. So it lists its
+//! repairs, and knows which ones are unannounced:
+//!
+//! | the replica | does this with an unannounced repair |
+//! |---|---|
+//! | leads, and has followers | announces it |
+//! | has truncated its log, or caught up with a new leader | disowns the markers, because the leader may have records |
 
+use std::collections::BTreeMap;
 use std::io;
-use std::ops::Range;
-use std::sync::Arc;
 
 use record::{Batch, GivenUpAnnouncement, LeaderEpoch, Offset, ProducedBatch, ReplicatedBatches, Timestamp};
 
+use super::disown::Content;
 use super::{AppendError, AppendOutcomes, Log};
-use crate::files::io_errors::is_unreadable;
 use crate::files::offset_gaps;
-use crate::read_error::BatchHeaderScanError;
-use crate::segment::Segment;
+use crate::files::repair_list::{self, ListedRepair};
 use crate::segment::header_replay::replay;
-use crate::transactions::is_loss;
-
-/// The batches that an unclean repair may have outdated in a replica.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Content {
-    /// The given-up batches.
-    Original,
-    /// The markers of the repair.
-    Markers,
-    /// The rest that a compaction has left, even if that is nothing.
-    Any,
-}
 
 impl Log {
-    /// Appends a marker which tells the followers that the records at the earlier `offsets` are given up.
+    /// Appends markers which tell the followers that earlier records are given up.
     pub fn announce_given_up(
         &mut self,
-        offsets: &Range<Offset>,
+        announcements: &[GivenUpAnnouncement],
         epoch: LeaderEpoch,
         now: Timestamp,
     ) -> Result<(), AppendError> {
-        let compacted_to = self.refusable(self.dir.compacted_to(self.name()))?.unwrap_or_default();
-        let bytes = GivenUpAnnouncement { offsets: offsets.clone(), compacted_to }.to_batch();
-        let marker = ProducedBatch::of_broker(&Batch::parse(&bytes).expect("the marker was just built"));
-        self.append(&[marker], epoch, now, &mut AppendOutcomes::new())
+        let mut listed = Vec::new();
+        let appended = announcements.iter().try_for_each(|announcement| {
+            let (bytes, appended_at) = (announcement.to_batch(), Some((self.next_offset, epoch)));
+            let marker = ProducedBatch::of_broker(&Batch::parse(&bytes).expect("the marker was just built"));
+            self.append(&[marker], epoch, now, &mut AppendOutcomes::new())?;
+            listed.push(ListedRepair { announcement: announcement.clone(), appended_at });
+            Ok(())
+        });
+        // Afterwards, because other records get these offsets if the appends fail.
+        appended.and(self.list_repairs(listed))
+    }
+
+    /// Notes that records are about to be given up without an announcement, because the log has no followers yet.
+    pub fn postpone_announcements(&mut self, announcements: &[GivenUpAnnouncement]) -> Result<(), AppendError> {
+        self.list_repairs(announcements.iter().map(unannounced).collect())
+    }
+
+    /// Announces the repairs whose markers this leader has without their announcements. Returns whether there were any.
+    pub fn announce_unannounced(&mut self, epoch: LeaderEpoch, now: Timestamp) -> Result<bool, AppendError> {
+        let mut due = Vec::new();
+        for GivenUpAnnouncement { offsets, compacted_to } in self.unannounced()? {
+            if self.has_markers(&offsets)? {
+                due.push(GivenUpAnnouncement {
+                    offsets: offsets.start..offsets.end.min(self.next_offset),
+                    compacted_to,
+                });
+            }
+        }
+        self.announce_given_up(&due, epoch, now)?;
+        Ok(!due.is_empty())
+    }
+
+    /// Disowns the segments with the markers of unannounced repairs. The leader may know nothing of these repairs.
+    pub fn revoke_unannounced(&mut self) -> Result<(), AppendError> {
+        let revoked = self.unannounced()?;
+        let Some(start) = revoked.iter().map(|one| one.offsets.start).min() else { return Ok(()) };
+        // Records that come back must be compacted, or a tombstone among them would leave the old values.
+        self.refusable(self.dir.lower_compacted_to(self.name(), start).and_then(|_| self.dir.write_checkpoints()))?;
+        revoked.iter().try_for_each(|one| self.disown(&one.offsets, Content::Markers))?;
+        let mut repairs = self.repairs()?.to_vec();
+        repairs.retain(|repair| self.is_announced(repair));
+        self.store_repairs(repairs)
     }
 
     /// Disowns the segments that still have records which the leader's `batches` announce as given up, or that lost
@@ -56,14 +88,60 @@ impl Log {
         for announcement in batches.iter().filter_map(|batch| GivenUpAnnouncement::read(&batch)) {
             self.disown(&announcement.offsets, Content::Original)?;
             // Afterwards, because no compaction begins to use a disowned segment.
-            if !is_from_scratch && self.config.is_compacted && self.refusable(self.has_compacted_with(&announcement))? {
-                self.disown(&(Offset(0)..announcement.offsets.start), Content::Any)?;
+            if !is_from_scratch {
+                self.disown_compacted(&announcement)?;
             }
         }
         Ok(())
     }
 
-    /// Returns whether a compaction may have used given-up records that none of the leader has.
+    /// Lists the repairs of markers that the scrubber is about to copy from another replica. A follower treats unknown
+    /// ones as announced to it, because it may lead before they are.
+    pub fn expect_markers(&mut self, markers: &[GivenUpAnnouncement], is_follower: bool) -> Result<(), AppendError> {
+        let unknown = self.unlisted(markers.iter().cloned())?;
+        if is_follower {
+            unknown.iter().try_for_each(|repair| self.disown_compacted(&repair.announcement))?;
+        }
+        self.list_repairs(unknown)
+    }
+
+    /// Lists the repairs whose markers or announcements are among `batches`, which are about to be appended.
+    pub(super) fn list_repairs_in(&mut self, batches: &ReplicatedBatches<'_>) -> Result<(), AppendError> {
+        let (mut markers, mut announced) = (Vec::new(), Vec::new());
+        for batch in batches.iter().filter(|batch| batch.header().attributes.is_control()) {
+            let appended_at = Some((batch.header().base_offset, batch.header().partition_leader_epoch));
+            markers.extend(GivenUpAnnouncement::of_marker(&batch));
+            announced.extend(
+                GivenUpAnnouncement::read(&batch).map(|announcement| ListedRepair { announcement, appended_at }),
+            );
+        }
+        let unknown = self.unlisted(markers)?;
+        self.list_repairs([unknown, announced].concat())
+    }
+
+    /// Lists the repairs whose announcements a truncation to `offset` is about to remove, as far as these can be read.
+    /// The list lacks those of version 0.36.
+    pub(super) fn list_repairs_from(&mut self, offset: Offset) -> Result<(), AppendError> {
+        let mut announced = Vec::new();
+        if offset > self.shared.log_start_offset() {
+            let size = self.active.end(self.next_offset).position;
+            // Damage must not prevent the truncation that removes it.
+            let _ = replay(self.shared.segments.load().all(), size, offset, |segment, batch| {
+                batch.announcement(segment).map(|announcement| announced.extend(announcement))
+            });
+        }
+        let unknown = self.unlisted(announced)?;
+        self.list_repairs(unknown)
+    }
+
+    /// Disowns the segments in front of given-up records if a compaction may have used these, and none of the leader has.
+    fn disown_compacted(&mut self, announcement: &GivenUpAnnouncement) -> Result<(), AppendError> {
+        if self.config.is_compacted && self.refusable(self.has_compacted_with(announcement))? {
+            self.disown(&(Offset(0)..announcement.offsets.start), Content::Any)?;
+        }
+        Ok(())
+    }
+
     fn has_compacted_with(&self, announcement: &GivenUpAnnouncement) -> io::Result<bool> {
         let offsets = self.within_log(&announcement.offsets);
         // Unlike the checkpoint of the cleaner, this includes a compaction that has not ended.
@@ -71,116 +149,57 @@ impl Log {
         Ok(compacted_below.min(offsets.end) > announcement.compacted_to.max(offsets.start))
     }
 
-    fn within_log(&self, offsets: &Range<Offset>) -> Range<Offset> {
-        offsets.start.max(self.shared.log_start_offset())..offsets.end.min(self.next_offset)
+    fn unannounced(&mut self) -> Result<Vec<GivenUpAnnouncement>, AppendError> {
+        let repairs = self.repairs()?.to_vec().into_iter();
+        Ok(repairs.filter(|repair| !self.is_announced(repair)).map(|repair| repair.announcement).collect())
     }
 
-    /// Returns the given-up offsets that the markers from `offset` on announce, as far as they can be read.
-    pub(super) fn announced_from(&self, offset: Offset) -> Vec<Range<Offset>> {
-        let mut announced = Vec::new();
-        if offset > self.shared.log_start_offset() {
-            let size = self.active.end(self.next_offset).position;
-            // Damage must not prevent the truncation that removes it.
-            let _ = replay(self.shared.segments.load().all(), size, offset, |segment, batch| {
-                batch.announced(segment).map(|offsets| announced.extend(offsets))
-            });
-        }
-        announced
+    /// Returns whether the log still has the announcement of `repair`. So no truncation or crash must change the list.
+    fn is_announced(&self, repair: &ListedRepair) -> bool {
+        let start = self.shared.log_start_offset();
+        repair.announcement.offsets.end <= start
+            || repair.appended_at.is_some_and(|(at, epoch)| at < self.next_offset && self.epoch_at(at) == epoch)
     }
 
-    /// Disowns the segments with the markers of repairs whose announcements, `announced`, a truncation has removed. The
-    /// leader knows nothing of these repairs, and may have the records.
-    pub(super) fn revoke_announcements(&mut self, announced: Vec<Range<Offset>>) {
-        for offsets in announced {
-            // Records that come back must be compacted, or a tombstone among them would leave the old values.
-            let lowered =
-                self.dir.lower_compacted_to(self.name(), offsets.start).and_then(|_| self.dir.write_checkpoints());
-            if let Err(error) = self.refusable(lowered).and_then(|()| self.disown(&offsets, Content::Markers)) {
-                tracing::error!(log = self.name(), from = offsets.start.0, to = offsets.end.0, %error,
-                    "this replica may differ from its leader at these offsets; have it copied anew");
+    /// Returns those of the repairs with `announcements` that the list lacks.
+    fn unlisted(
+        &mut self,
+        announcements: impl IntoIterator<Item = GivenUpAnnouncement>,
+    ) -> Result<Vec<ListedRepair>, AppendError> {
+        let mut unknown = Vec::new();
+        for announcement in announcements {
+            if !self.repairs()?.iter().chain(&unknown).any(|repair| repair.covers(&announcement)) {
+                unknown.push(unannounced(&announcement));
             }
         }
+        Ok(unknown)
     }
 
-    /// Durably marks each segment as overwritten that has `outdated` content at `offsets`.
-    fn disown(&mut self, offsets: &Range<Offset>, outdated: Content) -> Result<(), AppendError> {
-        let offsets = self.within_log(offsets);
-        if offsets.is_empty() || self.refusable(self.segments_with(&offsets, outdated))?.is_empty() {
+    /// Adds `new` to the list, in the place of repairs that begin at the same offsets.
+    fn list_repairs(&mut self, new: Vec<ListedRepair>) -> Result<(), AppendError> {
+        if new.is_empty() {
             return Ok(());
         }
-        // A start looks for overwritten files only among the sealed, durable segments of a log with gaps.
-        if offsets.end > self.active.segment().base_offset {
-            self.seal()?;
-        }
-        self.flush()?;
-        let marked = self.allow_gaps().and_then(|()| self.mark_overwritten(&offsets, outdated));
-        self.refusable(marked)
+        let all = self.repairs()?.iter().cloned().chain(new);
+        let by_start: BTreeMap<_, _> = all.map(|repair| (repair.announcement.offsets.start, repair)).collect();
+        self.store_repairs(by_start.into_values().collect())
     }
 
-    fn mark_overwritten(&self, offsets: &Range<Offset>, outdated: Content) -> io::Result<()> {
-        // Taken before the search, so that no compaction replaces what it finds.
-        let mut sealed = self.shared.sealed();
-        let segments = self.segments_with(offsets, outdated)?;
-        let Some((first, last)) = segments.first().zip(segments.last()) else { return Ok(()) };
-        for segment in &segments {
-            match segment.sealed_size().expect("the segment was sealed") {
-                // No size tells an empty file from the right one.
-                0 => segment.note_missing_end(),
-                size => {
-                    let (replaced, marked) = (std::slice::from_ref(segment), Arc::new(segment.as_overwritten(size)));
-                    self.shared.segments.rcu(|list| list.replacing(replaced, &marked).expect("the names are locked"));
-                }
-            }
+    fn repairs(&mut self) -> Result<&[ListedRepair], AppendError> {
+        if self.repairs.is_none() {
+            self.repairs = Some(self.refusable(repair_list::load(self.dir.disk(), self.files().dir()))?);
         }
-        // The old entries go first, because files of their sizes would count as the right ones.
-        self.shared.store_inventory_without(&mut sealed, first.base_offset..last.base_offset + 1)?;
-        self.shared.store_inventory(&mut sealed)?;
-        tracing::error!(
-            log = self.name(),
-            from = offsets.start.0,
-            to = offsets.end.0,
-            segments = segments.len(),
-            "this replica may differ from its leader at these offsets because of an unclean repair; their segments \
-             aren't served until another replica has replaced them"
-        );
+        Ok(self.repairs.as_deref().unwrap_or_default())
+    }
+
+    fn store_repairs(&mut self, mut repairs: Vec<ListedRepair>) -> Result<(), AppendError> {
+        repairs.retain(|repair| repair.announcement.offsets.end > self.shared.log_start_offset());
+        self.refusable(repair_list::store(self.dir.disk(), self.files().dir(), &repairs))?;
+        self.repairs = Some(repairs);
         Ok(())
-    }
-
-    /// Returns the segments that have this `content` at `offsets`. Damaged batches don't count.
-    fn segments_with(&self, offsets: &Range<Offset>, content: Content) -> io::Result<Vec<Arc<Segment>>> {
-        let (list, end, mut found) = (self.shared.segments.load(), self.active.end(self.next_offset), Vec::new());
-        for segment in list.from(offsets.start).iter().take_while(|segment| segment.base_offset < offsets.end) {
-            match has_content(segment, segment.bytes_before(end), offsets, content) {
-                Ok(true) => found.push(Arc::clone(segment)),
-                Err(BatchHeaderScanError::Io(error)) if !is_loss(&error) && !is_unreadable(&error) => {
-                    return Err(error);
-                }
-                // The scrubber finds damage by itself.
-                _ => {}
-            }
-        }
-        Ok(found)
     }
 }
 
-fn has_content(
-    segment: &Segment,
-    size: u32,
-    offsets: &Range<Offset>,
-    content: Content,
-) -> Result<bool, BatchHeaderScanError> {
-    if content == Content::Any {
-        // A repair fetches all records of these anyway.
-        return Ok(!segment.is_removed() && !segment.is_overwritten());
-    }
-    let mut scan = segment.scan(segment.start_for(offsets.start.max(segment.base_offset), size)?, size);
-    while let Some(batch) = scan.next()?.filter(|batch| batch.header.base_offset < offsets.end) {
-        if batch.header.next_offset() > offsets.start && batch.is_intact(segment)? {
-            let found = if batch.given_up(segment)?.is_some() { Content::Markers } else { Content::Original };
-            if found == content {
-                return Ok(true);
-            }
-        }
-    }
-    Ok(false)
+fn unannounced(announcement: &GivenUpAnnouncement) -> ListedRepair {
+    ListedRepair { announcement: announcement.clone(), appended_at: None }
 }

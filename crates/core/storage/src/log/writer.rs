@@ -11,6 +11,7 @@ use super::flush_tracking::UnflushedState;
 use super::snapshot_schedule::LastProducerSnapshot;
 use crate::compaction::Compaction;
 use crate::files::open_files::LogFiles;
+use crate::files::repair_list::ListedRepair;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::producer_id_limit::LogProducerIdCount;
@@ -56,6 +57,8 @@ pub struct Log {
     pub(super) owes_checkpoints: bool,
     /// `true` if the file `offset-gaps` is known to exist. It allows the log to have gaps between its batches.
     pub(super) may_have_gaps: bool,
+    /// The content of the file `unclean-repairs`; `None` until it is needed.
+    pub(super) repairs: Option<Vec<ListedRepair>>,
     /// The offset below which the batches were produced to another topic. See [`Log::set_inherited_end`].
     pub(super) inherited_end: Offset,
 }
@@ -101,6 +104,7 @@ impl Log {
             closed_at,
             owes_checkpoints: false,
             may_have_gaps: false,
+            repairs: None,
             inherited_end: Offset(0),
         };
         log.files().configure(&log.config);

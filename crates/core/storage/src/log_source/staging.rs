@@ -177,7 +177,7 @@ impl LogStaging<'_> {
         for offset in files::offsets(disk, from.dir(), files::SNAPSHOT)?.into_iter().filter(|offset| *offset <= cut) {
             link_if_possible(disk, from.dir(), &self.log.path(), offset, [files::WINDOWS, files::SNAPSHOT]);
         }
-        for name in [files::OFFSET_GAPS, files::APPEND_TIMES] {
+        for name in [files::OFFSET_GAPS, files::APPEND_TIMES, files::UNCLEAN_REPAIRS] {
             self.copy_small(&from.dir().join(name))?;
         }
         // Nothing else may show which segments a kept log has lost.

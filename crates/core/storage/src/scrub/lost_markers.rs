@@ -96,7 +96,8 @@ impl<'a> LostMarkers<'a> {
         let ends = ended.into_iter().zip(free).map(|(id, at)| (at, self.marker(result, id)));
         markers.extend(ends.collect::<Vec<_>>());
         markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_marker(*last));
-        markers.values_mut().for_each(|marker| *marker = record::with_given_up(marker, gap, self.padding));
+        let announcement = self.repair.announcement(gap);
+        markers.values_mut().for_each(|marker| *marker = record::with_given_up(marker, &announcement, self.padding));
         Ok(markers)
     }
 
@@ -195,7 +196,7 @@ fn visit_batches(
         while let Some(batch) = scan.next().map_err(|error| segment.scan_error(error))? {
             (repair.run.pace)(record::HEADER_LEN as u64)?;
             let is_placeholder = batch.header.attributes.is_control() && batch.header.producer_id.0 < 0;
-            let may_hide_records = is_placeholder && batch.announced(segment)?.is_none();
+            let may_hide_records = is_placeholder && batch.announcement(segment)?.is_none();
             if batch.header.next_offset() > offsets.start && visit(&batch.header, may_hide_records).is_break() {
                 return Ok(());
             }

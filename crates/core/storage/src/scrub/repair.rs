@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use config_types::log::LogConfig;
-use record::Offset;
+use record::{GivenUpAnnouncement, Offset};
 
 use super::abort_markers::{AbortMarkers, placed};
 use super::damaged_ranges::LostRecords;
@@ -155,6 +155,7 @@ impl SegmentRepair<'_> {
             markers: AbortMarkers::new(self.aborted()?, self.epochs, run.now),
             has_gaps: false,
             has_given_up: false,
+            repairs: Vec::new(),
         };
         let copy_intact = |positions, output: &mut CleanedSegmentWriter<'_>| {
             self.intact(positions)?.map_or(Ok(()), |source| self.copy(source, deleted, output))
@@ -173,7 +174,15 @@ impl SegmentRepair<'_> {
                 return Err(SegmentRepairError::Replica("it lacks some of the records".to_owned()));
             }
         }
+        (run.expect_markers)(&restore.repairs)?;
         if restore.has_gaps || restore.has_given_up { self.allow_gaps() } else { Ok(()) }
+    }
+
+    /// Returns the announcement that this repair gives up the records at `offsets`.
+    pub(super) fn announcement(&self, offsets: &Range<Offset>) -> GivenUpAnnouncement {
+        // An overwritten segment is compacted again.
+        let limit = if self.segment.is_overwritten() { self.segment.base_offset } else { self.compacted_to };
+        GivenUpAnnouncement { offsets: offsets.clone(), compacted_to: self.compacted_to.min(limit) }
     }
 
     /// Must come before the swap of a segment with gaps. Otherwise recovery would take them for lost writes.

@@ -3,7 +3,7 @@
 use std::io;
 use std::ops::Range;
 
-use record::{Offset, Timestamp};
+use record::{GivenUpAnnouncement, Offset, Timestamp};
 
 use super::error::SegmentRepairError;
 use crate::compaction::{CompactionMemory, IoThrottle};
@@ -31,6 +31,8 @@ pub struct SegmentRepairOptions<'a> {
     pub secret: [u8; 16],
     /// The function that makes the repair wait for its budget of I/O, or ends it.
     pub pace: IoThrottle<'a>,
+    /// The function that learns of the markers for given-up records that the repair copies, before the log has them.
+    pub expect_markers: AnnounceLoss<'a>,
 }
 
 /// Records that another replica has sent.
@@ -52,5 +54,5 @@ pub type ReadReplica<'a> = &'a dyn Fn(Offset) -> io::Result<RepairSourceRecords>
 /// A function that returns the earliest result of [`crate::LogScrub::salvage`] among all other replicas.
 pub type SalvageReplicas<'a> = &'a dyn Fn(&Range<Offset>) -> io::Result<Vec<u8>>;
 
-/// A function that tells the other replicas which offsets a repair is about to give up. Its error ends the repair.
-pub type AnnounceLoss<'a> = &'a dyn Fn(&[Range<Offset>]) -> Result<(), SegmentRepairError>;
+/// A function that gets the offsets whose records a repair is about to replace by markers. Its error ends the repair.
+pub type AnnounceLoss<'a> = &'a dyn Fn(&[GivenUpAnnouncement]) -> Result<(), SegmentRepairError>;

@@ -10,7 +10,7 @@
 
 use std::ops::Range;
 
-use record::{Batch, Offset};
+use record::{Batch, GivenUpAnnouncement, Offset};
 
 use super::abort_markers::AbortMarkers;
 use super::error::SegmentRepairError;
@@ -35,6 +35,8 @@ pub(super) struct LostRecordRestorer<'a> {
     pub(super) has_gaps: bool,
     /// `true` if the other replica has markers for given-up records at the lost offsets.
     pub(super) has_given_up: bool,
+    /// The announcements in these markers.
+    pub(super) repairs: Vec<GivenUpAnnouncement>,
 }
 
 impl LostRecordRestorer<'_> {
@@ -78,6 +80,7 @@ impl LostRecordRestorer<'_> {
                 }
                 self.has_gaps |= header.base_offset > written_to;
                 self.has_given_up |= record::given_up_offsets(&batch).is_some();
+                self.repairs.extend(GivenUpAnnouncement::of_marker(&batch));
                 written_to = header.next_offset();
             }
         }

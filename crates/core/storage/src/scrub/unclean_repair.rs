@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 
-use record::{Batch, Offset, ProducerId, ReplicatedBatches};
+use record::{Batch, GivenUpAnnouncement, Offset, ProducerId, ReplicatedBatches};
 
 use super::abort_markers::placed;
 use super::error::SegmentRepairError;
@@ -35,14 +35,17 @@ pub(super) fn run(
         let (mut given_up, mut keeps_size) = (Vec::new(), false);
         let kept = repair.replace(segment, |output| {
             let markers = LostMarkers::new(repair, open_transactions, padding)?;
-            given_up = Writer { repair, salvage, markers, doubtful, output }.write()?;
+            let mut writer = Writer { repair, salvage, markers, doubtful, output, copied_markers: Vec::new() };
+            given_up = writer.write()?;
+            let copied_markers = writer.copied_markers;
             // Only its size tells the old file from this one, if somebody puts it back.
             keeps_size = !given_up.is_empty() && [segment.sealed_size(), listed_size].contains(&Some(output.size()));
             if keeps_size {
                 return Err(SegmentRepairError::GivenUp);
             }
             // Before the file is replaced, so that no crash leaves a repair unannounced.
-            announce(&given_up)?;
+            (repair.run.expect_markers)(&copied_markers)?;
+            announce(&given_up.iter().map(|offsets| repair.announcement(offsets)).collect::<Vec<_>>())?;
             repair.allow_gaps()
         });
         if !keeps_size {
@@ -59,11 +62,13 @@ struct Writer<'a, 'o> {
     /// The offset from which on each producer's salvaged batches are left out, because they may be aborted.
     doubtful: &'a BTreeMap<ProducerId, Offset>,
     output: &'a mut CleanedSegmentWriter<'o>,
+    /// The announcements in the markers of earlier repairs that have come from other replicas.
+    copied_markers: Vec<GivenUpAnnouncement>,
 }
 
 impl Writer<'_, '_> {
     /// Writes the whole segment, and returns the offsets that are given up.
-    fn write(mut self) -> Result<Vec<Range<Offset>>, SegmentRepairError> {
+    fn write(&mut self) -> Result<Vec<Range<Offset>>, SegmentRepairError> {
         let SegmentRepair { segment, reader, dir, lost, end, .. } = *self.repair;
         self.output.differ()?;
         if segment.is_overwritten() {
@@ -151,6 +156,7 @@ impl Writer<'_, '_> {
         }
         self.place(self.markers.aborts_in(&(lost.start..from)))?;
         lost.start = to;
+        self.copied_markers.extend(GivenUpAnnouncement::of_marker(batch));
         self.keep(batch)
     }
 

@@ -39,12 +39,12 @@ impl LocatedBatch {
         Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(record::given_up_offsets))
     }
 
-    /// Returns the given-up offsets that this batch of `segment` announces, if it is such a marker.
-    pub(crate) fn announced(&self, segment: &Segment) -> io::Result<Option<Range<Offset>>> {
+    /// Returns the announcement of an unclean repair in this batch of `segment`, if it is such a marker.
+    pub(crate) fn announcement(&self, segment: &Segment) -> io::Result<Option<GivenUpAnnouncement>> {
         if !self.header.attributes.is_control() {
             return Ok(None);
         }
-        Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(GivenUpAnnouncement::read).map(|one| one.offsets))
+        Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(GivenUpAnnouncement::read))
     }
 
     /// Updates the state of the producer for this batch of `segment`.

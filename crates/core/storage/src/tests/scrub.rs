@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use host::sim::{CrashModel, DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, OpenMode, SimDisk};
-use record::{Compression, Offset, STAMP_LEN, Timestamp};
+use record::{Compression, GivenUpAnnouncement, Offset, STAMP_LEN, Timestamp};
 
 use super::compaction::{MEMORY, RULES};
 use super::support::*;
@@ -49,6 +49,7 @@ pub(super) fn repair_run<'a>(log: &Log, replica: ReadReplica<'a>, now: Timestamp
         is_clock_in_doubt: false,
         secret: [5; 16],
         pace: &|_| Ok(()),
+        expect_markers: &|_| Ok(()),
     }
 }
 
@@ -64,6 +65,12 @@ fn repair_all(log: &Log, from: &LogReader) -> Result<Vec<PathBuf>, SegmentRepair
     let damaged = log.reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged);
     let (scrub, replica) = (log.scrub(), replica(from.clone()));
     damaged.map(|segment| scrub.repair(segment.base_offset, &repair_run(log, &replica, NOW))).collect()
+}
+
+/// Appends the announcement that the records at `offsets` are given up.
+fn announce(log: &mut Log, offsets: Range<Offset>) {
+    let compacted_to = log.dir().compacted_to(NAME).unwrap().unwrap_or_default();
+    log.announce_given_up(&[GivenUpAnnouncement { offsets, compacted_to }], EPOCH, NOW).unwrap();
 }
 
 /// Returns a log on `sim` with several segments on disk, and its batches.

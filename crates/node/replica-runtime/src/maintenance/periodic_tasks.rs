@@ -269,6 +269,7 @@ impl PeriodicTasks {
             partition.note_high_watermark();
             partition.write_indexes();
             partition.update_inventory();
+            partition.announce_unannounced();
             // The flush runs in the background. Its recovery point gets into the next checkpoint.
             partition.flush_rolled();
         });

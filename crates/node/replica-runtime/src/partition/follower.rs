@@ -26,6 +26,7 @@ use super::leadership::Leadership;
 use super::offset_waiters::OffsetWaiterId;
 use super::replication::FollowerState;
 pub use truncated_records::RemovedSegmentFiles;
+use truncated_records::revoke_unannounced;
 
 /// The position at which a follower continues to copy its leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -178,6 +179,9 @@ impl Partition {
             appended?;
             self.withdraw_loss(log, copy, &batches);
             self.traffic.copied(batches.bytes().len() as u64);
+            if copy.caught_up_in != fetched.epoch && self.reader.end().offset >= leader.high_watermark {
+                copy.caught_up_in = if revoke_unannounced(log) { fetched.epoch } else { LeaderEpoch::NONE };
+            }
             Ok(settled?)
         })?;
         if !batches.is_empty() {
@@ -219,8 +223,8 @@ impl Partition {
     /// Applies a response without records if it only concerns the high watermark, as half of all responses do. Returns
     /// `false`, and has changed nothing, if [`Partition::append_copies`] must apply it.
     pub fn follow_high_watermark(&self, fetched: &FollowerFetchPosition, leader: LeaderOffsets) -> bool {
-        let is_settled = self.replication.get().is_some_and(|of| !of.follower_state().may_have_previous);
-        let is_plain = is_settled
+        let is_settled = |copy: &FollowerState| !copy.may_have_previous && copy.caught_up_in == fetched.epoch;
+        let is_plain = self.replication.get().is_some_and(|of| is_settled(&of.follower_state()))
             && self.leadership.load() == Leadership { epoch: fetched.epoch, is_here: false }
             && self.reader.end().offset == fetched.end
             && self.log_start_offset() == fetched.log_start

@@ -67,7 +67,10 @@ impl Partition {
             }
             if let Some(log) = log.filter(|_| next.is_here) {
                 // Before a consumer finds its offset out of range. After a failure, each append tries again.
-                let _ = self.skip_to_floor(log, next.epoch);
+                if self.skip_to_floor(log, next.epoch).is_ok() {
+                    // Before a follower can be in sync.
+                    self.announce_in(log, next.epoch);
+                }
             }
             // Stored last: `replicate` compares with the old leadership, and whoever sees the new one finds its state
             // ready.
@@ -76,8 +79,8 @@ impl Partition {
         // Applied under the lock, so that no batch gets the epoch of a leadership that has ended. Without a log there
         // are no batches.
         self.log.with(|log| apply(Some(log))).unwrap_or_else(|_| apply(None));
-        // Fewer replicas may be in sync, which the high watermark no longer waits for.
-        self.advance_high_watermark();
+        // Even without a new marker: fewer replicas may be in sync, which the high watermark no longer waits for.
+        self.log_has_grown();
         self.call_for_fetches();
         if before != next {
             // After the change, so that the woken requests see it.

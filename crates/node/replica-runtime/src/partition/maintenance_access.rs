@@ -1,13 +1,10 @@
 //! Gives the log cleaner and the scrubber what they need of a partition.
 
-use std::ops::Range;
-
-use record::{Offset, Timestamp};
+use record::Timestamp;
 use storage::{Compaction, CompactionSettings, DirtyLogRange, LogScrub, ReadError};
 
+use super::Partition;
 use super::cleaner_state::CleanerState;
-use super::leadership::Leadership;
-use super::{Partition, PartitionAppendError};
 
 impl Partition {
     /// Lists the log's durable segments in a file, so that a start notices their loss.
@@ -61,29 +58,6 @@ impl Partition {
     /// Returns whether damaged records may be given up. A mirror gives up none, because it would seem complete.
     pub fn allows_unclean_repair(&self) -> bool {
         self.settings.load().topic.unclean_repair && self.mirror_phase().is_none()
-    }
-
-    /// Durably appends markers which tell the followers that the records at the offsets `lost` are given up. Blocks.
-    ///
-    /// # Errors
-    /// This node doesn't lead the partition, or the log refused a marker.
-    pub fn announce_given_up(&self, lost: &[Range<Offset>], now: Timestamp) -> Result<(), PartitionAppendError> {
-        let announced = self.log.with(|log| {
-            // Loaded under the lock of the log, so that no marker gets an epoch that has ended.
-            let Leadership { epoch, is_here: true } = self.leadership.load() else {
-                return Err(PartitionAppendError::NotLeader);
-            };
-            // The next offset of a log that a restore fills is not free.
-            if self.check_writable().is_err() {
-                return Ok(());
-            }
-            lost.iter()
-                .try_for_each(|offsets| log.announce_given_up(offsets, epoch, now))
-                .map_err(PartitionAppendError::Log)
-        })?;
-        self.log_has_grown();
-        self.flush();
-        announced
     }
 
     /// Seals and syncs the active segment, so that it can be checked and repaired. Blocks.

@@ -91,7 +91,7 @@ fn write_with_epochs(log: &mut Log, steps: &str) {
             }
             'x' => _ = log.end_transaction(&end(2, Abort), EPOCH, NOW).unwrap(),
             'a' => _ = log.end_transaction(&end(1, Abort), EPOCH, NOW).unwrap(),
-            '!' => log.announce_given_up(&(Offset(0)..Offset(0)), EPOCH, NOW).unwrap(),
+            '!' => announce(log, Offset(0)..Offset(0)),
             '|' => log.seal().unwrap(),
             _ => {
                 (epoch, sequence) = (ProducerEpoch(epoch.0 + 1), 0);

@@ -2,13 +2,14 @@
 
 use std::cell::RefCell;
 
-use record::ReplicatedBatches;
+use record::{LeaderEpoch, ReplicatedBatches};
 
 use super::lost_markers::give_up;
 use super::returned_files::assert_repairs;
 use super::*;
 use crate::LogConfig;
 use crate::tests::compaction::{begin_segment, compact, header, keyed, try_compact};
+use crate::tests::forks::fork;
 
 /// Returns a log that has given up its first batch and announced that, and a copy of its disk from before the damage.
 fn repaired(sim: &SimDisk, config: LogConfig) -> (Log, SimDisk) {
@@ -22,17 +23,19 @@ fn repaired(sim: &SimDisk, config: LogConfig) -> (Log, SimDisk) {
     check_all(&log);
     let (scrub, run) = (log.scrub(), repair_run(&log, &|_| Err(io::ErrorKind::NotFound.into()), NOW));
     let log = RefCell::new(log);
-    let announce = |lost: &[_]| {
-        lost.iter().for_each(|offsets| log.borrow_mut().announce_given_up(offsets, EPOCH, NOW).unwrap());
-        Ok(())
-    };
+    let announce = |lost: &[_]| Ok(log.borrow_mut().announce_given_up(lost, EPOCH, NOW).map_err(io::Error::other)?);
     scrub.repair_uncleanly(Offset(0), &run, &|_| Ok(Vec::new()), &announce).unwrap();
     (log.into_inner(), snapshot)
 }
 
 fn catch_up(follower: &mut Log, leader: &Log) {
+    copy_below(follower, leader, i64::MAX);
+    follower.revoke_unannounced().unwrap();
+}
+
+fn copy_below(follower: &mut Log, leader: &Log, end: i64) {
     let mut batches = read_all(&leader.reader()).unwrap();
-    batches.retain(|batch| batch.base >= follower.reader().end().offset.0);
+    batches.retain(|batch| (follower.reader().end().offset.0..end).contains(&batch.base));
     let bytes = bytes_of(&batches);
     let batches = ReplicatedBatches::check(&bytes).unwrap();
     follower.follow_announcements(&batches, false).unwrap();
@@ -82,9 +85,77 @@ fn an_announcement_changes_nothing_in_a_replica_that_has_the_markers_or_the_dama
 
 #[test]
 fn a_replica_takes_the_records_back_if_its_leader_is_from_before_the_repair() {
-    let (mut follower, snapshot) = repaired(&SimDisk::new(), small());
-    follower.truncate_to_quarantine(Offset(3)).unwrap();
-    assert_becomes_equal(&mut follower, &open(&snapshot, small(), LastShutdown::ProcessCrash));
+    let sim = SimDisk::new();
+    let (follower, snapshot) = repaired(&sim, small());
+    let leader = open(&snapshot, small(), LastShutdown::ProcessCrash);
+    // Version 0.36 had no list.
+    let unlisted = sim.fork_after_process_crash();
+    Disk::sim(unlisted.clone()).remove_file(&files(&unlisted, "unclean-repairs")[0]).unwrap();
+    for mut follower in [follower, open(&unlisted, small(), LastShutdown::ProcessCrash)] {
+        follower.truncate_to_quarantine(Offset(3)).unwrap();
+        assert_becomes_equal(&mut follower, &leader);
+    }
+}
+
+#[test]
+fn a_replica_with_the_markers_alone_announces_them_or_takes_the_records_back_whatever_crashes() {
+    let ((leader, snapshot), sim) = (repaired(&SimDisk::new(), small()), SimDisk::new());
+    let old = || open(&snapshot.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
+    let mut copy = create(&sim, small());
+    sim.forget_history();
+    copy_below(&mut copy, &leader, 3);
+    copy.flush().unwrap();
+    let mut with_markers = 0;
+    for crashed in sim.crash_points() {
+        let start = || open(&crashed.power_failure(PowerLossOutcome::All), small(), LastShutdown::PowerFailure);
+        assert_becomes_equal(&mut start(), &old());
+        let (mut elected, mut follower) = (start(), old());
+        follower.truncate_to(elected.reader().end().offset).unwrap();
+        with_markers += usize::from(elected.announce_unannounced(LeaderEpoch(EPOCH.0 + 1), NOW).unwrap());
+        assert!(!elected.announce_unannounced(LeaderEpoch(EPOCH.0 + 1), NOW).unwrap());
+        assert_becomes_equal(&mut follower, &elected);
+    }
+    assert!(with_markers > 0);
+}
+
+#[test]
+fn a_replica_that_has_the_announcement_neither_repeats_it_nor_disowns_its_markers() {
+    let (mut leader, _) = repaired(&SimDisk::new(), small());
+    let sim = SimDisk::new();
+    let mut copy = create(&sim, small());
+    copy_below(&mut copy, &leader, 3);
+    catch_up(&mut copy, &leader);
+    let mut restarted = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
+    for log in [&mut leader, &mut copy, &mut restarted] {
+        log.revoke_unannounced().unwrap();
+        assert!(log.damage().is_empty() && !log.announce_unannounced(EPOCH, NOW).unwrap());
+    }
+}
+
+#[test]
+fn a_fork_announces_the_markers_that_it_has_without_their_announcement() {
+    for (end, expected) in [(3, true), (4, false)] {
+        let mut fork = fork(&repaired(&SimDisk::new(), small()).0, end);
+        assert_eq!(fork.announce_unannounced(LeaderEpoch(EPOCH.0 + 1), NOW).unwrap(), expected);
+    }
+}
+
+#[test]
+fn a_replica_that_was_repaired_with_markers_announces_them() {
+    let (leader, snapshot) = repaired(&SimDisk::new(), small());
+    let mut returning = open(&snapshot.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
+    let mut log = open(&snapshot, small(), LastShutdown::ProcessCrash);
+    log.seal().unwrap();
+    log.flush().unwrap();
+    overwrite(&snapshot, 65, |byte| !byte, 1);
+    check_all(&log);
+    let source = replica(leader.reader());
+    let (scrub, run, log) = (log.scrub(), repair_run(&log, &source, NOW), RefCell::new(log));
+    let expect = |markers: &[_]| Ok(log.borrow_mut().expect_markers(markers, true).map_err(io::Error::other)?);
+    scrub.repair(Offset(0), &SegmentRepairOptions { expect_markers: &expect, ..run }).unwrap();
+    let mut elected = log.into_inner();
+    elected.announce_unannounced(LeaderEpoch(EPOCH.0 + 1), NOW).unwrap();
+    assert_becomes_equal(&mut returning, &elected);
 }
 
 #[test]
@@ -114,7 +185,7 @@ fn a_replica_gets_the_values_back_that_only_it_has_compacted_away_for_given_up_r
         Disk::sim(sim.clone()).open(&files(&sim, ".log")[1], OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
         check_all(&leader);
         give_up(&leader).unwrap();
-        [&mut leader, &mut compacted].into_iter().for_each(|log| log.announce_given_up(&lost, EPOCH, NOW).unwrap());
+        [&mut leader, &mut compacted].into_iter().for_each(|log| announce(log, lost.clone()));
 
         catch_up(&mut further, &leader);
         assert_repairs(&open(&copies[0].fork_after_process_crash(), config, LastShutdown::ProcessCrash), &leader);
@@ -134,7 +205,7 @@ fn a_compaction_that_has_failed_at_the_damage_outdates_no_segment() {
     }
     follower.flush().unwrap();
     let mut leader = open(&sim.fork_after_process_crash(), config, LastShutdown::ProcessCrash);
-    leader.announce_given_up(&(Offset(1)..Offset(2)), EPOCH, NOW).unwrap();
+    announce(&mut leader, Offset(1)..Offset(2));
     Disk::sim(sim.clone()).open(&files(&sim, ".log")[1], OpenMode::ReadWrite).unwrap().write_all_at(b"x", 30).unwrap();
     try_compact(&follower, NOW, MEMORY).unwrap_err();
     catch_up(&mut follower, &leader);

@@ -65,6 +65,7 @@ impl Scrubber {
             Ok(kept) => {
                 failures.forget(&key);
                 partition.cleaning().note_repaired();
+                partition.announce_unannounced();
                 self.metrics.repaired_segments.fetch_add(1, Relaxed);
                 let kept = kept.display();
                 tracing::warn!(log, %base_offset, %kept, "a damaged segment was repaired; the damaged file is kept");
@@ -110,6 +111,7 @@ impl Scrubber {
             is_clock_in_doubt: self.clock.doubt().is_some(),
             secret,
             pace: &|bytes| self.pace(bytes, &self.repairs),
+            expect_markers: &|markers| Ok(partition.expect_markers(markers).map_err(io::Error::other)?),
         };
         match self.repair_cleanly(partition, (&scrub, base_offset), &replicas, run) {
             Err(SegmentRepairError::Replica(_) | SegmentRepairError::Unstable)
@@ -118,7 +120,8 @@ impl Scrubber {
         }
         let source = UncleanSource::new(partition, &replicas, self.published.load().image(), self.broker);
         let run = SegmentRepairOptions { replica: &|from| source.read(from), ..run };
-        let (salvage, announce) = (|offsets: &_| source.salvage(offsets), |lost: &_| source.announce(lost, run.now));
+        let salvage = |offsets: &_| source.salvage(offsets);
+        let announce = |lost: &_| Ok(partition.announce_given_up(lost).map_err(io::Error::other)?);
         let (kept, given_up) = scrub.repair_uncleanly(base_offset, &run, &salvage, &announce)?;
         if !given_up.is_empty() {
             tracing::error!(

@@ -4,8 +4,8 @@ use std::io::{self, ErrorKind};
 use std::ops::Range;
 
 use metadata::Image;
-use record::{Batch, BrokerId, Offset, ReplicatedBatches, Timestamp};
-use storage::{RepairSourceRecords, SegmentRepairError};
+use record::{Batch, BrokerId, Offset, ReplicatedBatches};
+use storage::RepairSourceRecords;
 
 use super::remote_replicas::RepairReplicas;
 use crate::partition::Partition;
@@ -21,8 +21,6 @@ pub struct UncleanSource<'a> {
     awaited: Option<BrokerId>,
     /// The brokers whose replicas are being removed. They count only as long as they work.
     removing: Vec<BrokerId>,
-    /// `true` if the cluster has other brokers. Even one without a replica may get one again, and still have its log.
-    has_other_brokers: bool,
 }
 
 impl<'a> UncleanSource<'a> {
@@ -34,8 +32,7 @@ impl<'a> UncleanSource<'a> {
         let others = others.filter_map(|id| image.broker(*id));
         let awaited = others.clone().find(|one| one.fenced && !removing.contains(&one.id)).map(|one| one.id);
         let brokers = others.filter(|one| !one.fenced).map(|one| one.id).collect();
-        let has_other_brokers = image.brokers().any(|one| one.id != this);
-        UncleanSource { partition, replicas, brokers, awaited, removing, has_other_brokers }
+        UncleanSource { partition, replicas, brokers, awaited, removing }
     }
 
     /// Returns the records from `from` on of the first replica that serves them.
@@ -87,17 +84,6 @@ impl<'a> UncleanSource<'a> {
             Some(broker) => Err(io::Error::other(format!("broker {broker} is down; start it, or remove its replica"))),
             None => Ok(earliest),
         }
-    }
-
-    /// Tells the other replicas that the records at the offsets `lost` are given up.
-    ///
-    /// # Errors
-    /// This node no longer leads the partition, or its log can't be written.
-    pub fn announce(&self, lost: &[Range<Offset>], now: Timestamp) -> Result<(), SegmentRepairError> {
-        if lost.is_empty() || !self.has_other_brokers {
-            return Ok(());
-        }
-        Ok(self.partition.announce_given_up(lost, now).map_err(io::Error::other)?)
     }
 
     fn salvage_from(&self, broker: BrokerId, mut offsets: Range<Offset>) -> io::Result<Vec<u8>> {

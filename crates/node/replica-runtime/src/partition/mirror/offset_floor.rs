@@ -39,7 +39,7 @@ impl Partition {
         if floor == 0 || floor <= self.reader.end().offset.0 {
             return Ok(());
         }
-        let (end, now) = (self.reader.end().offset, Timestamp(self.flush_queue.clock().stamp_ms()));
+        let (end, now) = (self.reader.end().offset, self.now());
         // The epoch must begin before the gap. Otherwise a replica that returns with the lost records would keep them.
         if log.latest_epoch() < epoch && end.0 < floor - 1 {
             append_marker(log, end, epoch, now)?;

@@ -1,0 +1,64 @@
+//! Tells the followers which records an unclean repair has given up (ADR 47).
+
+use record::{GivenUpAnnouncement, LeaderEpoch};
+use storage::Log;
+
+use super::leadership::Leadership;
+use super::{Partition, PartitionAppendError};
+
+impl Partition {
+    /// Durably appends `announcements` of a repair by this leader, or keeps them until it has followers. Blocks.
+    ///
+    /// # Errors
+    /// This node doesn't lead the partition, or the log can't be written.
+    pub fn announce_given_up(&self, announcements: &[GivenUpAnnouncement]) -> Result<(), PartitionAppendError> {
+        if announcements.is_empty() {
+            return Ok(());
+        }
+        let announced = self.log.with(|log| {
+            // Loaded under the lock of the log, so that no marker gets an epoch that has ended.
+            let Leadership { epoch, is_here: true } = self.leadership.load() else {
+                return Err(PartitionAppendError::NotLeader);
+            };
+            match self.can_announce() {
+                true => log.announce_given_up(announcements, epoch, self.now()),
+                false => log.postpone_announcements(announcements),
+            }
+            .map_err(PartitionAppendError::Log)
+        })?;
+        self.log_has_grown();
+        self.flush();
+        announced
+    }
+
+    /// Notes that a repair is about to copy `markers` of unclean repairs from another replica. Blocks.
+    ///
+    /// # Errors
+    /// The log can't be written.
+    pub fn expect_markers(&self, markers: &[GivenUpAnnouncement]) -> Result<(), PartitionAppendError> {
+        self.log.with(|log| log.expect_markers(markers, !self.is_led_here()))?.map_err(PartitionAppendError::Log)
+    }
+
+    /// Announces the repairs whose markers the log has without an announcement, if this node leads. Blocks.
+    pub fn announce_unannounced(&self) {
+        if self.is_led_here() && matches!(self.log.with(|log| self.announce_in(log, self.leader_epoch())), Ok(true)) {
+            self.log_has_grown();
+        }
+    }
+
+    /// Does the work of [`Partition::announce_unannounced`] in `epoch`, under the lock of `log`. Returns whether the log
+    /// may have grown.
+    pub(super) fn announce_in(&self, log: &mut Log, epoch: LeaderEpoch) -> bool {
+        self.can_announce()
+            && log.announce_unannounced(epoch, self.now()).unwrap_or_else(|error| {
+                tracing::warn!(log = log.name(), %error,
+                    "an unclean repair could not be announced to the followers; the broker tries again");
+                true
+            })
+    }
+
+    /// Returns whether this node has followers, and may append. The caller holds the lock of the log.
+    fn can_announce(&self) -> bool {
+        !self.followers().is_empty() && self.check_writable().is_ok()
+    }
+}
