@@ -11,6 +11,7 @@ use crate::cli::{json_lines, ottla};
 use crate::client_library::{block_on, connect, finish_balance};
 use crate::operations::http::{address_in, get, scrape};
 use crate::replication::Nodes;
+use crate::request_cost::strace::Tracer;
 
 const METRICS: [&str; 2] = ["--metrics", "127.0.0.1:0"];
 
@@ -41,6 +42,17 @@ fn until_metric(node: &Broker, name: &str, is_reached: impl Fn(f64) -> bool) {
 
 fn until_check_passes(node: &Broker) {
     until(node, &["cluster"], |_| ended(node, &["cluster", "--check"]).0 == Some(0));
+}
+
+/// The commands ask a node that gets the metadata late, because its disk syncs slowly.
+#[test]
+fn a_node_that_has_just_joined_is_not_called_down() {
+    let mut nodes = Nodes::start_with(3, &["--set", "broker.session.timeout.ms=60000"]);
+    let topic = nodes.create("grown", &["--partitions", "1"]);
+    let _slow = Tracer::attach_with(nodes.node(3), &["-e", "inject=fdatasync:delay_enter=300000"]);
+    nodes.join();
+    let changed = ended(nodes.node(3), &["topic", "replicas", "4", &topic]);
+    assert_eq!(changed.0, Some(0), "{changed:?}");
 }
 
 /// One node is killed and one is frozen. Node 4 has no vote, so Raft never tells it that its leader is gone.

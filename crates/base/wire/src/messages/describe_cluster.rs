@@ -163,6 +163,9 @@ pub struct NodeStatus<'a> {
     /// The number of logs that wait for the check before an unclean repair.
     #[kafka(tag = 20)]
     pub unchecked_logs: i32,
+    /// The offset up to which the node has applied the metadata log; 0 if it doesn't tell.
+    #[kafka(tag = 21)]
+    pub metadata_offset: i64,
 }
 
 /// A log that the node keeps and doesn't serve.

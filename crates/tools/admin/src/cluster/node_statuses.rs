@@ -125,6 +125,13 @@ impl NodeStatuses {
         }
     }
 
+    /// Returns whether to wait for a node that is about to apply the metadata log up to `offset`, `elapsed` after the
+    /// command began to ask. Until then it may call a node down that has just reported that it is ready.
+    pub fn awaits_metadata(&self, offset: Option<i64>, elapsed: Duration) -> bool {
+        let in_contact = self.statuses().filter(|status| status.active_controller.is_some() && !status.is_starting);
+        elapsed < SILENT_AFTER && in_contact.filter_map(|status| status.metadata_offset).any(|own| Some(own) < offset)
+    }
+
     /// Returns a node that is in contact with an active controller, if possible the one that has it. A controller knows
     /// before its followers that it has lost its majority.
     fn in_contact(&self) -> Option<BrokerId> {
@@ -147,10 +154,10 @@ impl NodeStatuses {
 mod tests {
     use super::*;
 
-    /// Returns the verdict after `millis` in a cluster of three voters. Each node is `pending`, `silent`, `old` (it
-    /// tells no status), or its active controller and the age of its metadata in seconds, such as `1/0` and `-/9`.
-    /// The epoch of the quorum is the id of the active controller.
-    fn verdict(nodes: [&str; 3], millis: u64) -> QuorumHealthVerdict {
+    /// Returns the answers of three voters. Each node is `pending`, `silent`, `old` (it tells no status), or its active
+    /// controller and the age of its metadata in seconds, such as `1/0` and `-/9`. The epoch of the quorum is the id of
+    /// the active controller, and the metadata log grows by one each second up to offset 100.
+    fn answers(nodes: [&str; 3]) -> NodeStatuses {
         let address: Address = "host:9092".parse().unwrap();
         let described = |status| {
             NodeStatusPollResult::Described(Box::new(NodeDescription {
@@ -168,13 +175,26 @@ mod tests {
                 (status.node, status.active_controller) = (id, active.parse().ok().map(BrokerId));
                 status.quorum_epoch = active.parse().unwrap_or(0);
                 status.metadata_age = Duration::from_secs(age.parse().unwrap());
+                status.metadata_offset = Some(100 - age.parse::<i64>().unwrap());
                 status.voters = (1..=3).map(|id| (BrokerId(id), address.clone())).collect();
                 described(Some(status))
             }
         };
         let asked =
             |(id, text)| (id, PolledNode { address: address.clone(), is_expected: true, answer: answer(id, text) });
-        NodeStatuses((1..).map(BrokerId).zip(nodes).map(asked).collect()).verdict(Duration::from_millis(millis))
+        NodeStatuses((1..).map(BrokerId).zip(nodes).map(asked).collect())
+    }
+
+    #[test]
+    fn only_a_node_that_gets_new_metadata_is_awaited_and_not_for_long() {
+        for (nodes, millis, expected) in [
+            (["2/0", "2/0", "2/0"], 0, false),
+            (["2/1", "2/0", "2/0"], 2900, true),
+            (["2/1", "2/0", "2/0"], 3000, false),
+            (["-/60", "2/0", "old"], 0, false),
+        ] {
+            assert_eq!(answers(nodes).awaits_metadata(Some(100), Duration::from_millis(millis)), expected, "{nodes:?}");
+        }
     }
 
     #[test]
@@ -206,7 +226,8 @@ mod tests {
             (["old", "old", "silent"], 0, ask(1)),
             (["-/60", "old", "old"], 0, ask(2)),
         ] {
-            assert_eq!(verdict(nodes, millis), expected, "{nodes:?} after {millis} ms");
+            let verdict = answers(nodes).verdict(Duration::from_millis(millis));
+            assert_eq!(verdict, expected, "{nodes:?} after {millis} ms");
         }
     }
 }

@@ -22,6 +22,8 @@ impl ReplicaPlacer {
     /// Asks the cluster for its brokers and their replicas. Only running brokers that are not drained may get more.
     pub async fn load(admin: &Admin) -> Result<ReplicaPlacer, RequestError> {
         let (mut brokers, mut cordoned) = (admin.list_registered_brokers().await?, Vec::new());
+        // Before the brokers are asked, because the client learns their addresses with the topics.
+        let topics = admin.list_topics().await?;
         for registered in brokers.iter_mut().filter(|registered| !registered.is_fenced) {
             match is_cordoned(registered.broker.id, admin).await {
                 Ok(true) => cordoned.push(registered.broker.id),
@@ -30,7 +32,7 @@ impl ReplicaPlacer {
                 Ok(false) | Err(RequestError::Refused(_)) => {}
             }
         }
-        Ok(ReplicaPlacer::new(&brokers, cordoned, &admin.list_topics().await?))
+        Ok(ReplicaPlacer::new(&brokers, cordoned, &topics))
     }
 
     /// Counts the replicas of `topics` on each broker. Fenced and `cordoned` brokers get no more.

@@ -48,18 +48,21 @@ pub enum QuorumState {
 }
 
 impl ClusterStatus {
-    /// Asks the nodes until the state of the quorum is known. Fails if no bootstrap address leads to a node.
+    /// Asks the nodes until the state of the quorum is known, and each has the metadata that any had at first. Fails
+    /// if no bootstrap address leads to a node.
     pub async fn take(client: &Client) -> Result<ClusterStatus, RequestError> {
         let (begun, admin) = (Instant::now(), client.admin());
         let (address, first) = first_description(client).await?;
         let (sender, mut received) = mpsc::channel(16);
         let (answers, tasks) = (NodeStatuses::default(), JoinSet::new());
-        let mut asking =
-            NodeStatusPoller { admin: admin.clone(), cluster: first.cluster_id.clone(), answers, tasks, sender };
+        let cluster = first.cluster_id.clone();
+        let mut asking = NodeStatusPoller { admin: admin.clone(), cluster, answers, first_offset: None, tasks, sender };
         asking.begin(&address, &first);
         let verdict = loop {
-            match asking.answers.verdict(begun.elapsed()) {
+            let elapsed = begun.elapsed();
+            match asking.answers.verdict(elapsed) {
                 QuorumHealthVerdict::Open => {}
+                QuorumHealthVerdict::AskNode(_) if asking.answers.awaits_metadata(asking.first_offset, elapsed) => {}
                 verdict => break verdict,
             }
             if let Ok(Some((id, answer))) = timeout(ASK_EVERY / 2, received.recv()).await {
@@ -107,6 +110,8 @@ struct NodeStatusPoller {
     /// The id of the cluster that the first node has named.
     cluster: String,
     answers: NodeStatuses,
+    /// The highest offset of the metadata in the first status of any node. Later ones could rise for ever.
+    first_offset: Option<i64>,
     tasks: JoinSet<()>,
     sender: Sender<(BrokerId, NodeStatusPollResult)>,
 }
@@ -129,6 +134,9 @@ impl NodeStatusPoller {
             if is_other || reported.cluster_id != self.cluster {
                 answer = NodeStatusPollResult::Silent;
             } else {
+                if let Some(status) = reported.status.as_ref().filter(|_| self.answers.status(id).is_none()) {
+                    self.first_offset = self.first_offset.max(status.metadata_offset);
+                }
                 self.ask_all(reported);
             }
         }

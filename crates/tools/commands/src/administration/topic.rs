@@ -107,7 +107,7 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
         TopicCommand::List(args) => list(&args, &admin, output).await,
         TopicCommand::Describe(args) => describe::run(&args, &admin, output).await,
         TopicCommand::Alter(args) => alter::run(args, &admin, output).await,
-        TopicCommand::Replicas(args) => replication_factor::run(&args, &admin, output).await,
+        TopicCommand::Replicas(args) => replication_factor::run(&args, &client, output).await,
         TopicCommand::Delete(args) => delete::run(&args, &client, output).await,
         TopicCommand::Undelete(args) => fork_and_undelete::undelete(&args, &admin, output).await,
         TopicCommand::Discard(args) => discard::run(&args, &admin, output).await,

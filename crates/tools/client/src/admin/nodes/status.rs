@@ -33,6 +33,8 @@ pub struct NodeStatus {
     pub active_controller: Option<BrokerId>,
     /// The time since the node was in contact with an active controller, or since its start if it never was.
     pub metadata_age: Duration,
+    /// The offset up to which the node has applied the metadata log; `None` if it doesn't tell, as before version 0.37.
+    pub metadata_offset: Option<i64>,
     /// The voters of the metadata quorum, each with the address at which other nodes reach it. Empty if the
     /// controllers are those of Apache Kafka.
     pub voters: Vec<(BrokerId, Address)>,
@@ -208,6 +210,7 @@ impl NodeStatus {
             is_starting: status.is_starting,
             active_controller: (status.active_controller_id >= 0).then_some(BrokerId(status.active_controller_id)),
             metadata_age: Duration::from_millis(u64::try_from(status.metadata_age_ms).unwrap_or(0)),
+            metadata_offset: Some(status.metadata_offset).filter(|offset| *offset > 0),
             voters: status.voters.iter().map(voter).collect(),
             silent_voters: status.voters.iter().filter_map(silent).collect(),
             observing_controllers: status.observing_controllers.iter().map(voter).collect(),

@@ -3,9 +3,10 @@
 use std::io::{self, Write as _};
 
 use admin::cluster::placement::ReplicaPlacer;
+use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::plural;
 use admin::min_isr_warning;
-use client::{Admin, BrokerId, Topic, TopicPartition};
+use client::{Admin, BrokerId, Client, Topic, TopicPartition};
 use serde_json::json;
 
 use crate::command_error::CommandError;
@@ -37,8 +38,12 @@ pub struct TopicReplicasArgs {
 }
 
 /// Gives each partition of the topics as many replicas as the user wants, and waits until all are in sync.
-pub async fn run(args: &TopicReplicasArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let count = usize::from(args.count);
+pub async fn run(args: &TopicReplicasArgs, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
+    // This also waits until all nodes know of those that have just joined.
+    if let Some(outage) = ClusterStatus::take(client).await?.outage() {
+        return Err(CommandError::failed(outage));
+    }
+    let (count, admin) = (usize::from(args.count), &client.admin());
     let topics = chosen(args, admin).await?;
     let mut placement = ReplicaPlacer::load(admin).await?;
     let mut targets: Vec<(TopicPartition, Vec<BrokerId>)> = Vec::new();
