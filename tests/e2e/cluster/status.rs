@@ -11,7 +11,7 @@ use crate::cli::{json_lines, ottla};
 use crate::client_library::{block_on, connect, finish_balance};
 use crate::operations::http::{address_in, get, scrape};
 use crate::replication::Nodes;
-use crate::request_cost::strace::Tracer;
+use crate::request_cost::strace::{Tracer, require_strace};
 
 const METRICS: [&str; 2] = ["--metrics", "127.0.0.1:0"];
 
@@ -45,8 +45,9 @@ fn until_check_passes(node: &Broker) {
 }
 
 /// The commands ask a node that gets the metadata late, because its disk syncs slowly.
-#[test]
+#[test(needs_tools)]
 fn a_node_that_has_just_joined_is_not_called_down() {
+    require_strace();
     let mut nodes = Nodes::start_with(3, &["--set", "broker.session.timeout.ms=60000"]);
     let topic = nodes.create("grown", &["--partitions", "1"]);
     let _slow = Tracer::attach_with(nodes.node(3), &["-e", "inject=fdatasync:delay_enter=300000"]);

@@ -1,15 +1,20 @@
 //! An unmodified broker of Apache Kafka works under the controllers of Ottla.
 
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+
 use harness::tools::{output_of, run};
 use harness::{Broker, unique};
 use serde_json::Value;
 
-use super::kafka_node::KafkaNode;
+use super::kafka_node::{KafkaNode, ask};
 use super::leader_changes::leaderships_go_to_and_fro;
 use super::{LONG_SESSION, MANY_CHECKPOINTS, is_down, lines_in, produce, row, serves, share_the_work};
 use crate::cli::ottla;
 use crate::cluster::{shown, until};
+use crate::operations::links::on;
 use crate::replication::{Nodes, SETTINGS};
+use crate::transactions::writer::Writer;
 
 /// The node id of Apache Kafka's broker beside one node of Ottla.
 const KAFKA: i64 = 10;
@@ -79,4 +84,29 @@ fn nodes_of_both_kinds_go_and_come_back() {
     until_kafka_serves(&ours);
     assert_eq!(lines_in(&ours, &topic), 2_000);
     assert!(ours.stop().success());
+}
+
+/// The log gets a marker in the place of its first batch, and another one when it gets a replica.
+#[test(needs_tools)]
+fn apache_kafka_loads_the_transactions_behind_an_unclean_repair() {
+    const TOPIC: &str = "__transaction_state";
+    let ours =
+        Broker::own(&["--set", "transaction.state.log.num.partitions=1", "--set", "ottla.scrub.interval.ms=300"]);
+    let cluster = shown(&ours, &["cluster"])["cluster"].as_str().unwrap().to_owned();
+    let _ = ["lost", "before"].map(|id| Writer::start(&ours, id, 60_000));
+    let segment = ours.partition_dir(TOPIC, 0).join("00000000000000000000.log");
+    File::options().write(true).open(segment).unwrap().write_all_at(b"damage", 70).unwrap();
+    on(&ours, &format!("topic alter {TOPIC} --set ottla.unclean.repair.enable=true"));
+    assert_eventually!(ours.stderr().contains("were given up"), "nothing is given up");
+    let quorum = format!("controller.quorum.bootstrap.servers={}", ours.bootstrap());
+    let kafka = KafkaNode::broker(&cluster, KAFKA, &quorum, &[]);
+    kafka.await_port();
+    until_kafka_serves(&ours);
+    on(&ours, &format!("topic replicas 2 {TOPIC}"));
+    Writer::start(&ours, "after", 60_000);
+    on(&ours, &format!("topic replicas 1 {TOPIC}"));
+    on(&ours, "cluster drain 1");
+    let listed = || ask(&kafka.as_broker(), "org.apache.kafka.tools.TransactionsCommand", &["list"]);
+    let has_both = |text: &str| ["before", "after"].iter().all(|id| text.contains(id));
+    assert_eventually!(has_both(&listed()), "{}", listed());
 }

@@ -12,7 +12,7 @@ use super::Batch;
 use super::builder::BatchBuilder;
 use super::header::BatchHeader;
 use super::records::Header;
-use super::restored::placeholder_marker;
+use super::restored::placeholder_with_version;
 use super::transaction_marker::LIMITS;
 use crate::codec::Compression;
 use crate::ids::Offset;
@@ -31,9 +31,9 @@ pub struct GivenUpAnnouncement {
 }
 
 impl GivenUpAnnouncement {
-    /// Returns the marker.
-    pub fn to_batch(&self) -> Vec<u8> {
-        with_given_up(&placeholder_marker(self.offsets.end), self, 0)
+    /// Returns the marker for the log with this name.
+    pub fn to_batch(&self, log: &str) -> Vec<u8> {
+        with_given_up(&placeholder_in(log, self.offsets.end), self, 0)
     }
 
     /// Returns the announcement in `batch`, if it is one.
@@ -48,6 +48,14 @@ impl GivenUpAnnouncement {
             note(batch).filter(|(offsets, _)| offsets.contains(&batch.header().base_offset))?;
         Some(GivenUpAnnouncement { offsets, compacted_to: compacted_to? })
     }
+}
+
+/// Returns a [`crate::placeholder_marker`] for `offset` that Apache Kafka can load in the log with the name `log`.
+pub fn placeholder_in(log: &str, offset: Offset) -> Vec<u8> {
+    // Kafka's transaction coordinator takes a marker for a record, and loads nothing behind it unless the version of
+    // its key is unknown. Other topics keep version 0, which is the only one that clients know.
+    let is_transaction_state = log.rsplit_once('-').is_some_and(|(topic, _)| topic == "__transaction_state");
+    placeholder_with_version(offset, i16::from(is_transaction_state))
 }
 
 /// Returns `marker` with `announcement` as its note, and `padding` unused bytes.
@@ -91,7 +99,7 @@ fn note(batch: &Batch<'_>) -> Option<(Range<Offset>, Option<Offset>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult};
+    use crate::{ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult, placeholder_marker};
 
     #[test]
     fn a_note_changes_nothing_else_in_a_marker() {
@@ -113,7 +121,7 @@ mod tests {
     #[test]
     fn an_announcement_stands_in_for_no_records() {
         let announcement = GivenUpAnnouncement { offsets: Offset(2)..Offset(5), compacted_to: Offset(3) };
-        let bytes = announcement.to_batch();
+        let bytes = announcement.to_batch("orders-0");
         let marker = Batch::parse(&bytes).unwrap();
         assert_eq!((GivenUpAnnouncement::read(&marker), given_up_offsets(&marker)), (Some(announcement), None));
         assert_eq!(GivenUpAnnouncement::of_marker(&marker), None);

@@ -34,10 +34,19 @@ pub fn detach_from_cluster(batch: &mut [u8]) {
 /// Returns a commit marker without a producer that takes the offset `offset`. A log that ends with the marker has the
 /// log end offset `offset + 1`. The marker ends no transaction, and consumers skip it.
 pub fn placeholder_marker(offset: Offset) -> Vec<u8> {
+    placeholder_with_version(offset, 0)
+}
+
+/// Returns a [`placeholder_marker`] whose key has this `version`.
+pub(super) fn placeholder_with_version(offset: Offset, version: i16) -> Vec<u8> {
     let mut builder = BatchBuilder::new(Compression::None);
     // Not transactional: Kafka's cleaner refuses to rewrite a transactional batch without a producer id. No timestamp:
     // the marker must not change the time at which the records of its segment expire.
-    TransactionMarker { result: TransactionResult::Commit, coordinator_epoch: 0 }.add_to(&mut builder, Timestamp::NONE);
+    TransactionMarker { result: TransactionResult::Commit, coordinator_epoch: 0 }.add_to(
+        &mut builder,
+        version,
+        Timestamp::NONE,
+    );
     let mut batch = builder.build();
     let header = BatchHeader::decode(batch.first_chunk().expect("a batch has a header"));
     seal(BatchHeader { base_offset: offset, ..header }, &mut batch);

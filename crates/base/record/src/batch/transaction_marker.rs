@@ -45,17 +45,18 @@ impl TransactionMarker {
     pub fn to_batch_from(self, base: Timestamp, id: ProducerId, epoch: ProducerEpoch, now: Timestamp) -> Vec<u8> {
         let mut builder = BatchBuilder::new(Compression::None);
         builder.producer(id, epoch, -1).transactional(true).base_timestamp(base);
-        self.add_to(&mut builder, now);
+        self.add_to(&mut builder, 0, now);
         builder.build()
     }
 
     /// Makes the empty batch in `builder` a control batch with this marker.
-    pub(super) fn add_to(self, builder: &mut BatchBuilder, timestamp: Timestamp) {
+    pub(super) fn add_to(self, builder: &mut BatchBuilder, key_version: i16, timestamp: Timestamp) {
         let kind = match self.result {
             TransactionResult::Abort => ABORT,
             TransactionResult::Commit => COMMIT,
         };
         let (mut key, mut value) = ([0; 4], [0; 6]);
+        key[..2].copy_from_slice(&key_version.to_be_bytes());
         key[2..].copy_from_slice(&kind.to_be_bytes());
         value[2..].copy_from_slice(&self.coordinator_epoch.to_be_bytes());
         builder.control(true).append(timestamp, Some(&key), Some(&value), &[]);

@@ -34,7 +34,7 @@ impl Log {
     ) -> Result<(), AppendError> {
         let mut listed = Vec::new();
         let appended = announcements.iter().try_for_each(|announcement| {
-            let (bytes, appended_at) = (announcement.to_batch(), Some((self.next_offset, epoch)));
+            let (bytes, appended_at) = (announcement.to_batch(self.name()), Some((self.next_offset, epoch)));
             let marker = ProducedBatch::of_broker(&Batch::parse(&bytes).expect("the marker was just built"));
             self.append(&[marker], epoch, now, &mut AppendOutcomes::new())?;
             listed.push(ListedRepair { announcement: announcement.clone(), appended_at });

@@ -95,7 +95,8 @@ impl<'a> LostMarkers<'a> {
         let free = (gap.start.0..gap.end.0).map(Offset).filter(|offset| !markers.contains_key(offset));
         let ends = ended.into_iter().zip(free).map(|(id, at)| (at, self.marker(result, id)));
         markers.extend(ends.collect::<Vec<_>>());
-        markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_marker(*last));
+        let log = self.repair.reader.log_name();
+        markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_in(&log, *last));
         let announcement = self.repair.announcement(gap);
         markers.values_mut().for_each(|marker| *marker = record::with_given_up(marker, &announcement, self.padding));
         Ok(markers)
