@@ -7,6 +7,7 @@ use std::process::Command;
 use harness::batch::{self, Identity, Record};
 use harness::connection::Connection;
 use harness::tools::output_of;
+use tempfile::TempDir;
 
 use super::all_replicas::{ALLOW, assert_whole_except, damage, filled};
 use super::last_batch::checked;
@@ -15,6 +16,7 @@ use crate::cluster::ended;
 use crate::operations::links::on;
 use crate::replication::{Nodes, log_bytes};
 
+const NO_REPAIRS: &str = "config alter --broker-defaults --set ottla.scrub.interval.ms=0";
 const THROTTLE: &str = "ottla.reassignment.bytes.per.second";
 
 /// Replaces the directory `to` with a copy of `from`.
@@ -78,9 +80,8 @@ fn the_other_replica_takes_the_records_back_if_the_node_is_elected() {
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
 }
 
-/// Gives up records of an only replica, and lets another node copy the markers but not their announcement. Then kills
-/// the leader, and puts its log from before the repair back. Returns the topic, the leader and the other node.
-fn with_markers_alone(nodes: &mut Nodes) -> (String, i32, i32) {
+/// Gives up records of an only replica. Returns the topic, its leader, and a copy of the log from before.
+fn repaired_alone(nodes: &mut Nodes) -> (String, i32, TempDir) {
     let options = ["--partitions", "1", "--replication-factor", "1", "--config", "min.insync.replicas=1"];
     let topic = nodes.create("damaged", &[&options[..], &["--config", "segment.bytes=1048576"]].concat());
     let leader = nodes.partitions(&topic)[0].leader;
@@ -88,6 +89,14 @@ fn with_markers_alone(nodes: &mut Nodes) -> (String, i32, i32) {
     let (data, snapshot) = (nodes.node(leader).partition_dir(&topic, 0), tempfile::tempdir().unwrap());
     copy_while_stopped(nodes, leader, &data, snapshot.path());
     give_up(nodes, &topic);
+    (topic, leader, snapshot)
+}
+
+/// Lets another node copy the markers of a repair but not their announcement. Then kills the leader, and puts its log
+/// from before the repair back. Returns the topic, the leader and the other node.
+fn with_markers_alone(nodes: &mut Nodes) -> (String, i32, i32) {
+    let (topic, leader, snapshot) = repaired_alone(nodes);
+    let data = nodes.node(leader).partition_dir(&topic, 0);
     on(nodes.running(), &format!("config alter --broker-defaults --set {THROTTLE}=1000"));
     on(nodes.running(), &format!("topic replicas 2 {topic} --no-wait"));
     let replicas = nodes.until(&topic, "a replica is added", |all| all[0].replicas.len() == 2).remove(0).replicas;
@@ -132,6 +141,42 @@ fn a_replica_without_the_announcement_takes_the_records_back_from_its_leader() {
     let (topic, leader, _) = with_markers_alone(&mut nodes);
     assert_equal_with(&mut nodes, leader, &topic);
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
+}
+
+/// Moves the only replica of `topic` away from the node `from`, and checks that it is served.
+fn assert_moves_whole(nodes: &Nodes, topic: &str, from: i32) {
+    on(nodes.running(), &format!("cluster drain {from}"));
+    assert!(!checked(nodes.running()).contains("damaged segment"));
+    assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), (BATCHES - 2) * KEYS);
+}
+
+#[test]
+fn a_replica_is_served_after_a_move_even_if_its_repair_is_never_announced() {
+    let mut nodes = Nodes::start_with(2, &options(&SCRUBBING));
+    let (topic, leader, _) = repaired_alone(&mut nodes);
+    nodes.node_mut(leader).stop();
+    fs::remove_file(nodes.node(leader).partition_dir(&topic, 0).join("unclean-repairs")).unwrap();
+    nodes.node_mut(leader).start_again();
+    on(nodes.running(), NO_REPAIRS);
+    assert_moves_whole(&nodes, &topic, leader);
+}
+
+#[test]
+fn a_replica_that_is_added_with_an_old_log_copies_it_again_before_the_move_ends() {
+    let mut nodes = Nodes::start_with(2, &options(&SCRUBBING));
+    let (topic, leader, snapshot) = repaired_alone(&mut nodes);
+    let id = nodes.others(leader)[0];
+    on(nodes.running(), NO_REPAIRS);
+    on(nodes.running(), &format!("config alter --broker-defaults --set {THROTTLE}=1000"));
+    on(nodes.running(), &format!("cluster drain {leader} --no-wait"));
+    until("the copy has begun", || first_segment(nodes.node(id), &topic).exists());
+    let data = nodes.node(id).partition_dir(&topic, 0);
+    copy_while_stopped(&mut nodes, id, snapshot.path(), &data);
+    on(nodes.running(), &format!("config alter --broker-defaults --unset {THROTTLE}"));
+    assert_moves_whole(&nodes, &topic, leader);
+    let name = "00000000000000000000.log";
+    let kept = nodes.node(id).data_dir().join(format!("quarantine/{topic}-0/{name}"));
+    assert!(fs::read(kept).unwrap() == fs::read(snapshot.path().join(name)).unwrap());
 }
 
 #[test]

@@ -6,15 +6,12 @@
 //! all earlier ones if it has compacted with these records.
 //!
 //! A log gets the markers of a repair before their announcement, and an election may come in between. So it lists its
-//! repairs, and knows which ones are unannounced:
-//!
-//! | the replica | does this with an unannounced repair |
-//! |---|---|
-//! | leads, and has followers | announces it |
-//! | has truncated its log, or caught up with a new leader | disowns the markers, because the leader may have records |
+//! repairs, and knows which ones are unannounced. As a leader, it announces them itself. As a follower, it disowns their
+//! markers if the leader turns out to have none.
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 
 use record::{Batch, GivenUpAnnouncement, LeaderEpoch, Offset, ProducedBatch, ReplicatedBatches, Timestamp};
 
@@ -51,29 +48,26 @@ impl Log {
 
     /// Announces the repairs whose markers this leader has without their announcements. Returns whether there were any.
     pub fn announce_unannounced(&mut self, epoch: LeaderEpoch, now: Timestamp) -> Result<bool, AppendError> {
-        let mut due = Vec::new();
-        for GivenUpAnnouncement { offsets, compacted_to } in self.unannounced()? {
-            if self.has_markers(&offsets)? {
-                due.push(GivenUpAnnouncement {
-                    offsets: offsets.start..offsets.end.min(self.next_offset),
-                    compacted_to,
-                });
-            }
-        }
+        let mut due = self.unannounced()?;
+        due.iter_mut().for_each(|one| one.offsets.end = one.offsets.end.min(self.next_offset));
         self.announce_given_up(&due, epoch, now)?;
         Ok(!due.is_empty())
     }
 
-    /// Disowns the segments with the markers of unannounced repairs. The leader may know nothing of these repairs.
-    pub fn revoke_unannounced(&mut self) -> Result<(), AppendError> {
-        let revoked = self.unannounced()?;
-        let Some(start) = revoked.iter().map(|one| one.offsets.start).min() else { return Ok(()) };
+    /// Returns the offsets at which the log has markers without their announcement.
+    pub fn unannounced_markers(&mut self) -> Result<Vec<Range<Offset>>, AppendError> {
+        Ok(self.unannounced()?.iter().map(|one| self.within_log(&one.offsets)).collect())
+    }
+
+    /// Disowns the segments with markers at `offsets`, of whose repair the leader knows nothing. Logs a failure.
+    pub fn revoke_markers(&mut self, offsets: &Range<Offset>) {
         // Records that come back must be compacted, or a tombstone among them would leave the old values.
-        self.refusable(self.dir.lower_compacted_to(self.name(), start).and_then(|_| self.dir.write_checkpoints()))?;
-        revoked.iter().try_for_each(|one| self.disown(&one.offsets, Content::Markers))?;
-        let mut repairs = self.repairs()?.to_vec();
-        repairs.retain(|repair| self.is_announced(repair));
-        self.store_repairs(repairs)
+        let lowered =
+            self.dir.lower_compacted_to(self.name(), offsets.start).and_then(|_| self.dir.write_checkpoints());
+        if let Err(error) = self.refusable(lowered).and_then(|()| self.disown(offsets, Content::Markers)) {
+            tracing::error!(log = self.name(), from = offsets.start.0, to = offsets.end.0, %error,
+                "this replica may differ from its leader at these offsets; the broker tries again");
+        }
     }
 
     /// Disowns the segments that still have records which the leader's `batches` announce as given up, or that lost
@@ -86,9 +80,12 @@ impl Log {
         is_from_scratch: bool,
     ) -> Result<(), AppendError> {
         for announcement in batches.iter().filter_map(|batch| GivenUpAnnouncement::read(&batch)) {
+            // Listed markers have come in the place of the records, or with a repair that has looked at compactions.
+            let is_known =
+                self.unlisted([announcement.clone()])?.is_empty() && self.has_markers(&announcement.offsets)?;
             self.disown(&announcement.offsets, Content::Original)?;
             // Afterwards, because no compaction begins to use a disowned segment.
-            if !is_from_scratch {
+            if !is_from_scratch && !is_known {
                 self.disown_compacted(&announcement)?;
             }
         }
@@ -119,19 +116,17 @@ impl Log {
         self.list_repairs([unknown, announced].concat())
     }
 
-    /// Lists the repairs whose announcements a truncation to `offset` is about to remove, as far as these can be read.
-    /// The list lacks those of version 0.36.
-    pub(super) fn list_repairs_from(&mut self, offset: Offset) -> Result<(), AppendError> {
+    /// Returns the given-up offsets that the markers from `offset` on announce, as far as they can be read.
+    pub(super) fn announced_from(&self, offset: Offset) -> Vec<Range<Offset>> {
         let mut announced = Vec::new();
         if offset > self.shared.log_start_offset() {
             let size = self.active.end(self.next_offset).position;
             // Damage must not prevent the truncation that removes it.
             let _ = replay(self.shared.segments.load().all(), size, offset, |segment, batch| {
-                batch.announcement(segment).map(|announcement| announced.extend(announcement))
+                batch.announcement(segment).map(|found| announced.extend(found.map(|one| one.offsets)))
             });
         }
-        let unknown = self.unlisted(announced)?;
-        self.list_repairs(unknown)
+        announced
     }
 
     /// Disowns the segments in front of given-up records if a compaction may have used these, and none of the leader has.
@@ -149,16 +144,20 @@ impl Log {
         Ok(compacted_below.min(offsets.end) > announcement.compacted_to.max(offsets.start))
     }
 
+    /// Returns the announcements that the log lacks, although it has their markers.
     fn unannounced(&mut self) -> Result<Vec<GivenUpAnnouncement>, AppendError> {
-        let repairs = self.repairs()?.to_vec().into_iter();
-        Ok(repairs.filter(|repair| !self.is_announced(repair)).map(|repair| repair.announcement).collect())
+        let mut lacking = Vec::new();
+        for repair in self.repairs()?.to_vec() {
+            if !self.is_announced(&repair) && self.has_markers(&repair.announcement.offsets)? {
+                lacking.push(repair.announcement);
+            }
+        }
+        Ok(lacking)
     }
 
     /// Returns whether the log still has the announcement of `repair`. So no truncation or crash must change the list.
     fn is_announced(&self, repair: &ListedRepair) -> bool {
-        let start = self.shared.log_start_offset();
-        repair.announcement.offsets.end <= start
-            || repair.appended_at.is_some_and(|(at, epoch)| at < self.next_offset && self.epoch_at(at) == epoch)
+        repair.appended_at.is_some_and(|(at, epoch)| at < self.next_offset && self.epoch_at(at) == epoch)
     }
 
     /// Returns those of the repairs with `announcements` that the list lacks.

@@ -26,7 +26,6 @@ use super::leadership::Leadership;
 use super::offset_waiters::OffsetWaiterId;
 use super::replication::FollowerState;
 pub use truncated_records::RemovedSegmentFiles;
-use truncated_records::revoke_unannounced;
 
 /// The position at which a follower continues to copy its leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -171,7 +170,14 @@ impl Partition {
                 let start = leader.log_start.max(self.log_start_offset()).min(end);
                 return Ok(truncated_records::start_recopy(log, copy, start)?);
             }
-            log.follow_announcements(&batches, copy.fresh.is_some())?;
+            // All of a renewed copy is from this leader, which may have got given-up records back.
+            if !self.is_being_added() || copy.renewed_in != fetched.epoch {
+                let damaged = self.damage_of_new_replica();
+                log.follow_announcements(&batches, copy.fresh.is_some())?;
+                if self.damage_of_new_replica() > damaged {
+                    return self.renew(log, copy, fetched.epoch);
+                }
+            }
             let appended = log.append_as_follower(&batches, now);
             let has_all = batches.is_empty() && end >= leader.high_watermark;
             // Also after a full disk has refused the batches, because it may make space.
@@ -179,9 +185,6 @@ impl Partition {
             appended?;
             self.withdraw_loss(log, copy, &batches);
             self.traffic.copied(batches.bytes().len() as u64);
-            if copy.caught_up_in != fetched.epoch && self.reader.end().offset >= leader.high_watermark {
-                copy.caught_up_in = if revoke_unannounced(log) { fetched.epoch } else { LeaderEpoch::NONE };
-            }
             Ok(settled?)
         })?;
         if !batches.is_empty() {
@@ -209,6 +212,27 @@ impl Partition {
         Ok(removed)
     }
 
+    /// Returns the number of damaged segments while a reassignment adds this replica; otherwise `None`.
+    fn damage_of_new_replica(&self) -> Option<usize> {
+        self.is_being_added().then(|| self.reader.damaged_segments())
+    }
+
+    /// Empties the log of a replica that is being added and has disowned segments. Otherwise it would be in sync before
+    /// their repair, and the reassignment might remove all replicas that have the records.
+    fn renew(
+        &self,
+        log: &mut Log,
+        copy: &mut FollowerState,
+        epoch: LeaderEpoch,
+    ) -> Result<RemovedSegmentFiles, FollowerAppendError> {
+        self.truncations.fetch_add(1, Ordering::SeqCst);
+        let removed = truncated_records::start_recopy(log, copy, self.log_start_offset())?;
+        copy.renewed_in = epoch;
+        // The old segments may be the last ones with the given-up records.
+        log.preserve_previous()?;
+        Ok(removed)
+    }
+
     /// Takes back the report of a lost batch if the leader's `batches` have brought it back.
     fn withdraw_loss(&self, log: &Log, copy: &mut FollowerState, batches: &ReplicatedBatches<'_>) {
         if truncated_records::withdraw_loss(log, copy, batches) {
@@ -223,8 +247,8 @@ impl Partition {
     /// Applies a response without records if it only concerns the high watermark, as half of all responses do. Returns
     /// `false`, and has changed nothing, if [`Partition::append_copies`] must apply it.
     pub fn follow_high_watermark(&self, fetched: &FollowerFetchPosition, leader: LeaderOffsets) -> bool {
-        let is_settled = |copy: &FollowerState| !copy.may_have_previous && copy.caught_up_in == fetched.epoch;
-        let is_plain = self.replication.get().is_some_and(|of| is_settled(&of.follower_state()))
+        let is_settled = self.replication.get().is_some_and(|of| !of.follower_state().may_have_previous);
+        let is_plain = is_settled
             && self.leadership.load() == Leadership { epoch: fetched.epoch, is_here: false }
             && self.reader.end().offset == fetched.end
             && self.log_start_offset() == fetched.log_start
@@ -249,7 +273,13 @@ impl Partition {
             if to >= end {
                 return Err(FollowerAppendError::NoDivergence(leaders));
             }
-            Ok(truncated_records::truncate(log, copy, to, self.high_watermark().offset)?)
+            let damaged = self.damage_of_new_replica();
+            let mut removed = truncated_records::truncate(log, copy, to, self.high_watermark().offset)?;
+            if self.damage_of_new_replica() > damaged {
+                removed.files.extend(self.renew(log, copy, epoch)?.files);
+                removed.is_recopied = true;
+            }
+            Ok(removed)
         })
     }
 

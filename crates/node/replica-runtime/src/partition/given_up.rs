@@ -1,6 +1,8 @@
 //! Tells the followers which records an unclean repair has given up (ADR 47).
 
-use record::{GivenUpAnnouncement, LeaderEpoch};
+use std::ops::Range;
+
+use record::{GivenUpAnnouncement, LeaderEpoch, Offset};
 use storage::Log;
 
 use super::leadership::Leadership;
@@ -43,6 +45,7 @@ impl Partition {
     pub fn announce_unannounced(&self) {
         if self.is_led_here() && matches!(self.log.with(|log| self.announce_in(log, self.leader_epoch())), Ok(true)) {
             self.log_has_grown();
+            self.flush();
         }
     }
 
@@ -55,6 +58,21 @@ impl Partition {
                     "an unclean repair could not be announced to the followers; the broker tries again");
                 true
             })
+    }
+
+    /// Returns the offsets at which this follower has markers without their announcement. A replica that is being added
+    /// has none yet, because the move could remove its leader between their revocation and their repair.
+    pub fn unannounced_markers(&self) -> Vec<Range<Offset>> {
+        if self.is_led_here() || self.is_being_added() {
+            return Vec::new();
+        }
+        self.log.with(Log::unannounced_markers).ok().and_then(Result::ok).unwrap_or_default()
+    }
+
+    /// Disowns the markers at `offsets` if this node still follows the leader of `epoch`, which lacks them. Blocks.
+    pub fn revoke_markers(&self, offsets: &Range<Offset>, epoch: LeaderEpoch) {
+        let is_current = || self.leadership.load() == Leadership { epoch, is_here: false };
+        let _ = self.log.with(|log| is_current().then(|| log.revoke_markers(offsets)));
     }
 
     /// Returns whether this node has followers, and may append. The caller holds the lock of the log.

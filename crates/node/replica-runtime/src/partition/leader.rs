@@ -67,9 +67,10 @@ impl Partition {
             }
             if let Some(log) = log.filter(|_| next.is_here) {
                 // Before a consumer finds its offset out of range. After a failure, each append tries again.
-                if self.skip_to_floor(log, next.epoch).is_ok() {
-                    // Before a follower can be in sync.
-                    self.announce_in(log, next.epoch);
+                let has_reached_floor = self.skip_to_floor(log, next.epoch).is_ok();
+                // Before a follower can be in sync.
+                if has_reached_floor && self.announce_in(log, next.epoch) {
+                    self.flush_queue.add(self);
                 }
             }
             // Stored last: `replicate` compares with the old leadership, and whoever sees the new one finds its state

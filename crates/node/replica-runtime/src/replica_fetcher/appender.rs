@@ -143,7 +143,8 @@ impl FollowerAppender {
         let (topic, index, leader) = (&*followed.topic, partition.index().0, followed.leader.0);
         if removed.is_recopied {
             tracing::info!(topic, partition = index, leader, end = %fetched.end,
-                "the leader has compacted records that this replica never got; the replica is copied again");
+                "the leader has compacted records that this replica never got, or has given up records; the replica is \
+                 copied again");
         }
         if let Some(kept) = removed.quarantined.as_deref().map(Path::display) {
             tracing::warn!(topic, partition = index, leader, %kept,

@@ -30,7 +30,6 @@ fn repaired(sim: &SimDisk, config: LogConfig) -> (Log, SimDisk) {
 
 fn catch_up(follower: &mut Log, leader: &Log) {
     copy_below(follower, leader, i64::MAX);
-    follower.revoke_unannounced().unwrap();
 }
 
 fn copy_below(follower: &mut Log, leader: &Log, end: i64) {
@@ -108,7 +107,9 @@ fn a_replica_with_the_markers_alone_announces_them_or_takes_the_records_back_wha
     let mut with_markers = 0;
     for crashed in sim.crash_points() {
         let start = || open(&crashed.power_failure(PowerLossOutcome::All), small(), LastShutdown::PowerFailure);
-        assert_becomes_equal(&mut start(), &old());
+        let mut outdated = start();
+        outdated.unannounced_markers().unwrap().iter().for_each(|offsets| outdated.revoke_markers(offsets));
+        assert_becomes_equal(&mut outdated, &old());
         let (mut elected, mut follower) = (start(), old());
         follower.truncate_to(elected.reader().end().offset).unwrap();
         with_markers += usize::from(elected.announce_unannounced(LeaderEpoch(EPOCH.0 + 1), NOW).unwrap());
@@ -119,7 +120,7 @@ fn a_replica_with_the_markers_alone_announces_them_or_takes_the_records_back_wha
 }
 
 #[test]
-fn a_replica_that_has_the_announcement_neither_repeats_it_nor_disowns_its_markers() {
+fn a_replica_that_has_the_announcement_neither_repeats_it_nor_doubts_its_markers() {
     let (mut leader, _) = repaired(&SimDisk::new(), small());
     let sim = SimDisk::new();
     let mut copy = create(&sim, small());
@@ -127,9 +128,30 @@ fn a_replica_that_has_the_announcement_neither_repeats_it_nor_disowns_its_marker
     catch_up(&mut copy, &leader);
     let mut restarted = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
     for log in [&mut leader, &mut copy, &mut restarted] {
-        log.revoke_unannounced().unwrap();
-        assert!(log.damage().is_empty() && !log.announce_unannounced(EPOCH, NOW).unwrap());
+        assert!(log.unannounced_markers().unwrap().is_empty() && !log.announce_unannounced(EPOCH, NOW).unwrap());
     }
+}
+
+#[test]
+fn a_copy_that_has_compacted_behind_the_markers_keeps_its_segments_when_they_are_announced() {
+    let config = LogConfig { is_compacted: true, segment_bytes: 100, ..small() };
+    let sim = SimDisk::new();
+    let leader = &mut create(&sim, config.clone());
+    for key in ["first", "lost", "last"] {
+        append(leader, &[keyed(Compression::None, &[(key, Some("value"))])]);
+        leader.seal().unwrap();
+    }
+    leader.flush().unwrap();
+    Disk::sim(sim.clone()).open(&files(&sim, ".log")[1], OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
+    check_all(leader);
+    give_up(leader).unwrap();
+    let mut copy = create(&SimDisk::new(), config);
+    catch_up(&mut copy, leader);
+    copy.flush().unwrap();
+    compact(&mut copy, NOW.0);
+    announce(leader, Offset(1)..Offset(2));
+    catch_up(&mut copy, leader);
+    assert_eq!(copy.reader().damaged_segments(), 0);
 }
 
 #[test]

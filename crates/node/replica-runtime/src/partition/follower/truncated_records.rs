@@ -69,8 +69,6 @@ pub fn truncate(
     } else {
         RemovedSegmentFiles::deleted(log.delete_for(&reason).truncate_to(to)?)
     };
-    // At once, because the replica may be in sync before it gets another response.
-    revoke_unannounced(log);
     let end = reader.end().offset;
     (copy.may_be_committed, copy.is_noted) = (copy.may_be_committed.min(end), false);
     if noted > end {
@@ -83,16 +81,6 @@ pub fn truncate(
         removed.is_recopied = true;
     }
     Ok(removed)
-}
-
-/// Disowns the markers of unclean repairs that the leader hasn't announced. Returns `false` if that has failed.
-pub fn revoke_unannounced(log: &mut Log) -> bool {
-    let revoked = log.revoke_unannounced();
-    if let Err(error) = &revoked {
-        tracing::error!(log = log.name(), %error,
-            "this replica may differ from its leader because of an unclean repair; the broker tries again");
-    }
-    revoked.is_ok()
 }
 
 /// Returns the end offset and the checksum of the batch at `offset` if it is the last one of the log.
