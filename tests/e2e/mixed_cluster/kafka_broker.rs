@@ -86,12 +86,15 @@ fn nodes_of_both_kinds_go_and_come_back() {
     assert!(ours.stop().success());
 }
 
-/// The log gets a marker in the place of its first batch, and another one when it gets a replica.
+/// The log gets a marker in the place of its first batch, and another one when it gets a replica. The node of Ottla
+/// has been alone until then, and has had no ISR to change.
 #[test(needs_tools)]
 fn apache_kafka_loads_the_transactions_behind_an_unclean_repair() {
     const TOPIC: &str = "__transaction_state";
-    let ours =
-        Broker::own(&["--set", "transaction.state.log.num.partitions=1", "--set", "ottla.scrub.interval.ms=300"]);
+    let single =
+        ["num.partitions", "replication.factor", "min.isr"].map(|key| format!("transaction.state.log.{key}=1"));
+    let settings = single.iter().map(String::as_str).chain(["ottla.scrub.interval.ms=300"]);
+    let ours = Broker::own(&settings.flat_map(|setting| ["--set", setting]).collect::<Vec<_>>());
     let cluster = shown(&ours, &["cluster"])["cluster"].as_str().unwrap().to_owned();
     let _ = ["lost", "before"].map(|id| Writer::start(&ours, id, 60_000));
     let segment = ours.partition_dir(TOPIC, 0).join("00000000000000000000.log");

@@ -314,10 +314,15 @@ impl Peers {
 
     /// Sends messages to the controllers of other nodes. Doesn't wait.
     pub fn send(&self, messages: Vec<quorum::RaftMessage>) {
-        match self.start() {
-            Ok(()) => self.running().transport.send(messages),
-            Err(error) => tracing::error!(%error, "cannot start the thread for connections to other nodes"),
+        if self.start_or_log() {
+            self.running().transport.send(messages);
         }
+    }
+
+    /// Starts the thread `peers` like [`Peers::start`]. Returns whether it runs, and logs the reason otherwise.
+    pub fn start_or_log(&self) -> bool {
+        let log = |error: &_| tracing::error!(%error, "cannot start the thread for connections to other nodes");
+        self.start().inspect_err(log).is_ok()
     }
 
     /// Returns the runtime of the thread `peers`, which must run.

@@ -38,6 +38,8 @@ pub fn handle(call: &Call<'_>, request: BrokerRegistrationRequest<'_>, outbox: &
         let id = registration.id;
         let response = match node.cluster.control.ask(MetadataOp::RegisterBroker(registration)).await {
             Ok(Reply::RegisterBroker(BrokerEpoch(broker_epoch))) => {
+                // The thread changes the ISRs. A node that has been alone may not have needed it so far.
+                node.cluster.peers.start_or_log();
                 BrokerRegistrationResponse { broker_epoch, ..Default::default() }
             }
             Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
