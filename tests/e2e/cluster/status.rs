@@ -105,6 +105,15 @@ fn a_node_that_starts_without_a_quorum_tells_for_whom_it_waits() {
 }
 
 #[test]
+fn the_description_of_a_topic_does_not_show_a_leader_that_it_has_waited_for_in_vain() {
+    let mut nodes = Nodes::start_with(3, &["--set", "broker.session.timeout.ms=3000"]);
+    let topic = nodes.create("single", &["--partitions", "3", "--replication-factor", "1"]);
+    nodes.node_mut(3).kill();
+    let described = shown(nodes.node(1), &["topic", "describe", &topic]);
+    assert!(described["partitions"].as_array().unwrap().iter().all(|one| one["leader"] != 3), "{described}");
+}
+
+#[test]
 fn the_description_of_a_topic_warns_without_a_quorum() {
     let mut nodes = Nodes::start_with(3, &METRICS);
     let topic = nodes.create("described", &["--partitions", "3"]);

@@ -75,7 +75,8 @@ fn an_election_names_a_leader_that_does_not_count_as_down_yet() {
     let mut nodes = Nodes::start_with(3, &["--set", "broker.session.timeout.ms=600000"]);
     let topic = nodes.create("single", &["--partitions", "3", "--replication-factor", "1"]);
     nodes.node_mut(3).kill();
-    let said = nodes.ottla(&["cluster", "elect", "--topic", &topic], "");
+    let (code, said) = crate::cluster::ended(nodes.node(1), &["cluster", "elect", "--topic", &topic]);
+    assert_eq!(code, Some(1));
     assert!(said.starts_with("elected no leader; the leader of 1 partition doesn't answer"), "{said}");
 }
 

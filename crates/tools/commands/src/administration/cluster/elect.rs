@@ -43,7 +43,8 @@ impl UncleanElectionArgs {
     }
 }
 
-/// Holds an unclean election in each partition without a leader. Fails if any is left without one.
+/// Holds an unclean election in each partition without a leader. Fails if any is left without one, or if it is too
+/// early to tell.
 pub async fn run(
     args: &UncleanElectionArgs,
     admin: &Admin,
@@ -93,6 +94,9 @@ pub async fn run(
         text += &format!("; the leader of {count} doesn't answer: run the command again once its node counts as down");
     }
     output.line(&text, &json!({"elected": elected, "without_leader": refused}))?;
+    if silent > 0 && waiting == 0 {
+        return Err(CommandError::failed("it is unknown whether every partition has a leader"));
+    }
     let Some(first) = refused.first() else { return Ok(()) };
     let count = plural(refused.len() as u64, "partition");
     let hint = Some("start a node that has them; if one has just started, run the command again");

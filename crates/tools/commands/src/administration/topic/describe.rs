@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::io::{self, Write};
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 use admin::cluster::data_risks::clear_waiting_leaders;
@@ -11,11 +12,11 @@ use admin::formatting::{or_dash, plural};
 use admin::topics::configs::TopicConfigs;
 use admin::topics::replication::{Moves, lag_text, outdated_metadata_warning};
 use client::{
-    Admin, BrokerId, ErrorCode, Follower, Offset, OffsetSpec, Partition, Reassignment, Refusal, Replica, Topic,
+    Admin, Broker, BrokerId, ErrorCode, Follower, Offset, OffsetSpec, Partition, Reassignment, Refusal, Replica, Topic,
     TopicConfig, TopicPartition,
 };
 use serde_json::{Value, json};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::{compaction_status, page_cache_residency};
 use crate::command_error::CommandError;
@@ -23,6 +24,8 @@ use crate::output::{OutputFormat, table};
 
 /// The time for which the command waits for the status of a leader.
 const STATUS_WITHIN: Duration = Duration::from_secs(3);
+/// The time between two looks at the list of brokers while the command waits for leaders.
+const BROKERS_EVERY: Duration = Duration::from_millis(250);
 
 /// Show the partitions of topics with their leaders, replicas and offsets
 #[derive(Debug, clap::Args)]
@@ -61,15 +64,34 @@ struct PartitionReportsByTopic {
 
 /// Shows the topics that the user has named, or all.
 pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    // The request for the offsets waits for a leader that has just died. By its end, all else would be outdated.
+    loop {
+        let brokers = admin.describe_cluster().await.map(|cluster| cluster.brokers).unwrap_or_default();
+        if describe_unless_gone(args, &brokers, admin, output).await?.is_break() {
+            return Ok(());
+        }
+    }
+}
+
+/// Shows the topics and breaks, unless one of the `brokers` leaves the cluster while the leaders are asked.
+async fn describe_unless_gone(
+    args: &TopicDescribeArgs,
+    brokers: &[Broker],
+    admin: &Admin,
+    output: OutputFormat,
+) -> Result<ControlFlow<()>, CommandError> {
     let (mut topics, missing) = chosen(&args.names, admin).await?;
-    drop_leaders_without_logs(&mut topics, admin).await;
+    drop_leaders_without_logs(&mut topics, brokers, admin).await;
     let is_replicated = topics.iter().flat_map(|topic| &topic.partitions).any(|one| one.replicas.len() > 1);
     let has_controller = !is_replicated || check_controller(admin).await;
     let configs = configs(&topics, admin).await?;
     let known =
         |topic: &Topic| configs.get(&topic.name).and_then(|configs| configs.as_deref().ok()).unwrap_or_default();
     let configs_of = |topic: &Topic| TopicConfigs(known(topic));
-    let partitions = PartitionReportsByTopic::load(&topics, configs_of, has_controller, admin).await?;
+    let partitions = tokio::select! {
+        partitions = PartitionReportsByTopic::load(&topics, configs_of, has_controller, admin) => partitions?,
+        () = until_one_is_gone(brokers, admin) => return Ok(ControlFlow::Continue(())),
+    };
     for topic in &topics {
         let logs = if args.cache { Some(admin.describe_logs(topic).await?) } else { None };
         let configs = configs.get(&topic.name).map_or(Ok(&[][..]), |configs| configs.as_deref().map_err(Clone::clone));
@@ -81,15 +103,24 @@ pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) 
         let described = DescribedTopic { topic, partitions: &partitions, configs, shows_configs, logs: logs.as_ref() };
         if output.json { output.line("", &described.json())? } else { described.print(output)? }
     }
-    CommandError::of_all(missing)
+    CommandError::of_all(missing).map(ControlFlow::Break)
+}
+
+async fn until_one_is_gone(brokers: &[Broker], admin: &Admin) {
+    loop {
+        sleep(BROKERS_EVERY).await;
+        let Ok(cluster) = admin.describe_cluster().await else { continue };
+        if brokers.iter().any(|one| cluster.brokers.iter().all(|listed| listed.id != one.id)) {
+            return;
+        }
+    }
 }
 
 /// Takes the leader from each partition whose only replica has lost its log. Only that node knows of the loss, and a
 /// request for the offsets would wait in vain.
-async fn drop_leaders_without_logs(topics: &mut [Topic], admin: &Admin) {
+async fn drop_leaders_without_logs(topics: &mut [Topic], brokers: &[Broker], admin: &Admin) {
     let single = topics.iter().flat_map(|topic| &topic.partitions).filter(|one| one.replicas.len() == 1);
     let leaders: HashSet<BrokerId> = single.map(|one| one.leader).collect();
-    let brokers = admin.describe_cluster().await.map(|cluster| cluster.brokers).unwrap_or_default();
     for broker in brokers.iter().filter(|broker| brokers.len() > 1 && leaders.contains(&broker.id)) {
         // The request for the offsets reports a node that doesn't answer.
         let described = timeout(STATUS_WITHIN, admin.at(&broker.address).describe_node()).await;
