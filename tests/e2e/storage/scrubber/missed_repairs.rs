@@ -143,6 +143,35 @@ fn a_replica_without_the_announcement_takes_the_records_back_from_its_leader() {
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
 }
 
+/// As after a second repair that has taken the records from an old file, one replica has them in spite of the
+/// announcement. Whichever leads, the other follows.
+#[test]
+fn replicas_that_both_have_the_announcement_become_equal() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let topic = nodes.create("damaged", &["--partitions", "1", "--replication-factor", "2"]);
+    let [first, second] = nodes.partitions(&topic)[0].replicas[..] else { panic!("the topic has two replicas") };
+    on(nodes.running(), &format!("topic alter {topic} --set segment.bytes=1048576 --set min.insync.replicas=1"));
+    write(&mut Connection::open(nodes.node(first)), &topic);
+    let segment = first_segment(nodes.node(first), &topic);
+    let original = fs::read(&segment).unwrap();
+    give_up(&nodes, &topic);
+    nodes.until_in_sync(&topic);
+    for leader in [second, first] {
+        let follower = first + second - leader;
+        nodes.node_mut(follower).stop();
+        nodes.until(&topic, "only the leader is in sync", |all| all[0].isr == [leader]);
+        nodes.node_mut(leader).stop();
+        fs::write(&segment, &original).unwrap();
+        for name in ["sealed-segments", "00000000000000000000.index", "00000000000000000000.timeindex"] {
+            let _ = fs::remove_file(segment.with_file_name(name));
+        }
+        let expected = fs::read(first_segment(nodes.node(leader), &topic)).unwrap();
+        nodes.node_mut(leader).start_again();
+        assert_equal_with(&mut nodes, follower, &topic);
+        assert!(fs::read(&segment).unwrap() == expected);
+    }
+}
+
 /// Moves the only replica of `topic` away from the node `from`, and checks that it is served.
 fn assert_moves_whole(nodes: &Nodes, topic: &str, from: i32) {
     on(nodes.running(), &format!("cluster drain {from}"));

@@ -30,10 +30,10 @@ impl Log {
         offsets.start.max(self.shared.log_start_offset())..offsets.end.min(self.next_offset)
     }
 
-    /// Returns whether the log has intact markers of an unclean repair at `offsets`.
-    pub(super) fn has_markers(&self, offsets: &Range<Offset>) -> Result<bool, AppendError> {
+    /// Returns whether the log has intact batches with this `content` at `offsets`.
+    pub(super) fn has(&self, offsets: &Range<Offset>, content: Content) -> Result<bool, AppendError> {
         let offsets = self.within_log(offsets);
-        Ok(!offsets.is_empty() && !self.refusable(self.segments_with(&offsets, Content::Markers))?.is_empty())
+        Ok(!offsets.is_empty() && !self.refusable(self.segments_with(&offsets, content))?.is_empty())
     }
 
     /// Durably marks each segment as overwritten that has `outdated` content at `offsets`.

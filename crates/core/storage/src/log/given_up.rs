@@ -6,8 +6,8 @@
 //! all earlier ones if it has compacted with these records.
 //!
 //! A log gets the markers of a repair before their announcement, and an election may come in between. So it lists its
-//! repairs, and knows which ones are unannounced. As a leader, it announces them itself. As a follower, it disowns their
-//! markers if the leader turns out to have none.
+//! repairs, and knows which ones are unannounced. As a leader, it announces them itself. As a follower, it is compared
+//! with the leader at the offsets of all of them.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -54,17 +54,34 @@ impl Log {
         Ok(!due.is_empty())
     }
 
-    /// Returns the offsets at which the log has markers without their announcement.
-    pub fn unannounced_markers(&mut self) -> Result<Vec<Range<Offset>>, AppendError> {
-        Ok(self.unannounced()?.iter().map(|one| self.within_log(&one.offsets)).collect())
+    /// Returns the listed repairs, each with those of its offsets that the log has.
+    pub fn listed_repairs(&mut self) -> Result<Vec<GivenUpAnnouncement>, AppendError> {
+        let mut listed: Vec<_> = self.repairs()?.iter().map(|repair| repair.announcement.clone()).collect();
+        listed.iter_mut().for_each(|one| one.offsets = self.within_log(&one.offsets));
+        listed.retain(|one| !one.offsets.is_empty());
+        Ok(listed)
     }
 
-    /// Disowns the segments with markers at `offsets`, of whose repair the leader knows nothing. Logs a failure.
+    /// Disowns the segments with markers at `offsets`, where the leader has something else. Logs a failure.
     pub fn revoke_markers(&mut self, offsets: &Range<Offset>) {
         // Records that come back must be compacted, or a tombstone among them would leave the old values.
         let lowered =
             self.dir.lower_compacted_to(self.name(), offsets.start).and_then(|_| self.dir.write_checkpoints());
-        if let Err(error) = self.refusable(lowered).and_then(|()| self.disown(offsets, Content::Markers)) {
+        let revoked = self.refusable(lowered).and_then(|()| self.disown(offsets, Content::Markers));
+        self.log_failure(offsets, revoked);
+    }
+
+    /// Disowns the segments with records of `repair`, for which the leader has markers. Logs a failure.
+    pub fn give_up_records(&mut self, repair: &GivenUpAnnouncement) {
+        let given_up = self.has(&repair.offsets, Content::Original).and_then(|has_records| match has_records {
+            true => self.disown(&repair.offsets, Content::Original).and_then(|()| self.disown_compacted(repair)),
+            false => Ok(()),
+        });
+        self.log_failure(&repair.offsets, given_up);
+    }
+
+    fn log_failure(&self, offsets: &Range<Offset>, disowned: Result<(), AppendError>) {
+        if let Err(error) = disowned {
             tracing::error!(log = self.name(), from = offsets.start.0, to = offsets.end.0, %error,
                 "this replica may differ from its leader at these offsets; the broker tries again");
         }
@@ -81,8 +98,8 @@ impl Log {
     ) -> Result<(), AppendError> {
         for announcement in batches.iter().filter_map(|batch| GivenUpAnnouncement::read(&batch)) {
             // Listed markers have come in the place of the records, or with a repair that has looked at compactions.
-            let is_known =
-                self.unlisted([announcement.clone()])?.is_empty() && self.has_markers(&announcement.offsets)?;
+            let is_known = self.unlisted([announcement.clone()])?.is_empty()
+                && self.has(&announcement.offsets, Content::Markers)?;
             self.disown(&announcement.offsets, Content::Original)?;
             // Afterwards, because no compaction begins to use a disowned segment.
             if !is_from_scratch && !is_known {
@@ -146,18 +163,22 @@ impl Log {
 
     /// Returns the announcements that the log lacks, although it has their markers.
     fn unannounced(&mut self) -> Result<Vec<GivenUpAnnouncement>, AppendError> {
-        let mut lacking = Vec::new();
-        for repair in self.repairs()?.to_vec() {
-            if !self.is_announced(&repair) && self.has_markers(&repair.announcement.offsets)? {
-                lacking.push(repair.announcement);
+        let (repairs, mut lacking) = (self.repairs()?.to_vec(), Vec::new());
+        for repair in repairs.iter().filter(|repair| !self.is_announced(repair, &repairs)) {
+            if self.has(&repair.announcement.offsets, Content::Markers)? {
+                lacking.push(repair.announcement.clone());
             }
         }
         Ok(lacking)
     }
 
-    /// Returns whether the log still has the announcement of `repair`. So no truncation or crash must change the list.
-    fn is_announced(&self, repair: &ListedRepair) -> bool {
-        repair.appended_at.is_some_and(|(at, epoch)| at < self.next_offset && self.epoch_at(at) == epoch)
+    /// Returns whether the log still has the announcement of `repair`. A truncation, a crash or another one of `all`
+    /// repairs may have taken it, none of which changes its entry.
+    fn is_announced(&self, repair: &ListedRepair, all: &[ListedRepair]) -> bool {
+        let is_given_up = |at| all.iter().any(|other| other.announcement.offsets.contains(&at));
+        repair
+            .appended_at
+            .is_some_and(|(at, epoch)| at < self.next_offset && self.epoch_at(at) == epoch && !is_given_up(at))
     }
 
     /// Returns those of the repairs with `announcements` that the list lacks.

@@ -11,11 +11,11 @@
 //! keeps the reads within their budget, and passes the damaged segments to `repairs`.
 
 mod failed_repairs;
+mod marker_comparison;
 mod remote_replicas;
 mod repairs;
 mod schedule;
 mod stuck_followers;
-mod unannounced_repairs;
 mod unclean_source;
 mod uploaded_records;
 
@@ -41,9 +41,9 @@ use crate::replication_throttle::Throttle;
 use crate::stop_signal::StopSignal;
 use crate::view::View;
 use failed_repairs::{FailedSegmentRepairs, SegmentKey, key};
+use marker_comparison::MarkerComparisons;
 use schedule::ScrubWindow;
 use stuck_followers::StuckFollowers;
-use unannounced_repairs::ConfirmedMarkers;
 
 /// The running thread of the scrubber.
 pub struct ScrubberThread {
@@ -122,7 +122,7 @@ impl Scrubber {
     fn run(&self) {
         let mut checked_until = self.resume();
         let (mut failures, mut stuck) = (FailedSegmentRepairs::default(), StuckFollowers::default());
-        let (mut unchecked, mut confirmed) = (HashSet::new(), ConfirmedMarkers::new());
+        let (mut unchecked, mut compared) = (HashSet::new(), MarkerComparisons::new());
         self.repairs.set_rate(REPAIR_RATE);
         // Consumers wait at the damage that the start has found, so the first searches come sooner.
         let mut pause_max = FIRST_SEARCH;
@@ -134,7 +134,7 @@ impl Scrubber {
                 return;
             }
             let has_damage = || self.partitions().iter().any(|partition| partition.reader().damaged_segments() > 0);
-            let is_compared = self.compare_markers(&mut confirmed);
+            let is_compared = self.compare_markers(&mut compared);
             let is_urgent = pause_max < SEARCH_INTERVAL_MAX / 2 && (has_damage() || !is_compared);
             pause_max = if is_urgent { pause_max * 2 } else { SEARCH_INTERVAL_MAX };
             if !interval.is_zero() {

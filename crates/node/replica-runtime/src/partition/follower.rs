@@ -170,12 +170,15 @@ impl Partition {
                 let start = leader.log_start.max(self.log_start_offset()).min(end);
                 return Ok(truncated_records::start_recopy(log, copy, start)?);
             }
-            // All of a renewed copy is from this leader, which may have got given-up records back.
-            if !self.is_being_added() || copy.renewed_in != fetched.epoch {
+            if end == self.log_start_offset() {
+                copy.empty_in = fetched.epoch;
+            }
+            // A new copy that is all from this leader has given-up records only if the leader has got them back.
+            if !self.is_being_added() || copy.empty_in != fetched.epoch {
                 let damaged = self.damage_of_new_replica();
                 log.follow_announcements(&batches, copy.fresh.is_some())?;
                 if self.damage_of_new_replica() > damaged {
-                    return self.renew(log, copy, fetched.epoch);
+                    return self.renew(log, copy);
                 }
             }
             let appended = log.append_as_follower(&batches, now);
@@ -219,15 +222,9 @@ impl Partition {
 
     /// Empties the log of a replica that is being added and has disowned segments. Otherwise it would be in sync before
     /// their repair, and the reassignment might remove all replicas that have the records.
-    fn renew(
-        &self,
-        log: &mut Log,
-        copy: &mut FollowerState,
-        epoch: LeaderEpoch,
-    ) -> Result<RemovedSegmentFiles, FollowerAppendError> {
+    fn renew(&self, log: &mut Log, copy: &mut FollowerState) -> Result<RemovedSegmentFiles, FollowerAppendError> {
         self.truncations.fetch_add(1, Ordering::SeqCst);
         let removed = truncated_records::start_recopy(log, copy, self.log_start_offset())?;
-        copy.renewed_in = epoch;
         // The old segments may be the last ones with the given-up records.
         log.preserve_previous()?;
         Ok(removed)
@@ -276,7 +273,7 @@ impl Partition {
             let damaged = self.damage_of_new_replica();
             let mut removed = truncated_records::truncate(log, copy, to, self.high_watermark().offset)?;
             if self.damage_of_new_replica() > damaged {
-                removed.files.extend(self.renew(log, copy, epoch)?.files);
+                removed.files.extend(self.renew(log, copy)?.files);
                 removed.is_recopied = true;
             }
             Ok(removed)

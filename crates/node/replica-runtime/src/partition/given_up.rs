@@ -1,8 +1,6 @@
 //! Tells the followers which records an unclean repair has given up (ADR 47).
 
-use std::ops::Range;
-
-use record::{GivenUpAnnouncement, LeaderEpoch, Offset};
+use record::{GivenUpAnnouncement, LeaderEpoch};
 use storage::Log;
 
 use super::leadership::Leadership;
@@ -60,19 +58,19 @@ impl Partition {
             })
     }
 
-    /// Returns the offsets at which this follower has markers without their announcement. A replica that is being added
-    /// has none yet, because the move could remove its leader between their revocation and their repair.
-    pub fn unannounced_markers(&self) -> Vec<Range<Offset>> {
+    /// Returns the unclean repairs that this follower knows of. A replica that is being added has none yet, because the
+    /// move could remove its leader while a disowned segment waits for its repair.
+    pub fn repairs_to_compare(&self) -> Vec<GivenUpAnnouncement> {
         if self.is_led_here() || self.is_being_added() {
             return Vec::new();
         }
-        self.log.with(Log::unannounced_markers).ok().and_then(Result::ok).unwrap_or_default()
+        self.log.with(Log::listed_repairs).ok().and_then(Result::ok).unwrap_or_default()
     }
 
-    /// Disowns the markers at `offsets` if this node still follows the leader of `epoch`, which lacks them. Blocks.
-    pub fn revoke_markers(&self, offsets: &Range<Offset>, epoch: LeaderEpoch) {
+    /// Calls `work` with the log if this node still follows the leader of `epoch`. Blocks.
+    pub fn as_follower_in(&self, epoch: LeaderEpoch, work: impl FnOnce(&mut Log)) {
         let is_current = || self.leadership.load() == Leadership { epoch, is_here: false };
-        let _ = self.log.with(|log| is_current().then(|| log.revoke_markers(offsets)));
+        let _ = self.log.with(|log| is_current().then(|| work(log)));
     }
 
     /// Returns whether this node has followers, and may append. The caller holds the lock of the log.

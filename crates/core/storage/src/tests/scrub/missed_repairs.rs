@@ -108,7 +108,7 @@ fn a_replica_with_the_markers_alone_announces_them_or_takes_the_records_back_wha
     for crashed in sim.crash_points() {
         let start = || open(&crashed.power_failure(PowerLossOutcome::All), small(), LastShutdown::PowerFailure);
         let mut outdated = start();
-        outdated.unannounced_markers().unwrap().iter().for_each(|offsets| outdated.revoke_markers(offsets));
+        outdated.listed_repairs().unwrap().iter().for_each(|repair| outdated.revoke_markers(&repair.offsets));
         assert_becomes_equal(&mut outdated, &old());
         let (mut elected, mut follower) = (start(), old());
         follower.truncate_to(elected.reader().end().offset).unwrap();
@@ -120,7 +120,7 @@ fn a_replica_with_the_markers_alone_announces_them_or_takes_the_records_back_wha
 }
 
 #[test]
-fn a_replica_that_has_the_announcement_neither_repeats_it_nor_doubts_its_markers() {
+fn a_replica_that_has_the_announcement_does_not_repeat_it() {
     let (mut leader, _) = repaired(&SimDisk::new(), small());
     let sim = SimDisk::new();
     let mut copy = create(&sim, small());
@@ -128,7 +128,7 @@ fn a_replica_that_has_the_announcement_neither_repeats_it_nor_doubts_its_markers
     catch_up(&mut copy, &leader);
     let mut restarted = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
     for log in [&mut leader, &mut copy, &mut restarted] {
-        assert!(log.unannounced_markers().unwrap().is_empty() && !log.announce_unannounced(EPOCH, NOW).unwrap());
+        assert!(!log.announce_unannounced(EPOCH, NOW).unwrap());
     }
 }
 
@@ -152,6 +152,20 @@ fn a_copy_that_has_compacted_behind_the_markers_keeps_its_segments_when_they_are
     announce(leader, Offset(1)..Offset(2));
     catch_up(&mut copy, leader);
     assert_eq!(copy.reader().damaged_segments(), 0);
+}
+
+#[test]
+fn an_announcement_that_is_given_up_is_made_again() {
+    let sim = SimDisk::new();
+    let (mut leader, snapshot) = repaired(&sim, small());
+    leader.seal().unwrap();
+    leader.flush().unwrap();
+    Disk::sim(sim.clone()).open(&files(&sim, ".log")[1], OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
+    check_all(&leader);
+    announce(&mut leader, Offset(3)..Offset(4));
+    give_up(&leader).unwrap();
+    assert!(leader.announce_unannounced(EPOCH, NOW).unwrap());
+    assert_becomes_equal(&mut open(&snapshot, small(), LastShutdown::ProcessCrash), &leader);
 }
 
 #[test]

@@ -5,7 +5,7 @@
 //! brokers, too. Only an unclean repair also sends SalvageBatches.
 
 use std::io;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::time::Duration;
 
 use net::outgoing::ResponseFrame;
@@ -52,9 +52,14 @@ impl RepairReplicas<'_> {
     /// `Interrupted` if the node stops. Any other error is the reason why the broker can't help, and `InvalidData`
     /// means that it lacks the records.
     pub fn read(&self, broker: BrokerId, key: PartitionKey, from: Offset) -> io::Result<RepairSourceRecords> {
-        let records = self.fetch(broker, key, from, 1)?;
+        let records = self.fetch(broker, key, from, 1..=READ_BYTES)?;
         // Only a fetch that waits for no bytes tells a gap from records that tiered storage has not sent yet.
-        if records.batches.is_empty() { self.fetch(broker, key, from, 0) } else { Ok(records) }
+        if records.batches.is_empty() { self.fetch(broker, key, from, 0..=READ_BYTES) } else { Ok(records) }
+    }
+
+    /// Reads like [`RepairReplicas::read`], but only one batch. It is empty if the broker serves none yet.
+    pub fn first_batch(&self, broker: BrokerId, key: PartitionKey, from: Offset) -> io::Result<Vec<u8>> {
+        Ok(self.fetch(broker, key, from, 0..=1)?.batches)
     }
 
     fn fetch(
@@ -62,17 +67,17 @@ impl RepairReplicas<'_> {
         broker: BrokerId,
         (topic_id, index): PartitionKey,
         from: Offset,
-        min_bytes: i32,
+        bytes: RangeInclusive<i32>,
     ) -> io::Result<RepairSourceRecords> {
         let partition = FetchPartition {
             partition: index.0,
             fetch_offset: from.0,
-            partition_max_bytes: READ_BYTES,
+            partition_max_bytes: *bytes.end(),
             ..FetchPartition::default()
         };
         let request = FetchRequest {
             max_wait_ms: WAIT_MS,
-            min_bytes,
+            min_bytes: *bytes.start(),
             max_bytes: READ_BYTES,
             isolation_level: READ_COMMITTED,
             topics: vec![FetchTopic { topic: "", topic_id, partitions: vec![partition].into() }].into(),

@@ -26,8 +26,8 @@ pub struct FollowerState {
     pub doubtful_epoch: LeaderEpoch,
     /// The end offset and the checksum of a single batch that was noted as a loss, until the leader has sent its own.
     pub lost_batch: Option<(Offset, u32)>,
-    /// The leader epoch in which a new replica has begun its copy again, because an unclean repair had outdated it.
-    pub renewed_in: LeaderEpoch,
+    /// The latest leader epoch in which the copy began with an empty log.
+    pub empty_in: LeaderEpoch,
 }
 
 impl FollowerState {
@@ -43,7 +43,7 @@ impl FollowerState {
             leader: BrokerId::NONE,
             doubtful_epoch: LeaderEpoch::NONE,
             lost_batch: None,
-            renewed_in: LeaderEpoch::NONE,
+            empty_in: LeaderEpoch::NONE,
         }
     }
 

@@ -1,0 +1,102 @@
+//! Compares a follower with its leader where an unclean repair has once given up records (ADR 47).
+//!
+//! Either one may have the records again, from a snapshot or by a later repair, while the other has the markers.
+
+use std::collections::HashMap;
+use std::io::ErrorKind;
+use std::ops::Range;
+use std::time::Duration;
+
+use record::{Batch, BrokerId, GivenUpAnnouncement, LeaderEpoch, Offset, ReplicatedBatches};
+use storage::ReadOptions;
+
+use super::failed_repairs::{SegmentKey, key};
+use super::remote_replicas::RepairReplicas;
+use super::{SEARCH_INTERVAL_MAX, Scrubber};
+use crate::partition::Partition;
+
+/// The times at which the first offsets of repairs were compared with the leaders of these epochs.
+pub type MarkerComparisons = HashMap<(SegmentKey, LeaderEpoch), Duration>;
+
+/// The content of a replica at one offset.
+#[derive(Debug, PartialEq, Eq)]
+enum Found {
+    /// A marker of the repair that has given up these offsets.
+    Marker(Range<Offset>),
+    /// Records, or the gap that their compaction has left.
+    Records,
+}
+
+impl Scrubber {
+    /// Disowns the segments that differ from their leaders'. Returns `false` if a comparison had no result.
+    pub(super) fn compare_markers(&self, compared: &mut MarkerComparisons) -> bool {
+        let (now, mut replicas, mut is_complete) = (self.clock.monotonic(), None, true);
+        compared.retain(|_, at| now < *at + SEARCH_INTERVAL_MAX);
+        // The lock of a log on a disk that hangs would keep all other logs from their repairs.
+        for partition in self.partitions().into_iter().filter(|partition| !partition.dir().hangs()) {
+            let epoch = partition.leader_epoch();
+            for repair in partition.repairs_to_compare() {
+                let marker = (key(&partition, repair.offsets.start), epoch);
+                if compared.contains_key(&marker) {
+                    continue;
+                }
+                let replicas = replicas.get_or_insert_with(|| RepairReplicas::new(&self.route, &self.stop).ok());
+                match replicas.as_ref().and_then(|replicas| self.compare(&partition, epoch, &repair, replicas)) {
+                    Some(true) => _ = compared.insert(marker, now),
+                    Some(false) => is_complete = false,
+                    // The other repairs of the partition would wait for the same leader.
+                    None => {
+                        is_complete = false;
+                        break;
+                    }
+                }
+            }
+        }
+        is_complete
+    }
+
+    /// Returns whether both replicas have an intact batch there; `None` if the leader of `epoch` doesn't answer.
+    fn compare(
+        &self,
+        partition: &Partition,
+        epoch: LeaderEpoch,
+        repair: &GivenUpAnnouncement,
+        replicas: &RepairReplicas<'_>,
+    ) -> Option<bool> {
+        let offset = repair.offsets.start;
+        let Some(own) = own_batch(partition, offset).and_then(|bytes| found_in(&bytes, offset)) else {
+            return Some(false);
+        };
+        let name = (partition.topic_id(), partition.index());
+        let leaders = match replicas.first_batch(self.leader_of(partition, epoch)?, name, offset) {
+            Err(error) if error.kind() == ErrorKind::InvalidData => None,
+            answer => found_in(&answer.ok()?, offset),
+        };
+        let Some(leaders) = leaders else { return Some(false) };
+        match own {
+            _ if own == leaders => {}
+            Found::Marker(offsets) => partition.as_follower_in(epoch, |log| log.revoke_markers(&offsets)),
+            Found::Records => partition.as_follower_in(epoch, |log| log.give_up_records(repair)),
+        }
+        Some(true)
+    }
+
+    fn leader_of(&self, partition: &Partition, epoch: LeaderEpoch) -> Option<BrokerId> {
+        let view = self.published.load();
+        let assigned = view.image().topic_by_id(partition.topic_id())?.partition(partition.index())?;
+        assigned.leader.filter(|_| assigned.leader_epoch == epoch)
+    }
+}
+
+fn own_batch(partition: &Partition, offset: Offset) -> Option<Vec<u8>> {
+    let (reader, mut bytes) = (partition.reader(), Vec::new());
+    let slice = reader.read(offset, ReadOptions { max_bytes: 1, ..ReadOptions::up_to(reader.end()) }).ok()??;
+    slice.read_into(&mut bytes).ok().map(|()| bytes)
+}
+
+/// Returns what the first batch in `bytes`, which a read from `offset` has returned, says; `None` if it is not intact.
+fn found_in(bytes: &[u8], offset: Offset) -> Option<Found> {
+    let first = Batch::parse(bytes).ok().filter(|batch| ReplicatedBatches::check(batch.bytes()).is_ok())?;
+    let given_up = record::given_up_offsets(&first).filter(|offsets| offsets.start <= offset);
+    Some(given_up.map_or(Found::Records, Found::Marker))
+}
