@@ -8,8 +8,8 @@
 //! `set_aside_segments` until it has copied the log again. `snapshot_schedule` decides on producer snapshots between
 //! two rolls, and `flush_tracking` knows which changes may not be durable yet. `epoch_reader` shows the leader
 //! epochs to other threads. `keep` prepares the log of a deleted topic to be kept, and opens a kept one. `prepend`
-//! puts a segment from tiered storage in front of the log. `given_up` tells all replicas of an unclean repair, and
-//! `disown` gives up the segments that it has outdated.
+//! puts a segment from tiered storage in front of the log. `given_up` tells all replicas of an unclean repair,
+//! `listed_repairs` remembers it, and `disown` gives up the segments that it has outdated.
 
 mod append;
 mod append_as_follower;
@@ -22,6 +22,7 @@ mod flush;
 mod flush_tracking;
 mod given_up;
 mod keep;
+mod listed_repairs;
 mod open;
 mod prepend;
 mod quarantine;

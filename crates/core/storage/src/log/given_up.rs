@@ -5,11 +5,9 @@
 //! marker at the end of the log, which such a replica copies before it is in sync. It then disowns its segment, and
 //! all earlier ones if it has compacted with these records.
 //!
-//! A log gets the markers of a repair before their announcement, and an election may come in between. So it lists its
-//! repairs, and knows which ones are unannounced. As a leader, it announces them itself. As a follower, it is compared
-//! with the leader at the offsets of all of them.
+//! A log gets the markers of a repair before their announcement, and an election may come in between. As a leader, it
+//! then announces the repair itself. As a follower, it is compared with the leader at the offsets of all its repairs.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
@@ -18,7 +16,7 @@ use record::{Batch, GivenUpAnnouncement, LeaderEpoch, Offset, ProducedBatch, Rep
 use super::disown::Content;
 use super::{AppendError, AppendOutcomes, Log};
 use crate::files::offset_gaps;
-use crate::files::repair_list::{self, ListedRepair};
+use crate::files::repair_list::ListedRepair;
 use crate::segment::header_replay::replay;
 
 impl Log {
@@ -41,25 +39,12 @@ impl Log {
         appended.and(self.list_repairs(listed))
     }
 
-    /// Notes that records are about to be given up without an announcement, because the log has no followers yet.
-    pub fn postpone_announcements(&mut self, announcements: &[GivenUpAnnouncement]) -> Result<(), AppendError> {
-        self.list_repairs(announcements.iter().map(unannounced).collect())
-    }
-
     /// Announces the repairs whose markers this leader has without their announcements. Returns whether there were any.
     pub fn announce_unannounced(&mut self, epoch: LeaderEpoch, now: Timestamp) -> Result<bool, AppendError> {
         let mut due = self.unannounced()?;
         due.iter_mut().for_each(|one| one.offsets.end = one.offsets.end.min(self.next_offset));
         self.announce_given_up(&due, epoch, now)?;
         Ok(!due.is_empty())
-    }
-
-    /// Returns the listed repairs, each with those of its offsets that the log has.
-    pub fn listed_repairs(&mut self) -> Result<Vec<GivenUpAnnouncement>, AppendError> {
-        let mut listed: Vec<_> = self.repairs()?.iter().map(|repair| repair.announcement.clone()).collect();
-        listed.iter_mut().for_each(|one| one.offsets = self.within_log(&one.offsets));
-        listed.retain(|one| !one.offsets.is_empty());
-        Ok(listed)
     }
 
     /// Disowns the segments with markers at `offsets`, where the leader has something else. Logs a failure.
@@ -119,20 +104,6 @@ impl Log {
         self.list_repairs(unknown)
     }
 
-    /// Lists the repairs whose markers or announcements are among `batches`, which are about to be appended.
-    pub(super) fn list_repairs_in(&mut self, batches: &ReplicatedBatches<'_>) -> Result<(), AppendError> {
-        let (mut markers, mut announced) = (Vec::new(), Vec::new());
-        for batch in batches.iter().filter(|batch| batch.header().attributes.is_control()) {
-            let appended_at = Some((batch.header().base_offset, batch.header().partition_leader_epoch));
-            markers.extend(GivenUpAnnouncement::of_marker(&batch));
-            announced.extend(
-                GivenUpAnnouncement::read(&batch).map(|announcement| ListedRepair { announcement, appended_at }),
-            );
-        }
-        let unknown = self.unlisted(markers)?;
-        self.list_repairs([unknown, announced].concat())
-    }
-
     /// Returns the given-up offsets that the markers from `offset` on announce, as far as they can be read.
     pub(super) fn announced_from(&self, offset: Offset) -> Vec<Range<Offset>> {
         let mut announced = Vec::new();
@@ -160,66 +131,4 @@ impl Log {
         let compacted_below = offset_gaps::compacted_below(self.dir.disk(), self.files().dir())?;
         Ok(compacted_below.min(offsets.end) > announcement.compacted_to.max(offsets.start))
     }
-
-    /// Returns the announcements that the log lacks, although it has their markers.
-    fn unannounced(&mut self) -> Result<Vec<GivenUpAnnouncement>, AppendError> {
-        let (repairs, mut lacking) = (self.repairs()?.to_vec(), Vec::new());
-        for repair in repairs.iter().filter(|repair| !self.is_announced(repair, &repairs)) {
-            if self.has(&repair.announcement.offsets, Content::Markers)? {
-                lacking.push(repair.announcement.clone());
-            }
-        }
-        Ok(lacking)
-    }
-
-    /// Returns whether the log still has the announcement of `repair`. A truncation, a crash or another one of `all`
-    /// repairs may have taken it, none of which changes its entry.
-    fn is_announced(&self, repair: &ListedRepair, all: &[ListedRepair]) -> bool {
-        let is_given_up = |at| all.iter().any(|other| other.announcement.offsets.contains(&at));
-        repair
-            .appended_at
-            .is_some_and(|(at, epoch)| at < self.next_offset && self.epoch_at(at) == epoch && !is_given_up(at))
-    }
-
-    /// Returns those of the repairs with `announcements` that the list lacks.
-    fn unlisted(
-        &mut self,
-        announcements: impl IntoIterator<Item = GivenUpAnnouncement>,
-    ) -> Result<Vec<ListedRepair>, AppendError> {
-        let mut unknown = Vec::new();
-        for announcement in announcements {
-            if !self.repairs()?.iter().chain(&unknown).any(|repair| repair.covers(&announcement)) {
-                unknown.push(unannounced(&announcement));
-            }
-        }
-        Ok(unknown)
-    }
-
-    /// Adds `new` to the list, in the place of repairs that begin at the same offsets.
-    fn list_repairs(&mut self, new: Vec<ListedRepair>) -> Result<(), AppendError> {
-        if new.is_empty() {
-            return Ok(());
-        }
-        let all = self.repairs()?.iter().cloned().chain(new);
-        let by_start: BTreeMap<_, _> = all.map(|repair| (repair.announcement.offsets.start, repair)).collect();
-        self.store_repairs(by_start.into_values().collect())
-    }
-
-    fn repairs(&mut self) -> Result<&[ListedRepair], AppendError> {
-        if self.repairs.is_none() {
-            self.repairs = Some(self.refusable(repair_list::load(self.dir.disk(), self.files().dir()))?);
-        }
-        Ok(self.repairs.as_deref().unwrap_or_default())
-    }
-
-    fn store_repairs(&mut self, mut repairs: Vec<ListedRepair>) -> Result<(), AppendError> {
-        repairs.retain(|repair| repair.announcement.offsets.end > self.shared.log_start_offset());
-        self.refusable(repair_list::store(self.dir.disk(), self.files().dir(), &repairs))?;
-        self.repairs = Some(repairs);
-        Ok(())
-    }
-}
-
-fn unannounced(announcement: &GivenUpAnnouncement) -> ListedRepair {
-    ListedRepair { announcement: announcement.clone(), appended_at: None }
 }
