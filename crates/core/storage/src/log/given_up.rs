@@ -17,7 +17,6 @@ use super::disown::Content;
 use super::{AppendError, AppendOutcomes, Log};
 use crate::files::offset_gaps;
 use crate::files::repair_list::ListedRepair;
-use crate::segment::header_replay::replay;
 
 impl Log {
     /// Appends markers which tell the followers that earlier records are given up.
@@ -104,20 +103,7 @@ impl Log {
         self.list_repairs(unknown)
     }
 
-    /// Returns the given-up offsets that the markers from `offset` on announce, as far as they can be read.
-    pub(super) fn announced_from(&self, offset: Offset) -> Vec<Range<Offset>> {
-        let mut announced = Vec::new();
-        if offset > self.shared.log_start_offset() {
-            let size = self.active.end(self.next_offset).position;
-            // Damage must not prevent the truncation that removes it.
-            let _ = replay(self.shared.segments.load().all(), size, offset, |segment, batch| {
-                batch.announcement(segment).map(|found| announced.extend(found.map(|one| one.offsets)))
-            });
-        }
-        announced
-    }
-
-    /// Disowns the segments in front of given-up records if a compaction may have used these, and none of the leader has.
+    /// Disowns the segments in front of given-up records if only compactions of this replica may have used these.
     fn disown_compacted(&mut self, announcement: &GivenUpAnnouncement) -> Result<(), AppendError> {
         if self.config.is_compacted && self.refusable(self.has_compacted_with(announcement))? {
             self.disown(&(Offset(0)..announcement.offsets.start), Content::Any)?;

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use record::{GivenUpAnnouncement, ReplicatedBatches};
+use record::{GivenUpAnnouncement, Offset, ReplicatedBatches};
 
 use super::disown::Content;
 use super::{AppendError, Log};
 use crate::files::repair_list::{self, ListedRepair};
+use crate::segment::header_replay::replay;
 
 impl Log {
     /// Notes that records are about to be given up without an announcement, because the log has no followers yet.
@@ -36,11 +37,26 @@ impl Log {
         self.list_repairs([unknown, announced].concat())
     }
 
+    /// Lists the repairs whose announcements a truncation to `offset` is about to remove, as far as these can be read.
+    /// The list lacks those that a version before 0.37 has appended.
+    pub(super) fn list_repairs_from(&mut self, offset: Offset) -> Result<(), AppendError> {
+        let mut announced = Vec::new();
+        if offset > self.shared.log_start_offset() {
+            let size = self.active.end(self.next_offset).position;
+            // Damage must not prevent the truncation that removes it.
+            let _ = replay(self.shared.segments.load().all(), size, offset, |segment, batch| {
+                batch.announcement(segment).map(|announcement| announced.extend(announcement))
+            });
+        }
+        let unknown = self.unlisted(announced)?;
+        self.list_repairs(unknown)
+    }
+
     /// Returns the announcements that the log lacks, although it has their markers.
     pub(super) fn unannounced(&mut self) -> Result<Vec<GivenUpAnnouncement>, AppendError> {
         let (repairs, mut lacking) = (self.repairs()?.to_vec(), Vec::new());
-        for repair in repairs.iter().filter(|repair| !self.is_announced(repair, &repairs)) {
-            if self.has(&repair.announcement.offsets, Content::Markers)? {
+        for repair in &repairs {
+            if !self.is_announced(repair, &repairs)? && self.has(&repair.announcement.offsets, Content::Markers)? {
                 lacking.push(repair.announcement.clone());
             }
         }
@@ -49,11 +65,13 @@ impl Log {
 
     /// Returns whether the log still has the announcement of `repair`. A truncation, a crash or another one of `all`
     /// repairs may have taken it, none of which changes its entry.
-    fn is_announced(&self, repair: &ListedRepair, all: &[ListedRepair]) -> bool {
-        let is_given_up = |at| all.iter().any(|other| other.announcement.offsets.contains(&at));
-        repair
-            .appended_at
-            .is_some_and(|(at, epoch)| at < self.next_offset && self.epoch_at(at) == epoch && !is_given_up(at))
+    fn is_announced(&self, repair: &ListedRepair, all: &[ListedRepair]) -> Result<bool, AppendError> {
+        let appended_at =
+            repair.appended_at.filter(|(at, epoch)| *at < self.next_offset && self.epoch_at(*at) == *epoch);
+        let Some((at, _)) = appended_at else { return Ok(false) };
+        // The other entry may be from before a truncation.
+        let may_be_given_up = all.iter().any(|other| other.announcement.offsets.contains(&at));
+        Ok(!may_be_given_up || self.has(&(at..at + 1), Content::Original)?)
     }
 
     /// Returns those of the repairs with `announcements` that the list lacks.

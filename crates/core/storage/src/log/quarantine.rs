@@ -25,9 +25,8 @@ impl Log {
     pub(crate) fn truncate_to_quarantine(&mut self, offset: Offset) -> Result<(PathBuf, Vec<PathBuf>), AppendError> {
         self.dir.check()?;
         let keep = self.refusable(TruncatedBatchesDir::quarantine(self.dir.disk(), &self.path()))?;
-        let announced = self.announced_from(offset);
+        self.list_repairs_from(offset)?;
         let retired = self.truncate_keeping(offset, Some(&keep))?;
-        announced.iter().for_each(|offsets| self.revoke_markers(offsets));
         Ok((keep.dir, retired))
     }
 

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 
-use record::{Batch, GivenUpAnnouncement, Offset, ProducerId, ReplicatedBatches};
+use record::{Batch, BatchHeader, GivenUpAnnouncement, Offset, ProducerId, ReplicatedBatches};
 
 use super::abort_markers::placed;
 use super::error::SegmentRepairError;
@@ -21,6 +21,7 @@ use super::repair_options::{AnnounceLoss, SalvageReplicas};
 use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::inventory::Inventory;
+use crate::files::repair_list;
 
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
 pub(super) fn run(
@@ -31,11 +32,13 @@ pub(super) fn run(
     let (segment, inventory) = (repair.segment, Inventory::load(repair.dir.disk(), repair.segment.files().dir())?);
     let listed_size = inventory.within(&(segment.base_offset..repair.end)).first().map(|entry| entry.size);
     let (doubtful, mut padding) = (&overwritten_file::without_marker(repair)?, 0);
+    let listed = repair_list::load(repair.dir.disk(), segment.files().dir())?;
+    let earlier = &listed.into_iter().map(|listed| listed.announcement.offsets).collect::<Vec<_>>();
     loop {
         let (mut given_up, mut keeps_size) = (Vec::new(), false);
         let kept = repair.replace(segment, |output| {
             let markers = LostMarkers::new(repair, open_transactions, padding)?;
-            let mut writer = Writer { repair, salvage, markers, doubtful, output, copied_markers: Vec::new() };
+            let mut writer = Writer { repair, salvage, markers, doubtful, earlier, output, copied_markers: Vec::new() };
             given_up = writer.write()?;
             let copied_markers = writer.copied_markers;
             // Only its size tells the old file from this one, if somebody puts it back.
@@ -61,6 +64,8 @@ struct Writer<'a, 'o> {
     markers: LostMarkers<'a>,
     /// The offset from which on each producer's salvaged batches are left out, because they may be aborted.
     doubtful: &'a BTreeMap<ProducerId, Offset>,
+    /// The offsets that earlier repairs have given up.
+    earlier: &'a [Range<Offset>],
     output: &'a mut CleanedSegmentWriter<'o>,
     /// The announcements in the markers of earlier repairs that have come from other replicas.
     copied_markers: Vec<GivenUpAnnouncement>,
@@ -115,7 +120,12 @@ impl Writer<'_, '_> {
     fn copy_from_others(&mut self, lost: &mut Range<Offset>) -> Result<(), SegmentRepairError> {
         let mut source = ReplicaBatchReader::new(self.repair.run.replica, lost.clone());
         while let Some(batches) = source.next()? {
-            batches.iter().try_for_each(|batch| self.copy(&batch, lost))?;
+            for batch in batches.iter() {
+                if self.overlaps_marker(batch.header(), lost) {
+                    return Err(SegmentRepairError::Nowhere);
+                }
+                self.copy(&batch, lost)?;
+            }
         }
         Ok(())
     }
@@ -126,10 +136,25 @@ impl Writer<'_, '_> {
         let bytes = (self.salvage)(lost).map_err(SegmentRepairError::of_replica)?;
         let batches =
             ReplicatedBatches::check(&bytes).map_err(|error| SegmentRepairError::Replica(error.to_string()))?;
-        let gap = lost.start..batches.first().map_or(lost.end, |first| first.base_offset.clamp(lost.start, lost.end));
-        self.skip(gap.clone())?;
+        let first = batches.first();
+        if let Some(first) = first.filter(|first| self.overlaps_marker(first, lost)) {
+            let gap = lost.start..first.next_offset().min(lost.end);
+            self.place(self.markers.all_in(&gap)?)?;
+            lost.start = gap.end;
+            return Ok(Some(gap));
+        }
+        let gap = lost.start..first.map_or(lost.end, |first| first.base_offset.clamp(lost.start, lost.end));
+        let ends_with_marker = batches.iter().next().is_some_and(|first| record::given_up_offsets(&first).is_some());
+        let is_loss =
+            self.is_loss(&gap) || !ends_with_marker && !self.repair.run.is_compacted && self.was_given_up(&gap);
+        if is_loss {
+            self.place(self.markers.all_in(&gap)?)?;
+        }
         lost.start = gap.end;
         for batch in batches.iter() {
+            if self.overlaps_marker(batch.header(), lost) {
+                break;
+            }
             let header = batch.header();
             if self.doubtful.get(&header.producer_id).is_some_and(|first| *first <= header.base_offset) {
                 tracing::error!(log = self.repair.reader.log_name(), offset = %header.base_offset,
@@ -139,7 +164,21 @@ impl Writer<'_, '_> {
                 self.copy(&batch, lost)?;
             }
         }
-        Ok(Some(gap).filter(|gap| self.is_loss(gap)))
+        Ok(is_loss.then_some(gap))
+    }
+
+    /// Returns whether a batch of an old replica reaches from the `lost` offsets to a marker of an earlier repair.
+    fn overlaps_marker(&self, header: &BatchHeader, lost: &Range<Offset>) -> bool {
+        let (from, to) = (header.base_offset, header.next_offset());
+        let reaches_out = from < lost.start && lost.start > self.repair.reader.log_start_offset() || to > lost.end;
+        reaches_out
+            && to > lost.start
+            && self.earlier.iter().any(|given_up| given_up.start <= from && to <= given_up.end)
+    }
+
+    /// Returns whether an earlier repair has given up some of `gap`. An overwritten file then has no records there.
+    fn was_given_up(&self, gap: &Range<Offset>) -> bool {
+        self.earlier.iter().any(|given_up| given_up.start.max(gap.start) < given_up.end.min(gap.end))
     }
 
     /// Returns whether `gap` may have had records. An overwritten file also has the gaps of earlier compactions.

@@ -41,7 +41,6 @@ use crate::replication_throttle::Throttle;
 use crate::stop_signal::StopSignal;
 use crate::view::View;
 use failed_repairs::{FailedSegmentRepairs, SegmentKey, key};
-use marker_comparison::MarkerComparisons;
 use schedule::ScrubWindow;
 use stuck_followers::StuckFollowers;
 
@@ -122,7 +121,7 @@ impl Scrubber {
     fn run(&self) {
         let mut checked_until = self.resume();
         let (mut failures, mut stuck) = (FailedSegmentRepairs::default(), StuckFollowers::default());
-        let (mut unchecked, mut compared) = (HashSet::new(), MarkerComparisons::new());
+        let mut unchecked = HashSet::new();
         self.repairs.set_rate(REPAIR_RATE);
         // Consumers wait at the damage that the start has found, so the first searches come sooner.
         let mut pause_max = FIRST_SEARCH;
@@ -134,7 +133,7 @@ impl Scrubber {
                 return;
             }
             let has_damage = || self.partitions().iter().any(|partition| partition.reader().damaged_segments() > 0);
-            let is_compared = self.compare_markers(&mut compared);
+            let is_compared = self.compare_markers(&mut failures.compared);
             let is_urgent = pause_max < SEARCH_INTERVAL_MAX / 2 && (has_damage() || !is_compared);
             pause_max = if is_urgent { pause_max * 2 } else { SEARCH_INTERVAL_MAX };
             if !interval.is_zero() {
@@ -249,6 +248,7 @@ impl Scrubber {
         let pace = |bytes| {
             // One check may take a quarter of an hour, and clients may wait for a repair.
             if self.clock.monotonic() >= shared_failures.borrow().searched_at + SEARCH_INTERVAL_MAX {
+                self.compare_markers(&mut shared_failures.borrow_mut().compared);
                 self.repair_known(&mut shared_failures.borrow_mut(), interval);
             }
             self.pace(bytes, throttle)

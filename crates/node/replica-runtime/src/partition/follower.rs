@@ -170,16 +170,12 @@ impl Partition {
                 let start = leader.log_start.max(self.log_start_offset()).min(end);
                 return Ok(truncated_records::start_recopy(log, copy, start)?);
             }
-            if end == self.log_start_offset() {
-                copy.empty_in = fetched.epoch;
-            }
-            // A new copy that is all from this leader has given-up records only if the leader has got them back.
-            if !self.is_being_added() || copy.empty_in != fetched.epoch {
-                let damaged = self.damage_of_new_replica();
-                log.follow_announcements(&batches, copy.fresh.is_some())?;
-                if self.damage_of_new_replica() > damaged {
-                    return self.renew(log, copy);
-                }
+            if !self.follow_announcements(log, copy, &batches, fetched.epoch)? {
+                self.truncations.fetch_add(1, Ordering::SeqCst);
+                let removed = truncated_records::start_recopy(log, copy, self.local_start())?;
+                // The old segments may be the last ones with the given-up records.
+                log.preserve_previous()?;
+                return Ok(removed);
             }
             let appended = log.append_as_follower(&batches, now);
             let has_all = batches.is_empty() && end >= leader.high_watermark;
@@ -212,21 +208,6 @@ impl Partition {
             let leader = self.replication.get().map_or(BrokerId::NONE, |of| of.follower_state().leader);
             removed.files.extend(self.advance_start(start, &Reason::LeaderDeleted(leader)).map_err(unavailable)?);
         }
-        Ok(removed)
-    }
-
-    /// Returns the number of damaged segments while a reassignment adds this replica; otherwise `None`.
-    fn damage_of_new_replica(&self) -> Option<usize> {
-        self.is_being_added().then(|| self.reader.damaged_segments())
-    }
-
-    /// Empties the log of a replica that is being added and has disowned segments. Otherwise it would be in sync before
-    /// their repair, and the reassignment might remove all replicas that have the records.
-    fn renew(&self, log: &mut Log, copy: &mut FollowerState) -> Result<RemovedSegmentFiles, FollowerAppendError> {
-        self.truncations.fetch_add(1, Ordering::SeqCst);
-        let removed = truncated_records::start_recopy(log, copy, self.log_start_offset())?;
-        // The old segments may be the last ones with the given-up records.
-        log.preserve_previous()?;
         Ok(removed)
     }
 
@@ -270,13 +251,7 @@ impl Partition {
             if to >= end {
                 return Err(FollowerAppendError::NoDivergence(leaders));
             }
-            let damaged = self.damage_of_new_replica();
-            let mut removed = truncated_records::truncate(log, copy, to, self.high_watermark().offset)?;
-            if self.damage_of_new_replica() > damaged {
-                removed.files.extend(self.renew(log, copy)?.files);
-                removed.is_recopied = true;
-            }
-            Ok(removed)
+            Ok(truncated_records::truncate(log, copy, to, self.high_watermark().offset)?)
         })
     }
 

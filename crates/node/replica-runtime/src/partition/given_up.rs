@@ -1,9 +1,10 @@
-//! Tells the followers which records an unclean repair has given up (ADR 47).
+//! The partition's part in telling all replicas which records an unclean repair has given up (ADR 47).
 
-use record::{GivenUpAnnouncement, LeaderEpoch};
-use storage::Log;
+use record::{GivenUpAnnouncement, LeaderEpoch, ReplicatedBatches};
+use storage::{AppendError, Log};
 
 use super::leadership::Leadership;
+use super::replication::FollowerState;
 use super::{Partition, PartitionAppendError};
 
 impl Partition {
@@ -47,8 +48,8 @@ impl Partition {
         }
     }
 
-    /// Does the work of [`Partition::announce_unannounced`] in `epoch`, under the lock of `log`. Returns whether the log
-    /// may have grown.
+    /// Does the work of [`Partition::announce_unannounced`] in `epoch`, under the lock of `log`. Returns whether the
+    /// log may have grown.
     pub(super) fn announce_in(&self, log: &mut Log, epoch: LeaderEpoch) -> bool {
         self.can_announce()
             && log.announce_unannounced(epoch, self.now()).unwrap_or_else(|error| {
@@ -56,6 +57,27 @@ impl Partition {
                     "an unclean repair could not be announced to the followers; the broker tries again");
                 true
             })
+    }
+
+    /// Applies the announcements among the `batches` that the leader of `epoch` has sent. Returns `false` if this
+    /// replica is being added and has disowned segments. It must then be copied again: otherwise it would be in sync
+    /// before their repair, and the reassignment might remove all replicas that have the records.
+    pub(super) fn follow_announcements(
+        &self,
+        log: &mut Log,
+        copy: &mut FollowerState,
+        batches: &ReplicatedBatches<'_>,
+        epoch: LeaderEpoch,
+    ) -> Result<bool, AppendError> {
+        if self.reader.end().offset == self.local_start() {
+            copy.empty_in = epoch;
+        }
+        let damaged = self.is_being_added().then(|| self.reader.damaged_segments());
+        // A new copy that is all from this leader has given-up records only if the leader has got them back.
+        if damaged.is_none() || copy.empty_in != epoch {
+            log.follow_announcements(batches, copy.fresh.is_some())?;
+        }
+        Ok(damaged.is_none_or(|before| self.reader.damaged_segments() <= before))
     }
 
     /// Returns the unclean repairs that this follower knows of. A replica that is being added has none yet, because the

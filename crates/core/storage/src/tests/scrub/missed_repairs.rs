@@ -41,6 +41,11 @@ fn copy_below(follower: &mut Log, leader: &Log, end: i64) {
     follower.append_as_follower(&batches, NOW).unwrap();
 }
 
+/// Does what the scrubber does if the leader has no markers.
+fn revoke_all(follower: &mut Log) {
+    follower.listed_repairs().unwrap().iter().for_each(|repair| follower.revoke_markers(&repair.offsets));
+}
+
 #[track_caller]
 fn assert_becomes_equal(follower: &mut Log, leader: &Log) {
     catch_up(follower, leader);
@@ -92,6 +97,8 @@ fn a_replica_takes_the_records_back_if_its_leader_is_from_before_the_repair() {
     Disk::sim(unlisted.clone()).remove_file(&files(&unlisted, "unclean-repairs")[0]).unwrap();
     for mut follower in [follower, open(&unlisted, small(), LastShutdown::ProcessCrash)] {
         follower.truncate_to_quarantine(Offset(3)).unwrap();
+        assert!(follower.damage().is_empty(), "the leader may need the markers");
+        revoke_all(&mut follower);
         assert_becomes_equal(&mut follower, &leader);
     }
 }
@@ -108,7 +115,7 @@ fn a_replica_with_the_markers_alone_announces_them_or_takes_the_records_back_wha
     for crashed in sim.crash_points() {
         let start = || open(&crashed.power_failure(PowerLossOutcome::All), small(), LastShutdown::PowerFailure);
         let mut outdated = start();
-        outdated.listed_repairs().unwrap().iter().for_each(|repair| outdated.revoke_markers(&repair.offsets));
+        revoke_all(&mut outdated);
         assert_becomes_equal(&mut outdated, &old());
         let (mut elected, mut follower) = (start(), old());
         follower.truncate_to(elected.reader().end().offset).unwrap();
@@ -166,6 +173,65 @@ fn an_announcement_that_is_given_up_is_made_again() {
     give_up(&leader).unwrap();
     assert!(leader.announce_unannounced(EPOCH, NOW).unwrap());
     assert_becomes_equal(&mut open(&snapshot, small(), LastShutdown::ProcessCrash), &leader);
+}
+
+#[test]
+fn the_entry_of_a_repair_that_was_truncated_does_not_hide_an_announcement() {
+    let (mut log, _) = repaired(&SimDisk::new(), small());
+    log.postpone_announcements(&[GivenUpAnnouncement { offsets: Offset(2)..Offset(9), compacted_to: Offset(0) }])
+        .unwrap();
+    assert!(!log.announce_unannounced(EPOCH, NOW).unwrap());
+}
+
+/// Gives up what the first segment has lost, with the help of a replica that has the `others` batches. Returns these
+/// offsets.
+fn give_up_with(log: &mut Log, others: &[ExpectedBatch]) -> Vec<Range<Offset>> {
+    check_all(log);
+    let salvage = |lost: &Range<Offset>| {
+        let is_wanted = |one: &&ExpectedBatch| header(one).next_offset() > lost.start && one.base < lost.end.0;
+        Ok(others.iter().filter(is_wanted).flat_map(|one| one.bytes.clone()).collect())
+    };
+    let (scrub, run, log) =
+        (log.scrub(), repair_run(log, &|_| Err(io::ErrorKind::NotFound.into()), NOW), RefCell::new(log));
+    let announce = |lost: &[_]| Ok(log.borrow_mut().postpone_announcements(lost).map_err(io::Error::other)?);
+    scrub.repair_uncleanly(Offset(0), &run, &salvage, &announce).unwrap().1
+}
+
+/// Returns a log that has given up three batches of three records, and these batches.
+fn given_up_whole(sim: &SimDisk) -> (Log, Vec<ExpectedBatch>) {
+    let mut log = create(sim, LogConfig { segment_bytes: 1 << 20, ..small() });
+    (0..3).for_each(|_| _ = append(&mut log, &[batch(Compression::None, &[1, 2, 3], 20)]));
+    log.seal().unwrap();
+    log.flush().unwrap();
+    let originals = read_all(&log.reader()).unwrap();
+    Disk::sim(sim.clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
+    assert_eq!(give_up_with(&mut log, &[]), [Offset(0)..Offset(9)]);
+    (log, originals)
+}
+
+#[test]
+fn a_second_repair_leaves_out_an_old_batch_that_overlaps_a_marker() {
+    let sim = SimDisk::new();
+    let (mut log, originals) = given_up_whole(&sim);
+    // Another marker stands in front, as for a transaction that ended in the gap, and is damaged.
+    let (disk, note) = (Disk::sim(sim.clone()), log.listed_repairs().unwrap().remove(0));
+    let mut front = record::with_given_up(&record::placeholder_marker(Offset(0)), &note, 0);
+    front[12..16].copy_from_slice(&EPOCH.0.to_be_bytes());
+    front[70] ^= 1;
+    log.close().unwrap();
+    disk.write_atomic(&first_segment(), &[front, disk.read(&first_segment()).unwrap()].concat()).unwrap();
+    disk.remove_file(&files(&sim, "sealed-segments")[0]).unwrap();
+    let mut log = open(&sim, small(), LastShutdown::Unknown);
+    assert_eq!(give_up_with(&mut log, &originals), [Offset(6)..Offset(8)]);
+    assert_eq!((&read_all(&log.reader()).unwrap()[..2], log.damage()), (&originals[..2], vec![]));
+}
+
+#[test]
+fn a_second_repair_marks_what_stays_given_up_when_other_records_come_back() {
+    let (mut log, originals) = given_up_whole(&SimDisk::new());
+    revoke_all(&mut log);
+    assert_eq!(give_up_with(&mut log, &originals[1..]), [Offset(0)..Offset(3)]);
+    assert_eq!(read_all(&log.reader()).unwrap()[1..], originals[1..]);
 }
 
 #[test]

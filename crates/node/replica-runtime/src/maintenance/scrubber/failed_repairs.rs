@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use record::{Offset, PartitionIndex, TopicId};
 
+use super::marker_comparison::MarkerComparisons;
 use crate::partition::Partition;
 
 /// The partition of a segment, and the segment's base offset.
@@ -21,6 +22,8 @@ pub struct FailedSegmentRepairs {
     segments: HashMap<SegmentKey, FailedSegmentRepair>,
     /// The time of the last search for repairs that are due, on the monotonic clock.
     pub searched_at: Duration,
+    /// The recent comparisons with leaders, each of which may make a repair due.
+    pub compared: MarkerComparisons,
 }
 
 #[derive(Debug)]

@@ -18,11 +18,11 @@ use crate::partition::Partition;
 /// The times at which the first offsets of repairs were compared with the leaders of these epochs.
 pub type MarkerComparisons = HashMap<(SegmentKey, LeaderEpoch), Duration>;
 
-/// The content of a replica at one offset.
+/// The first batch of a replica from an offset on.
 #[derive(Debug, PartialEq, Eq)]
 enum Found {
-    /// A marker of the repair that has given up these offsets.
-    Marker(Range<Offset>),
+    /// The marker `at` one of the offsets that a repair has given up.
+    Marker { at: Offset, given_up: Range<Offset> },
     /// Records, or the gap that their compaction has left.
     Records,
 }
@@ -55,7 +55,7 @@ impl Scrubber {
         is_complete
     }
 
-    /// Returns whether both replicas have an intact batch there; `None` if the leader of `epoch` doesn't answer.
+    /// Returns whether both replicas have intact batches there; `None` if the leader of `epoch` doesn't answer.
     fn compare(
         &self,
         partition: &Partition,
@@ -63,20 +63,28 @@ impl Scrubber {
         repair: &GivenUpAnnouncement,
         replicas: &RepairReplicas<'_>,
     ) -> Option<bool> {
-        let offset = repair.offsets.start;
-        let Some(own) = own_batch(partition, offset).and_then(|bytes| found_in(&bytes, offset)) else {
-            return Some(false);
-        };
-        let name = (partition.topic_id(), partition.index());
-        let leaders = match replicas.first_batch(self.leader_of(partition, epoch)?, name, offset) {
-            Err(error) if error.kind() == ErrorKind::InvalidData => None,
-            answer => found_in(&answer.ok()?, offset),
-        };
-        let Some(leaders) = leaders else { return Some(false) };
-        match own {
-            _ if own == leaders => {}
-            Found::Marker(offsets) => partition.as_follower_in(epoch, |log| log.revoke_markers(&offsets)),
-            Found::Records => partition.as_follower_in(epoch, |log| log.give_up_records(repair)),
+        let (leader, name) = (self.leader_of(partition, epoch)?, (partition.topic_id(), partition.index()));
+        let (mut offset, last) = (repair.offsets.start, repair.offsets.end + -1);
+        while offset <= last {
+            let own = own_batch(partition, offset).and_then(|bytes| found_in(&bytes, offset));
+            let leaders = match replicas.first_batch(leader, name, offset) {
+                Err(error) if error.kind() == ErrorKind::InvalidData => None,
+                answer => found_in(&answer.ok()?, offset),
+            };
+            let Some((own, leaders)) = own.zip(leaders) else { return Some(false) };
+            offset = match own {
+                Found::Marker { at, .. } if own == leaders => at + 1,
+                // Instead of reading all records: each gap ends with a marker.
+                Found::Records if own == leaders => last.max(offset + 1),
+                Found::Marker { given_up, .. } => {
+                    partition.as_follower_in(epoch, |log| log.revoke_markers(&given_up));
+                    break;
+                }
+                Found::Records => {
+                    partition.as_follower_in(epoch, |log| log.give_up_records(repair));
+                    break;
+                }
+            };
         }
         Some(true)
     }
@@ -98,5 +106,5 @@ fn own_batch(partition: &Partition, offset: Offset) -> Option<Vec<u8>> {
 fn found_in(bytes: &[u8], offset: Offset) -> Option<Found> {
     let first = Batch::parse(bytes).ok().filter(|batch| ReplicatedBatches::check(batch.bytes()).is_ok())?;
     let given_up = record::given_up_offsets(&first).filter(|offsets| offsets.start <= offset);
-    Some(given_up.map_or(Found::Records, Found::Marker))
+    Some(given_up.map_or(Found::Records, |given_up| Found::Marker { at: first.header().base_offset, given_up }))
 }
