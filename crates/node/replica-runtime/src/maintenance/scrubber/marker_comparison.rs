@@ -27,6 +27,16 @@ enum Found {
     Records,
 }
 
+/// The result of a comparison.
+#[derive(Debug, PartialEq, Eq)]
+enum Verdict {
+    Equal,
+    /// The follower has this where its leader has something else.
+    Outdated(Found),
+    /// One of them has no intact batch to show.
+    Unknown,
+}
+
 impl Scrubber {
     /// Disowns the segments that differ from their leaders'. Returns `false` if a comparison had no result.
     pub(super) fn compare_markers(&self, compared: &mut MarkerComparisons) -> bool {
@@ -64,27 +74,20 @@ impl Scrubber {
         replicas: &RepairReplicas<'_>,
     ) -> Option<bool> {
         let (leader, name) = (self.leader_of(partition, epoch)?, (partition.topic_id(), partition.index()));
-        let (mut offset, last) = (repair.offsets.start, repair.offsets.end + -1);
-        while offset <= last {
-            let own = own_batch(partition, offset).and_then(|bytes| found_in(&bytes, offset));
-            let leaders = match replicas.first_batch(leader, name, offset) {
-                Err(error) if error.kind() == ErrorKind::InvalidData => None,
-                answer => found_in(&answer.ok()?, offset),
-            };
-            let Some((own, leaders)) = own.zip(leaders) else { return Some(false) };
-            offset = match own {
-                Found::Marker { at, .. } if own == leaders => at + 1,
-                // Instead of reading all records: each gap ends with a marker.
-                Found::Records if own == leaders => last.max(offset + 1),
-                Found::Marker { given_up, .. } => {
-                    partition.as_follower_in(epoch, |log| log.revoke_markers(&given_up));
-                    break;
-                }
-                Found::Records => {
-                    partition.as_follower_in(epoch, |log| log.give_up_records(repair));
-                    break;
-                }
-            };
+        let mut is_silent = false;
+        let both_at = |offset| {
+            let own = found_in(&own_batch(partition, offset)?, offset)?;
+            let answer = replicas.first_batch(leader, name, offset);
+            is_silent = answer.as_ref().is_err_and(|error| error.kind() != ErrorKind::InvalidData);
+            Some((own, found_in(&answer.ok()?, offset)?))
+        };
+        match verdict(&repair.offsets, both_at) {
+            Verdict::Equal => {}
+            Verdict::Unknown => return (!is_silent).then_some(false),
+            Verdict::Outdated(Found::Marker { given_up, .. }) => {
+                partition.as_follower_in(epoch, |log| log.revoke_markers(&given_up));
+            }
+            Verdict::Outdated(Found::Records) => partition.as_follower_in(epoch, |log| log.give_up_records(repair)),
         }
         Some(true)
     }
@@ -94,6 +97,21 @@ impl Scrubber {
         let assigned = view.image().topic_by_id(partition.topic_id())?.partition(partition.index())?;
         assigned.leader.filter(|_| assigned.leader_epoch == epoch)
     }
+}
+
+/// Compares the `offsets` of a repair. `both_at` returns what the follower and its leader have from an offset on.
+fn verdict(offsets: &Range<Offset>, mut both_at: impl FnMut(Offset) -> Option<(Found, Found)>) -> Verdict {
+    let mut offset = offsets.start;
+    while offset < offsets.end {
+        offset = match both_at(offset) {
+            None => return Verdict::Unknown,
+            Some((own, leaders)) if own != leaders => return Verdict::Outdated(own),
+            Some((Found::Marker { at, .. }, _)) => at + 1,
+            // Instead of reading all records: each gap ends with a marker.
+            Some((Found::Records, _)) => (offsets.end + -1).max(offset + 1),
+        };
+    }
+    Verdict::Equal
 }
 
 fn own_batch(partition: &Partition, offset: Offset) -> Option<Vec<u8>> {
@@ -107,4 +125,37 @@ fn found_in(bytes: &[u8], offset: Offset) -> Option<Found> {
     let first = Batch::parse(bytes).ok().filter(|batch| ReplicatedBatches::check(batch.bytes()).is_ok())?;
     let given_up = record::given_up_offsets(&first).filter(|offsets| offsets.start <= offset);
     Some(given_up.map_or(Found::Records, |given_up| Found::Marker { at: first.header().base_offset, given_up }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OFFSETS: Range<Offset> = Offset(0)..Offset(5);
+
+    /// Reads a log with a letter for each offset: `m` for a marker, `r` for a record, `!` for damage, `-` for nothing.
+    fn found(log: &str, offset: Offset) -> Option<Found> {
+        match (0..).zip(log.chars()).find(|(at, letter)| *at >= offset.0 && *letter != '-')? {
+            (at, 'm') => Some(Found::Marker { at: Offset(at), given_up: OFFSETS }),
+            (_, letter) => (letter == 'r').then_some(Found::Records),
+        }
+    }
+
+    #[test]
+    fn replicas_differ_also_if_only_some_records_have_come_back() {
+        let marker = |at| Verdict::Outdated(Found::Marker { at: Offset(at), given_up: OFFSETS });
+        for (own, leaders, expected) in [
+            ("m---m", "m---m", Verdict::Equal),
+            ("mrrrr", "mrrrr", Verdict::Equal),
+            ("----m", "rrrrr", marker(4)),
+            ("m---m", "mrrrr", marker(4)),
+            ("rrm-m", "rrmrr", marker(4)),
+            ("m-m-m", "mrr-m", marker(2)),
+            ("mrrrr", "m---m", Verdict::Outdated(Found::Records)),
+            ("m---m", "m---!", Verdict::Unknown),
+        ] {
+            let both_at = |offset| found(own, offset).zip(found(leaders, offset));
+            assert_eq!(verdict(&OFFSETS, both_at), expected, "{own} and {leaders}");
+        }
+    }
 }

@@ -76,6 +76,24 @@ fn gaps_of_a_compacted_log_are_copied() {
     assert_eq!((follower.records(Offset(0)), follower.end()), (compacted, Offset(6)));
 }
 
+/// The leader has got given-up records back. The copy of a tiered log begins above the log start offset.
+#[test]
+fn a_new_copy_does_not_start_over_for_records_that_its_leader_has_announced() {
+    for remote_start in [i64::MAX, -1] {
+        let (leader, follower) = (TestReplica::leading(&[1]), TestReplica::following(1));
+        let announcement = record::GivenUpAnnouncement { offsets: Offset(0)..Offset(2), compacted_to: Offset(0) };
+        follower.is_being_added.store(true, Ordering::Relaxed);
+        follower.remote_start.store(remote_start, Ordering::Relaxed);
+        let offsets = LeaderOffsets { high_watermark: Offset(0), log_start: Offset(-1) };
+        for announced in [&[][..], &[announcement]] {
+            leader.log.with(|log| log.announce_given_up(announced, LeaderEpoch(1), NOW)).unwrap().unwrap();
+            let from = follower.fetch_from().unwrap();
+            assert!(!follower.append_copies(&from, &leader.records(from.end), offsets, NOW).unwrap().is_recopied);
+        }
+        assert_eq!(follower.records(Offset(0)), leader.records(Offset(0)));
+    }
+}
+
 #[test]
 fn records_that_could_harm_the_log_are_refused() {
     let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
