@@ -121,7 +121,11 @@ impl SimulatedNetwork {
 
     pub(super) fn tick(&mut self, times: usize) {
         for _ in 0..times {
-            self.nodes.values_mut().for_each(Quorum::tick);
+            for (node, quorum) in &mut self.nodes {
+                // The engine draws its timeouts at random, and equal ones split the vote as long as chance wants.
+                quorum.set_election_timeout(10 + (3 * *node as usize) % 10);
+                quorum.tick();
+            }
             self.settle();
         }
     }
