@@ -20,7 +20,6 @@ mod copy_source;
 mod errors;
 mod flush_queue;
 mod follower;
-mod given_up;
 mod isr_change_queue;
 mod leader;
 mod leadership;

@@ -143,8 +143,8 @@ fn a_replica_without_the_announcement_takes_the_records_back_from_its_leader() {
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
 }
 
-/// As after a second repair that has taken the records from an old file, one replica has them in spite of the
-/// announcement. Whichever leads, the other follows.
+/// One replica has the records in spite of the announcement, as after a second repair that has taken them from an old
+/// file. Whichever leads, the other follows.
 #[test]
 fn replicas_that_both_have_the_announcement_become_equal() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));

@@ -1,5 +1,7 @@
 //! Gives the log cleaner and the scrubber what they need of a partition.
 
+mod given_up;
+
 use record::Timestamp;
 use storage::{Compaction, CompactionSettings, DirtyLogRange, LogScrub, ReadError};
 

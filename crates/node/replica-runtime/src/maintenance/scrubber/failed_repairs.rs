@@ -3,13 +3,15 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use record::{Offset, PartitionIndex, TopicId};
+use record::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 
-use super::marker_comparison::MarkerComparisons;
 use crate::partition::Partition;
 
 /// The partition of a segment, and the segment's base offset.
 pub type SegmentKey = (TopicId, PartitionIndex, Offset);
+
+/// The times at which the first offsets of unclean repairs were compared with the leaders of these epochs.
+pub type MarkerComparisons = HashMap<(SegmentKey, LeaderEpoch), Duration>;
 
 /// Returns the key of the segment at `base_offset`.
 pub fn key(partition: &Partition, base_offset: Offset) -> SegmentKey {

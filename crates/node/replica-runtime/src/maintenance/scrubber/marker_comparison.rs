@@ -2,21 +2,16 @@
 //!
 //! Either one may have the records again, from a snapshot or by a later repair, while the other has the markers.
 
-use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::ops::Range;
-use std::time::Duration;
 
 use record::{Batch, BrokerId, GivenUpAnnouncement, LeaderEpoch, Offset, ReplicatedBatches};
 use storage::ReadOptions;
 
-use super::failed_repairs::{SegmentKey, key};
+use super::failed_repairs::{MarkerComparisons, key};
 use super::remote_replicas::RepairReplicas;
 use super::{SEARCH_INTERVAL_MAX, Scrubber};
 use crate::partition::Partition;
-
-/// The times at which the first offsets of repairs were compared with the leaders of these epochs.
-pub type MarkerComparisons = HashMap<(SegmentKey, LeaderEpoch), Duration>;
 
 /// The first batch of a replica from an offset on.
 #[derive(Debug, PartialEq, Eq)]

@@ -3,9 +3,9 @@
 use record::{GivenUpAnnouncement, LeaderEpoch, ReplicatedBatches};
 use storage::{AppendError, Log};
 
-use super::leadership::Leadership;
-use super::replication::FollowerState;
-use super::{Partition, PartitionAppendError};
+use crate::partition::leadership::Leadership;
+use crate::partition::replication::FollowerState;
+use crate::partition::{Partition, PartitionAppendError};
 
 impl Partition {
     /// Durably appends `announcements` of a repair by this leader, or keeps them until it has followers. Blocks.
@@ -50,7 +50,7 @@ impl Partition {
 
     /// Does the work of [`Partition::announce_unannounced`] in `epoch`, under the lock of `log`. Returns whether the
     /// log may have grown.
-    pub(super) fn announce_in(&self, log: &mut Log, epoch: LeaderEpoch) -> bool {
+    pub(in crate::partition) fn announce_in(&self, log: &mut Log, epoch: LeaderEpoch) -> bool {
         self.can_announce()
             && log.announce_unannounced(epoch, self.now()).unwrap_or_else(|error| {
                 tracing::warn!(log = log.name(), %error,
@@ -62,7 +62,7 @@ impl Partition {
     /// Applies the announcements among the `batches` that the leader of `epoch` has sent. Returns `false` if this
     /// replica is being added and has disowned segments. It must then be copied again: otherwise it would be in sync
     /// before their repair, and the reassignment might remove all replicas that have the records.
-    pub(super) fn follow_announcements(
+    pub(in crate::partition) fn follow_announcements(
         &self,
         log: &mut Log,
         copy: &mut FollowerState,
