@@ -1,8 +1,8 @@
 //! The file `unclean-repairs` in the directory of a log: the repairs whose markers or announcements the log has got.
 //!
-//! It has the format of `offset-gaps`, with a line for each range of given-up offsets: its start, its exclusive end,
-//! the offset up to which the leader's log was compacted, and the offset and the leader epoch of the announcement. The
-//! last two are -1 until the log gets that.
+//! The file is a checkpoint with a checksum. Each line has five numbers: the first given-up offset, the exclusive end
+//! of the range, the offset up to which the leader's log was compacted, and the offset and the leader epoch of the
+//! announcement. The last two are -1 until the announcement is appended to the log.
 
 use std::io;
 use std::path::Path;

@@ -54,5 +54,5 @@ pub type ReadReplica<'a> = &'a dyn Fn(Offset) -> io::Result<RepairSourceRecords>
 /// A function that returns the earliest result of [`crate::LogScrub::salvage`] among all other replicas.
 pub type SalvageReplicas<'a> = &'a dyn Fn(&Range<Offset>) -> io::Result<Vec<u8>>;
 
-/// A function that gets the offsets whose records a repair is about to replace by markers. Its error ends the repair.
+/// A function that gets the announcements of the markers that a repair is about to write. Its error ends the repair.
 pub type AnnounceLoss<'a> = &'a dyn Fn(&[GivenUpAnnouncement]) -> Result<(), SegmentRepairError>;

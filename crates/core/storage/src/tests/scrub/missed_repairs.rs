@@ -183,8 +183,7 @@ fn the_entry_of_a_repair_that_was_truncated_does_not_hide_an_announcement() {
     assert!(!log.announce_unannounced(EPOCH, NOW).unwrap());
 }
 
-/// Gives up what the first segment has lost, with the help of a replica that has the `others` batches. Returns these
-/// offsets.
+/// Repairs the first segment uncleanly with the `others` batches of another replica. Returns the given-up offsets.
 fn give_up_with(log: &mut Log, others: &[ExpectedBatch]) -> Vec<Range<Offset>> {
     check_all(log);
     let salvage = |lost: &Range<Offset>| {

@@ -11,7 +11,7 @@ impl Partition {
     /// Durably appends `announcements` of a repair by this leader, or keeps them until it has followers. Blocks.
     ///
     /// # Errors
-    /// This node doesn't lead the partition, or the log can't be written.
+    /// [`PartitionAppendError::NotLeader`] if another node leads, and [`PartitionAppendError::Log`] if a write fails.
     pub fn announce_given_up(&self, announcements: &[GivenUpAnnouncement]) -> Result<(), PartitionAppendError> {
         if announcements.is_empty() {
             return Ok(());
