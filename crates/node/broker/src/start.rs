@@ -468,7 +468,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let (replication, BrokerRoutes { to_coordinators, to_queues, to_replicas, to_audit_topic, to_brokers }) =
         replication_parts((&config, cluster), &between_brokers, &published, &trash, &metrics);
     let (replica_fetchers, throttles) = (replication.followers.clone(), Arc::clone(&replication.throttles));
-    let remote_store = Arc::clone(&replication.remote_store);
+    let (remote_store, scrubber) = (Arc::clone(&replication.remote_store), Arc::clone(&replication.scrubber));
     let (first_users, view) = (first_users(options, &config, placement, &rng), Arc::clone(&published));
     let coordinators = CoordinatorParts { to_coordinators, to_queues, pools: &pools };
     let parts =
@@ -487,6 +487,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         replica_fetchers,
         throttles,
         remote_store,
+        scrubber,
     };
     let (clients, quotas) = (Clients::new(&config, &clock), Quotas::new(clock.clone(), config.quotas));
     let node = Arc::new(Node {

@@ -38,6 +38,7 @@ use crate::remote_store::RemoteStore;
 use crate::replica_fetcher::{FollowedPartition, ReplicaFetchers};
 use crate::replication_throttle::ReplicationThrottles;
 use crate::view::{HostedPartition, HostedTopic, View};
+use crate::wake_signal::WakeSignal;
 pub use kept_topics::KeptTopics;
 pub use log_dir_move::{FinishedFutureLog, LogDirMove};
 use log_dir_shutdown::LogDirShutdown;
@@ -60,6 +61,8 @@ pub struct ReplicationContext {
     /// The limits from the configuration file, which stored configs override.
     pub rates: ThrottledRates,
     pub remote_store: Arc<RemoteStore>,
+    /// The signal with which followers ask the scrubber for comparisons with their leaders.
+    pub scrubber: Arc<WakeSignal>,
 }
 
 /// The part of the thread `hosting` that opens the logs of this node's partitions, and takes them out of service.
@@ -404,8 +407,9 @@ impl HostedLogs {
         let open = |mut log: Log| {
             log.set_inherited_end(inherited_end(topic, index));
             let flush_queue = self.flush_queues[self.opener.dirs.index_of(log.dir())].clone();
-            let alterations = self.replication.alterations.clone();
-            let open = Partition::new(index, topic.id, Arc::clone(settings), log, flush_queue, alterations);
+            let (alterations, scrubber) =
+                (self.replication.alterations.clone(), Arc::clone(&self.replication.scrubber));
+            let open = Partition::new(index, topic.id, Arc::clone(settings), log, flush_queue, alterations, scrubber);
             let open = Arc::new(open);
             if open.allows_unclean_repair() {
                 // A restart may have interrupted the check.

@@ -34,6 +34,7 @@ pub mod replication_throttle;
 pub mod stop_signal;
 pub mod topic_copies;
 pub mod view;
+pub mod wake_signal;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -62,4 +63,6 @@ pub struct Partitions {
     pub remote_store: Arc<remote_store::RemoteStore>,
     /// The limits on the copying of throttled replicas.
     pub throttles: Arc<replication_throttle::ReplicationThrottles>,
+    /// The signal with which followers ask the scrubber for comparisons with their leaders.
+    pub scrubber: Arc<wake_signal::WakeSignal>,
 }

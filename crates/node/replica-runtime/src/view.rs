@@ -174,6 +174,11 @@ impl View {
         all.filter(|open| open.cleaning().awaits_check()).count()
     }
 
+    /// Returns the number of followers on this node that may differ from their leaders because of an unclean repair.
+    pub fn uncompared_logs(&self) -> usize {
+        self.topics().flat_map(|topic| topic.open_partitions()).filter(|open| open.awaits_comparison()).count()
+    }
+
     /// Returns the number of segments on this node that are known to be damaged.
     pub fn damaged_segments(&self) -> usize {
         self.topics().flat_map(|topic| topic.open_partitions()).map(|open| open.reader().damaged_segments()).sum()

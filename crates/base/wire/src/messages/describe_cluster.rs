@@ -166,6 +166,9 @@ pub struct NodeStatus<'a> {
     /// The offset up to which the node has applied the metadata log; 0 if it doesn't tell.
     #[kafka(tag = 21)]
     pub metadata_offset: i64,
+    /// The number of followers that wait for a comparison with their leaders at given-up offsets.
+    #[kafka(tag = 22)]
+    pub uncompared_logs: i32,
 }
 
 /// A log that the node keeps and doesn't serve.

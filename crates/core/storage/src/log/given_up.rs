@@ -11,7 +11,7 @@
 use std::io;
 use std::ops::Range;
 
-use record::{Batch, GivenUpAnnouncement, LeaderEpoch, Offset, ProducedBatch, ReplicatedBatches, Timestamp};
+use record::{Batch, GivenUpAnnouncement, LeaderEpoch, Offset, ProducedBatch, Timestamp};
 
 use super::disown::Content;
 use super::{AppendError, AppendOutcomes, Log};
@@ -46,48 +46,67 @@ impl Log {
         Ok(!due.is_empty())
     }
 
-    /// Disowns the segments with markers at `offsets`, where the leader has something else. Logs a failure.
-    pub fn revoke_markers(&mut self, offsets: &Range<Offset>) {
+    /// Makes the followers compare their logs if a repair of the segment at `base_offset` may bring given-up records
+    /// back. The sign for that is an announcement without offsets. Returns whether it was appended.
+    pub fn announce_replacement(
+        &mut self,
+        base_offset: Offset,
+        epoch: LeaderEpoch,
+        now: Timestamp,
+    ) -> Result<bool, AppendError> {
+        let end = self.next_offset;
+        let next = self.shared.segments.load().from(base_offset).get(1).map_or(end, |next| next.base_offset);
+        if !self.listed_repairs()?.iter().any(|one| one.offsets.start < next && base_offset < one.offsets.end) {
+            return Ok(false);
+        }
+        self.announce_given_up(&[GivenUpAnnouncement { offsets: end..end, compacted_to: end }], epoch, now)?;
+        Ok(true)
+    }
+
+    /// Disowns the segments with markers at `offsets`, where the leader has something else. Returns `false` after a
+    /// failure, which it logs.
+    #[must_use]
+    pub fn revoke_markers(&mut self, offsets: &Range<Offset>) -> bool {
         // Records that come back must be compacted, or a tombstone among them would leave the old values.
         let lowered =
             self.dir.lower_compacted_to(self.name(), offsets.start).and_then(|_| self.dir.write_checkpoints());
         let revoked = self.refusable(lowered).and_then(|()| self.disown(offsets, Content::Markers));
-        self.log_failure(offsets, revoked);
+        revoked.inspect_err(|error| self.log_failure(offsets, error)).is_ok()
     }
 
-    /// Disowns the segments with records of `repair`, for which the leader has markers. Logs a failure.
-    pub fn give_up_records(&mut self, repair: &GivenUpAnnouncement) {
+    /// Disowns the segments with records of `repair`, for which the leader has markers. Returns `false` after a
+    /// failure, which it logs.
+    #[must_use]
+    pub fn give_up_records(&mut self, repair: &GivenUpAnnouncement) -> bool {
         let given_up = self.has(&repair.offsets, Content::Original).and_then(|has_records| match has_records {
             true => self.disown(&repair.offsets, Content::Original).and_then(|()| self.disown_compacted(repair)),
             false => Ok(()),
         });
-        self.log_failure(&repair.offsets, given_up);
+        given_up.inspect_err(|error| self.log_failure(&repair.offsets, error)).is_ok()
     }
 
-    fn log_failure(&self, offsets: &Range<Offset>, disowned: Result<(), AppendError>) {
-        if let Err(error) = disowned {
-            tracing::error!(log = self.name(), from = offsets.start.0, to = offsets.end.0, %error,
-                "this replica may differ from its leader at these offsets; the broker tries again");
-        }
+    fn log_failure(&self, offsets: &Range<Offset>, error: &AppendError) {
+        tracing::error!(log = self.name(), from = offsets.start.0, to = offsets.end.0, %error,
+            "this replica may differ from its leader at these offsets; the broker tries again");
     }
 
-    /// Disowns the segments that still have records which the leader's `batches` announce as given up, or that lost
-    /// others to them. Must be called before the batches are appended, so that no crash loses an announcement.
+    /// Disowns the segments that still have records which the leader's `announcements` give up, or that lost others to
+    /// them. Must be called before their batches are appended, so that no crash loses an announcement.
     ///
     /// `is_from_scratch` says that all of the log is a new copy, whose compactions have seen the markers instead.
     pub fn follow_announcements(
         &mut self,
-        batches: &ReplicatedBatches<'_>,
+        announcements: &[GivenUpAnnouncement],
         is_from_scratch: bool,
     ) -> Result<(), AppendError> {
-        for announcement in batches.iter().filter_map(|batch| GivenUpAnnouncement::read(&batch)) {
+        for announcement in announcements {
             // Listed markers have come in the place of the records, or with a repair that has looked at compactions.
             let is_known = self.unlisted([announcement.clone()])?.is_empty()
                 && self.has(&announcement.offsets, Content::Markers)?;
             self.disown(&announcement.offsets, Content::Original)?;
             // Afterwards, because no compaction begins to use a disowned segment.
             if !is_from_scratch && !is_known {
-                self.disown_compacted(&announcement)?;
+                self.disown_compacted(announcement)?;
             }
         }
         Ok(())

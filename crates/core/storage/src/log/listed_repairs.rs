@@ -89,7 +89,8 @@ impl Log {
     }
 
     /// Adds `new` to the list, in the place of repairs that begin at the same offsets.
-    pub(super) fn list_repairs(&mut self, new: Vec<ListedRepair>) -> Result<(), AppendError> {
+    pub(super) fn list_repairs(&mut self, mut new: Vec<ListedRepair>) -> Result<(), AppendError> {
+        new.retain(|repair| !repair.announcement.offsets.is_empty());
         if new.is_empty() {
             return Ok(());
         }

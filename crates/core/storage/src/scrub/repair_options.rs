@@ -14,8 +14,8 @@ use crate::transactions::AbortedTransaction;
 pub struct SegmentRepairOptions<'a> {
     /// The function that reads the records of another replica.
     pub replica: ReadReplica<'a>,
-    /// The offset below which all records are committed and all transactions have ended. Nothing above it is repaired
-    /// yet.
+    /// The offset below which all records are committed. In a compacted log all transactions must have ended, too.
+    /// Nothing above it is repaired yet.
     pub stable: Offset,
     /// `true` if the topic is compacted, so that the other replica may lack records.
     pub is_compacted: bool,
@@ -43,7 +43,7 @@ pub struct RepairSourceRecords {
     pub batches: Vec<u8>,
     /// The aborted transactions with records among the batches. Only their producers and first offsets count.
     pub aborted: Vec<AbortedTransaction>,
-    /// The last stable offset of the replica, up to which it sends records.
+    /// The offset up to which the replica sends records.
     pub end: Offset,
 }
 

@@ -22,6 +22,7 @@ use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::inventory::Inventory;
 use crate::files::repair_list;
+use crate::reader::{LogReader, ReadOptions};
 
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
 pub(super) fn run(
@@ -38,7 +39,16 @@ pub(super) fn run(
         let (mut given_up, mut keeps_size) = (Vec::new(), false);
         let kept = repair.replace(segment, |output| {
             let markers = LostMarkers::new(repair, open_transactions, padding)?;
-            let mut writer = Writer { repair, salvage, markers, doubtful, earlier, output, copied_markers: Vec::new() };
+            let mut writer = Writer {
+                repair,
+                salvage,
+                markers,
+                doubtful,
+                earlier,
+                output,
+                copied_markers: Vec::new(),
+                follows_marker: false,
+            };
             given_up = writer.write()?;
             let copied_markers = writer.copied_markers;
             // Only its size tells the old file from this one, if somebody puts it back.
@@ -69,6 +79,8 @@ struct Writer<'a, 'o> {
     output: &'a mut CleanedSegmentWriter<'o>,
     /// The announcements in the markers of earlier repairs that have come from other replicas.
     copied_markers: Vec<GivenUpAnnouncement>,
+    /// `true` if the last batch of the output is a marker.
+    follows_marker: bool,
 }
 
 impl Writer<'_, '_> {
@@ -136,21 +148,19 @@ impl Writer<'_, '_> {
         let bytes = (self.salvage)(lost).map_err(SegmentRepairError::of_replica)?;
         let batches =
             ReplicatedBatches::check(&bytes).map_err(|error| SegmentRepairError::Replica(error.to_string()))?;
-        let first = batches.first();
-        if let Some(first) = first.filter(|first| self.overlaps_marker(first, lost)) {
-            let gap = lost.start..first.next_offset().min(lost.end);
-            self.place(self.markers.all_in(&gap)?)?;
-            lost.start = gap.end;
-            return Ok(Some(gap));
-        }
-        let gap = lost.start..first.map_or(lost.end, |first| first.base_offset.clamp(lost.start, lost.end));
-        let ends_with_marker = batches.iter().next().is_some_and(|first| record::given_up_offsets(&first).is_some());
-        let is_loss =
-            self.is_loss(&gap) || !ends_with_marker && !self.repair.run.is_compacted && self.was_given_up(&gap);
-        if is_loss {
-            self.place(self.markers.all_in(&gap)?)?;
+        let first = batches.iter().next();
+        let overlapping = first.as_ref().map(Batch::header).filter(|first| self.overlaps_marker(first, lost));
+        let end = overlapping.map(BatchHeader::next_offset).or(batches.first().map(|first| first.base_offset));
+        let gap = lost.start..end.map_or(lost.end, |end| end.clamp(lost.start, lost.end));
+        let is_loss = overlapping.is_some() || self.is_loss(&gap);
+        let given_up = if is_loss { Some(gap.clone()) } else { self.unmarked_part(&gap, first.as_ref()) };
+        if let Some(given_up) = &given_up {
+            self.place(self.markers.all_in(given_up)?)?;
         }
         lost.start = gap.end;
+        if overlapping.is_some() {
+            return Ok(given_up);
+        }
         for batch in batches.iter() {
             if self.overlaps_marker(batch.header(), lost) {
                 break;
@@ -164,21 +174,25 @@ impl Writer<'_, '_> {
                 self.copy(&batch, lost)?;
             }
         }
-        Ok(is_loss.then_some(gap))
+        Ok(given_up)
     }
 
     /// Returns whether a batch of an old replica reaches from the `lost` offsets to a marker of an earlier repair.
     fn overlaps_marker(&self, header: &BatchHeader, lost: &Range<Offset>) -> bool {
         let (from, to) = (header.base_offset, header.next_offset());
-        let reaches_out = from < lost.start && lost.start > self.repair.reader.log_start_offset() || to > lost.end;
-        reaches_out
-            && to > lost.start
-            && self.earlier.iter().any(|given_up| given_up.start <= from && to <= given_up.end)
+        let reaches_back = from < lost.start && lost.start > self.repair.reader.log_start_offset();
+        // The list lacks the repairs of versions before 0.37, and a marker can't be read in a damaged segment.
+        let is_listed = || self.earlier.iter().any(|given_up| given_up.start <= from && to <= given_up.end);
+        let is_marker = |offset| is_listed() || has_marker_at(self.repair.reader, offset);
+        to > lost.start
+            && (reaches_back && (self.follows_marker || is_marker(from)) || to > lost.end && is_marker(lost.end))
     }
 
-    /// Returns whether an earlier repair has given up some of `gap`. An overwritten file then has no records there.
-    fn was_given_up(&self, gap: &Range<Offset>) -> bool {
-        self.earlier.iter().any(|given_up| given_up.start.max(gap.start) < given_up.end.min(gap.end))
+    /// Returns the part of `gap` that an earlier repair has given up, unless the `next` batch is its marker.
+    fn unmarked_part(&self, gap: &Range<Offset>, next: Option<&Batch<'_>>) -> Option<Range<Offset>> {
+        let end = next.and_then(record::given_up_offsets).map_or(gap.end, |marked| marked.start.min(gap.end));
+        let parts = self.earlier.iter().map(|given_up| given_up.start.max(gap.start)..given_up.end.min(end));
+        parts.filter(|part| !part.is_empty()).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
     }
 
     /// Returns whether `gap` may have had records. An overwritten file also has the gaps of earlier compactions.
@@ -212,6 +226,15 @@ impl Writer<'_, '_> {
 
     fn keep(&mut self, batch: &Batch<'_>) -> Result<(), SegmentRepairError> {
         self.markers.see(batch.header());
+        self.follows_marker = batch.header().attributes.is_control();
         Ok(self.output.keep(batch)?)
     }
+}
+
+/// Returns whether the first batch of a log from `offset` on can be read, and is a marker.
+fn has_marker_at(log: &LogReader, offset: Offset) -> bool {
+    let (found, mut bytes) =
+        (log.read(offset, ReadOptions { max_bytes: 1, ..ReadOptions::up_to(log.end()) }), Vec::new());
+    found.ok().flatten().is_some_and(|slice| slice.read_into(&mut bytes).is_ok())
+        && Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok() && batch.header().attributes.is_control())
 }

@@ -78,6 +78,7 @@ pub(super) fn assemble(id: BrokerId, dir: Arc<LogDir>, clock: Clock) -> Arc<Node
         replica_fetchers: replication.followers,
         remote_store: replication.remote_store,
         throttles: replication.throttles,
+        scrubber: replication.scrubber,
     };
     Arc::new(Node {
         clients: Clients::new(&config, &clock),

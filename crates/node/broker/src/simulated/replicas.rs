@@ -229,7 +229,8 @@ impl SimulatedReplicas {
 
     fn open(&self, topic: &Topic, index: PartitionIndex, settings: Arc<TopicSettings>, mut log: Log) -> Arc<Partition> {
         log.set_inherited_end(inherited_end(topic, index));
-        Arc::new(Partition::new(index, topic.id, settings, log, self.flush_queue.clone(), self.alterations.clone()))
+        let (flush_queue, alterations) = (self.flush_queue.clone(), self.alterations.clone());
+        Arc::new(Partition::new(index, topic.id, settings, log, flush_queue, alterations, Arc::default()))
     }
 
     /// Compacts the dirtiest log. Returns `false` if no log needs that.

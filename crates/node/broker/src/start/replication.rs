@@ -100,6 +100,7 @@ pub fn replication_parts(
         alterations: IsrChangeQueue::default(),
         throttles,
         rates: config.replication.rates,
+        scrubber: Arc::default(),
         remote_store: Arc::new(RemoteStore::new(config, cluster, metrics.clock.clone())),
     };
     let [to_coordinators, to_queues, to_replicas, to_audit_topic, to_brokers] =

@@ -99,6 +99,7 @@ fn scrubber_thread(node: &Node, route: BrokerConnectOptions) -> io::Result<Scrub
         metrics: Arc::clone(&node.metrics),
         checks: Throttle::default(),
         repairs: Throttle::default(),
+        wake: Arc::clone(&node.partitions.scrubber),
         stop: StopSignal::default(),
     })
 }

@@ -138,6 +138,7 @@ pub fn status<'s>(
         is_metadata_rolled_back: view.is_rolled_back(),
         quarantines: i64::try_from(node.metrics.followers.quarantines()).unwrap_or(i64::MAX),
         denied_transaction_checks: i32::try_from(node.coordinators.transactions.denied_checks()).unwrap_or(i32::MAX),
+        uncompared_logs: i32::try_from(view.uncompared_logs()).unwrap_or(i32::MAX),
         unchecked_logs: i32::try_from(view.unchecked_logs()).unwrap_or(i32::MAX),
         metadata_offset: view.image().end().offset.0,
         damaged_segments: i32::try_from(view.damaged_segments()).unwrap_or(i32::MAX),

@@ -38,6 +38,7 @@ fn hosting(sim: &SimDisk) -> HostedLogs {
         followers: replica_fetchers(trash.clone()),
         alterations: IsrChangeQueue::default(),
         throttles: Arc::default(),
+        scrubber: Arc::default(),
         rates: ThrottledRates::default(),
     };
     HostedLogs::new(opener, BROKER, TopicConfig::default(), Vec::new(), vec![pool], trash, replication)

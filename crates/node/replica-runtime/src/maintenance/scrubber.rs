@@ -40,7 +40,9 @@ use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::stop_signal::StopSignal;
 use crate::view::View;
+use crate::wake_signal::WakeSignal;
 use failed_repairs::{FailedSegmentRepairs, SegmentKey, key};
+use marker_comparison::ComparisonProgress;
 use schedule::ScrubWindow;
 use stuck_followers::StuckFollowers;
 
@@ -75,14 +77,28 @@ pub struct Scrubber {
     pub checks: Throttle,
     /// The limit on the bytes that repairs read and write.
     pub repairs: Throttle,
+    /// The signal that a follower awaits a comparison with its leader.
+    pub wake: Arc<WakeSignal>,
     /// The signal that ends the thread.
     pub stop: StopSignal,
 }
 
+/// The comparisons and repairs that have not succeeded yet.
+struct Backlog {
+    comparisons: ComparisonProgress,
+    failures: FailedSegmentRepairs,
+    /// The time of the last search for those that are due, on the monotonic clock.
+    searched_at: Duration,
+    /// The longest time until the next search.
+    pause_max: Duration,
+}
+
 /// The longest time between two searches for due segments.
 const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(60);
-/// The time from the start to the first search.
+/// The time from the start to the first search. Consumers wait at the damage that the start has found.
 const FIRST_SEARCH: Duration = Duration::from_secs(2);
+/// The time from the request for a comparison to the second search. Each further pause is twice as long.
+const FIRST_RETRY: Duration = Duration::from_millis(100);
 /// The shortest time between two searches for due segments.
 const SEARCH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 /// The time without a write after which an active segment is checked, in milliseconds. Others end by `segment.ms`.
@@ -111,6 +127,7 @@ impl ScrubberThread {
     /// Ends the thread. A check or a repair that is running is given up. Must be called before the logs are closed.
     pub fn stop(self) {
         self.scrubber.stop.set();
+        self.scrubber.wake.wake();
         if self.thread.join().is_err() {
             tracing::error!("the thread of the scrubber panicked");
         }
@@ -120,28 +137,39 @@ impl ScrubberThread {
 impl Scrubber {
     fn run(&self) {
         let mut checked_until = self.resume();
-        let (mut failures, mut stuck) = (FailedSegmentRepairs::default(), StuckFollowers::default());
-        let mut unchecked = HashSet::new();
+        let (comparisons, failures) = (ComparisonProgress::new(), FailedSegmentRepairs::default());
+        let mut backlog = Backlog { comparisons, failures, searched_at: Duration::ZERO, pause_max: FIRST_SEARCH };
+        let (mut stuck, mut unchecked) = (StuckFollowers::default(), HashSet::new());
         self.repairs.set_rate(REPAIR_RATE);
-        // Consumers wait at the damage that the start has found, so the first searches come sooner.
-        let mut pause_max = FIRST_SEARCH;
         loop {
-            let interval =
-                effective_settings::scrub_interval(self.interval, self.published.load().image().as_ref(), self.broker);
-            let pause = if interval.is_zero() { SEARCH_INTERVAL_MAX } else { interval / 100 };
-            if self.stop.wait(pause.clamp(SEARCH_INTERVAL_MIN, pause_max)) {
+            let interval = || {
+                effective_settings::scrub_interval(self.interval, self.published.load().image().as_ref(), self.broker)
+            };
+            let pause = if interval().is_zero() { SEARCH_INTERVAL_MAX } else { interval() / 100 };
+            // A check may have taken the signal that came with the stop.
+            let is_woken =
+                self.stop.wait(Duration::ZERO) || self.wake.wait(pause.clamp(SEARCH_INTERVAL_MIN, backlog.pause_max));
+            if self.stop.wait(Duration::ZERO) {
                 return;
             }
-            let has_damage = || self.partitions().iter().any(|partition| partition.reader().damaged_segments() > 0);
-            let is_compared = self.compare_markers(&mut failures.compared);
-            let is_urgent = pause_max < SEARCH_INTERVAL_MAX / 2 && (has_damage() || !is_compared);
-            pause_max = if is_urgent { pause_max * 2 } else { SEARCH_INTERVAL_MAX };
+            let interval = interval();
+            self.work_off(&mut backlog, is_woken, interval);
             if !interval.is_zero() {
-                self.repair_known(&mut failures, interval);
                 stuck.suspect_damage(&self.partitions(), |bytes| self.pace(bytes, &self.repairs).is_ok());
-                checked_until = self.check_due(checked_until, interval, &mut failures, &mut unchecked);
+                checked_until = self.check_due(checked_until, interval, &mut backlog, &mut unchecked);
             }
         }
+    }
+
+    /// Makes the comparisons and repairs that are due, and decides on the time of the next search for them.
+    fn work_off(&self, backlog: &mut Backlog, is_woken: bool, interval: Duration) {
+        self.compare_markers(&mut backlog.comparisons);
+        if !interval.is_zero() {
+            self.repair_known(&mut backlog.failures, interval);
+        }
+        // Also if nothing is left: a partition asks for a comparison before the view has it.
+        backlog.pause_max = if is_woken { FIRST_RETRY } else { SEARCH_INTERVAL_MAX.min(backlog.pause_max * 2) };
+        backlog.searched_at = self.clock.monotonic();
     }
 
     /// Returns the time up to which all due segments were checked, by this process or an earlier one.
@@ -171,7 +199,7 @@ impl Scrubber {
         &self,
         checked_until: Timestamp,
         interval: Duration,
-        failures: &mut FailedSegmentRepairs,
+        backlog: &mut Backlog,
         unchecked: &mut HashSet<SegmentKey>,
     ) -> Timestamp {
         let now = Timestamp(self.clock.now_ms());
@@ -206,7 +234,7 @@ impl Scrubber {
         due.sort_by_key(|(at, ..)| *at);
         let failed_before = std::mem::take(unchecked);
         for (at, partition, base_offset) in due {
-            match self.check(&partition, base_offset, failures, interval) {
+            match self.check(&partition, base_offset, backlog, interval) {
                 Ok(()) => {}
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => return at,
                 Err(error) => {
@@ -231,6 +259,12 @@ impl Scrubber {
         all.filter(|partition| !partition.is_retired() && !partition.dir().failed()).cloned().collect()
     }
 
+    /// Calls `read` with the metadata of `partition`, unless it has been deleted.
+    fn assignment<T>(&self, partition: &Partition, read: impl FnOnce(&metadata::Partition) -> T) -> Option<T> {
+        let view = self.published.load();
+        view.image().topic_by_id(partition.topic_id())?.partition(partition.index()).map(read)
+    }
+
     /// Checks a segment, and repairs it if it is damaged.
     ///
     /// # Errors
@@ -239,17 +273,17 @@ impl Scrubber {
         &self,
         partition: &Partition,
         base_offset: Offset,
-        failures: &mut FailedSegmentRepairs,
+        backlog: &mut Backlog,
         interval: Duration,
     ) -> io::Result<()> {
         let Some(scrub) = partition.scrub() else { return Ok(()) };
         let throttle = if partition.cleaning().awaits_check() { &self.repairs } else { &self.checks };
-        let shared_failures = RefCell::new(&mut *failures);
+        let shared_backlog = RefCell::new(&mut *backlog);
         let pace = |bytes| {
             // One check may take a quarter of an hour, and clients may wait for a repair.
-            if self.clock.monotonic() >= shared_failures.borrow().searched_at + SEARCH_INTERVAL_MAX {
-                self.compare_markers(&mut shared_failures.borrow_mut().compared);
-                self.repair_known(&mut shared_failures.borrow_mut(), interval);
+            let (mut backlog, is_woken) = (shared_backlog.borrow_mut(), self.wake.wait(Duration::ZERO));
+            if is_woken || self.clock.monotonic() >= backlog.searched_at + backlog.pause_max {
+                self.work_off(&mut backlog, is_woken, interval);
             }
             self.pace(bytes, throttle)
         };
@@ -262,7 +296,7 @@ impl Scrubber {
             if !partition.reader().is_overwritten(base_offset) {
                 self.report(partition, base_offset, &lost);
             }
-            self.repair(partition, base_offset, failures);
+            self.repair(partition, base_offset, &mut backlog.failures);
         }
         Ok(())
     }

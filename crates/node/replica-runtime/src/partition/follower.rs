@@ -428,6 +428,8 @@ impl Partition {
                 self.truncations.fetch_add(1, Ordering::SeqCst);
             }
             if to < from {
+                // The log may know of a repair only now, from the announcement that it has lost.
+                self.compare_if_repaired(log);
                 self.limit_remote_start(to)?;
             }
             Ok(Truncation { from, to, lost_committed: to < committed, removed: removed? })

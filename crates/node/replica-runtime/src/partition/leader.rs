@@ -54,7 +54,7 @@ impl Partition {
             return;
         }
         let is_being_added = assignment.adding_replicas().contains(&this) && !assignment.isr.contains(&this);
-        self.is_being_added.store(is_being_added, Ordering::Relaxed);
+        let was_being_added = self.is_being_added.swap(is_being_added, Ordering::Relaxed);
         self.reader.stop_at_missing_batches(assignment.replicas.len() > 1 + assignment.adding_replicas().len());
         let apply = |log: Option<&mut Log>| {
             if let Some(log) = log.as_deref().filter(|_| assignment.leader.is_some() && assignment.isr.contains(&this))
@@ -65,13 +65,17 @@ impl Partition {
             if is_replicated {
                 self.replicate(log.as_deref(), next, assignment, this, now);
             }
-            if let Some(log) = log.filter(|_| next.is_here) {
-                // Before a consumer finds its offset out of range. After a failure, each append tries again.
-                let has_reached_floor = self.skip_to_floor(log, next.epoch).is_ok();
-                // Before a follower can be in sync.
-                if has_reached_floor && self.announce_in(log, next.epoch) {
-                    self.flush_queue.add(self);
+            match log {
+                Some(log) if next.is_here => {
+                    // Before a consumer finds its offset out of range. After a failure, each append tries again.
+                    let has_reached_floor = self.skip_to_floor(log, next.epoch).is_ok();
+                    // Before a follower can be in sync.
+                    if has_reached_floor && self.announce_in(log, next.epoch) {
+                        self.flush_queue.add(self);
+                    }
                 }
+                Some(log) if before != next || was_being_added != is_being_added => self.compare_if_repaired(log),
+                Some(_) | None => {}
             }
             // Stored last: `replicate` compares with the old leadership, and whoever sees the new one finds its state
             // ready.

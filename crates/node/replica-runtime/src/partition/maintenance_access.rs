@@ -1,5 +1,6 @@
 //! Gives the log cleaner and the scrubber what they need of a partition.
 
+mod comparisons;
 mod given_up;
 
 use record::Timestamp;
@@ -7,6 +8,8 @@ use storage::{Compaction, CompactionSettings, DirtyLogRange, LogScrub, ReadError
 
 use super::Partition;
 use super::cleaner_state::CleanerState;
+pub use comparisons::ComparisonRequest;
+pub(super) use comparisons::Comparisons;
 
 impl Partition {
     /// Lists the log's durable segments in a file, so that a start notices their loss.

@@ -22,7 +22,7 @@ const TOPIC: Uuid = Uuid([7; 16]);
 /// Puts `log` in service as partition 0 of a topic, which has no role yet.
 pub fn without_role(topic: TopicConfig, log: Log, flush_queue: FlushQueue<Partition>) -> Arc<Partition> {
     let (settings, alterations) = (TopicSettings::new(topic), IsrChangeQueue::default());
-    Arc::new(Partition::new(PartitionIndex(0), TOPIC, settings, log, flush_queue, alterations))
+    Arc::new(Partition::new(PartitionIndex(0), TOPIC, settings, log, flush_queue, alterations, Arc::default()))
 }
 
 /// Puts `log` in service as partition 0 of a topic. This node has the only replica, and leads it in `epoch`.

@@ -83,7 +83,7 @@ impl TestReplica {
         let pool = Arc::new(pool);
         let flush_queue = FlushQueue::new(&pool, Metrics::new(Clock::real()), Partition::flush);
         let (settings, alterations) = (TopicSettings::new(topic), IsrChangeQueue::default());
-        let partition = Arc::new(Partition::new(index, TOPIC, settings, log, flush_queue, alterations));
+        let partition = Arc::new(Partition::new(index, TOPIC, settings, log, flush_queue, alterations, Arc::default()));
         lead_alone(&partition, 0);
         TestReplica { partition, _pool: pool }
     }

@@ -27,7 +27,8 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
     };
     let of_node =
         of_clock(status).into_iter().chain(of_denied_checks(status)).chain(of_tiering(status)).chain(of_damage(status));
-    of_node.chain(of_unchecked_logs(status)).chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
+    let pending = of_unchecked_logs(status).into_iter().chain(of_uncompared_logs(status));
+    of_node.chain(pending).chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
 }
 
 /// Removes the leader of each partition that waits for its log on the node of `status`. Other nodes still name it.
@@ -72,6 +73,14 @@ fn of_unchecked_logs(status: &NodeStatus) -> Option<Finding> {
     let text = format!("node {id} has yet to check {} for damage", plural(count as u64, "log"));
     let remedy = "wait; it has met damage, or a topic has ottla.unclean.repair.enable, which must stay until then. \
                   ottla.scrub.interval.ms must not be 0";
+    (count > 0).then(|| Finding::warning(Node(id), text, remedy))
+}
+
+fn of_uncompared_logs(status: &NodeStatus) -> Option<Finding> {
+    let (id, count) = (status.node, status.uncompared_logs);
+    let logs = plural(count as u64, "log");
+    let text = format!("node {id} has yet to compare {logs} with the leader, where records were once given up");
+    let remedy = "wait; that needs a leader that answers, and no damage at these offsets";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 

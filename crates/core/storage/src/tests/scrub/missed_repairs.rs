@@ -37,13 +37,14 @@ fn copy_below(follower: &mut Log, leader: &Log, end: i64) {
     batches.retain(|batch| (follower.reader().end().offset.0..end).contains(&batch.base));
     let bytes = bytes_of(&batches);
     let batches = ReplicatedBatches::check(&bytes).unwrap();
-    follower.follow_announcements(&batches, false).unwrap();
+    let announcements: Vec<_> = batches.iter().filter_map(|batch| GivenUpAnnouncement::read(&batch)).collect();
+    follower.follow_announcements(&announcements, false).unwrap();
     follower.append_as_follower(&batches, NOW).unwrap();
 }
 
 /// Does what the scrubber does if the leader has no markers.
 fn revoke_all(follower: &mut Log) {
-    follower.listed_repairs().unwrap().iter().for_each(|repair| follower.revoke_markers(&repair.offsets));
+    assert!(follower.listed_repairs().unwrap().iter().all(|repair| follower.revoke_markers(&repair.offsets)));
 }
 
 #[track_caller]

@@ -3,15 +3,12 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use record::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use record::{Offset, PartitionIndex, TopicId};
 
 use crate::partition::Partition;
 
 /// The partition of a segment, and the segment's base offset.
 pub type SegmentKey = (TopicId, PartitionIndex, Offset);
-
-/// The times at which the first offsets of unclean repairs were compared with the leaders of these epochs.
-pub type MarkerComparisons = HashMap<(SegmentKey, LeaderEpoch), Duration>;
 
 /// Returns the key of the segment at `base_offset`.
 pub fn key(partition: &Partition, base_offset: Offset) -> SegmentKey {
@@ -22,10 +19,6 @@ pub fn key(partition: &Partition, base_offset: Offset) -> SegmentKey {
 #[derive(Debug, Default)]
 pub struct FailedSegmentRepairs {
     segments: HashMap<SegmentKey, FailedSegmentRepair>,
-    /// The time of the last search for repairs that are due, on the monotonic clock.
-    pub searched_at: Duration,
-    /// The recent comparisons with leaders, each of which may make a repair due.
-    pub compared: MarkerComparisons,
 }
 
 #[derive(Debug)]

@@ -2,124 +2,161 @@
 //!
 //! Either one may have the records again, from a snapshot or by a later repair, while the other has the markers.
 
+use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::ops::Range;
 
-use record::{Batch, BrokerId, GivenUpAnnouncement, LeaderEpoch, Offset, ReplicatedBatches};
-use storage::ReadOptions;
+use record::{Batch, BrokerId, GivenUpAnnouncement, Offset, ReplicatedBatches};
+use storage::{Log, ReadOptions};
 
-use super::failed_repairs::{MarkerComparisons, key};
+use super::Scrubber;
+use super::failed_repairs::{SegmentKey, key};
 use super::remote_replicas::RepairReplicas;
-use super::{SEARCH_INTERVAL_MAX, Scrubber};
-use crate::partition::Partition;
+use crate::partition::{ComparisonRequest, Partition};
 
-/// The first batch of a replica from an offset on.
+/// The size of each read in bytes. Mostly only its first batch counts.
+const READ_BYTES: u32 = 64 << 10;
+
+/// The offsets at which unfinished comparisons continue, by the first offsets of their repairs.
+pub type ComparisonProgress = HashMap<(SegmentKey, ComparisonRequest), Offset>;
+
+/// The next batches of a replica from an offset on.
 #[derive(Debug, PartialEq, Eq)]
 enum Found {
-    /// The marker `at` one of the offsets that a repair has given up.
+    /// The marker `at` one of the offsets that a repair has given up, which include this one.
     Marker { at: Offset, given_up: Range<Offset> },
-    /// Records, or the gap that their compaction has left.
-    Records,
+    /// Other batches up to the next marker, at these offsets. Compaction may have removed those in front.
+    Records(Range<Offset>),
+}
+
+/// The reason why a comparison has no result yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Obstacle {
+    /// One of the replicas has no intact batch to show, or the follower can't be written.
+    Unreadable,
+    SilentLeader,
 }
 
 /// The result of a comparison.
 #[derive(Debug, PartialEq, Eq)]
 enum Verdict {
     Equal,
-    /// The follower has this where its leader has something else.
-    Outdated(Found),
-    /// One of them has no intact batch to show.
-    Unknown,
+    /// The follower has markers for these offsets, and its leader has something else.
+    OutdatedMarkers(Range<Offset>),
+    /// The follower has records for which its leader has a marker.
+    OutdatedRecords,
+    /// The replicas are equal below the offset.
+    Unknown(Offset, Obstacle),
 }
 
 impl Scrubber {
-    /// Disowns the segments that differ from their leaders'. Returns `false` if a comparison had no result.
-    pub(super) fn compare_markers(&self, compared: &mut MarkerComparisons) -> bool {
-        let (now, mut replicas, mut is_complete) = (self.clock.monotonic(), None, true);
-        compared.retain(|_, at| now < *at + SEARCH_INTERVAL_MAX);
+    /// Makes the requested comparisons, and disowns the segments that differ.
+    pub(super) fn compare_markers(&self, progress: &mut ComparisonProgress) {
+        let mut due = self.partitions();
+        due.retain(|partition| partition.awaits_comparison());
+        let Some(Ok(replicas)) = due.first().map(|_| RepairReplicas::new(&self.route, &self.stop)) else { return };
+        let (before, mut silent) = (std::mem::take(progress), Vec::new());
         // The lock of a log on a disk that hangs would keep all other logs from their repairs.
-        for partition in self.partitions().into_iter().filter(|partition| !partition.dir().hangs()) {
-            let epoch = partition.leader_epoch();
-            for repair in partition.repairs_to_compare() {
-                let marker = (key(&partition, repair.offsets.start), epoch);
-                if compared.contains_key(&marker) {
-                    continue;
+        for partition in due.iter().filter(|partition| !partition.dir().hangs()) {
+            let Some((request, repairs)) = partition.requested_comparison() else { continue };
+            let mut is_complete = true;
+            for repair in &repairs {
+                let name = (key(partition, repair.offsets.start), request);
+                let from = before.get(&name).copied().unwrap_or(repair.offsets.start);
+                let leader = self.leader_of(partition, request).filter(|leader| !silent.contains(leader));
+                let compared = leader
+                    .ok_or((from, Obstacle::SilentLeader))
+                    .and_then(|leader| self.compare((partition, request), (&replicas, leader), repair, from));
+                if let Err((_, obstacle)) = compared {
+                    is_complete = false;
+                    silent.extend(leader.filter(|_| obstacle == Obstacle::SilentLeader));
                 }
-                let replicas = replicas.get_or_insert_with(|| RepairReplicas::new(&self.route, &self.stop).ok());
-                match replicas.as_ref().and_then(|replicas| self.compare(&partition, epoch, &repair, replicas)) {
-                    Some(true) => _ = compared.insert(marker, now),
-                    Some(false) => is_complete = false,
-                    // The other repairs of the partition would wait for the same leader.
-                    None => {
-                        is_complete = false;
-                        break;
-                    }
-                }
+                progress.insert(name, compared.map_or_else(|(offset, _)| offset, |()| repair.offsets.end));
+            }
+            if is_complete {
+                partition.note_compared(request);
             }
         }
-        is_complete
     }
 
-    /// Returns whether both replicas have intact batches there; `None` if the leader of `epoch` doesn't answer.
+    /// Compares the offsets of `repair` from `from` on. The error has the offset at which the next attempt begins.
     fn compare(
         &self,
-        partition: &Partition,
-        epoch: LeaderEpoch,
+        (partition, request): (&Partition, ComparisonRequest),
+        (replicas, leader): (&RepairReplicas<'_>, BrokerId),
         repair: &GivenUpAnnouncement,
-        replicas: &RepairReplicas<'_>,
-    ) -> Option<bool> {
-        let (leader, name) = (self.leader_of(partition, epoch)?, (partition.topic_id(), partition.index()));
-        let mut is_silent = false;
+        from: Offset,
+    ) -> Result<(), (Offset, Obstacle)> {
+        let name = (partition.topic_id(), partition.index());
         let both_at = |offset| {
-            let own = found_in(&own_batch(partition, offset)?, offset)?;
-            let answer = replicas.first_batch(leader, name, offset);
-            is_silent = answer.as_ref().is_err_and(|error| error.kind() != ErrorKind::InvalidData);
-            Some((own, found_in(&answer.ok()?, offset)?))
+            let own = own_batches(partition, offset).ok_or(Obstacle::Unreadable)?;
+            let leaders = replicas.read_uncommitted(leader, name, offset, READ_BYTES).map_err(|error| {
+                if error.kind() == ErrorKind::TimedOut { Obstacle::SilentLeader } else { Obstacle::Unreadable }
+            })?;
+            self.pace((own.len() + leaders.batches.len()) as u64, &self.repairs).map_err(|_| Obstacle::Unreadable)?;
+            let found = |bytes| found_in(of_same_history(partition, bytes), offset).ok_or(Obstacle::Unreadable);
+            Ok((found(&own)?, found(&leaders.batches)?))
         };
-        match verdict(&repair.offsets, both_at) {
-            Verdict::Equal => {}
-            Verdict::Unknown => return (!is_silent).then_some(false),
-            Verdict::Outdated(Found::Marker { given_up, .. }) => {
-                partition.as_follower_in(epoch, |log| log.revoke_markers(&given_up));
-            }
-            Verdict::Outdated(Found::Records) => partition.as_follower_in(epoch, |log| log.give_up_records(repair)),
+        let disown = |work: &dyn Fn(&mut Log) -> bool| {
+            partition.disown_for(request, work).then_some(()).ok_or((from, Obstacle::Unreadable))
+        };
+        match verdict(from..repair.offsets.end, both_at) {
+            Verdict::Equal => Ok(()),
+            Verdict::OutdatedMarkers(offsets) => disown(&|log| log.revoke_markers(&offsets)),
+            Verdict::OutdatedRecords => disown(&|log| log.give_up_records(repair)),
+            Verdict::Unknown(offset, obstacle) => Err((offset, obstacle)),
         }
-        Some(true)
     }
 
-    fn leader_of(&self, partition: &Partition, epoch: LeaderEpoch) -> Option<BrokerId> {
-        let view = self.published.load();
-        let assigned = view.image().topic_by_id(partition.topic_id())?.partition(partition.index())?;
-        assigned.leader.filter(|_| assigned.leader_epoch == epoch)
+    fn leader_of(&self, partition: &Partition, request: ComparisonRequest) -> Option<BrokerId> {
+        self.assignment(partition, |assigned| assigned.leader.filter(|_| assigned.leader_epoch == request.epoch))?
     }
 }
 
-/// Compares the `offsets` of a repair. `both_at` returns what the follower and its leader have from an offset on.
-fn verdict(offsets: &Range<Offset>, mut both_at: impl FnMut(Offset) -> Option<(Found, Found)>) -> Verdict {
+/// Compares all `offsets`. `both_at` returns what the follower and its leader have from an offset on.
+fn verdict(offsets: Range<Offset>, mut both_at: impl FnMut(Offset) -> Result<(Found, Found), Obstacle>) -> Verdict {
     let mut offset = offsets.start;
     while offset < offsets.end {
         offset = match both_at(offset) {
-            None => return Verdict::Unknown,
-            Some((own, leaders)) if own != leaders => return Verdict::Outdated(own),
-            Some((Found::Marker { at, .. }, _)) => at + 1,
-            // Instead of reading all records: each gap ends with a marker.
-            Some((Found::Records, _)) => (offsets.end + -1).max(offset + 1),
+            Err(obstacle) => return Verdict::Unknown(offset, obstacle),
+            Ok((Found::Records(own), Found::Records(leaders))) => own.end.min(leaders.end),
+            // A compaction has removed the records, so there is nothing to give up.
+            Ok((Found::Records(own), Found::Marker { at, .. })) if own.start > at => at + 1,
+            Ok((Found::Records(_), Found::Marker { .. })) => return Verdict::OutdatedRecords,
+            Ok((own @ Found::Marker { at, .. }, leaders)) if own == leaders => at + 1,
+            Ok((Found::Marker { given_up, .. }, _)) => return Verdict::OutdatedMarkers(given_up),
         };
     }
     Verdict::Equal
 }
 
-fn own_batch(partition: &Partition, offset: Offset) -> Option<Vec<u8>> {
+fn own_batches(partition: &Partition, offset: Offset) -> Option<Vec<u8>> {
     let (reader, mut bytes) = (partition.reader(), Vec::new());
-    let slice = reader.read(offset, ReadOptions { max_bytes: 1, ..ReadOptions::up_to(reader.end()) }).ok()??;
+    let slice =
+        reader.read(offset, ReadOptions { max_bytes: READ_BYTES, ..ReadOptions::up_to(reader.end()) }).ok()??;
     slice.read_into(&mut bytes).ok().map(|()| bytes)
 }
 
-/// Returns what the first batch in `bytes`, which a read from `offset` has returned, says; `None` if it is not intact.
-fn found_in(bytes: &[u8], offset: Offset) -> Option<Found> {
-    let first = Batch::parse(bytes).ok().filter(|batch| ReplicatedBatches::check(batch.bytes()).is_ok())?;
-    let given_up = record::given_up_offsets(&first).filter(|offsets| offsets.start <= offset);
-    Some(given_up.map_or(Found::Records, |given_up| Found::Marker { at: first.header().base_offset, given_up }))
+/// Returns the batches in `bytes` up to the first one that is damaged, or at which this log will be truncated.
+fn of_same_history<'b>(partition: &Partition, bytes: &'b [u8]) -> impl Iterator<Item = Batch<'b>> {
+    record::batches(bytes).map_while(Result::ok).take_while(|batch| {
+        ReplicatedBatches::check(batch.bytes()).is_ok()
+            && batch.header().partition_leader_epoch == partition.epoch_at(batch.header().last_offset())
+    })
+}
+
+/// Returns what the `batches` say that a read from `offset` has returned; `None` if they don't reach that offset.
+fn found_in<'b>(batches: impl Iterator<Item = Batch<'b>>, offset: Offset) -> Option<Found> {
+    let mut batches = batches.map(|batch| (*batch.header(), record::given_up_offsets(&batch)));
+    let (first, given_up) = batches.next().filter(|(first, _)| first.next_offset() > offset)?;
+    Some(match given_up {
+        Some(given_up) if given_up.start <= offset => Found::Marker { at: first.base_offset, given_up },
+        Some(given_up) => Found::Records(given_up.start..given_up.start),
+        None => {
+            let last = batches.take_while(|(_, given_up)| given_up.is_none()).last().map_or(first, |(last, _)| last);
+            Found::Records(first.base_offset..last.next_offset())
+        }
+    })
 }
 
 #[cfg(test)]
@@ -129,28 +166,36 @@ mod tests {
     const OFFSETS: Range<Offset> = Offset(0)..Offset(5);
 
     /// Reads a log with a letter for each offset: `m` for a marker, `r` for a record, `!` for damage, `-` for nothing.
-    fn found(log: &str, offset: Offset) -> Option<Found> {
-        match (0..).zip(log.chars()).find(|(at, letter)| *at >= offset.0 && *letter != '-')? {
-            (at, 'm') => Some(Found::Marker { at: Offset(at), given_up: OFFSETS }),
-            (_, letter) => (letter == 'r').then_some(Found::Records),
-        }
+    fn found(log: &str, offset: Offset) -> Result<Found, Obstacle> {
+        let letters = (0..).map(Offset).zip(log.chars()).filter(|(at, letter)| *at >= offset && *letter != '-');
+        let batch = |(at, letter)| {
+            let (plain, note) =
+                (record::placeholder_marker(at), GivenUpAnnouncement { offsets: OFFSETS, compacted_to: at });
+            if letter == 'm' { record::with_given_up(&plain, &note, 0) } else { plain }
+        };
+        let bytes: Vec<u8> = letters.take_while(|(_, letter)| *letter != '!').flat_map(batch).collect();
+        found_in(record::batches(&bytes).map(Result::unwrap), offset).ok_or(Obstacle::Unreadable)
     }
 
     #[test]
     fn replicas_differ_also_if_only_some_records_have_come_back() {
-        let marker = |at| Verdict::Outdated(Found::Marker { at: Offset(at), given_up: OFFSETS });
         for (own, leaders, expected) in [
             ("m---m", "m---m", Verdict::Equal),
             ("mrrrr", "mrrrr", Verdict::Equal),
-            ("----m", "rrrrr", marker(4)),
-            ("m---m", "mrrrr", marker(4)),
-            ("rrm-m", "rrmrr", marker(4)),
-            ("m-m-m", "mrr-m", marker(2)),
-            ("mrrrr", "m---m", Verdict::Outdated(Found::Records)),
-            ("m---m", "m---!", Verdict::Unknown),
+            ("r-r-r", "--rrr", Verdict::Equal),
+            ("---rr", "-m-rr", Verdict::Equal),
+            ("----m", "rrrrr", Verdict::OutdatedMarkers(OFFSETS)),
+            ("m---m", "mrrrr", Verdict::OutdatedMarkers(OFFSETS)),
+            ("rrm-m", "rrmrr", Verdict::OutdatedMarkers(OFFSETS)),
+            ("m-m-m", "mrr-m", Verdict::OutdatedMarkers(OFFSETS)),
+            ("r-mrr", "rrrrr", Verdict::OutdatedMarkers(OFFSETS)),
+            ("mrrrr", "m---m", Verdict::OutdatedRecords),
+            ("rrrrr", "r-mrr", Verdict::OutdatedRecords),
+            ("m---m", "m---!", Verdict::Unknown(Offset(1), Obstacle::Unreadable)),
+            ("rrrrr", "rr!rr", Verdict::Unknown(Offset(2), Obstacle::Unreadable)),
         ] {
-            let both_at = |offset| found(own, offset).zip(found(leaders, offset));
-            assert_eq!(verdict(&OFFSETS, both_at), expected, "{own} and {leaders}");
+            let both_at = |offset| Ok((found(own, offset)?, found(leaders, offset)?));
+            assert_eq!(verdict(OFFSETS, both_at), expected, "{own} and {leaders}");
         }
     }
 }

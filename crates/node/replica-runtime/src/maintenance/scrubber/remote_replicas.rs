@@ -1,8 +1,8 @@
 //! Reads partitions on other brokers, for repairs.
 //!
-//! The requests are those of a consumer of committed records. Every replica answers them from Fetch 11 on (KIP-392),
-//! whether it leads the partition or not, up to the high watermark that it knows. That holds for Apache Kafka's
-//! brokers, too. Only an unclean repair also sends SalvageBatches.
+//! The requests are those of a consumer. Every replica answers them from Fetch 11 on (KIP-392), whether it leads the
+//! partition or not, up to the high watermark that it knows. That holds for Apache Kafka's brokers, too. Only
+//! an unclean repair also sends SalvageBatches.
 
 use std::io;
 use std::ops::{Range, RangeInclusive};
@@ -18,7 +18,7 @@ use wire::messages::fetch::{self, FetchPartition, FetchRequest, FetchResponse, F
 use wire::messages::salvage_batches::{SalvageBatchesRequest, SalvageBatchesResponse};
 
 use crate::broker_connections::{BrokerConnectOptions, BrokerConnections};
-use crate::fetch::READ_COMMITTED;
+use crate::fetch::{READ_COMMITTED, READ_UNCOMMITTED};
 use crate::replica_fetcher::PartitionKey;
 use crate::stop_signal::StopSignal;
 
@@ -33,7 +33,7 @@ pub struct RepairReplicas<'a> {
 const LACKS_RECORDS: [ErrorCode; 3] =
     [ErrorCode::CORRUPT_MESSAGE, ErrorCode::OFFSET_OUT_OF_RANGE, ErrorCode::KAFKA_STORAGE_ERROR];
 /// The size of one response in bytes, unless a single batch is larger.
-const READ_BYTES: i32 = 1 << 20;
+pub const READ_BYTES: u32 = 1 << 20;
 /// The longest time in milliseconds for which a replica waits until its high watermark has passed the requested offset.
 const WAIT_MS: i32 = 500;
 /// The time between two checks of the signal that ends the thread.
@@ -46,20 +46,37 @@ impl RepairReplicas<'_> {
         Ok(RepairReplicas { links: BrokerConnections::new(runtime.handle(), route.clone()), runtime, stop })
     }
 
-    /// Reads the records that `broker` has of a partition from an offset on.
+    /// Reads the records that `broker` has of a partition from an offset on, up to its first open transaction.
     ///
     /// # Errors
-    /// `Interrupted` if the node stops. Any other error is the reason why the broker can't help, and `InvalidData`
-    /// means that it lacks the records.
+    /// `Interrupted` if the node stops. Any other error is the reason why the broker can't help: `InvalidData` means
+    /// that it lacks the records, and `TimedOut` that it doesn't respond.
     pub fn read(&self, broker: BrokerId, key: PartitionKey, from: Offset) -> io::Result<RepairSourceRecords> {
-        let records = self.fetch(broker, key, from, 1..=READ_BYTES)?;
-        // Only a fetch that waits for no bytes tells a gap from records that tiered storage has not sent yet.
-        if records.batches.is_empty() { self.fetch(broker, key, from, 0..=READ_BYTES) } else { Ok(records) }
+        self.read_at_level(broker, key, from, (READ_COMMITTED, READ_BYTES))
     }
 
-    /// Reads like [`RepairReplicas::read`], but only one batch. It is empty if the broker serves none yet.
-    pub fn first_batch(&self, broker: BrokerId, key: PartitionKey, from: Offset) -> io::Result<Vec<u8>> {
-        Ok(self.fetch(broker, key, from, 0..=1)?.batches)
+    /// Reads like [`RepairReplicas::read`], but up to the high watermark, and without the results of transactions.
+    pub fn read_uncommitted(
+        &self,
+        broker: BrokerId,
+        key: PartitionKey,
+        from: Offset,
+        max_bytes: u32,
+    ) -> io::Result<RepairSourceRecords> {
+        self.read_at_level(broker, key, from, (READ_UNCOMMITTED, max_bytes))
+    }
+
+    fn read_at_level(
+        &self,
+        broker: BrokerId,
+        key: PartitionKey,
+        from: Offset,
+        (isolation_level, max_bytes): (i8, u32),
+    ) -> io::Result<RepairSourceRecords> {
+        let fetch = |min_bytes| self.fetch(broker, key, from, isolation_level, min_bytes..=max_bytes.cast_signed());
+        let records = fetch(1)?;
+        // Only a fetch that waits for no bytes tells a gap from records that tiered storage has not sent yet.
+        if records.batches.is_empty() { fetch(0) } else { Ok(records) }
     }
 
     fn fetch(
@@ -67,6 +84,7 @@ impl RepairReplicas<'_> {
         broker: BrokerId,
         (topic_id, index): PartitionKey,
         from: Offset,
+        isolation_level: i8,
         bytes: RangeInclusive<i32>,
     ) -> io::Result<RepairSourceRecords> {
         let partition = FetchPartition {
@@ -78,13 +96,13 @@ impl RepairReplicas<'_> {
         let request = FetchRequest {
             max_wait_ms: WAIT_MS,
             min_bytes: *bytes.start(),
-            max_bytes: READ_BYTES,
-            isolation_level: READ_COMMITTED,
+            max_bytes: *bytes.end(),
+            isolation_level,
             topics: vec![FetchTopic { topic: "", topic_id, partitions: vec![partition].into() }].into(),
             ..FetchRequest::default()
         };
         let frame = self.response(self.links.call(broker, &request), "it doesn't respond")?;
-        records(&frame.read().map_err(io::Error::other)?)
+        records(&frame.read().map_err(io::Error::other)?, isolation_level)
     }
 
     /// Returns the first intact batches that `broker` has at `offsets`, also those that it serves to no consumer.
@@ -113,7 +131,7 @@ impl RepairReplicas<'_> {
     fn response(&self, call: impl Future<Output = Option<ResponseFrame>>, silence: &str) -> io::Result<ResponseFrame> {
         self.runtime.block_on(async {
             tokio::select! {
-                frame = call => frame.ok_or_else(|| io::Error::other(silence)),
+                frame = call => frame.ok_or_else(|| io::Error::new(io::ErrorKind::TimedOut, silence)),
                 () = self.stopped() => Err(io::ErrorKind::Interrupted.into()),
             }
         })
@@ -127,7 +145,7 @@ impl RepairReplicas<'_> {
 }
 
 /// Returns the records in the response to a fetch of one partition.
-fn records(response: &FetchResponse<'_>) -> io::Result<RepairSourceRecords> {
+fn records(response: &FetchResponse<'_>, isolation_level: i8) -> io::Result<RepairSourceRecords> {
     let data = response.responses.iter().find_map(|topic| topic.partitions.iter().next());
     let code = data.as_ref().map_or(response.error_code, |data| data.error_code);
     let Some(data) = data.filter(|_| code == ErrorCode::NONE) else {
@@ -144,6 +162,6 @@ fn records(response: &FetchResponse<'_>) -> io::Result<RepairSourceRecords> {
     Ok(RepairSourceRecords {
         batches: data.records.and_then(|records| records.bytes()).unwrap_or_default().to_vec(),
         aborted: data.aborted_transactions.iter().flatten().map(aborted).collect(),
-        end: Offset(data.last_stable_offset),
+        end: Offset(if isolation_level == READ_COMMITTED { data.last_stable_offset } else { data.high_watermark }),
     })
 }

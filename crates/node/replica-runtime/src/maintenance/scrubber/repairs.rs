@@ -12,7 +12,7 @@ use record::{BrokerId, Offset, Timestamp};
 use storage::{CompactionMemory, LogScrub, SegmentRepairError, SegmentRepairOptions};
 
 use super::failed_repairs::{FailedSegmentRepairs, key};
-use super::remote_replicas::RepairReplicas;
+use super::remote_replicas::{READ_BYTES, RepairReplicas};
 use super::unclean_source::UncleanSource;
 use super::uploaded_records::{read_uploaded, with_upload_of};
 use super::{SEARCH_INTERVAL_MAX, Scrubber, listed};
@@ -49,7 +49,6 @@ impl Scrubber {
                 self.repair(&partition, key.2, failures);
             }
         }
-        failures.searched_at = self.clock.monotonic();
     }
 
     /// Repairs a segment, and logs the result unless it is that of the last attempt.
@@ -101,17 +100,18 @@ impl Scrubber {
             load_factor: settings.load_factor,
             buffer_bytes: BUFFER_BYTES,
         };
+        let is_compacted = partition.cleanup().compacts;
         let run = SegmentRepairOptions {
             replica: &|_| Err(io::Error::other(NO_REPLICA)),
-            stable: partition.last_stable().offset,
-            is_compacted: partition.cleanup().compacts,
+            stable: if is_compacted { partition.last_stable() } else { partition.high_watermark() }.offset,
+            is_compacted,
             delete_retention_ms: partition.compaction_rules().delete_retention_ms,
             memory,
             now: Timestamp(self.clock.stamp_ms()),
             is_clock_in_doubt: self.clock.doubt().is_some(),
             secret,
             pace: &|bytes| self.pace(bytes, &self.repairs),
-            expect_markers: &|markers| Ok(partition.expect_markers(markers).map_err(io::Error::other)?),
+            expect_markers: &|markers| Ok(partition.expect_repair(base_offset, markers).map_err(io::Error::other)?),
         };
         match self.repair_cleanly(partition, (&scrub, base_offset), &replicas, run) {
             Err(SegmentRepairError::Replica(_) | SegmentRepairError::Unstable)
@@ -141,13 +141,16 @@ impl Scrubber {
         replicas: &RepairReplicas<'_>,
         run: SegmentRepairOptions<'_>,
     ) -> Result<PathBuf, SegmentRepairError> {
-        let partition_key = (partition.topic_id(), partition.index());
+        let (partition_key, first_open) = ((partition.topic_id(), partition.index()), partition.last_stable().offset);
         let (mut refused, mut silent, is_silent) = (None, None, Cell::new(false));
         for broker in self.others(partition) {
             let replica = |from| {
-                let records = replicas
-                    .read(broker, partition_key, from)
-                    .inspect_err(|error| is_silent.set(error.kind() != io::ErrorKind::InvalidData))?;
+                // Only the repair of what is compacted needs the results of transactions.
+                let records = match run.is_compacted || from < first_open {
+                    true => replicas.read(broker, partition_key, from),
+                    false => replicas.read_uncommitted(broker, partition_key, from, READ_BYTES),
+                };
+                let records = records.inspect_err(|error| is_silent.set(error.kind() != io::ErrorKind::InvalidData))?;
                 self.pace(records.batches.len() as u64, &self.repairs).map(|()| records)
             };
             match scrub.repair(base_offset, &SegmentRepairOptions { replica: &replica, ..run }) {
@@ -182,11 +185,11 @@ impl Scrubber {
 
     /// Returns the other brokers that have the partition in sync, its leader first.
     fn others(&self, partition: &Partition) -> Vec<BrokerId> {
-        let view = self.published.load();
-        let topic = view.image().topic_by_id(partition.topic_id());
-        let Some(assigned) = topic.and_then(|topic| topic.partition(partition.index())) else { return Vec::new() };
-        let mut others: Vec<BrokerId> = assigned.isr.iter().copied().filter(|broker| *broker != self.broker).collect();
-        others.sort_by_key(|broker| Some(*broker) != assigned.leader);
+        let mut others = Vec::new();
+        self.assignment(partition, |assigned| {
+            others.extend(assigned.isr.iter().copied().filter(|broker| *broker != self.broker));
+            others.sort_by_key(|broker| Some(*broker) != assigned.leader);
+        });
         others
     }
 }

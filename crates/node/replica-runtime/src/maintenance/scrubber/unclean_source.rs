@@ -7,7 +7,7 @@ use metadata::Image;
 use record::{Batch, BrokerId, Offset, ReplicatedBatches};
 use storage::RepairSourceRecords;
 
-use super::remote_replicas::RepairReplicas;
+use super::remote_replicas::{READ_BYTES, RepairReplicas};
 use crate::partition::Partition;
 use crate::replica_fetcher::PartitionKey;
 
@@ -41,7 +41,7 @@ impl<'a> UncleanSource<'a> {
     /// `NotFound` if none does, and `Interrupted` if the node stops.
     pub fn read(&self, from: Offset) -> io::Result<RepairSourceRecords> {
         for broker in &self.brokers {
-            match self.replicas.read(*broker, self.key(), from) {
+            match self.replicas.read_uncommitted(*broker, self.key(), from, READ_BYTES) {
                 Ok(mut records) => {
                     records.batches = self.usable(record::batches(&records.batches).map_while(Result::ok));
                     if !records.batches.is_empty() {

@@ -1,6 +1,6 @@
 //! The partition's part in telling all replicas which records an unclean repair has given up (ADR 47).
 
-use record::{GivenUpAnnouncement, LeaderEpoch, ReplicatedBatches};
+use record::{GivenUpAnnouncement, LeaderEpoch, Offset, ReplicatedBatches};
 use storage::{AppendError, Log};
 
 use crate::partition::leadership::Leadership;
@@ -32,12 +32,30 @@ impl Partition {
         announced
     }
 
-    /// Notes that a repair is about to copy `markers` of unclean repairs from another replica. Blocks.
+    /// Notes that a repair is about to replace the segment at `base_offset`, with these `markers` of unclean repairs
+    /// from another replica. Blocks.
     ///
     /// # Errors
     /// The log can't be written.
-    pub fn expect_markers(&self, markers: &[GivenUpAnnouncement]) -> Result<(), PartitionAppendError> {
-        self.log.with(|log| log.expect_markers(markers, !self.is_led_here()))?.map_err(PartitionAppendError::Log)
+    pub fn expect_repair(
+        &self,
+        base_offset: Offset,
+        markers: &[GivenUpAnnouncement],
+    ) -> Result<(), PartitionAppendError> {
+        let expect = |log: &mut Log| {
+            let Leadership { epoch, is_here } = self.leadership.load();
+            log.expect_markers(markers, !is_here)?;
+            if !is_here {
+                self.compare_if_repaired(log);
+            }
+            // Followers that compare before the segment is replaced meet its damage, and try again.
+            Ok(is_here && self.can_announce() && log.announce_replacement(base_offset, epoch, self.now())?)
+        };
+        if self.log.with(expect)?.map_err(PartitionAppendError::Log)? {
+            self.log_has_grown();
+            self.flush();
+        }
+        Ok(())
     }
 
     /// Announces the repairs whose markers the log has without an announcement, if this node leads. Blocks.
@@ -72,27 +90,17 @@ impl Partition {
         if self.reader.end().offset == self.local_start() {
             copy.empty_in = epoch;
         }
+        let announcements: Vec<_> = batches.iter().filter_map(|batch| GivenUpAnnouncement::read(&batch)).collect();
+        if announcements.is_empty() {
+            return Ok(true);
+        }
+        self.request_comparison();
         let damaged = self.is_being_added().then(|| self.reader.damaged_segments());
         // A new copy that is all from this leader has given-up records only if the leader has got them back.
         if damaged.is_none() || copy.empty_in != epoch {
-            log.follow_announcements(batches, copy.fresh.is_some())?;
+            log.follow_announcements(&announcements, copy.fresh.is_some())?;
         }
         Ok(damaged.is_none_or(|before| self.reader.damaged_segments() <= before))
-    }
-
-    /// Returns the unclean repairs that this follower knows of. A replica that is being added has none yet, because the
-    /// move could remove its leader while a disowned segment waits for its repair.
-    pub fn repairs_to_compare(&self) -> Vec<GivenUpAnnouncement> {
-        if self.is_led_here() || self.is_being_added() {
-            return Vec::new();
-        }
-        self.log.with(Log::listed_repairs).ok().and_then(Result::ok).unwrap_or_default()
-    }
-
-    /// Calls `work` with the log if this node still follows the leader of `epoch`. Blocks.
-    pub fn as_follower_in(&self, epoch: LeaderEpoch, work: impl FnOnce(&mut Log)) {
-        let is_current = || self.leadership.load() == Leadership { epoch, is_here: false };
-        let _ = self.log.with(|log| is_current().then(|| work(log)));
     }
 
     /// Returns whether this node has followers, and may append. The caller holds the lock of the log.

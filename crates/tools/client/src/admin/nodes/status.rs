@@ -95,6 +95,9 @@ pub struct NodeStatus {
     pub damaged_segments: usize,
     /// The number of logs that wait for a check, after a sign of damage or for an unclean repair.
     pub unchecked_logs: usize,
+    /// The number of followers that may differ from their leaders because of an unclean repair, and wait for a
+    /// comparison. Nodes before 0.38 report none.
+    pub uncompared_logs: usize,
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -238,6 +241,7 @@ impl NodeStatus {
             has_hidden_transactions: status.has_hidden_transactions,
             tiering_problems: status.tiering_problems.iter().map(str::to_owned).collect(),
             unchecked_logs: usize::try_from(status.unchecked_logs).unwrap_or(0),
+            uncompared_logs: usize::try_from(status.uncompared_logs).unwrap_or(0),
             damaged_segments: usize::try_from(status.damaged_segments).unwrap_or(0),
             denied_transaction_checks: usize::try_from(status.denied_transaction_checks).unwrap_or(0),
         }
