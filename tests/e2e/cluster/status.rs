@@ -90,6 +90,30 @@ fn a_lost_quorum_is_reported_with_the_silent_nodes_and_the_age_of_the_metadata()
     until_check_passes(nodes.node(1));
 }
 
+/// Two voters freeze after they have told their status, for which node 4 makes the command wait.
+#[test]
+fn a_quorum_that_is_lost_during_the_command_is_reported() {
+    let nodes = Nodes::start_with(4, &METRICS);
+    nodes.create("watched", &["--partitions", "4"]);
+    until_check_passes(nodes.node(1));
+    let active = shown(nodes.node(1), &["cluster"])["controller"].as_i64().unwrap() as i32;
+    let voters: Vec<_> = (1..=3).filter(|id| *id != active).map(|id| nodes.node(id)).collect();
+    let asked = |node| scrape(&http(node)).value("ottla_requests_total", &[("api", "DescribeCluster")]).unwrap();
+    let before: Vec<_> = voters.iter().map(|voter| asked(voter)).collect();
+    signal(nodes.node(4), Signal::STOP);
+    let (code, said) = std::thread::scope(|scope| {
+        let command = scope.spawn(|| ended(nodes.node(active), &["cluster", "--check"]));
+        for (voter, before) in voters.iter().zip(before) {
+            assert_eventually!(asked(voter) >= before + 2.0, "the command asks the voter again");
+        }
+        voters.iter().for_each(|voter| signal(voter, Signal::STOP));
+        signal(nodes.node(4), Signal::CONT);
+        command.join().unwrap()
+    });
+    voters.iter().for_each(|voter| signal(voter, Signal::CONT));
+    assert!(code == Some(1) && said.contains("no quorum"), "{said}");
+}
+
 /// The node serves no other request before it has found a controller.
 #[test]
 fn a_node_that_starts_without_a_quorum_tells_for_whom_it_waits() {

@@ -13,7 +13,7 @@ use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, large, options,
 use crate::cluster::ended;
 use crate::operations::links::{self, on};
 use crate::replication::Nodes;
-use crate::transactions::writer::Writer;
+use crate::transactions::writer::{Writer, coordinator_of};
 
 pub(super) const ALLOW: &str = "--set ottla.unclean.repair.enable=true";
 
@@ -99,6 +99,22 @@ fn an_unclean_repair_keeps_what_any_replica_in_sync_has() {
     ids.iter().zip([1..8, 4..8, 1..5]).for_each(|(id, numbers)| damage(nodes.node(*id), &topic, numbers));
     on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
     assert_whole_except(&nodes, &topic, 4..5);
+}
+
+#[test]
+fn no_repair_waits_for_a_transaction_that_is_open_in_front_of_the_damage() {
+    let nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let topic = nodes.create("damaged", &["--partitions", "1", "--config", "segment.bytes=1048576"]);
+    let leader = nodes.node(nodes.partitions(&topic)[0].leader);
+    let coordinator = nodes.node(coordinator_of(&mut nodes.connection(), "open"));
+    let mut open = Writer::with(Connection::open(coordinator), Connection::open(leader), "open", 600_000);
+    open.write(&topic, 0, &[Record::of("open")]);
+    write(&mut Connection::open(leader), &topic);
+    nodes.until_in_sync(&topic);
+    let repairs = |id| nodes.node(id).stderr().matches("segment was repaired").count();
+    damage(nodes.node(2), &topic, 3..4);
+    until("the records come from another replica", || repairs(2) == 1);
+    nodes.assert_equal_logs(&topic);
 }
 
 #[test]

@@ -17,6 +17,7 @@ use crate::operations::links::on;
 use crate::replication::{Nodes, log_bytes};
 
 const NO_REPAIRS: &str = "config alter --broker-defaults --set ottla.scrub.interval.ms=0";
+const RARE_CHECKS: &str = "config alter --broker-defaults --set ottla.scrub.interval.ms=1209600000";
 const THROTTLE: &str = "ottla.reassignment.bytes.per.second";
 
 /// Replaces the directory `to` with a copy of `from`.
@@ -66,6 +67,7 @@ fn the_other_replica_takes_the_records_back_if_the_node_is_elected() {
     let (data, snapshot) = (nodes.node(id).partition_dir(&topic, 0), tempfile::tempdir().unwrap());
     copy_while_stopped(&mut nodes, id, &data, snapshot.path());
     give_up(&nodes, &topic);
+    on(nodes.running(), RARE_CHECKS);
     nodes.node_mut(id).stop();
     nodes.until(&topic, "only the leader is in sync", |all| all[0].isr == [leader]);
     nodes.node_mut(leader).kill();
@@ -75,7 +77,7 @@ fn the_other_replica_takes_the_records_back_if_the_node_is_elected() {
     until("the node is elected", || ended(nodes.node(id), &["cluster", "elect", "--yes"]).0 == Some(0));
     nodes.node_mut(leader).start_again();
     nodes.until_in_sync(&topic);
-    until("the segment is replaced", || !checked(nodes.running()).contains("damaged segment"));
+    until_settled(&nodes);
     nodes.assert_equal_logs(&topic);
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
 }
@@ -113,14 +115,19 @@ fn with_markers_alone(nodes: &mut Nodes) -> (String, i32, i32) {
     (topic, leader, id)
 }
 
-/// Starts the node `id`, and waits until all replicas of `topic` are in sync and equal.
+/// Waits until `ottla cluster` reports nothing that is left to compare or to repair.
+fn until_settled(nodes: &Nodes) {
+    until("all is compared and repaired", || {
+        let said = checked(nodes.running());
+        !["damaged segment", "has yet to", "no answer"].iter().any(|words| said.contains(words))
+    });
+}
+
+/// Starts the node `id`, and checks that all replicas of `topic` are equal as soon as nothing else is reported.
 fn assert_equal_with(nodes: &mut Nodes, id: i32, topic: &str) {
     nodes.node_mut(id).start_again();
     nodes.until_in_sync(topic);
-    let replicas = nodes.partitions(topic).remove(0).replicas;
-    let first = |id: &i32| fs::read(first_segment(nodes.node(*id), topic)).ok();
-    until("the first segments are equal", || first(&replicas[0]) == first(&replicas[1]));
-    until("the segment is served", || !checked(nodes.running()).contains("damaged segment"));
+    until_settled(nodes);
     nodes.assert_equal_logs(topic);
 }
 
@@ -139,6 +146,7 @@ fn a_replica_that_is_elected_without_the_announcement_makes_its_own() {
 fn a_replica_without_the_announcement_takes_the_records_back_from_its_leader() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let (topic, leader, _) = with_markers_alone(&mut nodes);
+    on(nodes.running(), RARE_CHECKS);
     assert_equal_with(&mut nodes, leader, &topic);
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
 }

@@ -20,6 +20,8 @@ use crate::formatting::{duration, plural};
 
 /// The time between two questions to the same node.
 const ASK_EVERY: Duration = Duration::from_millis(100);
+/// The time after which a status is taken again while requests that rely on it are still waiting.
+const ASK_AGAIN_AFTER: Duration = Duration::from_secs(2);
 /// The time for which the command waits for an active controller whose loss no node has reported.
 const CONTROLLER_WITHIN: Duration = Duration::from_secs(10);
 
@@ -81,6 +83,19 @@ impl ClusterStatus {
         let quorum =
             if verdict == QuorumHealthVerdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin).await };
         Ok(ClusterStatus { client: client.clone(), admin, description, answers, quorum })
+    }
+
+    /// Returns a later status in which the quorum is lost or a further node is silent, so that requests may wait for
+    /// long. Doesn't return until then. Fails like [`ClusterStatus::take`].
+    pub async fn worsened(&self) -> Result<ClusterStatus, RequestError> {
+        loop {
+            sleep(ASK_AGAIN_AFTER).await;
+            let later = ClusterStatus::take(&self.client).await?;
+            let has_failed = |id: &BrokerId| later.answers.is_silent(*id) && !self.answers.is_silent(*id);
+            if self.answers.0.keys().any(has_failed) || later.outage().is_some() && self.outage().is_none() {
+                return Ok(later);
+            }
+        }
     }
 
     /// Returns the finding that says why there is no quorum and what to do; `None` if there is a quorum.

@@ -15,7 +15,7 @@ mod wait;
 use admin::cluster::overview::ClusterOverview;
 use admin::cluster::status_poll::{ClusterStatus, QuorumState};
 use admin::formatting::{plural, time};
-use client::Quorum;
+use client::{Quorum, RequestError};
 use serde_json::{Value, json};
 
 use crate::command_error::CommandError;
@@ -104,7 +104,7 @@ pub async fn run(
     let client = connect.unconnected()?;
     let survey = ClusterStatus::take(&client).await?;
     if let ClusterCommand::Describe(args) = &command {
-        return describe(args, &survey, output).await;
+        return describe(args, survey, output).await;
     }
     // All other commands need the active controller, and would wait for it without a word.
     if let Some(outage) = survey.outage() {
@@ -126,13 +126,8 @@ pub async fn run(
     }
 }
 
-async fn describe(
-    args: &ClusterDescribeArgs,
-    survey: &ClusterStatus,
-    output: OutputFormat,
-) -> Result<(), CommandError> {
-    let mut overview = ClusterOverview::load(survey).await?;
-    overview.add_replica_reports(survey).await;
+async fn describe(args: &ClusterDescribeArgs, survey: ClusterStatus, output: OutputFormat) -> Result<(), CommandError> {
+    let (survey, overview) = load_overview(survey).await?;
     if output.json {
         output.line("", &overview::json(&overview))?
     } else {
@@ -144,6 +139,24 @@ async fn describe(
             Err(CommandError::failed(format!("the cluster has {}", plural(problems as u64, "problem"))))
         }
         (None, _) => Ok(()),
+    }
+}
+
+/// Returns the overview with its status. Begins again if nodes fail meanwhile, instead of waiting for their answers.
+async fn load_overview(mut survey: ClusterStatus) -> Result<(ClusterStatus, ClusterOverview), RequestError> {
+    // A node that fails again and again must not keep the command from its end.
+    let mut restarts_left = survey.answers.0.len();
+    loop {
+        let load = async {
+            let mut overview = ClusterOverview::load(&survey).await?;
+            overview.add_replica_reports(&survey).await;
+            Ok(overview)
+        };
+        survey = tokio::select! {
+            loaded = load => return loaded.map(|overview| (survey, overview)),
+            later = survey.worsened(), if restarts_left > 0 => later?,
+        };
+        restarts_left -= 1;
     }
 }
 

@@ -186,6 +186,10 @@ fn the_entry_of_a_repair_that_was_truncated_does_not_hide_an_announcement() {
 
 /// Repairs the first segment uncleanly with the `others` batches of another replica. Returns the given-up offsets.
 fn give_up_with(log: &mut Log, others: &[ExpectedBatch]) -> Vec<Range<Offset>> {
+    give_up_as(false, log, others)
+}
+
+fn give_up_as(is_compacted: bool, log: &mut Log, others: &[ExpectedBatch]) -> Vec<Range<Offset>> {
     check_all(log);
     let salvage = |lost: &Range<Offset>| {
         let is_wanted = |one: &&ExpectedBatch| header(one).next_offset() > lost.start && one.base < lost.end.0;
@@ -194,7 +198,7 @@ fn give_up_with(log: &mut Log, others: &[ExpectedBatch]) -> Vec<Range<Offset>> {
     let (scrub, run, log) =
         (log.scrub(), repair_run(log, &|_| Err(io::ErrorKind::NotFound.into()), NOW), RefCell::new(log));
     let announce = |lost: &[_]| Ok(log.borrow_mut().postpone_announcements(lost).map_err(io::Error::other)?);
-    scrub.repair_uncleanly(Offset(0), &run, &salvage, &announce).unwrap().1
+    scrub.repair_uncleanly(Offset(0), &SegmentRepairOptions { is_compacted, ..run }, &salvage, &announce).unwrap().1
 }
 
 /// Returns a log that has given up three batches of three records, and these batches.
@@ -211,27 +215,32 @@ fn given_up_whole(sim: &SimDisk) -> (Log, Vec<ExpectedBatch>) {
 
 #[test]
 fn a_second_repair_leaves_out_an_old_batch_that_overlaps_a_marker() {
-    let sim = SimDisk::new();
-    let (mut log, originals) = given_up_whole(&sim);
-    // Another marker stands in front, as for a transaction that ended in the gap, and is damaged.
-    let (disk, note) = (Disk::sim(sim.clone()), log.listed_repairs().unwrap().remove(0));
-    let mut front = record::with_given_up(&record::placeholder_marker(Offset(0)), &note, 0);
-    front[12..16].copy_from_slice(&EPOCH.0.to_be_bytes());
-    front[70] ^= 1;
-    log.close().unwrap();
-    disk.write_atomic(&first_segment(), &[front, disk.read(&first_segment()).unwrap()].concat()).unwrap();
-    disk.remove_file(&files(&sim, "sealed-segments")[0]).unwrap();
-    let mut log = open(&sim, small(), LastShutdown::Unknown);
-    assert_eq!(give_up_with(&mut log, &originals), [Offset(6)..Offset(8)]);
-    assert_eq!((&read_all(&log.reader()).unwrap()[..2], log.damage()), (&originals[..2], vec![]));
+    // Version 0.36 had no list.
+    for removed in [&["sealed-segments"][..], &["sealed-segments", "unclean-repairs"]] {
+        let sim = SimDisk::new();
+        let (mut log, originals) = given_up_whole(&sim);
+        // Another marker stands in front, as for a transaction that ended in the gap, and is damaged.
+        let (disk, note) = (Disk::sim(sim.clone()), log.listed_repairs().unwrap().remove(0));
+        let mut front = record::with_given_up(&record::placeholder_marker(Offset(0)), &note, 0);
+        front[12..16].copy_from_slice(&EPOCH.0.to_be_bytes());
+        front[70] ^= 1;
+        log.close().unwrap();
+        disk.write_atomic(&first_segment(), &[front, disk.read(&first_segment()).unwrap()].concat()).unwrap();
+        removed.iter().for_each(|name| disk.remove_file(&files(&sim, name)[0]).unwrap());
+        let mut log = open(&sim, small(), LastShutdown::Unknown);
+        assert_eq!(give_up_with(&mut log, &originals), [Offset(6)..Offset(8)]);
+        assert_eq!((&read_all(&log.reader()).unwrap()[..2], log.damage()), (&originals[..2], vec![]));
+    }
 }
 
 #[test]
 fn a_second_repair_marks_what_stays_given_up_when_other_records_come_back() {
-    let (mut log, originals) = given_up_whole(&SimDisk::new());
-    revoke_all(&mut log);
-    assert_eq!(give_up_with(&mut log, &originals[1..]), [Offset(0)..Offset(3)]);
-    assert_eq!(read_all(&log.reader()).unwrap()[1..], originals[1..]);
+    for is_compacted in [false, true] {
+        let (mut log, originals) = given_up_whole(&SimDisk::new());
+        revoke_all(&mut log);
+        assert_eq!(give_up_as(is_compacted, &mut log, &originals[1..]), [Offset(0)..Offset(3)]);
+        assert_eq!(read_all(&log.reader()).unwrap()[1..], originals[1..]);
+    }
 }
 
 #[test]

@@ -98,7 +98,9 @@ impl Scrubber {
             Ok((found(&own)?, found(&leaders.batches)?))
         };
         let disown = |work: &dyn Fn(&mut Log) -> bool| {
-            partition.disown_for(request, work).then_some(()).ok_or((from, Obstacle::Unreadable))
+            // The request stays until the repair, so that no status falls between the two.
+            let is_done = partition.disown_for(request, work) && partition.reader().damaged_segments() == 0;
+            is_done.then_some(()).ok_or((from, Obstacle::Unreadable))
         };
         match verdict(from..repair.offsets.end, both_at) {
             Verdict::Equal => Ok(()),

@@ -95,6 +95,34 @@ fn a_new_copy_does_not_start_over_for_records_that_its_leader_has_announced() {
 }
 
 #[test]
+fn a_follower_awaits_a_comparison_after_each_election_and_each_repair_that_may_bring_records_back() {
+    let (leader, follower) = (TestReplica::leading(&[1]), TestReplica::following(1));
+    let compare = || {
+        let was_awaited = follower.awaits_comparison();
+        follower.note_compared(follower.requested_comparison().unwrap().0);
+        was_awaited
+    };
+    let replace_segment = || {
+        leader.log.with(|log| log.announce_replacement(Offset(0), LeaderEpoch(1), NOW)).unwrap().unwrap();
+        copy(&follower, &leader).unwrap();
+    };
+    replace_segment();
+    assert!(!compare());
+    let announcement = record::GivenUpAnnouncement { offsets: Offset(0)..Offset(2), compacted_to: Offset(0) };
+    leader.log.with(|log| log.announce_given_up(&[announcement], LeaderEpoch(1), NOW)).unwrap().unwrap();
+    copy(&follower, &leader).unwrap();
+    assert_eq!([compare(), compare()], [true, false]);
+    replace_segment();
+    assert_eq!([compare(), compare()], [true, false]);
+    follower.expect_repair(Offset(0), &[]).unwrap();
+    let (outdated, repairs) = follower.requested_comparison().unwrap();
+    follower.follow(2);
+    follower.note_compared(outdated);
+    assert!(repairs.len() == 1 && !follower.disown_for(outdated, |_| true));
+    assert_eq!([compare(), compare()], [true, false]);
+}
+
+#[test]
 fn records_that_could_harm_the_log_are_refused() {
     let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
     let records = leader.records(Offset(0));

@@ -60,7 +60,7 @@ impl Partition {
         self.log.with(|log| self.latest_request().zip(log.listed_repairs().ok())).ok()?
     }
 
-    /// Notes that all segments are disowned that differed at the time of `request`.
+    /// Notes that the replicas were found equal after `request`.
     pub fn note_compared(&self, request: ComparisonRequest) {
         self.comparisons.fulfilled.store(request.number, SeqCst);
     }
