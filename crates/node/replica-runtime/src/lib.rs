@@ -19,6 +19,7 @@
 pub mod applied_metadata;
 pub mod broker_connections;
 pub mod cluster_strays;
+pub mod comparison_requests;
 pub mod error_codes;
 pub mod fetch;
 pub mod hosting;

@@ -52,6 +52,7 @@ use record::{LeaderEpoch, Offset, PartitionIndex, ProduceRules, ProducedBatch, T
 use storage::{ActiveProducer, AppendOutcomes, CloseError, Flush, Log, LogConfig, LogDir, LogPosition, LogReader};
 use wire::ErrorCode;
 
+use crate::comparison_requests::ComparisonRequests;
 use crate::wake_signal::WakeSignal;
 pub use ack_point::AckCondition;
 pub use acknowledgement::AckWaiter;
@@ -66,8 +67,6 @@ pub use leadership::LeadershipTenure;
 use leadership::{Leadership, SharedLeadership};
 pub use log_lock::OutOfServiceLog;
 use log_lock::{LogLock, LogState};
-pub use maintenance_access::ComparisonRequest;
-use maintenance_access::Comparisons;
 pub use offset_waiters::{OffsetWaiterId, Waiters};
 pub use reads::{DOWNLOAD_POLL, until_downloaded};
 use replication::ReplicationState;
@@ -125,7 +124,7 @@ pub struct Partition {
     traffic: PartitionTraffic,
     cached_bytes: PageCacheBytesGauge,
     cleaning: CleanerState,
-    comparisons: Comparisons,
+    comparisons: ComparisonRequests,
 }
 
 /// The settings of a topic that apply now. All of its partitions share them.
@@ -209,7 +208,7 @@ impl Partition {
             traffic: PartitionTraffic::default(),
             cached_bytes: PageCacheBytesGauge::default(),
             cleaning: CleanerState::default(),
-            comparisons: Comparisons::new(scrubber),
+            comparisons: ComparisonRequests::new(scrubber),
         }
     }
 

@@ -10,6 +10,7 @@
 //! [`storage`] does the work, without the lock on the log. This module decides which segments are due (`schedule`),
 //! keeps the reads within their budget, and passes the damaged segments to `repairs`.
 
+mod backlog;
 mod failed_repairs;
 mod marker_comparison;
 mod remote_replicas;
@@ -41,8 +42,8 @@ use crate::replication_throttle::Throttle;
 use crate::stop_signal::StopSignal;
 use crate::view::View;
 use crate::wake_signal::WakeSignal;
-use failed_repairs::{FailedSegmentRepairs, SegmentKey, key};
-use marker_comparison::ComparisonProgress;
+use backlog::{Backlog, SEARCH_INTERVAL_MAX};
+use failed_repairs::{SegmentKey, key};
 use schedule::ScrubWindow;
 use stuck_followers::StuckFollowers;
 
@@ -83,22 +84,6 @@ pub struct Scrubber {
     pub stop: StopSignal,
 }
 
-/// The comparisons and repairs that have not succeeded yet.
-struct Backlog {
-    comparisons: ComparisonProgress,
-    failures: FailedSegmentRepairs,
-    /// The time of the last search for those that are due, on the monotonic clock.
-    searched_at: Duration,
-    /// The longest time until the next search.
-    pause_max: Duration,
-}
-
-/// The longest time between two searches for due segments.
-const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(60);
-/// The time from the start to the first search. Consumers wait at the damage that the start has found.
-const FIRST_SEARCH: Duration = Duration::from_secs(2);
-/// The time from the request for a comparison to the second search. Each further pause is twice as long.
-const FIRST_RETRY: Duration = Duration::from_millis(100);
 /// The shortest time between two searches for due segments.
 const SEARCH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 /// The time without a write after which an active segment is checked, in milliseconds. Others end by `segment.ms`.
@@ -137,8 +122,7 @@ impl ScrubberThread {
 impl Scrubber {
     fn run(&self) {
         let mut checked_until = self.resume();
-        let (comparisons, failures) = (ComparisonProgress::new(), FailedSegmentRepairs::default());
-        let mut backlog = Backlog { comparisons, failures, searched_at: Duration::ZERO, pause_max: FIRST_SEARCH };
+        let mut backlog = Backlog::default();
         let (mut stuck, mut unchecked) = (StuckFollowers::default(), HashSet::new());
         self.repairs.set_rate(REPAIR_RATE);
         loop {
@@ -148,7 +132,7 @@ impl Scrubber {
             let pause = if interval().is_zero() { SEARCH_INTERVAL_MAX } else { interval() / 100 };
             // A check may have taken the signal that came with the stop.
             let is_woken =
-                self.stop.wait(Duration::ZERO) || self.wake.wait(pause.clamp(SEARCH_INTERVAL_MIN, backlog.pause_max));
+                self.stop.wait(Duration::ZERO) || self.wake.wait(pause.clamp(SEARCH_INTERVAL_MIN, backlog.pause));
             if self.stop.wait(Duration::ZERO) {
                 return;
             }
@@ -167,9 +151,7 @@ impl Scrubber {
         if !interval.is_zero() {
             self.repair_known(&mut backlog.failures, interval);
         }
-        // Also if nothing is left: a partition asks for a comparison before the view has it.
-        backlog.pause_max = if is_woken { FIRST_RETRY } else { SEARCH_INTERVAL_MAX.min(backlog.pause_max * 2) };
-        backlog.searched_at = self.clock.monotonic();
+        backlog.note_search(self.clock.monotonic(), is_woken);
     }
 
     /// Returns the time up to which all due segments were checked, by this process or an earlier one.
@@ -282,7 +264,7 @@ impl Scrubber {
         let pace = |bytes| {
             // One check may take a quarter of an hour, and clients may wait for a repair.
             let (mut backlog, is_woken) = (shared_backlog.borrow_mut(), self.wake.wait(Duration::ZERO));
-            if is_woken || self.clock.monotonic() >= backlog.searched_at + backlog.pause_max {
+            if is_woken || self.clock.monotonic() >= backlog.searched_at + backlog.pause {
                 self.work_off(&mut backlog, is_woken, interval);
             }
             self.pace(bytes, throttle)

@@ -8,8 +8,6 @@ use storage::{Compaction, CompactionSettings, DirtyLogRange, LogScrub, ReadError
 
 use super::Partition;
 use super::cleaner_state::CleanerState;
-pub use comparisons::ComparisonRequest;
-pub(super) use comparisons::Comparisons;
 
 impl Partition {
     /// Lists the log's durable segments in a file, so that a start notices their loss.

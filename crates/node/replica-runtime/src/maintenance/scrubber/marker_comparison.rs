@@ -2,7 +2,6 @@
 //!
 //! Either one may have the records again, from a snapshot or by a later repair, while the other has the markers.
 
-use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::ops::Range;
 
@@ -10,15 +9,14 @@ use record::{Batch, BrokerId, GivenUpAnnouncement, Offset, ReplicatedBatches};
 use storage::{Log, ReadOptions};
 
 use super::Scrubber;
-use super::failed_repairs::{SegmentKey, key};
+use super::backlog::ComparisonProgress;
+use super::failed_repairs::key;
 use super::remote_replicas::RepairReplicas;
-use crate::partition::{ComparisonRequest, Partition};
+use crate::comparison_requests::ComparisonRequest;
+use crate::partition::Partition;
 
 /// The size of each read in bytes. Mostly only its first batch counts.
 const READ_BYTES: u32 = 64 << 10;
-
-/// The offsets at which unfinished comparisons continue, by the first offsets of their repairs.
-pub type ComparisonProgress = HashMap<(SegmentKey, ComparisonRequest), Offset>;
 
 /// The next batches of a replica from an offset on.
 #[derive(Debug, PartialEq, Eq)]

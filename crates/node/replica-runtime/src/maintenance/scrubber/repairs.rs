@@ -11,11 +11,12 @@ use config::effective_settings;
 use record::{BrokerId, Offset, Timestamp};
 use storage::{CompactionMemory, LogScrub, SegmentRepairError, SegmentRepairOptions};
 
+use super::backlog::SEARCH_INTERVAL_MAX;
 use super::failed_repairs::{FailedSegmentRepairs, key};
 use super::remote_replicas::{READ_BYTES, RepairReplicas};
 use super::unclean_source::UncleanSource;
 use super::uploaded_records::{read_uploaded, with_upload_of};
-use super::{SEARCH_INTERVAL_MAX, Scrubber, listed};
+use super::{Scrubber, listed};
 use crate::partition::Partition;
 
 /// The size of the reads and writes of a repair in bytes.
