@@ -106,7 +106,7 @@ pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;
 pub use scrub::{
     AnnounceLoss, LogScrub, LostRecords, ReadReplica, RepairSourceRecords, SalvageReplicas, SealedSegment,
-    SegmentRepairError, SegmentRepairOptions,
+    SegmentRepairError, SegmentRepairOptions, TransactionAudit,
 };
 pub use segment::Damage;
 pub use segment::missing_batches::ReadPurpose;

@@ -9,12 +9,14 @@
 //! two rolls, and `flush_tracking` knows which changes may not be durable yet. `epoch_reader` shows the leader
 //! epochs to other threads. `keep` prepares the log of a deleted topic to be kept, and opens a kept one. `prepend`
 //! puts a segment from tiered storage in front of the log. `given_up` tells all replicas of an unclean repair,
-//! `listed_repairs` remembers it, and `disown` gives up the segments that it has outdated.
+//! `listed_repairs` remembers it, and `disown` gives up the segments that it has outdated. `corrected_transactions`
+//! prepares for the batches that a repair brings.
 
 mod append;
 mod append_as_follower;
 pub(crate) mod bulk_operations;
 mod close;
+mod corrected_transactions;
 mod disown;
 mod doubtful_epoch;
 mod epoch_reader;

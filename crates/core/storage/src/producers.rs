@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker};
 
-use crate::transactions::{StaleMarkerError, TransactionEnd};
+use crate::transactions::{StaleMarkerError, TransactionEnd, TransactionTrace};
 
 /// The state of all idempotent producers of one partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -206,6 +206,26 @@ impl ProducerStates {
     /// Returns the first offsets of all open transactions.
     pub(crate) fn open_transactions(&self) -> impl Iterator<Item = Offset> {
         self.0.values().filter_map(|producer| producer.transaction_start)
+    }
+
+    /// Returns the producers with an open transaction, each with its first offset.
+    pub(crate) fn transaction_starts(&self) -> impl Iterator<Item = (ProducerId, Offset)> {
+        self.0.iter().filter_map(|(id, producer)| Some((*id, producer.transaction_start?)))
+    }
+
+    /// Corrects the open transactions by a `trace` up to the same offset. Returns whether any was wrong.
+    pub(crate) fn correct_transactions(&mut self, trace: &TransactionTrace) -> bool {
+        let wrong = trace.correct_open(&self.transaction_starts().collect());
+        for (id, start, latest) in &wrong {
+            let last_offset = self.0.get(id).and_then(ProducerState::last_offset);
+            if let Some(latest) = latest.filter(|latest| Some(latest.last_offset()) > last_offset) {
+                self.update(&latest, latest.base_offset);
+            }
+            if start.is_some() || self.0.contains_key(id) {
+                self.0.entry(*id).or_insert_with(|| ProducerState::new(ProducerEpoch(0))).transaction_start = *start;
+            }
+        }
+        !wrong.is_empty()
     }
 
     /// Returns whether a transaction of one of the producers has ended in the log.

@@ -13,6 +13,7 @@
 //! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own
 //!   ([`restore_records`]).
 //! - No deleted key comes back, even if no replica has its tombstone any more ([`lost_tombstones`]).
+//! - Transactions get the results that the repaired batches give them ([`transaction_audit`]).
 //! - The files are replaced as by a compaction ([`crate::compaction::segment_swap`]), so a crash leaves the damaged
 //!   segment or the repaired one.
 //!
@@ -33,6 +34,7 @@ mod repair_options;
 mod replica_reader;
 mod restore_records;
 mod salvage;
+mod transaction_audit;
 mod unclean_repair;
 
 use std::collections::BTreeMap;
@@ -60,6 +62,7 @@ use repair::SegmentRepair;
 pub use damaged_ranges::LostRecords;
 pub use error::SegmentRepairError;
 pub use repair_options::{AnnounceLoss, ReadReplica, RepairSourceRecords, SalvageReplicas, SegmentRepairOptions};
+pub use transaction_audit::TransactionAudit;
 
 /// A log whose old segments are to be checked and repaired. [`crate::Log::scrub`] creates it.
 #[derive(Debug)]
@@ -71,6 +74,8 @@ pub struct LogScrub {
     pub(crate) epochs: LeaderEpochs,
     /// The first offset of each producer's open transaction.
     pub(crate) open_transactions: BTreeMap<ProducerId, Offset>,
+    /// `true` if any producer has an open transaction, or has ended one.
+    pub(crate) has_transactions: bool,
 }
 
 /// A segment that takes no more batches, and whose records are all on disk.
@@ -260,6 +265,7 @@ impl LogScrub {
             wrong_epoch,
             compacted_to,
             truncations,
+            has_transactions: self.has_transactions,
         })
     }
 

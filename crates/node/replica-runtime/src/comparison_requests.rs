@@ -1,18 +1,15 @@
-//! Counts the requests of a follower for comparisons with its leader, and wakes the scrubber for them.
+//! Counts the requests of a follower for comparisons with its leader.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::SeqCst;
 
 use record::LeaderEpoch;
 
-use crate::wake_signal::WakeSignal;
-
 /// The numbers of a partition's latest request, and of the latest one that the scrubber has fulfilled.
+#[derive(Default)]
 pub struct ComparisonRequests {
     latest: AtomicU32,
     fulfilled: AtomicU32,
-    scrubber: Arc<WakeSignal>,
 }
 
 /// One request for a comparison. Each event after which the replicas may differ makes a new one.
@@ -24,15 +21,9 @@ pub struct ComparisonRequest {
 }
 
 impl ComparisonRequests {
-    /// Begins without a request.
-    pub fn new(scrubber: Arc<WakeSignal>) -> ComparisonRequests {
-        ComparisonRequests { latest: AtomicU32::new(0), fulfilled: AtomicU32::new(0), scrubber }
-    }
-
     /// Makes a request. The caller holds the lock of the log, so that the comparison sees its change.
     pub fn add(&self) {
         self.latest.fetch_add(1, SeqCst);
-        self.scrubber.wake();
     }
 
     /// Returns the latest request of a follower in `epoch`.

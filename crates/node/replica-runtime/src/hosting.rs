@@ -61,7 +61,7 @@ pub struct ReplicationContext {
     /// The limits from the configuration file, which stored configs override.
     pub rates: ThrottledRates,
     pub remote_store: Arc<RemoteStore>,
-    /// The signal with which followers ask the scrubber for comparisons with their leaders.
+    /// The signal with which partitions wake the scrubber for a comparison or a check.
     pub scrubber: Arc<WakeSignal>,
 }
 

@@ -64,6 +64,6 @@ pub struct Partitions {
     pub remote_store: Arc<remote_store::RemoteStore>,
     /// The limits on the copying of throttled replicas.
     pub throttles: Arc<replication_throttle::ReplicationThrottles>,
-    /// The signal with which followers ask the scrubber for comparisons with their leaders.
+    /// The signal with which partitions wake the scrubber for a comparison or a check.
     pub scrubber: Arc<wake_signal::WakeSignal>,
 }

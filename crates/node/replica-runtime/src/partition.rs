@@ -125,6 +125,8 @@ pub struct Partition {
     cached_bytes: PageCacheBytesGauge,
     cleaning: CleanerState,
     comparisons: ComparisonRequests,
+    /// The signal that wakes the scrubber for a comparison or a check.
+    scrubber: Arc<WakeSignal>,
 }
 
 /// The settings of a topic that apply now. All of its partitions share them.
@@ -208,7 +210,8 @@ impl Partition {
             traffic: PartitionTraffic::default(),
             cached_bytes: PageCacheBytesGauge::default(),
             cleaning: CleanerState::default(),
-            comparisons: ComparisonRequests::new(scrubber),
+            comparisons: ComparisonRequests::default(),
+            scrubber,
         }
     }
 

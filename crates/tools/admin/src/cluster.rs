@@ -4,6 +4,7 @@
 //! [`overview`] adds topics and disks, and lists what is wrong.
 
 pub mod balance;
+pub mod current_overview;
 pub mod data_risks;
 mod deleted_schemas;
 pub mod disks;

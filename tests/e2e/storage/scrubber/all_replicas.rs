@@ -101,6 +101,26 @@ fn an_unclean_repair_keeps_what_any_replica_in_sync_has() {
     assert_whole_except(&nodes, &topic, 4..5);
 }
 
+/// Only one node ever checks its log unasked. The nodes may not read the topic, as consumers would have to.
+#[test]
+fn a_repair_needs_no_read_permission_and_tells_other_replicas_of_their_damage() {
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let settings = [authorizer, "allow.everyone.if.no.acl.found=true"];
+    let mut nodes = Nodes::of(vec![Broker::own(&options(settings.iter().chain(&SCRUBBING)))]);
+    let address = nodes.addresses();
+    let joining = [&options(settings.iter().chain(&SCRUBBING[1..]))[..], &["--join", &address]].concat();
+    (0..2).for_each(|_| nodes.add(Broker::own(&joining)));
+    let topic = nodes.create("damaged", &["--partitions", "1", "--config", "segment.bytes=1048576"]);
+    write(&mut Connection::open(nodes.node(nodes.partitions(&topic)[0].leader)), &topic);
+    nodes.until_in_sync(&topic);
+    let intact = fs::read(first_segment(nodes.node(1), &topic)).unwrap();
+    on(nodes.running(), &format!("acl add --user ANONYMOUS --do describe --topic {topic}"));
+    [(2, 3..4), (3, 5..6), (1, 3..6)].into_iter().for_each(|(id, numbers)| damage(nodes.node(id), &topic, numbers));
+    until("all replicas are whole", || {
+        (1..=3).all(|id| fs::read(first_segment(nodes.node(id), &topic)).is_ok_and(|bytes| bytes == intact))
+    });
+}
+
 #[test]
 fn no_repair_waits_for_a_transaction_that_is_open_in_front_of_the_damage() {
     let nodes = Nodes::start_with(3, &options(&SCRUBBING));
@@ -115,6 +135,37 @@ fn no_repair_waits_for_a_transaction_that_is_open_in_front_of_the_damage() {
     damage(nodes.node(2), &topic, 3..4);
     until("the records come from another replica", || repairs(2) == 1);
     nodes.assert_equal_logs(&topic);
+}
+
+#[test]
+fn a_repair_ends_a_transaction_whose_marker_a_start_could_not_read() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let topic = nodes.create("damaged", &["--partitions", "1", "--config", "segment.bytes=1048576"]);
+    let leader = nodes.partitions(&topic)[0].leader;
+    let coordinator = Connection::open(nodes.node(coordinator_of(&mut nodes.connection(), "writer")));
+    let mut writer = Writer::with(coordinator, Connection::open(nodes.node(leader)), "writer", 600_000);
+    writer.write(&topic, 0, &[Record::of("committed")]);
+    writer.commit();
+    let stable_at = |node: &Broker| {
+        let request = fetch_request(&topic, 0, 0, 1).with_isolation_level(1);
+        Connection::open(node).call(12, &request).responses.remove(0).partitions.remove(0).last_stable_offset
+    };
+    until("the marker is written", || stable_at(nodes.node(leader)) == 2);
+    write(&mut Connection::open(nodes.node(leader)), &topic);
+    nodes.until_in_sync(&topic);
+    let id = nodes.others(leader)[0];
+    nodes.node_mut(id).stop();
+    let path = first_segment(nodes.node(id), &topic);
+    let mut bytes = fs::read(&path).unwrap();
+    let marker = record::batches(&bytes).next().unwrap().unwrap().bytes().len();
+    bytes[marker + 12..][..6].copy_from_slice(b"damage");
+    fs::write(&path, bytes).unwrap();
+    let files = fs::read_dir(path.parent().unwrap()).unwrap().map(|entry| entry.unwrap().path());
+    files
+        .filter(|file| file.extension().is_some_and(|end| end == "snapshot"))
+        .for_each(|file| fs::remove_file(file).unwrap());
+    nodes.node_mut(id).start_again();
+    until("the follower serves all records", || stable_at(nodes.node(id)) == (2 + BATCHES * KEYS) as i64);
 }
 
 #[test]

@@ -33,7 +33,7 @@ const OUR_FIELDS: [&str; 19] = [
     ", log_epoch: -1",
     ", continued_broker_epoch: -1, applied_metadata: \"\"",
     ", include_status: false",
-    ", is_copy: false",
+    ", is_copy: false, is_repair: false",
     ", is_final: false",
     ", last_own_api_key: 0",
     ", status: NodeStatus { node_id: -1, is_starting: false, active_controller_id: -1, metadata_age_ms: 0, voters: [], \

@@ -216,7 +216,7 @@ structs! {
 
     FetchRequest<'static> {
         cluster_id, replica_id, replica_state, max_wait_ms, min_bytes, max_bytes, isolation_level, session_id,
-        session_epoch, topics, forgotten_topics_data, rack_id; is_copy = false
+        session_epoch, topics, forgotten_topics_data, rack_id; is_copy = false, is_repair = false
     }
     ReplicaState { replica_id, replica_epoch }
     FetchTopic<'static> { topic, topic_id, partitions }

@@ -61,6 +61,10 @@ pub struct FetchRequest<'a> {
     /// extension of Ottla.
     #[kafka(versions = 12.., tag = 20000)]
     pub is_copy: bool,
+    /// `true` if a node reads for the repair of its replica, for which ClusterAction is enough. The field is an
+    /// extension of Ottla.
+    #[kafka(versions = 12.., tag = 20001)]
+    pub is_repair: bool,
 }
 
 /// The broker id and broker epoch of a follower that replicates partitions.

@@ -17,7 +17,7 @@ use crate::segment::index::{self, OffsetIndexEntry, TimeIndexEntry};
 use crate::segment::indexer::SegmentIndexer;
 use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::shared_log::SharedLog;
-use crate::transactions::{AbortedTransaction, TxnIndexChecksum, encode_aborted};
+use crate::transactions::{AbortedTransaction, TransactionTrace, TxnIndexChecksum, encode_aborted};
 
 /// The suffix in the names of files that a compaction has not finished.
 pub(crate) const CLEANED: &str = ".cleaned";
@@ -43,6 +43,8 @@ pub(crate) struct CleanedSegmentWriter<'a> {
     times: Vec<TimeIndexEntry>,
     /// The open and the aborted transactions, if the writer makes their index from its batches.
     transactions: Option<(TransactionReplay, Vec<AbortedTransaction>)>,
+    /// The trace that sees all batches, for a repair.
+    pub(crate) trace: Option<TransactionTrace>,
 }
 
 impl<'a> CleanedSegmentWriter<'a> {
@@ -72,6 +74,7 @@ impl<'a> CleanedSegmentWriter<'a> {
             offsets,
             times,
             transactions: None,
+            trace: None,
         }
     }
 
@@ -151,6 +154,7 @@ impl<'a> CleanedSegmentWriter<'a> {
             }
             aborted.extend(transactions.see_batch(batch));
         }
+        self.trace.iter_mut().for_each(|trace| trace.see(batch));
         let (offset, time) = self.indexer.pass(header, self.len);
         self.offsets.extend(offset);
         self.times.extend(time);

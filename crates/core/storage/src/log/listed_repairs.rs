@@ -94,8 +94,16 @@ impl Log {
         if new.is_empty() {
             return Ok(());
         }
-        let all = self.repairs()?.iter().cloned().chain(new);
-        let by_start: BTreeMap<_, _> = all.map(|repair| (repair.announcement.offsets.start, repair)).collect();
+        let mut by_start = BTreeMap::new();
+        for repair in self.repairs()?.iter().cloned().chain(new) {
+            let end = repair.announcement.offsets.end;
+            let replaced = by_start.insert(repair.announcement.offsets.start, repair);
+            // Replicas may still differ at the rest of its offsets.
+            if let Some(mut rest) = replaced.filter(|old| old.announcement.offsets.end > end) {
+                rest.announcement.offsets.start = end;
+                by_start.entry(end).or_insert(rest);
+            }
+        }
         self.store_repairs(by_start.into_values().collect())
     }
 

@@ -1,5 +1,6 @@
 //! The writer of a log: its state, its settings, and what other parts of the broker ask about the log.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -212,12 +213,12 @@ impl Log {
     /// Returns the log as checks and repairs of its old segments need it. They run without the lock on the log.
     pub fn scrub(&self) -> LogScrub {
         let (reader, dir, config) = (self.reader(), Arc::clone(&self.dir), Arc::clone(&self.config));
-        let open_transactions =
-            self.active_producers().filter_map(|one| Some((one.id, one.transaction_start?))).collect();
+        let open_transactions: BTreeMap<_, _> = self.producers.transaction_starts().collect();
         LogScrub {
             reader,
             dir,
             config,
+            has_transactions: !open_transactions.is_empty() || self.producers.had_transactions(),
             open_transactions,
             last_batches: self.producers.last_batches(),
             epochs: self.epochs.clone(),

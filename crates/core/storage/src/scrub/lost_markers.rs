@@ -152,7 +152,11 @@ impl<'a> LostMarkers<'a> {
     fn without_commit_marker(&self, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
         let (mut sought, mut lacking) = (self.unended.clone(), Vec::new());
         sought.retain(|_, latest| self.is_committed(latest));
-        visit_batches(self.repair, from..Offset(i64::MAX), |header, _| {
+        visit_batches(self.repair, from..self.known_end, |header, _| {
+            // A later marker may be an abort that `aborted` lacks.
+            if header.base_offset >= self.known_end {
+                return ControlFlow::Break(());
+            }
             if header.attributes.is_control()
                 && let Some(latest) = sought.remove(&header.producer_id)
                 && self.aborts_before(&latest, header.next_offset())

@@ -16,6 +16,7 @@ use super::lost_tombstones::{DeletedKeySearch, LastOffsetsByKey, RepairRecordCou
 use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::unreadable;
 use super::restore_records::LostRecordRestorer;
+use super::transaction_audit::{TransactionAudit, trace_before};
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::compaction::segment_swap;
 use crate::compaction::segment_writer::{self, CleanedSegmentWriter};
@@ -29,7 +30,7 @@ use crate::reader::LogReader;
 use crate::reader::aborted_transactions::TransactionReplay;
 use crate::recovery;
 use crate::segment::{ClosedSegmentSizes, Segment};
-use crate::transactions::AbortedTransaction;
+use crate::transactions::{AbortedTransaction, TransactionTrace};
 
 /// One attempt to repair a segment.
 pub(super) struct SegmentRepair<'a> {
@@ -51,6 +52,8 @@ pub(super) struct SegmentRepair<'a> {
     pub(super) compacted_to: Offset,
     /// The number of truncations of the log before the repair began.
     pub(super) truncations: u64,
+    /// `true` if any producer of the log has an open transaction, or has ended one.
+    pub(super) has_transactions: bool,
 }
 
 impl SegmentRepair<'_> {
@@ -227,13 +230,27 @@ impl SegmentRepair<'_> {
         let (shared, interval) = (self.reader.shared(), self.config.index_interval_bytes);
         let mut output =
             CleanedSegmentWriter::new(self.dir, shared, segment, self.run.memory.buffer_bytes, interval, self.run.pace);
+        let is_repaired = Arc::ptr_eq(segment, self.segment);
         // The index of aborted transactions may be gone with the batches.
-        if segment.missing().is_some() || Arc::ptr_eq(segment, self.segment) && segment.may_lack_aborts(self.end)? {
+        let has_new_index = segment.missing().is_some() || is_repaired && segment.may_lack_aborts(self.end)?;
+        if has_new_index {
             output.index_aborted(TransactionReplay::before(self.reader.segment_list().all(), segment)?);
         }
+        if is_repaired {
+            let is_compacted = self.run.is_compacted || self.compacted_to > Offset(0);
+            output.trace = trace_before(self.reader, segment, (self.has_transactions, is_compacted), self.run.pace)?;
+        }
         let replaced = write(&mut output)
+            .and_then(|()| output.trace.take().map_or(Ok(()), |trace| self.audit(trace, has_new_index)))
             .and_then(|()| output.finish(None)?.map(|written| self.swap(segment, &written)).transpose());
         replaced.inspect_err(|_| segment_writer::discard(self.dir, shared, segment))
+    }
+
+    /// Has the log correct its transactions if they contradict the `trace` of the repaired segment.
+    fn audit(&self, trace: TransactionTrace, has_new_index: bool) -> Result<(), SegmentRepairError> {
+        let mut audit = TransactionAudit::new(trace, (self.segment, self.end), has_new_index, self.truncations)?;
+        audit.advance(self.reader, self.run.pace)?;
+        if audit.finds_nothing() { Ok(()) } else { (self.run.correct_transactions)(audit) }
     }
 
     /// Puts the finished files in the place of a segment, whose file of batches moves to the directory `quarantine`.

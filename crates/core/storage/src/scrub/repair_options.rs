@@ -6,6 +6,7 @@ use std::ops::Range;
 use record::{GivenUpAnnouncement, Offset, Timestamp};
 
 use super::error::SegmentRepairError;
+use super::transaction_audit::TransactionAudit;
 use crate::compaction::{CompactionMemory, IoThrottle};
 use crate::transactions::AbortedTransaction;
 
@@ -33,6 +34,8 @@ pub struct SegmentRepairOptions<'a> {
     pub pace: IoThrottle<'a>,
     /// The function that learns of the markers for given-up records that the repair copies, before the log has them.
     pub expect_markers: AnnounceLoss<'a>,
+    /// The function that calls [`crate::Log::correct_transactions`].
+    pub correct_transactions: &'a dyn Fn(TransactionAudit) -> Result<(), SegmentRepairError>,
 }
 
 /// Records that another replica has sent.

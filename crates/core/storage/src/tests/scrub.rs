@@ -7,6 +7,7 @@ mod lost_markers;
 mod missed_repairs;
 mod missing_batches;
 mod returned_files;
+mod unseen_batches;
 
 use std::cell::Cell;
 use std::io;
@@ -50,6 +51,7 @@ pub(super) fn repair_run<'a>(log: &Log, replica: ReadReplica<'a>, now: Timestamp
         secret: [5; 16],
         pace: &|_| Ok(()),
         expect_markers: &|_| Ok(()),
+        correct_transactions: &|_| Ok(()),
     }
 }
 

@@ -81,7 +81,7 @@ pub(crate) enum Action {
     Plain,
 }
 
-fn action() -> impl Strategy<Value = Action> {
+pub(crate) fn action() -> impl Strategy<Value = Action> {
     let result = prop_oneof![Just(TransactionResult::Commit), Just(TransactionResult::Abort)];
     prop_oneof![
         4 => (1..5_i64).prop_map(Action::Write),

@@ -124,6 +124,8 @@ pub(crate) struct TransactionIndex {
     has_lost: AtomicBool,
     /// The entries of a sealed segment, if the file has lost some. They count instead of the file.
     found: OnceLock<Box<[AbortedTransaction]>>,
+    /// `true` if the file was written anew after `found` was set.
+    is_found_outdated: AtomicBool,
 }
 
 impl TransactionIndex {
@@ -142,6 +144,7 @@ impl TransactionIndex {
             is_unsynced: AtomicBool::new(false),
             has_lost: AtomicBool::new(false),
             found: OnceLock::new(),
+            is_found_outdated: AtomicBool::new(false),
         }
     }
 
@@ -157,7 +160,7 @@ impl TransactionIndex {
 
     /// Returns the number of entries that the index is known to have, without looking at the file.
     pub(crate) fn known_entries(&self) -> u32 {
-        match (self.found.get(), self.count.load(Ordering::Acquire)) {
+        match (self.found(), self.count.load(Ordering::Acquire)) {
             (Some(found), _) => found.len() as u32,
             (None, UNKNOWN) => self.expected,
             (None, count) => count,
@@ -215,7 +218,7 @@ impl TransactionIndex {
         self.file.file()?.set_len(u64::from(kept) * ENTRY_LEN as u64)
     }
 
-    /// Replaces all entries, because the file has lost some. Only the owner of the log may call this.
+    /// Replaces all entries, because some are lost or wrong. Only the owner of the log may call this.
     pub(crate) fn replace(&self, entries: &[AbortedTransaction]) -> io::Result<()> {
         let bytes = encode(entries);
         // If a crash or a full disk interrupts this, the note tells that the file is not complete.
@@ -228,6 +231,7 @@ impl TransactionIndex {
         self.is_unsynced.store(true, Ordering::Relaxed);
         self.has_lost.store(false, Ordering::Relaxed);
         self.count.store(note.entries, Ordering::Release);
+        self.is_found_outdated.store(self.found.get().is_some(), Ordering::Release);
         Ok(())
     }
 
@@ -257,7 +261,7 @@ impl TransactionIndex {
         mode: ReadMode,
         found: &mut Vec<AbortedTransaction>,
     ) -> io::Result<bool> {
-        if let Some(entries) = self.found.get() {
+        if let Some(entries) = self.found() {
             return Ok(pick(entries, records, found));
         }
         let count = self.count(mode)?;
@@ -289,7 +293,7 @@ impl TransactionIndex {
     }
 
     pub(crate) fn has_exactly(&self, count: usize) -> bool {
-        match self.found.get() {
+        match self.found() {
             Some(entries) => entries.len() == count,
             None => self.count(ReadMode::MayBlock).is_ok_and(|known| known as usize == count),
         }
@@ -363,7 +367,7 @@ impl TransactionIndex {
     }
 
     pub(crate) fn has_any(&self) -> io::Result<bool> {
-        Ok(self.found.get().is_some() || self.count(ReadMode::MayBlock)? > 0)
+        Ok(self.found().is_some() || self.count(ReadMode::MayBlock)? > 0)
     }
 
     /// Returns whether the index has entries, or has lost some.
@@ -381,7 +385,7 @@ impl TransactionIndex {
 
     /// Opens the file, if there is one, and keeps it open. See [`LazyFile::pin`].
     pub(crate) fn pin(&self) -> io::Result<()> {
-        if self.found.get().is_none() && self.has_had_any()? { self.file.pin() } else { Ok(()) }
+        if self.found().is_none() && self.has_had_any()? { self.file.pin() } else { Ok(()) }
     }
 
     /// Closes the file. The next use opens it again.
@@ -392,6 +396,10 @@ impl TransactionIndex {
     /// Notes that the file will be renamed with `.deleted` appended, because its segment leaves the log.
     pub(crate) fn mark_retired(&self) {
         self.file.mark_retired();
+    }
+
+    fn found(&self) -> Option<&[AbortedTransaction]> {
+        self.found.get().map(AsRef::as_ref).filter(|_| !self.is_found_outdated.load(Ordering::Acquire))
     }
 
     /// Returns the number of entries. The first call looks at the file, and at the note beside it.

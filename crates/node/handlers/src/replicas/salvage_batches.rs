@@ -1,5 +1,5 @@
 //! SalvageBatches (key 20037, Ottla's own), version 0: returns intact batches of a replica for the unclean repair of
-//! its leader. Only brokers send it.
+//! its leader, and looks for unknown damage at them. Only brokers send it.
 
 use std::sync::Arc;
 
@@ -16,8 +16,12 @@ pub fn handle(call: &Call<'_>, request: SalvageBatchesRequest, _outbox: &mut Out
     let topic = call.view.topic_by_id(request.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID);
     let replica = topic.and_then(|topic| topic.replica(index).map(Arc::clone).map_err(|error| error.code));
     let searched = call.node.pools.blocking_work.run(move || {
-        let scrub = replica?.scrub().ok_or(ErrorCode::REPLICA_NOT_AVAILABLE)?;
-        scrub.salvage(&(Offset(request.start_offset.max(0))..Offset(request.end_offset))).map_err(|error| {
+        let (replica, offsets) = (replica?, Offset(request.start_offset.max(0))..Offset(request.end_offset));
+        replica.verify_from(offsets.start);
+        if offsets.is_empty() {
+            return Ok(Vec::new());
+        }
+        replica.scrub().ok_or(ErrorCode::REPLICA_NOT_AVAILABLE)?.salvage(&offsets).map_err(|error| {
             tracing::warn!(%error, "a replica could not be searched for records that its leader has lost");
             ErrorCode::REPLICA_NOT_AVAILABLE
         })

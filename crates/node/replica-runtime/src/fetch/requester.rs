@@ -27,6 +27,8 @@ pub enum FetchRequester {
         read_committed: bool,
         /// `true` for a backup or a link, which must not pass missing records.
         is_copy: bool,
+        /// `true` for a node that repairs its replica. Like a follower, it needs no permission for the topic.
+        is_node: bool,
         /// The authorization of the consumer, which must be allowed to read each topic.
         authorization: ClientAuthorization,
         /// The time of the fetch on the monotonic clock, if this node had no lease then.
@@ -85,7 +87,15 @@ impl FetchRequester {
         let rack = request.rack_id.to_str();
         let nearer = if rack.is_empty() { Box::default() } else { nearer(&rack) };
         let read_committed = request.isolation_level == READ_COMMITTED;
-        FetchRequester::Consumer { nearer, read_committed, is_copy: request.is_copy, authorization, leaseless_at }
+        let is_node = request.is_repair && authorization.may(Operation::ClusterAction, Resource::CLUSTER);
+        FetchRequester::Consumer {
+            nearer,
+            read_committed,
+            is_copy: request.is_copy,
+            is_node,
+            authorization,
+            leaseless_at,
+        }
     }
 }
 
@@ -127,10 +137,10 @@ impl FetchRequester {
     #[inline]
     pub fn check_topic(&self, name: &str) -> Result<(), ErrorCode> {
         match self {
+            FetchRequester::Consumer { is_node: true, .. } | FetchRequester::Follower(_) => Ok(()),
             FetchRequester::Consumer { authorization, .. } => {
                 authorization.check(Operation::Read, Resource::topic(name))
             }
-            FetchRequester::Follower(_) => Ok(()),
             FetchRequester::UnauthorizedFollower => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
         }
     }

@@ -78,7 +78,7 @@ pub struct Scrubber {
     pub checks: Throttle,
     /// The limit on the bytes that repairs read and write.
     pub repairs: Throttle,
-    /// The signal that a follower awaits a comparison with its leader.
+    /// The signal that a partition awaits a comparison or a check.
     pub wake: Arc<WakeSignal>,
     /// The signal that ends the thread.
     pub stop: StopSignal,

@@ -3,11 +3,17 @@
 mod comparisons;
 mod given_up;
 
-use record::Timestamp;
-use storage::{Compaction, CompactionSettings, DirtyLogRange, LogScrub, ReadError};
+use record::{Batch, Offset, ReplicatedBatches, Timestamp};
+use storage::{
+    Compaction, CompactionSettings, DirtyLogRange, LogScrub, ReadError, ReadOptions, SegmentRepairError,
+    TransactionAudit,
+};
 
 use super::Partition;
 use super::cleaner_state::CleanerState;
+
+/// The number of bytes that are verified, which a follower gets with one fetch by default.
+const VERIFIED_BYTES: u32 = 1 << 20;
 
 impl Partition {
     /// Lists the log's durable segments in a file, so that a start notices their loss.
@@ -63,11 +69,45 @@ impl Partition {
         self.settings.load().topic.unclean_repair && self.mirror_phase().is_none()
     }
 
+    /// Verifies the next batches from `offset` on, and has the log checked at once if they show unknown damage. Returns
+    /// the number of bytes that it has read. Blocks.
+    pub fn verify_from(&self, offset: Offset) -> u64 {
+        let (options, mut bytes) = (ReadOptions::up_to(self.reader.end()), Vec::new());
+        let is_damaged = match self.reader.read(offset, ReadOptions { max_bytes: VERIFIED_BYTES, ..options }) {
+            Ok(Some(slice)) if slice.read_into(&mut bytes).is_ok() => {
+                !ReplicatedBatches::check(&bytes).is_ok_and(|all| all.iter().all(|batch| self.has_epoch_of(&batch)))
+            }
+            Ok(slice) => slice.is_some(),
+            Err(error) => matches!(error, ReadError::Corrupt { .. }) && self.reader.damaged_segments() == 0,
+        };
+        if is_damaged && !self.cleaning.awaits_check() && !self.reader.has_known_damage(offset) {
+            self.cleaning.suspect();
+            self.scrubber.wake();
+        }
+        bytes.len() as u64
+    }
+
+    /// Returns whether `batch` has the leader epoch that this log has at its offsets.
+    pub fn has_epoch_of(&self, batch: &Batch<'_>) -> bool {
+        batch.header().partition_leader_epoch == self.epoch_at(batch.header().last_offset())
+    }
+
     /// Seals and syncs the active segment, so that it can be checked and repaired. Blocks.
     pub fn seal_for_scrub(&self) {
         // On a full disk no repair would succeed either.
         let _ = self.log.with(storage::Log::seal);
         self.flush();
+    }
+
+    /// Corrects the transactions of the log for a repair. Blocks.
+    ///
+    /// # Errors
+    /// Those of [`storage::Log::correct_transactions`].
+    pub fn correct_transactions(&self, audit: TransactionAudit) -> Result<(), SegmentRepairError> {
+        self.log.with(|log| log.correct_transactions(audit)).map_err(|_| SegmentRepairError::GivenUp)??;
+        // The last stable offset may have risen.
+        self.wake_fetches();
+        Ok(())
     }
 
     /// Returns the log for checks and repairs of its old segments; `None` if the partition is out of service.

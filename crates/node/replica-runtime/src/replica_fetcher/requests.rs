@@ -58,6 +58,7 @@ pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchS
     let (BrokerId(replica_id), replica_epoch) = follower;
     FetchRequest {
         is_copy: false,
+        is_repair: false,
         cluster_id: None,
         replica_id,
         replica_state: ReplicaState { replica_id, replica_epoch },

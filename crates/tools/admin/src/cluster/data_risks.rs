@@ -80,7 +80,8 @@ fn of_uncompared_logs(status: &NodeStatus) -> Option<Finding> {
     let (id, count) = (status.node, status.uncompared_logs);
     let logs = plural(count as u64, "log");
     let text = format!("node {id} has yet to compare {logs} with the leader, where records were once given up");
-    let remedy = "wait; that needs a leader that answers, and no damage at these offsets";
+    let remedy = "wait; that needs a leader that answers, and no damage at these offsets. If the leader runs Apache \
+                  Kafka or a version before 0.38, the nodes' user needs Read on the topic";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 
@@ -90,7 +91,7 @@ fn of_damage(status: &NodeStatus) -> Option<Finding> {
     let remedy = "its log names the files, and it repairs them from a replica in sync. Without one, consumers and \
                   followers stop at damaged bytes, and may pass a missing file. Give up the lost records with `ottla \
                   topic alter TOPIC --set ottla.unclean.repair.enable=true`. The leader's log then names any replica \
-                  that it waits for";
+                  that it waits for. Nothing is repaired while ottla.scrub.interval.ms is 0";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 

@@ -20,8 +20,6 @@ use crate::formatting::{duration, plural};
 
 /// The time between two questions to the same node.
 const ASK_EVERY: Duration = Duration::from_millis(100);
-/// The time after which a status is taken again while requests that rely on it are still waiting.
-const ASK_AGAIN_AFTER: Duration = Duration::from_secs(2);
 /// The time for which the command waits for an active controller whose loss no node has reported.
 const CONTROLLER_WITHIN: Duration = Duration::from_secs(10);
 
@@ -85,17 +83,14 @@ impl ClusterStatus {
         Ok(ClusterStatus { client: client.clone(), admin, description, answers, quorum })
     }
 
-    /// Returns a later status in which the quorum is lost or a further node is silent, so that requests may wait for
-    /// long. Doesn't return until then. Fails like [`ClusterStatus::take`].
-    pub async fn worsened(&self) -> Result<ClusterStatus, RequestError> {
-        loop {
-            sleep(ASK_AGAIN_AFTER).await;
-            let later = ClusterStatus::take(&self.client).await?;
-            let has_failed = |id: &BrokerId| later.answers.is_silent(*id) && !self.answers.is_silent(*id);
-            if self.answers.0.keys().any(has_failed) || later.outage().is_some() && self.outage().is_none() {
-                return Ok(later);
-            }
-        }
+    /// Takes the status again. Returns it if the quorum is lost by now, or a further node is silent. Fails like
+    /// [`ClusterStatus::take`].
+    pub async fn if_worsened(&self) -> Result<Option<ClusterStatus>, RequestError> {
+        // On the old connections the questions could stand behind requests that wait for the quorum.
+        let later = ClusterStatus::take(&self.client.with_own_connections(self.client.client_id())).await?;
+        let has_failed = |id: &BrokerId| later.answers.is_silent(*id) && !self.answers.is_silent(*id);
+        let is_worse = self.answers.0.keys().any(has_failed) || later.outage().is_some() && self.outage().is_none();
+        Ok(is_worse.then_some(later))
     }
 
     /// Returns the finding that says why there is no quorum and what to do; `None` if there is a quorum.

@@ -12,10 +12,10 @@ pub mod recover_quorum;
 mod remove_node;
 mod wait;
 
-use admin::cluster::overview::ClusterOverview;
+use admin::cluster::current_overview;
 use admin::cluster::status_poll::{ClusterStatus, QuorumState};
 use admin::formatting::{plural, time};
-use client::{Quorum, RequestError};
+use client::Quorum;
 use serde_json::{Value, json};
 
 use crate::command_error::CommandError;
@@ -127,7 +127,7 @@ pub async fn run(
 }
 
 async fn describe(args: &ClusterDescribeArgs, survey: ClusterStatus, output: OutputFormat) -> Result<(), CommandError> {
-    let (survey, overview) = load_overview(survey).await?;
+    let (survey, overview) = current_overview::load(survey).await?;
     if output.json {
         output.line("", &overview::json(&overview))?
     } else {
@@ -139,24 +139,6 @@ async fn describe(args: &ClusterDescribeArgs, survey: ClusterStatus, output: Out
             Err(CommandError::failed(format!("the cluster has {}", plural(problems as u64, "problem"))))
         }
         (None, _) => Ok(()),
-    }
-}
-
-/// Returns the overview with its status. Begins again if nodes fail meanwhile, instead of waiting for their answers.
-async fn load_overview(mut survey: ClusterStatus) -> Result<(ClusterStatus, ClusterOverview), RequestError> {
-    // A node that fails again and again must not keep the command from its end.
-    let mut restarts_left = survey.answers.0.len();
-    loop {
-        let load = async {
-            let mut overview = ClusterOverview::load(&survey).await?;
-            overview.add_replica_reports(&survey).await;
-            Ok(overview)
-        };
-        survey = tokio::select! {
-            loaded = load => return loaded.map(|overview| (survey, overview)),
-            later = survey.worsened(), if restarts_left > 0 => later?,
-        };
-        restarts_left -= 1;
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tests repairs of compacted logs, whose replicas are compacted at different times: the last committed record of each
 //! key is there afterwards, and no deleted key is back.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use host::{Disk, OpenMode, SimDisk};
@@ -95,7 +96,7 @@ impl Replicas {
 
     fn damage_and_repair(&mut self, at: usize) {
         self.logs.iter_mut().for_each(|log| log.flush().unwrap());
-        let [damaged, good] = &self.logs;
+        let [damaged, good] = &mut self.logs;
         let stable = damaged.reader().last_stable(damaged.reader().end()).offset;
         let sealed = damaged.reader().sealed_segments();
         let ends = sealed.iter().skip(1).map(|next| next.base_offset);
@@ -112,10 +113,13 @@ impl Replicas {
         file.write_all_at(&[!bytes[position]], position as u64).unwrap();
         let replica = replica(good.reader());
         let run = SegmentRepairOptions { is_compacted: true, ..repair_run(damaged, &replica, Timestamp(self.now)) };
-        for (base_offset, _) in check_all(damaged) {
-            damaged.scrub().repair(base_offset, &run).unwrap();
+        let (found, scrub, damaged) = (check_all(damaged), damaged.scrub(), RefCell::new(damaged));
+        let correct_transactions = &|audit| damaged.borrow_mut().correct_transactions(audit);
+        for (base_offset, _) in found {
+            scrub.repair(base_offset, &SegmentRepairOptions { correct_transactions, ..run }).unwrap();
         }
-        assert_eq!(damaged.damage(), []);
+        let reader = damaged.borrow().reader();
+        assert_eq!((reader.damaged_segments(), reader.last_stable(reader.end()).offset), (0, stable));
     }
 }
 

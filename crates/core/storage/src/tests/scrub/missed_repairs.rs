@@ -240,6 +240,8 @@ fn a_second_repair_marks_what_stays_given_up_when_other_records_come_back() {
         revoke_all(&mut log);
         assert_eq!(give_up_as(is_compacted, &mut log, &originals[1..]), [Offset(0)..Offset(3)]);
         assert_eq!(read_all(&log.reader()).unwrap()[1..], originals[1..]);
+        let compared: Vec<_> = log.listed_repairs().unwrap().into_iter().map(|repair| repair.offsets).collect();
+        assert_eq!(compared, [Offset(0)..Offset(3), Offset(3)..Offset(9)]);
     }
 }
 

@@ -44,6 +44,7 @@ fn consumer(read_committed: bool) -> FetchRequester {
     FetchRequester::Consumer {
         leaseless_at: None,
         is_copy: false,
+        is_node: false,
         nearer: Box::default(),
         read_committed,
         authorization: ClientAuthorization::default(),

@@ -37,6 +37,7 @@ fn consumer() -> FetchRequester {
     FetchRequester::Consumer {
         leaseless_at: None,
         is_copy: false,
+        is_node: false,
         nearer: Box::default(),
         read_committed: false,
         authorization: ClientAuthorization::default(),

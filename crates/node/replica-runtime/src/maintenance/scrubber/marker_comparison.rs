@@ -104,7 +104,14 @@ impl Scrubber {
             Verdict::Equal => Ok(()),
             Verdict::OutdatedMarkers(offsets) => disown(&|log| log.revoke_markers(&offsets)),
             Verdict::OutdatedRecords => disown(&|log| log.give_up_records(repair)),
-            Verdict::Unknown(offset, obstacle) => Err((offset, obstacle)),
+            Verdict::Unknown(offset, obstacle) => {
+                if obstacle == Obstacle::Unreadable {
+                    // Either one may not know its damage yet.
+                    partition.verify_from(offset);
+                    replicas.report_damage(leader, name, offset);
+                }
+                Err((offset, obstacle))
+            }
         }
     }
 
@@ -139,10 +146,9 @@ fn own_batches(partition: &Partition, offset: Offset) -> Option<Vec<u8>> {
 
 /// Returns the batches in `bytes` up to the first one that is damaged, or at which this log will be truncated.
 fn of_same_history<'b>(partition: &Partition, bytes: &'b [u8]) -> impl Iterator<Item = Batch<'b>> {
-    record::batches(bytes).map_while(Result::ok).take_while(|batch| {
-        ReplicatedBatches::check(batch.bytes()).is_ok()
-            && batch.header().partition_leader_epoch == partition.epoch_at(batch.header().last_offset())
-    })
+    record::batches(bytes)
+        .map_while(Result::ok)
+        .take_while(|batch| ReplicatedBatches::check(batch.bytes()).is_ok() && partition.has_epoch_of(batch))
 }
 
 /// Returns what the `batches` say that a read from `offset` has returned; `None` if they don't reach that offset.

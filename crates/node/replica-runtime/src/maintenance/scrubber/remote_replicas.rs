@@ -1,15 +1,15 @@
 //! Reads partitions on other brokers, for repairs.
 //!
 //! The requests are those of a consumer. Every replica answers them from Fetch 11 on (KIP-392), whether it leads the
-//! partition or not, up to the high watermark that it knows. That holds for Apache Kafka's brokers, too. Only
-//! an unclean repair also sends SalvageBatches.
+//! partition or not, up to the high watermark that it knows. That holds for Apache Kafka's brokers, too. An unclean repair
+//! also sends SalvageBatches, and so does any reader that gets damaged batches.
 
 use std::io;
 use std::ops::{Range, RangeInclusive};
 use std::time::Duration;
 
 use net::outgoing::ResponseFrame;
-use record::{BrokerId, Offset, ProducerId};
+use record::{BrokerId, Offset, ProducerId, ReplicatedBatches};
 use storage::{AbortedTransaction, RepairSourceRecords};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::sleep;
@@ -76,7 +76,11 @@ impl RepairReplicas<'_> {
         let fetch = |min_bytes| self.fetch(broker, key, from, isolation_level, min_bytes..=max_bytes.cast_signed());
         let records = fetch(1)?;
         // Only a fetch that waits for no bytes tells a gap from records that tiered storage has not sent yet.
-        if records.batches.is_empty() { fetch(0) } else { Ok(records) }
+        let records = if records.batches.is_empty() { fetch(0)? } else { records };
+        if ReplicatedBatches::check(&records.batches).is_err() {
+            self.report_damage(broker, key, from);
+        }
+        Ok(records)
     }
 
     fn fetch(
@@ -98,6 +102,7 @@ impl RepairReplicas<'_> {
             min_bytes: *bytes.start(),
             max_bytes: *bytes.end(),
             isolation_level,
+            is_repair: true,
             topics: vec![FetchTopic { topic: "", topic_id, partitions: vec![partition].into() }].into(),
             ..FetchRequest::default()
         };
@@ -125,6 +130,12 @@ impl RepairReplicas<'_> {
             ErrorCode::KAFKA_STORAGE_ERROR => Err(io::Error::new(io::ErrorKind::InvalidData, "its replica is offline")),
             code => Err(io::Error::other(format!("it responds {code}"))),
         }
+    }
+
+    /// Makes `broker` verify its batches from `offset` on, as it does for each SalvageBatches. It has sent them without
+    /// a look, and so may not know of their damage.
+    pub fn report_damage(&self, broker: BrokerId, key: PartitionKey, offset: Offset) {
+        let _ = self.salvage(broker, key, &(offset..offset));
     }
 
     /// Blocks until `call` has ended, or the node stops. `silence` is the error without a response.

@@ -106,8 +106,7 @@ impl<'a> UncleanSource<'a> {
     /// Returns whether `batch` is intact and of this log's history. A replica may not know its damage yet, and one that
     /// is out of sync may have other records at the same offsets.
     fn is_usable(&self, batch: &Batch<'_>) -> bool {
-        ReplicatedBatches::check(batch.bytes()).is_ok()
-            && batch.header().partition_leader_epoch == self.partition.epoch_at(batch.header().last_offset())
+        ReplicatedBatches::check(batch.bytes()).is_ok() && self.partition.has_epoch_of(batch)
     }
 
     fn key(&self) -> PartitionKey {

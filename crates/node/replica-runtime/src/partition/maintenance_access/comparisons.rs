@@ -11,8 +11,14 @@ impl Partition {
     /// Requests a comparison if the locked `log` of this follower may have an unclean repair.
     pub(in crate::partition) fn compare_if_repaired(&self, log: &mut Log) {
         if !log.listed_repairs().is_ok_and(|repairs| repairs.is_empty()) {
-            self.comparisons.add();
+            self.request_comparison();
         }
+    }
+
+    /// Requests a comparison. The caller holds the lock of the log.
+    pub(super) fn request_comparison(&self) {
+        self.comparisons.add();
+        self.scrubber.wake();
     }
 
     /// Returns whether this follower may differ from its leader. A replica that is being added is compared afterwards,

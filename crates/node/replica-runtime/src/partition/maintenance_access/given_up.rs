@@ -94,7 +94,7 @@ impl Partition {
         if announcements.is_empty() {
             return Ok(true);
         }
-        self.comparisons.add();
+        self.request_comparison();
         let damaged = self.is_being_added().then(|| self.reader.damaged_segments());
         // A new copy that is all from this leader has given-up records only if the leader has got them back.
         if damaged.is_none() || copy.empty_in != epoch {

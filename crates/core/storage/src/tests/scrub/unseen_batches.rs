@@ -1,0 +1,103 @@
+//! Tests of repairs that bring records or markers of transactions which the log has never seen.
+
+use std::cell::RefCell;
+
+use proptest::prelude::*;
+use record::TransactionResult::{Abort, Commit};
+use record::{Batch, ReplicatedBatches};
+
+use super::*;
+use crate::tests::transactions::Action::{self, End, Plain, Write};
+use crate::tests::transactions::{TransactionModel, action, committed};
+
+/// Returns a log with the batches of `leader`, but with only a marker at the offsets `gap`, which it has disowned.
+fn copy_without(sim: &SimDisk, leader: &Log, gap: &Range<i64>) -> Log {
+    let note = GivenUpAnnouncement { offsets: Offset(gap.start)..Offset(gap.end), compacted_to: Offset(0) };
+    let mut marker = record::with_given_up(&record::placeholder_marker(Offset(gap.end - 1)), &note, 0);
+    marker[12..16].copy_from_slice(&EPOCH.0.to_be_bytes());
+    let mut copy = create(sim, small());
+    for batch in read_all(&leader.reader()).unwrap() {
+        let bytes = if batch.base == gap.end - 1 { &marker } else { &batch.bytes };
+        if !gap.contains(&batch.next) || batch.next == gap.start {
+            copy.append_as_follower(&ReplicatedBatches::check(bytes).unwrap(), NOW).unwrap();
+        }
+    }
+    assert!(copy.revoke_markers(&note.offsets));
+    copy
+}
+
+/// Repairs all segments of `log` with the records of `leader`, also those behind an open transaction.
+fn repair_from(log: &mut Log, leader: &Log, is_compacted: bool) {
+    let (batches, end) = (read_all(&leader.reader()).unwrap(), leader.reader().end().offset);
+    let replica = |from: Offset| {
+        let rest = batches.iter().filter(|batch| batch.next > from.0).flat_map(|batch| batch.bytes.clone());
+        Ok(RepairSourceRecords { batches: rest.collect(), aborted: Vec::new(), end })
+    };
+    let run = SegmentRepairOptions { is_compacted, ..repair_run(log, &replica, NOW) };
+    let (reader, log) = (log.reader(), RefCell::new(log));
+    let correct_transactions = &|audit| log.borrow_mut().correct_transactions(audit);
+    for segment in reader.sealed_segments().into_iter().filter(|segment| segment.is_damaged) {
+        let scrub = log.borrow().scrub();
+        scrub.repair(segment.base_offset, &SegmentRepairOptions { stable: end, correct_transactions, ..run }).unwrap();
+    }
+}
+
+/// Checks that a copy without the offsets `gap` has the results of the `actions` after its repair, whatever crashes.
+fn assert_gets_results(actions: &[Action], gap: &Range<i64>) {
+    let (mut leader, mut model, sim) = (create(&SimDisk::new(), small()), TransactionModel::default(), SimDisk::new());
+    actions.iter().for_each(|action| model.run(&mut leader, *action));
+    let mut copy = copy_without(&sim, &leader, gap);
+    sim.forget_history();
+    repair_from(&mut copy, &leader, false);
+    assert_eq!(committed(&copy.reader()), model.expected());
+    for (at, crashed) in sim.crash_points().enumerate() {
+        let lost_all = crashed.power_failure(PowerLossOutcome::None);
+        for (disk, stop) in [(&crashed, LastShutdown::ProcessCrash), (&lost_all, LastShutdown::PowerFailure)] {
+            let mut restarted = open(disk, small(), stop);
+            restarted.flush().unwrap();
+            // As the comparison does that follows each start.
+            assert!(restarted.revoke_markers(&(Offset(gap.start)..Offset(gap.end))));
+            repair_from(&mut restarted, &leader, false);
+            assert_eq!(committed(&restarted.reader()), model.expected(), "{stop:?} at {at}");
+        }
+    }
+    // The transactions that are still open end as they do on the leader.
+    let end = leader.reader().end().offset.0;
+    (1..5).for_each(|id| model.run(&mut leader, End(id, Abort)));
+    let later = read_all(&leader.reader()).unwrap().split_off(end as usize);
+    assert!(later.iter().all(|one| Batch::parse(&one.bytes).unwrap().header().attributes.is_control()));
+    copy.append_as_follower(&ReplicatedBatches::check(&bytes_of(&later)).unwrap(), NOW).unwrap();
+    assert_eq!(committed(&copy.reader()), model.expected());
+}
+
+#[test]
+fn records_and_markers_that_come_back_have_their_effect_on_later_segments() {
+    let (plain, later) = ([Plain; 12], [Write(2), End(2, Abort), Write(1)]);
+    for (first, last) in [
+        ([Plain, Write(1), Plain], End(1, Abort)),
+        ([Plain, Write(1), Plain], Plain),
+        ([Write(1), End(1, Commit), Plain], End(1, Abort)),
+        ([Write(1), End(1, Abort), Plain], End(1, Commit)),
+    ] {
+        assert_gets_results(&[&first[..], &plain, &later, &plain, &[last]].concat(), &(1..3));
+    }
+}
+
+#[test]
+fn a_compacted_log_hides_aborted_records_that_come_back_but_waits_for_no_marker_that_is_gone() {
+    let (mut leader, mut model) = (create(&SimDisk::new(), small()), TransactionModel::default());
+    let actions = [&[Plain, Write(1), Write(2), Plain][..], &[Plain; 12], &[End(1, Abort)]].concat();
+    actions.iter().for_each(|action| model.run(&mut leader, *action));
+    let mut copy = copy_without(&SimDisk::new(), &leader, &(1..4));
+    repair_from(&mut copy, &leader, true);
+    assert_eq!(committed(&copy.reader()), ([0].into_iter().chain(2..16).collect(), 17));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(12))]
+
+    #[test(long)]
+    fn any_batches_may_come_back(actions in prop::collection::vec(action(), 20..50), start in 0..12_i64, len in 1..8_i64) {
+        assert_gets_results(&actions, &(start..start + len));
+    }
+}
