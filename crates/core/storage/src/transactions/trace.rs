@@ -16,7 +16,7 @@ use super::AbortedTransaction;
 pub(crate) struct TransactionTrace {
     /// The first offset of each open transaction, and its latest batch if that was seen.
     open: BTreeMap<ProducerId, (Offset, Option<BatchHeader>)>,
-    /// The same first offsets, in order.
+    /// The first offsets of the open transactions, in order.
     starts: BTreeSet<Offset>,
     /// The offset below which all transactions of a producer have ended.
     ended_below: BTreeMap<ProducerId, Offset>,

@@ -1,8 +1,8 @@
 //! Reads partitions on other brokers, for repairs.
 //!
 //! The requests are those of a consumer. Every replica answers them from Fetch 11 on (KIP-392), whether it leads the
-//! partition or not, up to the high watermark that it knows. That holds for Apache Kafka's brokers, too. An unclean repair
-//! also sends SalvageBatches, and so does any reader that gets damaged batches.
+//! partition or not, up to the high watermark that it knows. That holds for Apache Kafka's brokers, too. An unclean
+//! repair also sends SalvageBatches, and so does any reader that gets damaged batches.
 
 use std::io;
 use std::ops::{Range, RangeInclusive};
