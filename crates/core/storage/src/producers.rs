@@ -213,17 +213,27 @@ impl ProducerStates {
         self.0.iter().filter_map(|(id, producer)| Some((*id, producer.transaction_start?)))
     }
 
+    /// Returns a header for the first batch of each open transaction, with only its producer and its offset.
+    pub(crate) fn transaction_headers(&self) -> BTreeMap<ProducerId, BatchHeader> {
+        let attributes = record::Attributes::new(record::Compression::None, true, false);
+        let blank = BatchHeader { attributes, base_sequence: -1, ..BatchHeader::decode(&[0; record::HEADER_LEN]) };
+        let header = |(&producer_id, producer): (&ProducerId, &ProducerState)| {
+            let (base_offset, producer_epoch) = (producer.transaction_start?, producer.epoch);
+            let max_timestamp = producer.timestamp;
+            Some((producer_id, BatchHeader { base_offset, producer_id, producer_epoch, max_timestamp, ..blank }))
+        };
+        self.0.iter().filter_map(header).collect()
+    }
+
     /// Corrects the open transactions by a `trace` up to the same offset. Returns whether any was wrong.
     pub(crate) fn correct_transactions(&mut self, trace: &TransactionTrace) -> bool {
         let wrong = trace.correct_open(&self.transaction_starts().collect());
-        for (id, start, latest) in &wrong {
+        for (id, right) in &wrong {
             let last_offset = self.0.get(id).and_then(ProducerState::last_offset);
-            if let Some(latest) = latest.filter(|latest| Some(latest.last_offset()) > last_offset) {
+            if let Some((_, latest)) = right.filter(|(_, latest)| Some(latest.last_offset()) > last_offset) {
                 self.update(&latest, latest.base_offset);
             }
-            if start.is_some() || self.0.contains_key(id) {
-                self.0.entry(*id).or_insert_with(|| ProducerState::new(ProducerEpoch(0))).transaction_start = *start;
-            }
+            self.0.entry(*id).and_modify(|producer| producer.transaction_start = right.map(|(first, _)| first));
         }
         !wrong.is_empty()
     }

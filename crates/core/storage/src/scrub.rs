@@ -216,7 +216,7 @@ impl LogScrub {
         self.with_repair(base_offset, run, true, |repair| {
             let with_own_file = |offsets: &_| Ok(overwritten_file::earliest(salvage(offsets)?, self.salvage(offsets)?));
             let salvage = if repair.segment.is_overwritten() { &with_own_file } else { salvage };
-            unclean_repair::run(repair, (salvage, announce), &self.open_transactions)
+            unclean_repair::run(repair, (salvage, announce))
         })
     }
 
@@ -266,6 +266,7 @@ impl LogScrub {
             compacted_to,
             truncations,
             has_transactions: self.has_transactions,
+            still_open: &self.open_transactions,
         })
     }
 

@@ -211,7 +211,8 @@ impl Attributes {
         Attributes(self.0 & !DELETE_HORIZON)
     }
 
-    pub(crate) fn new(compression: Compression, transactional: bool, control: bool) -> Attributes {
+    /// Returns the attributes of a batch whose records have the timestamps of their producer.
+    pub fn new(compression: Compression, transactional: bool, control: bool) -> Attributes {
         let flag = |on: bool, bit: i16| if on { bit } else { 0 };
         Attributes(i16::from(compression.id()) | flag(transactional, TRANSACTIONAL) | flag(control, CONTROL))
     }

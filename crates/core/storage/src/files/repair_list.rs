@@ -5,6 +5,7 @@
 //! announcement. The last two are -1 until the announcement is appended to the log.
 
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
 use host::Disk;
@@ -58,6 +59,11 @@ pub(crate) fn load(disk: &Disk, dir: &Path) -> io::Result<Vec<ListedRepair>> {
         tracing::warn!(file = %path.display(), "the list of unclean repairs is damaged, and is ignored");
         Vec::new()
     }))
+}
+
+/// Returns the offsets that the repairs of the log in `dir` have given up.
+pub(crate) fn offsets(disk: &Disk, dir: &Path) -> io::Result<Vec<Range<Offset>>> {
+    Ok(load(disk, dir)?.into_iter().map(|listed| listed.announcement.offsets).collect())
 }
 
 /// Replaces the list of the log in `dir`, durably.

@@ -50,8 +50,12 @@ impl<'a> AbortMarkers<'a> {
     /// Returns whether `batch` is an expected marker that a compaction of the other replica has emptied. Consumers
     /// ignore such a batch.
     pub(super) fn is_emptied(&self, batch: &Batch<'_>) -> bool {
-        self.expected.front().is_some_and(|next| next.last_offset == batch.header().base_offset)
-            && TransactionMarker::read(batch).is_none()
+        self.is_next_at(batch.header().base_offset) && TransactionMarker::read(batch).is_none()
+    }
+
+    /// Returns whether the next marker that is not written yet has this `offset`.
+    pub(super) fn is_next_at(&self, offset: Offset) -> bool {
+        self.expected.front().is_some_and(|next| next.last_offset == offset)
     }
 }
 

@@ -10,22 +10,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
 
-use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, TransactionResult};
+use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, TransactionMarker, TransactionResult};
 
 use super::abort_markers::new_marker;
 use super::error::SegmentRepairError;
 use super::repair::SegmentRepair;
 use crate::compaction::CompactionError;
 use crate::producers::ProducerStates;
-use crate::reader::aborted_transactions::producers_from;
+use crate::reader::aborted_transactions::{producers_from, producers_up_to};
 use crate::reader::batch_listing::is_aborted;
 use crate::transactions::AbortedTransaction;
 
 /// The transactions of a log at the offset up to which a repair has written its segment.
 pub(super) struct LostMarkers<'a> {
     repair: &'a SegmentRepair<'a>,
-    /// The first offset of each transaction that is open at the end of the log.
-    still_open: &'a BTreeMap<ProducerId, Offset>,
     aborted: Vec<AbortedTransaction>,
     /// The offset below which `aborted` has all markers.
     known_end: Offset,
@@ -39,30 +37,40 @@ pub(super) struct LostMarkers<'a> {
 
 impl<'a> LostMarkers<'a> {
     /// Reads the batch headers in front of the damaged segment.
-    pub(super) fn new(
-        repair: &'a SegmentRepair<'a>,
-        still_open: &'a BTreeMap<ProducerId, Offset>,
-        padding: usize,
-    ) -> Result<LostMarkers<'a>, CompactionError> {
-        let (reader, start) = (repair.reader, repair.reader.log_start_offset());
-        let known_end = reader.end().offset;
-        let aborted = reader.known_aborted(&(start..known_end))?;
-        let behind = || producers_from(repair.segment.files(), repair.end);
-        let behind_lost_index = repair.segment.may_lack_aborts(repair.end)?.then(behind).transpose()?;
-        let mut markers = LostMarkers {
-            repair,
-            still_open,
-            aborted,
-            known_end,
-            behind_lost_index,
-            unended: BTreeMap::new(),
-            padding,
-        };
-        visit_batches(repair, start..repair.segment.base_offset, |header, _| {
+    pub(super) fn new(repair: &'a SegmentRepair<'a>, padding: usize) -> Result<LostMarkers<'a>, CompactionError> {
+        let (mut markers, base_offset) =
+            (LostMarkers::with_unended(repair, BTreeMap::new())?, repair.segment.base_offset);
+        visit_batches(repair, repair.reader.log_start_offset()..base_offset, |header, _| {
             markers.see(header);
             ControlFlow::Continue(())
         })?;
-        Ok(markers)
+        // A follower may wait for the marker of a transaction whose records are deleted or given up.
+        let (producers, from) = producers_up_to(repair.segment.files(), base_offset)?;
+        let mut unended = if from == base_offset { producers.transaction_headers() } else { BTreeMap::new() };
+        unended.append(&mut markers.unended);
+        Ok(LostMarkers { unended, padding, ..markers })
+    }
+
+    /// Begins where the transactions with these latest batches are `unended`.
+    pub(super) fn with_unended(
+        repair: &'a SegmentRepair<'a>,
+        unended: BTreeMap<ProducerId, BatchHeader>,
+    ) -> Result<LostMarkers<'a>, CompactionError> {
+        let (reader, known_end) = (repair.reader, repair.reader.end().offset);
+        let aborted = reader.known_aborted(&(reader.log_start_offset()..known_end))?;
+        let behind = || producers_from(repair.segment.files(), repair.end);
+        let behind_lost_index = repair.segment.may_lack_aborts(repair.end)?.then(behind).transpose()?;
+        Ok(LostMarkers { repair, aborted, known_end, behind_lost_index, unended, padding: 0 })
+    }
+
+    /// Returns a marker for each transaction that is known to be committed, and gets no such marker from `from` on.
+    pub(super) fn commits_before(&self, from: Offset) -> Result<Vec<(ProducerId, Vec<u8>)>, CompactionError> {
+        let lacking = if self.behind_lost_index.is_some() { Vec::new() } else { self.without_commit_marker(from)? };
+        Ok(self
+            .by_urgency(lacking, from)
+            .into_iter()
+            .map(|id| (id, self.marker(TransactionResult::Commit, id)))
+            .collect())
     }
 
     /// Takes note of the next batch.
@@ -85,21 +93,26 @@ impl<'a> LostMarkers<'a> {
     /// log that ends with the gap. Each names the gap, so that links and backups notice if its records come back.
     pub(super) fn all_in(&self, gap: &Range<Offset>) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
         let mut markers = self.aborts_in(gap);
-        let (result, mut ended) = match &self.behind_lost_index {
+        let (result, ended) = match &self.behind_lost_index {
             Some(behind) => (TransactionResult::Abort, self.without_result(behind, gap.end)?),
             None => (TransactionResult::Commit, self.without_commit_marker(gap.end)?),
         };
-        // Each of these must come before its producer's next abort.
-        let later_aborts = || self.aborted.iter().filter(|one| one.last_offset >= gap.start);
-        ended.sort_by_cached_key(|id| later_aborts().position(|one| one.producer_id == *id).unwrap_or(usize::MAX));
         let free = (gap.start.0..gap.end.0).map(Offset).filter(|offset| !markers.contains_key(offset));
-        let ends = ended.into_iter().zip(free).map(|(id, at)| (at, self.marker(result, id)));
+        let ends =
+            self.by_urgency(ended, gap.start).into_iter().zip(free).map(|(id, at)| (at, self.marker(result, id)));
         markers.extend(ends.collect::<Vec<_>>());
         let log = self.repair.reader.log_name();
         markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_in(&log, *last));
         let announcement = self.repair.announcement(gap);
         markers.values_mut().for_each(|marker| *marker = record::with_given_up(marker, &announcement, self.padding));
         Ok(markers)
+    }
+
+    /// Sorts producers by their next abort from `from` on, before which their markers must come.
+    fn by_urgency(&self, mut ids: Vec<ProducerId>, from: Offset) -> Vec<ProducerId> {
+        let later_aborts = || self.aborted.iter().filter(|one| one.last_offset >= from);
+        ids.sort_by_cached_key(|id| later_aborts().position(|one| one.producer_id == *id).unwrap_or(usize::MAX));
+        ids
     }
 
     /// Returns and logs the producers whose transaction is not known to be aborted, to be open `behind` the segment, or
@@ -159,7 +172,7 @@ impl<'a> LostMarkers<'a> {
             }
             if header.attributes.is_control()
                 && let Some(latest) = sought.remove(&header.producer_id)
-                && self.aborts_before(&latest, header.next_offset())
+                && (self.aborts_before(&latest, header.next_offset()) || !self.commits_at(header.base_offset))
             {
                 lacking.push(header.producer_id);
             }
@@ -170,7 +183,13 @@ impl<'a> LostMarkers<'a> {
 
     fn is_committed(&self, batch: &BatchHeader) -> bool {
         !is_aborted(batch, &self.aborted)
-            && self.still_open.get(&batch.producer_id).is_none_or(|first| *first > batch.base_offset)
+            && self.repair.still_open.get(&batch.producer_id).is_none_or(|first| *first > batch.base_offset)
+    }
+
+    /// Returns whether the marker at `offset` is a commit. The index lacks the aborts of transactions without records.
+    fn commits_at(&self, offset: Offset) -> bool {
+        let commits = |marker: TransactionMarker| marker.result == TransactionResult::Commit;
+        self.repair.first_batch_is(offset, |batch| TransactionMarker::read(batch).is_some_and(commits))
     }
 
     /// Returns whether the producer of `batch` aborts a later transaction below `end`.

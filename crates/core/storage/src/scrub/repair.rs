@@ -1,17 +1,19 @@
 //! Writes a damaged segment again, and the older segments that have values of keys which its lost records deleted.
 
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use config_types::log::LogConfig;
-use record::{GivenUpAnnouncement, Offset};
+use record::{Batch, GivenUpAnnouncement, Offset, ProducerId};
 
 use super::abort_markers::{AbortMarkers, placed};
 use super::damaged_ranges::LostRecords;
 use super::error::SegmentRepairError;
 use super::intact_records::IntactRecords;
+use super::lost_markers::LostMarkers;
 use super::lost_tombstones::{DeletedKeySearch, LastOffsetsByKey, RepairRecordCounts};
 use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::unreadable;
@@ -26,8 +28,8 @@ use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
 use crate::read_error::ReadError;
-use crate::reader::LogReader;
 use crate::reader::aborted_transactions::TransactionReplay;
+use crate::reader::{LogReader, ReadOptions};
 use crate::recovery;
 use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::transactions::{AbortedTransaction, TransactionTrace};
@@ -54,6 +56,8 @@ pub(super) struct SegmentRepair<'a> {
     pub(super) truncations: u64,
     /// `true` if any producer of the log has an open transaction, or has ended one.
     pub(super) has_transactions: bool,
+    /// The first offset of each transaction that is open at the end of the log.
+    pub(super) still_open: &'a BTreeMap<ProducerId, Offset>,
 }
 
 impl SegmentRepair<'_> {
@@ -156,6 +160,8 @@ impl SegmentRepair<'_> {
             log_start_offset: self.reader.log_start_offset(),
             compacted_to: self.compacted_to,
             markers: AbortMarkers::new(self.aborted()?, self.epochs, run.now),
+            commits: VecDeque::new(),
+            epochs: self.epochs,
             has_gaps: false,
             has_given_up: false,
             repairs: Vec::new(),
@@ -166,6 +172,12 @@ impl SegmentRepair<'_> {
         let mut position = 0;
         for records in self.lost {
             copy_intact(position..records.positions.start, output)?;
+            // Without its marker, a transaction would get the result of its producer's next one.
+            let unended = output.trace.as_ref().map(TransactionTrace::known_unended).unwrap_or_default();
+            restore.commits = match run.is_compacted && !unended.is_empty() {
+                true => LostMarkers::with_unended(self, unended)?.commits_before(records.offsets.end)?.into(),
+                false => VecDeque::new(),
+            };
             restore.write(&records.offsets, output)?;
             position = records.positions.end;
         }
@@ -196,6 +208,13 @@ impl SegmentRepair<'_> {
             return Err(SegmentRepairError::GivenUp);
         }
         Ok(self.dir.watch(shared.allow_gaps_below(&mut sealed, self.end))?)
+    }
+
+    /// Returns whether the first batch of the log from `offset` on is intact, and `is_wanted`.
+    pub(super) fn first_batch_is(&self, offset: Offset, is_wanted: impl FnOnce(&Batch<'_>) -> bool) -> bool {
+        let (options, mut bytes) = (ReadOptions { max_bytes: 1, ..ReadOptions::up_to(self.reader.end()) }, Vec::new());
+        self.reader.read(offset, options).ok().flatten().is_some_and(|slice| slice.read_into(&mut bytes).is_ok())
+            && Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok() && is_wanted(&batch))
     }
 
     /// Returns a reader of the intact batches at `positions`; `None` if there are none, as in a removed file.

@@ -8,11 +8,12 @@
 //! The other replica may be compacted meanwhile. That does no harm, because the lost records are read again after the
 //! keys: whatever is still there then has no later record, unless its key was seen.
 
+use std::collections::VecDeque;
 use std::ops::Range;
 
-use record::{Batch, GivenUpAnnouncement, Offset};
+use record::{Batch, GivenUpAnnouncement, Offset, ProducerId};
 
-use super::abort_markers::AbortMarkers;
+use super::abort_markers::{AbortMarkers, placed};
 use super::error::SegmentRepairError;
 use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::{KeyedRecord, ReplicaBatchReader, unreadable};
@@ -20,6 +21,7 @@ use crate::compaction::key_map::{OffsetMap, OffsetMapLimits};
 use crate::compaction::record_filter::{BatchRetentionDecision, CompactionRecordFilter, FilledOffsetMap};
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::compaction::transactions::CompactionTransactionTracker;
+use crate::leader_epochs::LeaderEpochs;
 use crate::producers::LastProducerBatches;
 
 /// Writes lost records to the repaired segment.
@@ -31,6 +33,9 @@ pub(super) struct LostRecordRestorer<'a> {
     pub(super) compacted_to: Offset,
     /// The abort markers in the segment.
     pub(super) markers: AbortMarkers<'a>,
+    /// The commit markers that records in front of the lost ones need, unless the other replica still has its own.
+    pub(super) commits: VecDeque<(ProducerId, Vec<u8>)>,
+    pub(super) epochs: &'a LeaderEpochs,
     /// `true` if some of the lost offsets have no records now.
     pub(super) has_gaps: bool,
     /// `true` if the other replica has markers for given-up records at the lost offsets.
@@ -50,7 +55,7 @@ impl LostRecordRestorer<'_> {
         let mapped = (wanted.start < self.compacted_to.min(wanted.end)).then(|| self.map_keys(&wanted)).transpose()?;
         let (run, last_batches) = (self.run, self.last_batches);
         let mut filter = mapped.as_ref().map(|mapped| filter(run, last_batches, mapped));
-        let mut written_to = wanted.start;
+        let (mut written_to, mut read_to) = (wanted.start, wanted.start);
         let mut source = ReplicaBatchReader::new(run.replica, wanted.clone());
         self.markers.skip_to(wanted.start);
         while let Some(batches) = source.next()? {
@@ -68,7 +73,10 @@ impl LostRecordRestorer<'_> {
                 }
                 let verdict =
                     filter.as_mut().map_or(Ok(BatchRetentionDecision::Keep), |filter| evaluate(filter, &batch))?;
-                self.markers.write_below(header.base_offset, output)?;
+                self.write_markers(read_to..header.base_offset, output)?;
+                read_to = header.next_offset();
+                // A later gap may lie within the next transaction.
+                self.commits.retain(|(id, _)| *id != header.producer_id);
                 if self.markers.is_emptied(&batch) {
                     continue;
                 }
@@ -85,7 +93,24 @@ impl LostRecordRestorer<'_> {
             }
         }
         self.has_gaps |= written_to < wanted.end;
-        self.markers.write_below(wanted.end, output)
+        self.write_markers(read_to..wanted.end, output)
+    }
+
+    /// Writes the markers that a compaction of the other replica may have removed from `gap`.
+    fn write_markers(
+        &mut self,
+        gap: Range<Offset>,
+        output: &mut CleanedSegmentWriter<'_>,
+    ) -> Result<(), SegmentRepairError> {
+        let mut offset = gap.start;
+        while offset < gap.end && !self.commits.is_empty() {
+            self.markers.write_below(offset, output)?;
+            if let Some((_, marker)) = self.commits.pop_front_if(|_| !self.markers.is_next_at(offset)) {
+                output.replace(&placed(marker, offset, self.epochs))?;
+            }
+            offset = offset + 1;
+        }
+        self.markers.write_below(gap.end, output)
     }
 
     /// Returns the last offset of each key that the other replica has at the offsets `lost`, up to the end of this

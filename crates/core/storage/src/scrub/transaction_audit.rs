@@ -14,6 +14,7 @@ use super::error::SegmentRepairError;
 use crate::compaction::IoThrottle;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::files::open_files::ReadMode;
+use crate::files::repair_list;
 use crate::producers::{ProducerStates, snapshot};
 use crate::reader::LogReader;
 use crate::reader::aborted_transactions::producers_up_to;
@@ -48,11 +49,12 @@ pub(super) fn trace_before(
     pace: IoThrottle<'_>,
 ) -> Result<Option<TransactionTrace>, SegmentRepairError> {
     let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
+    let given_up = repair_list::offsets(segment.files().disk(), segment.files().dir())?;
     if from < segment.base_offset && !has_transactions {
-        return Ok(Some(TransactionTrace::new(Offset(0), [].into_iter(), is_compacted)));
+        return Ok(Some(TransactionTrace::new(Offset(0), BTreeMap::new(), given_up, is_compacted)));
     }
-    let (mut trace, list) =
-        (TransactionTrace::new(from, producers.transaction_starts(), is_compacted), reader.segment_list());
+    let mut trace = TransactionTrace::new(from, producers.transaction_headers(), given_up, is_compacted);
+    let list = reader.segment_list();
     let earlier = list.from(from.max(reader.log_start_offset())).iter();
     for earlier in earlier.take_while(|earlier| earlier.base_offset < segment.base_offset) {
         if earlier.is_damaged() {
@@ -124,6 +126,7 @@ impl TransactionAudit {
             Err(error) if !is_loss(&error) => return Err(error),
             _ => {}
         }
+        self.trace.reach(end);
         let right = self.trace.correct_index(&noted);
         if right != noted {
             self.indexes.insert(segment.base_offset, right);

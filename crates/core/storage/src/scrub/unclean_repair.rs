@@ -22,23 +22,20 @@ use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::inventory::Inventory;
 use crate::files::repair_list;
-use crate::reader::{LogReader, ReadOptions};
 
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
 pub(super) fn run(
     repair: &SegmentRepair<'_>,
     (salvage, announce): (SalvageReplicas<'_>, AnnounceLoss<'_>),
-    open_transactions: &BTreeMap<ProducerId, Offset>,
 ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
     let (segment, inventory) = (repair.segment, Inventory::load(repair.dir.disk(), repair.segment.files().dir())?);
     let listed_size = inventory.within(&(segment.base_offset..repair.end)).first().map(|entry| entry.size);
     let (doubtful, mut padding) = (&overwritten_file::without_marker(repair)?, 0);
-    let listed = repair_list::load(repair.dir.disk(), segment.files().dir())?;
-    let earlier = &listed.into_iter().map(|listed| listed.announcement.offsets).collect::<Vec<_>>();
+    let earlier = &repair_list::offsets(repair.dir.disk(), segment.files().dir())?;
     loop {
         let (mut given_up, mut keeps_size) = (Vec::new(), false);
         let kept = repair.replace(segment, |output| {
-            let markers = LostMarkers::new(repair, open_transactions, padding)?;
+            let markers = LostMarkers::new(repair, padding)?;
             let mut writer = Writer {
                 repair,
                 salvage,
@@ -183,7 +180,8 @@ impl Writer<'_, '_> {
         let reaches_back = from < lost.start && lost.start > self.repair.reader.log_start_offset();
         // The list lacks the repairs of versions before 0.37, and a marker can't be read in a damaged segment.
         let is_listed = || self.earlier.iter().any(|given_up| given_up.start <= from && to <= given_up.end);
-        let is_marker = |offset| is_listed() || has_marker_at(self.repair.reader, offset);
+        let is_marker =
+            |offset| is_listed() || self.repair.first_batch_is(offset, |own| own.header().attributes.is_control());
         to > lost.start
             && (reaches_back && (self.follows_marker || is_marker(from)) || to > lost.end && is_marker(lost.end))
     }
@@ -229,12 +227,4 @@ impl Writer<'_, '_> {
         self.follows_marker = batch.header().attributes.is_control();
         Ok(self.output.keep(batch)?)
     }
-}
-
-/// Returns whether the first batch of a log from `offset` on can be read, and is a marker.
-fn has_marker_at(log: &LogReader, offset: Offset) -> bool {
-    let (found, mut bytes) =
-        (log.read(offset, ReadOptions { max_bytes: 1, ..ReadOptions::up_to(log.end()) }), Vec::new());
-    found.ok().flatten().is_some_and(|slice| slice.read_into(&mut bytes).is_ok())
-        && Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok() && batch.header().attributes.is_control())
 }

@@ -1,11 +1,12 @@
 //! Follows the transactions through the batches of a log, and corrects what the log has noted about them.
 //!
-//! A repair may bring records or markers that the log has never seen. But the batches alone don't tell everything
-//! either: the first records of a transaction may be compacted, deleted or given up. So a noted transaction counts,
-//! unless a marker has ended it. And a compaction may have removed a marker, so a transaction in a compacted log
-//! counts as open only if it is noted.
+//! A repair may bring records or markers that the log has never seen. But the batches don't tell everything either: a
+//! gap may have had the first records of a transaction, or its marker. So a noted transaction counts unless a marker
+//! has ended it, and records in front of a gap count only if they were once given up. A compacted log may have lost
+//! the markers of those too, so it gets no open transaction that it has not noted.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use record::{Batch, BatchHeader, Offset, ProducerId, TransactionMarker, TransactionResult};
 
@@ -14,17 +15,28 @@ use super::AbortedTransaction;
 /// The transactions at one position in a log. Each batch from there on moves the position forward.
 #[derive(Debug)]
 pub(crate) struct TransactionTrace {
-    /// The first offset of each open transaction, and its latest batch if that was seen.
-    open: BTreeMap<ProducerId, (Offset, Option<BatchHeader>)>,
-    /// The first offsets of the open transactions, in order.
-    starts: BTreeSet<Offset>,
+    unended: BTreeMap<ProducerId, Unended>,
     /// The offset below which all transactions of a producer have ended.
     ended_below: BTreeMap<ProducerId, Offset>,
     /// The offset at which the trace has begun. It stands in for a missing entry of `ended_below`.
     from: Offset,
+    /// The offset of the next batch, unless a gap comes first.
+    next: Offset,
+    /// The offsets that unclean repairs have given up.
+    given_up: Vec<Range<Offset>>,
     is_compacted: bool,
     /// The markers since the last correction of an index that may be aborts.
     ends: Vec<SeenEnd>,
+}
+
+/// A transaction whose marker has not come yet.
+#[derive(Debug)]
+struct Unended {
+    /// The offset of the first batch that counts.
+    first: Option<Offset>,
+    /// The offset of the first batch that was once given up.
+    first_returned: Option<Offset>,
+    latest: BatchHeader,
 }
 
 /// A marker that is no commit. A compaction may have emptied it.
@@ -51,47 +63,60 @@ impl SeenStart {
 }
 
 impl TransactionTrace {
-    /// Begins at the offset `from`, at which exactly the transactions with these first offsets are `open`.
+    /// Begins at the offset `from`, at which exactly the transactions with these first batches are `open`.
     pub(crate) fn new(
         from: Offset,
-        open: impl Iterator<Item = (ProducerId, Offset)>,
+        open: BTreeMap<ProducerId, BatchHeader>,
+        given_up: Vec<Range<Offset>>,
         is_compacted: bool,
     ) -> TransactionTrace {
-        let ended_below: BTreeMap<_, _> = open.collect();
-        let open = ended_below.iter().map(|(id, start)| (*id, (*start, None))).collect();
-        TransactionTrace {
-            open,
-            starts: ended_below.values().copied().collect(),
-            ended_below,
-            from,
-            is_compacted,
-            ends: Vec::new(),
-        }
+        let ended_below = open.iter().map(|(id, first)| (*id, first.base_offset)).collect();
+        let begun = |latest: BatchHeader| Unended { first: Some(latest.base_offset), first_returned: None, latest };
+        let unended = open.into_iter().map(|(id, first)| (id, begun(first))).collect();
+        TransactionTrace { unended, ended_below, from, next: from, given_up, is_compacted, ends: Vec::new() }
     }
 
     /// Returns whether the trace has met any transaction.
     pub(crate) fn has_any(&self) -> bool {
-        !self.open.is_empty() || !self.ended_below.is_empty()
+        !self.unended.is_empty() || !self.ended_below.is_empty()
+    }
+
+    /// Returns the latest batch of each transaction that has had no marker so far, unless it was once given up.
+    pub(crate) fn known_unended(&self) -> BTreeMap<ProducerId, BatchHeader> {
+        let known = self.unended.iter().filter(|(_, one)| one.first_returned.is_none());
+        known.map(|(id, one)| (*id, one.latest)).collect()
+    }
+
+    /// Takes note that no further batch lies below `offset`.
+    pub(crate) fn reach(&mut self, offset: Offset) {
+        if offset > self.next {
+            self.unended.values_mut().for_each(|one| one.first = one.first_returned);
+            self.next = offset;
+        }
     }
 
     /// Takes note of the next batch.
     pub(crate) fn see(&mut self, batch: &Batch<'_>) {
         let (header, producer_id, offset) = (batch.header(), batch.header().producer_id, batch.header().base_offset);
+        self.reach(offset);
+        self.next = header.next_offset();
         if producer_id < ProducerId(0) {
             return;
         }
         if header.attributes.is_control() {
             let (start, result) = (self.start_of(producer_id), TransactionMarker::read(batch).map(|one| one.result));
-            self.open.remove(&producer_id).inspect(|(first, _)| _ = self.starts.remove(first));
+            self.unended.remove(&producer_id);
             self.ended_below.insert(producer_id, offset + 1);
             if result != Some(TransactionResult::Commit) {
-                let last_stable_offset = self.starts.first().copied().unwrap_or(offset + 1);
+                let last_stable_offset = self.unended.values().filter_map(|one| one.first).min().unwrap_or(offset + 1);
                 self.ends.push(SeenEnd { producer_id, offset, is_abort: result.is_some(), start, last_stable_offset });
             }
         } else if header.attributes.is_transactional() {
-            let (first, latest) = self.open.entry(producer_id).or_insert((offset, None));
-            *latest = Some(*header);
-            self.starts.insert(*first);
+            let returned = self.given_up.iter().any(|offsets| offsets.contains(&offset)).then_some(offset);
+            let old = self.unended.get(&producer_id);
+            let first_returned = old.and_then(|old| old.first_returned).or(returned);
+            let first = old.and_then(|old| old.first).or(Some(offset));
+            self.unended.insert(producer_id, Unended { first, first_returned, latest: *header });
         }
     }
 
@@ -116,31 +141,28 @@ impl TransactionTrace {
     }
 
     /// Returns the producers for which `noted` has a wrong open transaction or lacks one. Each comes with the right
-    /// first offset, if it has a transaction, and with the latest batch of that.
+    /// first offset and the latest batch of its transaction, if it has one.
     pub(crate) fn correct_open(
         &self,
         noted: &BTreeMap<ProducerId, Offset>,
-    ) -> Vec<(ProducerId, Option<Offset>, Option<BatchHeader>)> {
-        let ids: BTreeSet<_> = noted.keys().chain(self.open.keys()).copied().collect();
+    ) -> Vec<(ProducerId, Option<(Offset, BatchHeader)>)> {
+        let ids: BTreeSet<_> = noted.keys().chain(self.unended.keys()).copied().collect();
         let wrong = ids.into_iter().filter_map(|id| {
-            let (noted, latest) = (noted.get(&id).copied(), self.open.get(&id).and_then(|(_, latest)| *latest));
-            let seen = self.start_of(id);
-            let first_batch = seen.first_batch.filter(|_| !self.is_compacted);
+            let (noted, seen) = (noted.get(&id).copied(), self.start_of(id));
+            let first_batch = seen.first_batch.filter(|_| noted.is_some() || !self.is_compacted);
             let right = SeenStart { first_batch, ..seen }.correct(noted);
-            (right != noted).then_some((id, right, latest))
+            (right != noted).then(|| (id, right.zip(self.unended.get(&id).map(|one| one.latest))))
         });
         wrong.collect()
     }
 
-    /// Returns whether batches were seen that belong to none of the `noted` transactions, and have no marker yet.
+    /// Returns whether batches count that belong to none of the `noted` transactions, and have no marker yet.
     pub(crate) fn has_unnoted(&self, noted: &BTreeMap<ProducerId, Offset>) -> bool {
-        self.open
-            .iter()
-            .any(|(id, (first, latest))| latest.is_some() && noted.get(id).is_none_or(|noted| noted > first))
+        self.unended.iter().any(|(id, one)| one.first.is_some() && !noted.contains_key(id))
     }
 
     fn start_of(&self, id: ProducerId) -> SeenStart {
         let earliest = self.ended_below.get(&id).copied().unwrap_or(self.from);
-        SeenStart { first_batch: self.open.get(&id).map(|(first, _)| *first), earliest }
+        SeenStart { first_batch: self.unended.get(&id).and_then(|one| one.first), earliest }
     }
 }

@@ -51,12 +51,18 @@ impl ClusterStatus {
     /// Asks the nodes until the state of the quorum is known, and each has the metadata that any had at first. Fails
     /// if no bootstrap address leads to a node.
     pub async fn take(client: &Client) -> Result<ClusterStatus, RequestError> {
+        ClusterStatus::take_with(client, Vec::new()).await
+    }
+
+    /// Takes the status, but waits only briefly for the nodes that `were_silent`.
+    async fn take_with(client: &Client, were_silent: Vec<BrokerId>) -> Result<ClusterStatus, RequestError> {
         let (begun, admin) = (Instant::now(), client.admin());
         let (address, first) = first_description(client).await?;
         let (sender, mut received) = mpsc::channel(16);
         let (answers, tasks) = (NodeStatuses::default(), JoinSet::new());
         let cluster = first.cluster_id.clone();
-        let mut asking = NodeStatusPoller { admin: admin.clone(), cluster, answers, first_offset: None, tasks, sender };
+        let mut asking =
+            NodeStatusPoller { admin: admin.clone(), cluster, answers, were_silent, first_offset: None, tasks, sender };
         asking.begin(&address, &first);
         let verdict = loop {
             let elapsed = begun.elapsed();
@@ -87,7 +93,9 @@ impl ClusterStatus {
     /// [`ClusterStatus::take`].
     pub async fn if_worsened(&self) -> Result<Option<ClusterStatus>, RequestError> {
         // On the old connections the questions could stand behind requests that wait for the quorum.
-        let later = ClusterStatus::take(&self.client.with_own_connections(self.client.client_id())).await?;
+        let client = self.client.with_own_connections(self.client.client_id());
+        let silent = self.answers.0.keys().copied().filter(|id| self.answers.is_silent(*id));
+        let later = ClusterStatus::take_with(&client, silent.collect()).await?;
         let has_failed = |id: &BrokerId| later.answers.is_silent(*id) && !self.answers.is_silent(*id);
         let is_worse = self.answers.0.keys().any(has_failed) || later.outage().is_some() && self.outage().is_none();
         Ok(is_worse.then_some(later))
@@ -120,6 +128,8 @@ struct NodeStatusPoller {
     /// The id of the cluster that the first node has named.
     cluster: String,
     answers: NodeStatuses,
+    /// The nodes for which an earlier status has waited in vain.
+    were_silent: Vec<BrokerId>,
     /// The highest offset of the metadata in the first status of any node. Later ones could rise for ever.
     first_offset: Option<i64>,
     tasks: JoinSet<()>,
@@ -171,6 +181,7 @@ impl NodeStatusPoller {
         if self.answers.0.contains_key(&id) {
             return;
         }
+        let is_expected = is_expected && !self.were_silent.contains(&id);
         self.answers
             .0
             .insert(id, PolledNode { address: address.clone(), is_expected, answer: NodeStatusPollResult::Pending });

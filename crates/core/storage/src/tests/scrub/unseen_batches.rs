@@ -93,6 +93,67 @@ fn a_compacted_log_hides_aborted_records_that_come_back_but_waits_for_no_marker_
     assert_eq!(committed(&copy.reader()), ([0].into_iter().chain(2..16).collect(), 17));
 }
 
+/// Returns a log with these segments, of which the second one is damaged in its batch with this `number`.
+fn damaged_at(sim: &SimDisk, segments: [&[Action]; 3], number: usize) -> (Log, TransactionModel) {
+    let (mut log, mut model) = (create(sim, small()), TransactionModel::default());
+    for segment in segments {
+        segment.iter().for_each(|action| model.run(&mut log, *action));
+        log.seal().unwrap();
+    }
+    log.flush().unwrap();
+    let (disk, path) = (Disk::sim(sim.clone()), &files(sim, ".log")[1]);
+    let bytes = disk.read(path).unwrap();
+    let end: usize = record::batches(&bytes).take(number + 1).map(|batch| batch.unwrap().bytes().len()).sum();
+    disk.open(path, OpenMode::ReadWrite).unwrap().write_all_at(&[!bytes[end - 1]], end as u64 - 1).unwrap();
+    (log, model)
+}
+
+/// Repairs the second segment from a replica that has nothing there; uncleanly, unless the log `is_compacted`.
+fn repair_without_source(log: &mut Log, is_compacted: bool) {
+    let (base_offset, end) = (check_all(log)[0].0, log.reader().end().offset);
+    let nothing = |_| Ok(RepairSourceRecords { end, ..RepairSourceRecords::default() });
+    let (scrub, run, log) = (log.scrub(), repair_run(log, &nothing, NOW), RefCell::new(log));
+    let correct_transactions = &|audit| log.borrow_mut().correct_transactions(audit);
+    let run = SegmentRepairOptions { is_compacted, correct_transactions, ..run };
+    match is_compacted {
+        true => _ = scrub.repair(base_offset, &run).unwrap(),
+        false => _ = scrub.repair_uncleanly(base_offset, &run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap(),
+    }
+}
+
+#[test]
+fn a_lost_commit_marker_is_written_again_in_front_of_any_abort() {
+    for later in [&[End(1, Abort)][..], &[Write(1), End(1, Abort)], &[Plain]] {
+        for is_compacted in [false, true] {
+            let (mut log, model) = damaged_at(&SimDisk::new(), [&[Write(1)], &[End(1, Commit)], later], 0);
+            repair_without_source(&mut log, is_compacted);
+            let mut copy = create(&SimDisk::new(), small());
+            let bytes = bytes_of(&read_all(&log.reader()).unwrap());
+            copy.append_as_follower(&ReplicatedBatches::check(&bytes).unwrap(), NOW).unwrap();
+            for replica in [log, copy] {
+                assert_eq!(committed(&replica.reader()), model.expected(), "{later:?} {is_compacted}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_transaction_stays_ended_if_its_records_are_deleted_and_its_marker_is_lost() {
+    // The marker is above the log start offset, or below.
+    for (start, expected) in [(1, &[1, 3, 4][..]), (3, &[3, 4])] {
+        let segments = [&[Write(1)][..], &[Plain, End(1, Commit), Plain], &[Plain]];
+        let (mut log, _) = damaged_at(&SimDisk::new(), segments, 1);
+        let lost = check_all(&log);
+        log.advance_start(Offset(start)).unwrap();
+        let (scrub, run, log) =
+            (log.scrub(), repair_run(&log, &|_| Err(io::ErrorKind::NotFound.into()), NOW), RefCell::new(log));
+        let correct_transactions = &|audit| log.borrow_mut().correct_transactions(audit);
+        let run = SegmentRepairOptions { correct_transactions, ..run };
+        scrub.repair_uncleanly(lost[0].0, &run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap();
+        assert_eq!(committed(&log.borrow().reader()), (expected.to_vec(), 5), "{start}");
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(12))]
 
