@@ -203,6 +203,17 @@ impl LogReader {
         self.search_aborted(&self.segment_list(), records.start, records, ReadMode::MayBlock, |_, _| Ok(()))
     }
 
+    /// Returns the offsets of the damaged segments whose aborted transactions the log may not know.
+    pub(crate) fn lacking_aborts(&self) -> io::Result<Vec<Range<Offset>>> {
+        let (list, mut lacking) = (self.segment_list(), Vec::new());
+        for pair in list.from(self.log_start_offset()).windows(2) {
+            if pair[0].is_damaged() && pair[0].may_lack_aborts(pair[1].base_offset)? {
+                lacking.push(pair[0].base_offset..pair[1].base_offset);
+            }
+        }
+        Ok(lacking)
+    }
+
     /// Calls `check` with the number of each searched segment, and whether the search ends there.
     fn search_aborted(
         &self,

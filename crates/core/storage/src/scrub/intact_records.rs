@@ -12,6 +12,7 @@ use super::replica_reader::{KeyedRecord, visit_keys};
 use crate::compaction::CompactionError;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::reader::LogReader;
+use crate::reader::aborted_transactions::producers_up_to;
 use crate::segment::Segment;
 
 /// The committed records of a log outside of its known damage.
@@ -21,6 +22,16 @@ pub(super) struct IntactRecords<'a> {
     /// The offset of the marker of each aborted transaction, by its producer and its first offset. The marker itself
     /// may be lost.
     aborted: BTreeMap<(ProducerId, Offset), Offset>,
+    /// The places at which transactions may be aborted although the log doesn't know it.
+    doubts: Vec<LostResults>,
+}
+
+/// The transactions that may have ended in a segment which has lost its index of aborted ones.
+struct LostResults {
+    /// The offsets from the last snapshot in front of the segment to its end.
+    offsets: Range<Offset>,
+    /// The first offset of each transaction that is open in that snapshot.
+    open: BTreeMap<ProducerId, Offset>,
 }
 
 impl<'a> IntactRecords<'a> {
@@ -32,7 +43,12 @@ impl<'a> IntactRecords<'a> {
         let start = reader.log_start_offset();
         let aborted = reader.known_aborted(&(start..run.stable))?;
         let aborted = aborted.iter().map(|one| ((one.producer_id, one.first_offset), one.last_offset)).collect();
-        Ok(IntactRecords { reader, run, aborted })
+        let mut doubts = Vec::new();
+        for lacking in reader.lacking_aborts()? {
+            let (producers, from) = producers_up_to(reader.segment_list().all()[0].files(), lacking.start)?;
+            doubts.push(LostResults { offsets: from..lacking.end, open: producers.transaction_starts().collect() });
+        }
+        Ok(IntactRecords { reader, run, aborted, doubts })
     }
 
     pub(super) fn start(&self) -> Offset {
@@ -41,10 +57,11 @@ impl<'a> IntactRecords<'a> {
 
     /// Calls `visit` with each committed record at `offsets` that has a key, until `visit` returns `false`. Returns the
     /// offset at which a later call can continue: the one after that last record, or the end of `offsets`.
+    /// `visit` also gets whether the record may be aborted after all.
     pub(super) fn visit_keys(
         &self,
         offsets: Range<Offset>,
-        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<bool, SegmentRepairError>,
+        mut visit: impl FnMut(KeyedRecord<'_>, bool) -> Result<bool, SegmentRepairError>,
     ) -> Result<Offset, SegmentRepairError> {
         let (log_end, list) = (self.reader.end(), self.reader.segment_list());
         let mut end = offsets.end;
@@ -59,8 +76,9 @@ impl<'a> IntactRecords<'a> {
                     if batch.header().next_offset() <= offsets.start || !self.is_committed(batch.header()) {
                         continue;
                     }
+                    let may_be_aborted = self.may_be_aborted(batch.header());
                     visit_keys(&batch, |record| {
-                        if (offsets.start..end).contains(&record.offset) && !visit(record)? {
+                        if (offsets.start..end).contains(&record.offset) && !visit(record, may_be_aborted)? {
                             end = record.offset + 1;
                         }
                         Ok(())
@@ -69,6 +87,13 @@ impl<'a> IntactRecords<'a> {
             }
         }
         Ok(end)
+    }
+
+    fn may_be_aborted(&self, header: &BatchHeader) -> bool {
+        let concerns = |LostResults { offsets, open }: &LostResults| {
+            (*open.get(&header.producer_id).unwrap_or(&offsets.start)..offsets.end).contains(&header.base_offset)
+        };
+        header.attributes.is_transactional() && self.doubts.iter().any(concerns)
     }
 
     /// Returns whether consumers of committed records get the records of a batch.

@@ -165,6 +165,9 @@ impl<'a> LostMarkers<'a> {
     fn without_commit_marker(&self, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
         let (mut sought, mut lacking) = (self.unended.clone(), Vec::new());
         sought.retain(|_, latest| self.is_committed(latest));
+        if !sought.is_empty() {
+            self.forget_ending_later(&mut sought)?;
+        }
         visit_batches(self.repair, from..self.known_end, |header, _| {
             // A later marker may be an abort that `aborted` lacks.
             if header.base_offset >= self.known_end {
@@ -179,6 +182,18 @@ impl<'a> LostMarkers<'a> {
             if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
         Ok(lacking.into_iter().chain(sought.into_keys()).collect())
+    }
+
+    /// Removes the transactions that may end behind the segment, where damage may have taken their aborts.
+    fn forget_ending_later(&self, sought: &mut BTreeMap<ProducerId, BatchHeader>) -> Result<(), CompactionError> {
+        let SegmentRepair { reader, segment, end, .. } = *self.repair;
+        let (behind, at) = producers_up_to(segment.files(), end)?;
+        if at == end {
+            sought.retain(|id, latest| behind.transaction_start(*id).is_none_or(|first| first > latest.base_offset));
+        } else if reader.lacking_aborts()?.iter().any(|lacking| lacking.start >= end) {
+            sought.clear();
+        }
+        Ok(())
     }
 
     fn is_committed(&self, batch: &BatchHeader) -> bool {

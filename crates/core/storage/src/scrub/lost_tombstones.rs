@@ -8,8 +8,10 @@
 //! The records of the other replica alone would give `a` its old value again. The other replica removes a value only if
 //! a later record has the same key. So a key was deleted if the other replica lacks its value, and no later record of
 //! it can be found.
+//!
+//! It also lacks aborted records. So a record whose result is lost goes alone, and says nothing about its key.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use record::{Batch, Offset, RecordError, emptied, retain_records};
@@ -27,6 +29,8 @@ const KEY_BYTES: usize = 64;
 /// The offset of the last value of some keys. Keys are known by their hashes, as in a compaction.
 pub(super) struct LastOffsetsByKey {
     offsets: BTreeMap<u128, Offset>,
+    /// The offsets of further records that the other replica lacks, and that may be aborted.
+    maybe_aborted: BTreeSet<Offset>,
     hasher: SipHasher24,
 }
 
@@ -56,30 +60,41 @@ struct RepairSourceOffsets<'a> {
 impl LastOffsetsByKey {
     /// Returns an empty set of keys. `secret` must be random.
     pub(super) fn new(secret: &[u8; 16]) -> LastOffsetsByKey {
-        LastOffsetsByKey { offsets: BTreeMap::new(), hasher: SipHasher24::new_with_key(secret) }
+        LastOffsetsByKey {
+            offsets: BTreeMap::new(),
+            maybe_aborted: BTreeSet::new(),
+            hasher: SipHasher24::new_with_key(secret),
+        }
     }
 
     pub(super) fn len(&self) -> usize {
         self.offsets.len()
     }
 
+    /// Returns the number of records that go without their keys. Each may be a tombstone that has deleted one.
+    pub(super) fn single_records(&self) -> usize {
+        self.maybe_aborted.len()
+    }
+
     /// Returns the offset after the last one of the values; `None` without keys.
     pub(super) fn end(&self) -> Option<Offset> {
-        self.offsets.values().max().map(|last| *last + 1)
+        self.offsets.values().chain(self.maybe_aborted.last()).max().map(|last| *last + 1)
     }
 
     /// Returns a batch without these values and the earlier records of their keys; `None` if it has none of them. A
     /// batch without records stays, because the state of its producer may depend on it. The next compaction decides on
     /// that.
     pub(super) fn remove_from(&self, batch: &Batch<'_>) -> Result<Option<Vec<u8>>, RecordError> {
-        if self.offsets.is_empty() || batch.header().attributes.is_control() {
+        if self.offsets.is_empty() && self.maybe_aborted.is_empty() || batch.header().attributes.is_control() {
             return Ok(None);
         }
         let last = |key: Option<&[u8]>| self.offsets.get(&self.hash(key?));
         let (mut pieces, mut keeps) = (batch.record_pieces(RECORD_BYTES_MAX)?, Vec::new());
         while let Some(piece) = pieces.next_piece()? {
             for record in piece {
-                keeps.push(record.map(|one| last(one.key).is_none_or(|last| one.offset > *last))?);
+                let record = record?;
+                let is_deleted = last(record.key).is_some_and(|last| record.offset <= *last);
+                keeps.push(!is_deleted && !self.maybe_aborted.contains(&record.offset));
             }
         }
         match (keeps.contains(&true), keeps.contains(&false)) {
@@ -140,6 +155,7 @@ impl DeletedKeySearch<'_> {
             let (mut doubtful, next) = self.missing_values(from..end, space)?;
             self.forget_superseded(&mut doubtful, next)?;
             deleted.offsets.append(&mut doubtful.offsets);
+            deleted.maybe_aborted.append(&mut doubtful.maybe_aborted);
             from = next;
         }
         Ok(deleted)
@@ -155,10 +171,15 @@ impl DeletedKeySearch<'_> {
         let source = ReplicaBatchReader::new(self.run.replica, offsets.clone());
         let mut others = RepairSourceOffsets { source, read: VecDeque::new() };
         let mut missing = LastOffsetsByKey::new(&self.run.secret);
-        let end = self.intact.visit_keys(offsets, |record| {
-            missing.supersede(record);
-            if !record.is_tombstone && !others.has(record.offset)? {
-                missing.insert(record);
+        let end = self.intact.visit_keys(offsets, |record, may_be_aborted| {
+            let is_lacking = (may_be_aborted || !record.is_tombstone) && !others.has(record.offset)?;
+            if is_lacking && may_be_aborted {
+                missing.maybe_aborted.insert(record.offset);
+            } else {
+                missing.supersede(record);
+                if is_lacking {
+                    missing.insert(record);
+                }
             }
             Ok(missing.len() < space)
         })?;
@@ -177,7 +198,7 @@ impl DeletedKeySearch<'_> {
                 Ok(())
             })?;
         }
-        self.intact.visit_keys(from..self.run.stable, |record| {
+        self.intact.visit_keys(from..self.run.stable, |record, _| {
             values.supersede(record);
             Ok(values.len() > 0)
         })?;

@@ -114,7 +114,8 @@ impl SegmentRepair<'_> {
             DeletedKeySearch { run: self.run, intact: IntactRecords::of(self.reader, self.run)?, lost }.run()?;
         // Each lost record deleted one key at most. More keys may have their later records in the damage of other
         // segments.
-        if deleted.len() as u64 > found.missing && self.reader.damaged_segments() <= 1 {
+        if deleted.len() as u64 > found.missing + deleted.single_records() as u64 && self.reader.damaged_segments() <= 1
+        {
             return Err(SegmentRepairError::Replica(
                 "it lacks older records that no compaction has removed".to_owned(),
             ));

@@ -161,6 +161,45 @@ proptest! {
     }
 }
 
+/// Only the other replica is compacted. This one loses the segment with the abort, and a batch of the transaction.
+#[test]
+fn a_transaction_whose_abort_is_lost_with_its_index_neither_counts_nor_deletes_keys() {
+    let mut replicas = Replicas::new();
+    for actions in [
+        &[Action::Plain(0, 1), Action::Plain(1, 1)][..],
+        &[Action::Write(1, 0, 2), Action::Write(1, 1, 3), Action::Write(1, 2, 2), Action::Write(1, 3, 2)],
+        &[Action::End(1, TransactionResult::Abort)],
+        &[Action::Write(1, 4, 1), Action::End(1, TransactionResult::Commit)],
+    ] {
+        actions.iter().for_each(|action| replicas.run(*action));
+        replicas.logs.iter_mut().for_each(|log| log.seal().unwrap());
+    }
+    replicas.run(Action::Compact(1, 0));
+    let Replicas { sims: [sim, _], logs: [mut damaged, good], now, .. } = replicas;
+    damaged.flush().unwrap();
+    damaged.reader().update_inventory().unwrap();
+    let (disk, sim) = (Disk::sim(sim.clone()), &sim);
+    let (records, index) = (&files(sim, ".log")[1], &files(sim, ".txnindex")[0]);
+    let bytes = disk.read(records).unwrap();
+    let end: usize = record::batches(&bytes).take(3).map(|batch| batch.unwrap().bytes().len()).sum();
+    disk.open(records, OpenMode::ReadWrite).unwrap().write_all_at(&[!bytes[end - 1]], end as u64 - 1).unwrap();
+    for path in [index, &index.with_extension("log")] {
+        disk.open(path, OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
+    }
+    damaged.close().unwrap();
+    let damaged = RefCell::new(open(sim, small(), crate::LastShutdown::Clean));
+    let (replica, correct_transactions) =
+        (replica(good.reader()), &|audit| damaged.borrow_mut().correct_transactions(audit));
+    let run = repair_run(&damaged.borrow(), &replica, Timestamp(now));
+    let found = check_all(&damaged.borrow());
+    assert_eq!(found.len(), 2);
+    for (base_offset, _) in found {
+        let scrub = damaged.borrow().scrub();
+        scrub.repair(base_offset, &SegmentRepairOptions { is_compacted: true, correct_transactions, ..run }).unwrap();
+    }
+    assert_eq!(table(&damaged.borrow().reader()), table(&good.reader()));
+}
+
 /// The damaged replica has forgotten that the key was deleted. The other one still has the value, and the tombstone
 /// behind it.
 #[test]
