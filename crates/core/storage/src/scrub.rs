@@ -21,6 +21,7 @@
 
 mod abort_markers;
 mod bad_sectors;
+mod clean_repair;
 mod damaged_ranges;
 mod error;
 mod idle_segment;

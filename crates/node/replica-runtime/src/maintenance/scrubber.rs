@@ -191,7 +191,7 @@ impl Scrubber {
             let log = partition.reader().log_name();
             // Somebody has met damage, and could not locate all of it.
             let is_suspect = partition.cleaning().take_suspicion();
-            if is_suspect {
+            if is_suspect && partition.cleaning().take_active_suspicion() {
                 partition.seal_for_scrub();
             }
             suspects.extend(partition.cleaning().awaits_check().then(|| Arc::clone(&partition)));

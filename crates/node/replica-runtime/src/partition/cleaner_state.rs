@@ -18,6 +18,8 @@ pub struct CleanerState {
     failure: Mutex<Option<FailedCompaction>>,
     /// `true` from the request for a check of the whole log until the scrubber begins it.
     is_suspect: AtomicBool,
+    /// `true` if that check must also read the active segment, which is sealed for it.
+    is_active_suspect: AtomicBool,
     /// `true` while the scrubber checks the whole log because it was suspect.
     is_being_checked: AtomicBool,
     dirty_bytes: AtomicU64,
@@ -50,6 +52,7 @@ impl Default for CleanerState {
             is_claimed: AtomicBool::new(false),
             failure: Mutex::default(),
             is_suspect: AtomicBool::new(false),
+            is_active_suspect: AtomicBool::new(false),
             is_being_checked: AtomicBool::new(false),
             dirty_bytes: AtomicU64::new(0),
             compacted_at_ms: AtomicI64::new(-1),
@@ -107,13 +110,26 @@ impl CleanerState {
         let (kind, obstacle) = (error.kind(), UncleanableSegment::of(error, log));
         *failure = Some(FailedCompaction { kind, reason, obstacle, pause, next_attempt: now + pause });
         // Only a new reason asks the scrubber, or each retry would have it read the whole log again.
-        self.is_suspect.fetch_or(is_new, Relaxed);
+        if is_new {
+            self.suspect();
+        }
         is_new
     }
 
     /// Asks the scrubber to check all of the log for damage.
     pub fn suspect(&self) {
-        self.is_suspect.store(true, Relaxed);
+        self.is_active_suspect.store(true, SeqCst);
+        self.suspect_sealed();
+    }
+
+    /// Asks the scrubber to check the sealed segments for damage.
+    pub fn suspect_sealed(&self) {
+        self.is_suspect.store(true, SeqCst);
+    }
+
+    /// Returns whether the check that the scrubber has just taken includes the active segment, and clears that.
+    pub fn take_active_suspicion(&self) -> bool {
+        self.is_active_suspect.swap(false, SeqCst)
     }
 
     /// Returns whether the scrubber must check the whole log for damage, and clears that request. A compaction that

@@ -81,7 +81,13 @@ impl Partition {
             Err(error) => matches!(error, ReadError::Corrupt { .. }) && self.reader.damaged_segments() == 0,
         };
         if is_damaged && !self.cleaning.awaits_check() && !self.reader.has_known_damage(offset) {
-            self.cleaning.suspect();
+            // Only durable segments are checked, and sealing the active one syncs them all.
+            let is_sealed = offset < self.reader.durable_end().segment;
+            if is_sealed {
+                self.cleaning.suspect_sealed()
+            } else {
+                self.cleaning.suspect()
+            }
             self.scrubber.wake();
         }
         bytes.len() as u64
