@@ -9,7 +9,8 @@
 //! a later record has the same key. So a key was deleted if the other replica lacks its value, and no later record of
 //! it can be found.
 //!
-//! It also lacks aborted records. So a record whose result is lost goes alone, and says nothing about its key.
+//! The other replica doesn't serve aborted records either. So if it lacks a record whose transaction has an unknown
+//! result, the repair removes only that record, and keeps the older values of its key.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;

@@ -108,7 +108,7 @@ impl Partition {
     /// Corrects the transactions of the log for a repair. Blocks.
     ///
     /// # Errors
-    /// Those of [`storage::Log::correct_transactions`].
+    /// The partition is out of service, or its log was truncated since the audit began, or can't be read or written.
     pub fn correct_transactions(&self, audit: TransactionAudit) -> Result<(), SegmentRepairError> {
         self.log.with(|log| log.correct_transactions(audit)).map_err(|_| SegmentRepairError::GivenUp)??;
         // The last stable offset may have risen.
