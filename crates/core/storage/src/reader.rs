@@ -8,6 +8,7 @@
 pub(crate) mod aborted_transactions;
 pub(crate) mod batch_listing;
 pub(crate) mod page_cache_residency;
+mod returned_transactions;
 mod tiering;
 pub(crate) mod timestamp_lookup;
 
@@ -171,6 +172,15 @@ impl LogReader {
     /// [`ReadError::NotCached`] if the read would block on the disk and [`ReadOptions::mode`] forbids that.
     pub fn read(&self, from: Offset, options: ReadOptions) -> Result<Option<FileSlice>, ReadError> {
         Ok(self.read_at(from, options)?.map(|(_, slice)| slice))
+    }
+
+    /// Copies up to `max_bytes` of the batches from `from` on, committed or not, and at least the first one. Blocks.
+    pub fn read_bytes(&self, from: Offset, max_bytes: u32) -> Result<Vec<u8>, ReadError> {
+        let mut bytes = Vec::new();
+        if let Some(slice) = self.read(from, ReadOptions { max_bytes, ..ReadOptions::up_to(self.end()) })? {
+            slice.read_into(&mut bytes).map_err(ReadError::Io)?;
+        }
+        Ok(bytes)
     }
 
     /// Returns the same bytes as [`LogReader::read`], and the position in the log at which they begin. The position has

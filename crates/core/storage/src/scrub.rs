@@ -50,7 +50,7 @@ use record::{Offset, ProducerId};
 
 use crate::compaction::IoThrottle;
 use crate::files::open_files::ReadMode;
-use crate::files::{self, offset_gaps};
+use crate::files::{self, offset_gaps, repair_list};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
@@ -252,6 +252,7 @@ impl LogScrub {
         };
         let LogScrub { reader, dir, config, last_batches, epochs, .. } = self;
         let compacted_to = dir.compacted_to(&reader.log_name())?.unwrap_or_default();
+        let given_up = &repair_list::offsets(dir.disk(), segment.files().dir())?;
         let (segment, lost) = (&segment, &lost[..]);
         work(&SegmentRepair {
             reader,
@@ -263,6 +264,7 @@ impl LogScrub {
             segment,
             end,
             lost,
+            given_up,
             wrong_epoch,
             compacted_to,
             truncations,

@@ -1,6 +1,7 @@
 //! The state of a log that its writer publishes and its readers load without a lock: the segments, the end and the log
 //! start offset.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -129,15 +130,17 @@ impl SharedLog {
 }
 
 /// The segments of a log at one moment, in ascending order. There is at least one.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(crate) struct SegmentList {
     segments: Vec<Arc<Segment>>,
+    /// The results of `reader::returned_transactions` by the numbers of damaged segments. Each repair outdates them.
+    pub(crate) returned_from: Mutex<BTreeMap<usize, Option<Offset>>>,
 }
 
 impl SegmentList {
     pub(crate) fn new(segments: Vec<Arc<Segment>>) -> SegmentList {
         assert!(segments.is_sorted_by(|a, b| a.base_offset < b.base_offset), "segments ascend");
-        SegmentList { segments }
+        SegmentList { segments, returned_from: Mutex::default() }
     }
 
     /// Returns a copy of the list with `segment` added at the end.

@@ -20,6 +20,8 @@ pub(super) enum Content {
     Original,
     /// The markers of the repair.
     Markers,
+    /// Offsets without records, as a compaction leaves them.
+    Gaps,
     /// The rest that a compaction has left, even if that is nothing.
     Any,
 }
@@ -83,8 +85,17 @@ impl Log {
     /// Returns the segments that have this `content` at `offsets`. Damaged batches don't count.
     fn segments_with(&self, offsets: &Range<Offset>, content: Content) -> io::Result<Vec<Arc<Segment>>> {
         let (list, end, mut found) = (self.shared.segments.load(), self.active.end(self.next_offset), Vec::new());
-        for segment in list.from(offsets.start).iter().take_while(|segment| segment.base_offset < offsets.end) {
-            match has_content(segment, segment.bytes_before(end), offsets, content) {
+        let segments = list.from(offsets.start);
+        for (at, segment) in segments.iter().enumerate().take_while(|(_, one)| one.base_offset < offsets.end) {
+            let (size, next) = (segment.bytes_before(end), segments.get(at + 1).map(|next| next.base_offset));
+            let has_content = match content {
+                // A repair fetches all records of these anyway.
+                Content::Gaps | Content::Any if segment.is_removed() || segment.is_overwritten() => Ok(false),
+                Content::Any => Ok(true),
+                Content::Gaps => has_gaps(segment, size, next.unwrap_or(end.offset)),
+                Content::Original | Content::Markers => has_batches(segment, size, offsets, content),
+            };
+            match has_content {
                 Ok(true) => found.push(Arc::clone(segment)),
                 Err(BatchHeaderScanError::Io(error)) if !is_loss(&error) && !is_unreadable(&error) => {
                     return Err(error);
@@ -97,16 +108,21 @@ impl Log {
     }
 }
 
-fn has_content(
+/// Returns whether the first `size` bytes of `segment` have fewer records than offsets up to `end`.
+fn has_gaps(segment: &Segment, size: u32, end: Offset) -> Result<bool, BatchHeaderScanError> {
+    let (mut scan, mut records) = (segment.scan(0, size), 0);
+    while let Some(batch) = scan.next()? {
+        records += i64::from(batch.header.record_count);
+    }
+    Ok(records < end - segment.base_offset)
+}
+
+fn has_batches(
     segment: &Segment,
     size: u32,
     offsets: &Range<Offset>,
     content: Content,
 ) -> Result<bool, BatchHeaderScanError> {
-    if content == Content::Any {
-        // A repair fetches all records of these anyway.
-        return Ok(!segment.is_removed() && !segment.is_overwritten());
-    }
     let mut scan = segment.scan(segment.start_for(offsets.start.max(segment.base_offset), size)?, size);
     while let Some(batch) = scan.next()?.filter(|batch| batch.header.base_offset < offsets.end) {
         if batch.header.next_offset() > offsets.start && batch.is_intact(segment)? {

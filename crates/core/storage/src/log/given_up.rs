@@ -63,15 +63,29 @@ impl Log {
         Ok(true)
     }
 
-    /// Disowns the segments with markers at `offsets`, where the leader has something else. Returns `false` after a
-    /// failure, which it logs.
+    /// Disowns the segments with markers at `offsets`, where the leader has something else, and the later ones that
+    /// were compacted without it. Returns `false` after a failure, which it logs.
     #[must_use]
     pub fn revoke_markers(&mut self, offsets: &Range<Offset>) -> bool {
         // Records that come back must be compacted, or a tombstone among them would leave the old values.
         let lowered =
             self.dir.lower_compacted_to(self.name(), offsets.start).and_then(|_| self.dir.write_checkpoints());
-        let revoked = self.refusable(lowered).and_then(|()| self.disown(offsets, Content::Markers));
+        let revoked = self.refusable(lowered).and_then(|()| match self.config.is_compacted {
+            true => self.disown_compacted_from(offsets),
+            false => self.disown(offsets, Content::Markers),
+        });
         revoked.inspect_err(|error| self.log_failure(offsets, error)).is_ok()
+    }
+
+    /// Disowns the segments at `offsets`, and the later ones that may have lost tombstones or transaction markers which
+    /// the records at these offsets need.
+    fn disown_compacted_from(&mut self, offsets: &Range<Offset>) -> Result<(), AppendError> {
+        // This includes a compaction that has not ended, but not those of the leaders from which the log was copied.
+        let compacted_below = offset_gaps::compacted_below(self.dir.disk(), self.files().dir());
+        let end = self.refusable(compacted_below)?.max(offsets.end);
+        // The markers go last, so that a comparison after a crash finds them again.
+        self.disown(&(end..self.next_offset), Content::Gaps)?;
+        self.disown(&(offsets.start..end), Content::Any)
     }
 
     /// Disowns the segments with records of `repair`, for which the leader has markers. Returns `false` after a

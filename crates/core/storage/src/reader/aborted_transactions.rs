@@ -11,6 +11,7 @@ use std::sync::Arc;
 use record::{Batch, BatchHeader, Offset, TransactionMarker, TransactionResult};
 
 use super::LogReader;
+use super::returned_transactions::returned_from;
 use crate::files;
 use crate::files::open_files::{LogFiles, ReadMode};
 use crate::log_position::LogPosition;
@@ -48,6 +49,14 @@ impl TransactionReplay {
             return Err(io::Error::other("an earlier segment must be repaired first"));
         }
         TransactionReplay::new(producers).through(earlier, from)
+    }
+
+    /// Returns the first offsets of the transactions that are open in front of `segment`, in ascending order.
+    pub(super) fn open_before(segments: &[Arc<Segment>], segment: &Segment) -> io::Result<BTreeSet<Offset>> {
+        let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
+        let is_between = |one: &&Arc<Segment>| from < segment.base_offset && one.base_offset < segment.base_offset;
+        let between: Vec<_> = segments.iter().take_while(is_between).cloned().collect();
+        Ok(TransactionReplay::new(producers).through(&between, from)?.producers.open_transactions().collect())
     }
 
     /// Takes note of the remaining batches of the sealed `segments`, from the offset `from` on.
@@ -185,16 +194,19 @@ impl LogReader {
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
         self.search_aborted(list, first, records, mode, |index, is_last| {
             let segment = &list.all()[index];
+            let refuse_from = |first: io::Result<Option<Offset>>| match first {
+                Ok(first) if first.is_none_or(|first| first >= records.end) => Ok(()),
+                Ok(_) => Err(ReadError::Corrupt { segment: segment.base_offset, position: 0 }),
+                Err(error) => Err(segment.read_error(error)),
+            };
+            if segment.is_damaged() && segment.base_offset > records.start {
+                refuse_from(returned_from(list, index, mode))?;
+            }
             if !segment.is_damaged() || segment.awaits_replica() {
                 let is_complete = is_last && !segment.is_overwritten();
                 return if is_complete { Ok(()) } else { segment.check_passable(ReadPurpose::Consume) };
             }
-            match doubtful_from(list.all(), index, mode).map_err(|error| segment.read_error(error))? {
-                Some(first) if first < records.end => {
-                    Err(ReadError::Corrupt { segment: segment.base_offset, position: 0 })
-                }
-                _ => Ok(()),
-            }
+            refuse_from(doubtful_from(list.all(), index, mode))
         })
     }
 

@@ -2,7 +2,6 @@
 //! which its lost records deleted.
 
 use std::collections::VecDeque;
-use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 
@@ -17,10 +16,8 @@ use super::repair::SegmentRepair;
 use super::restore_records::LostRecordRestorer;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
-use crate::files::io_errors::is_out_of_descriptors;
 use crate::files::offset_gaps;
-use crate::read_error::ReadError;
-use crate::transactions::{AbortedTransaction, TransactionTrace};
+use crate::transactions::TransactionTrace;
 
 impl SegmentRepair<'_> {
     /// Repairs the segment, and returns the path at which the damaged file is kept.
@@ -105,14 +102,14 @@ impl SegmentRepair<'_> {
         let SegmentRepair { run, segment, .. } = *self;
         // The disk may have lost a part of the segment that the page cache still has, so all batches are written.
         output.differ()?;
+        let known_aborts = self.known_aborts()?;
+        let ending_here = known_aborts.iter().flatten().filter(|one| one.last_offset < self.end).copied().collect();
         let mut restore = LostRecordRestorer {
-            run,
-            last_batches: self.last_batches,
-            log_start_offset: self.reader.log_start_offset(),
-            compacted_to: self.compacted_to,
-            markers: AbortMarkers::new(self.aborted()?, self.epochs, run.now),
+            repair: self,
+            known_aborts: known_aborts.as_deref(),
+            markers: AbortMarkers::new(ending_here, self.epochs, run.now),
             commits: VecDeque::new(),
-            epochs: self.epochs,
+            expected_to: None,
             has_gaps: false,
             has_given_up: false,
             repairs: Vec::new(),
@@ -142,20 +139,5 @@ impl SegmentRepair<'_> {
         }
         (run.expect_markers)(&restore.repairs)?;
         if restore.has_gaps || restore.has_given_up { self.allow_gaps() } else { Ok(()) }
-    }
-
-    /// Returns the aborted transactions whose markers are in the damaged segment, if the log is compacted. Without an
-    /// index there are none: the next start then builds it from the batches that are left.
-    fn aborted(&self) -> io::Result<Vec<AbortedTransaction>> {
-        if !self.run.is_compacted {
-            return Ok(Vec::new());
-        }
-        let records = self.segment.base_offset..self.end;
-        let mut aborted = match self.reader.known_aborted(&records) {
-            Err(ReadError::Io(error)) if is_out_of_descriptors(&error) => return Err(error),
-            known => known.unwrap_or_default(),
-        };
-        aborted.retain(|transaction| records.contains(&transaction.last_offset));
-        Ok(aborted)
     }
 }

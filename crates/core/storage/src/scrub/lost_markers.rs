@@ -73,6 +73,25 @@ impl<'a> LostMarkers<'a> {
             .collect())
     }
 
+    /// Returns those of the transactions with the first offsets `unended` that no later segment can have a marker for.
+    pub(super) fn without_later_marker(
+        &self,
+        mut unended: BTreeMap<ProducerId, Offset>,
+    ) -> Result<BTreeMap<ProducerId, Offset>, CompactionError> {
+        let SegmentRepair { reader, end, still_open, .. } = *self.repair;
+        unended.retain(|id, first| still_open.get(id).is_none_or(|open| open > first));
+        if unended.is_empty() || reader.segment_list().from(end).iter().any(|later| later.is_damaged()) {
+            return Ok(BTreeMap::new());
+        }
+        visit_batches(self.repair, end..self.known_end, |header, _| {
+            if header.attributes.is_control() {
+                unended.remove(&header.producer_id);
+            }
+            if unended.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        Ok(unended)
+    }
+
     /// Takes note of the next batch.
     pub(super) fn see(&mut self, header: &BatchHeader) {
         if header.attributes.is_control() {

@@ -1,12 +1,13 @@
 //! The steps that each kind of repair takes to replace a damaged segment.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use config_types::log::LogConfig;
-use record::{Batch, GivenUpAnnouncement, Offset, ProducerId};
+use record::{Batch, BatchHeader, GivenUpAnnouncement, Offset, ProducerId};
 
 use super::abort_markers::placed;
 use super::damaged_ranges::LostRecords;
@@ -14,18 +15,20 @@ use super::error::SegmentRepairError;
 use super::lost_tombstones::LastOffsetsByKey;
 use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::unreadable;
-use super::transaction_audit::{TransactionAudit, trace_before};
+use super::transaction_audit::TransactionAudit;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::compaction::segment_swap;
 use crate::compaction::segment_writer::{self, CleanedSegmentWriter};
+use crate::files::io_errors::is_out_of_descriptors;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
-use crate::reader::aborted_transactions::TransactionReplay;
-use crate::reader::{LogReader, ReadOptions};
+use crate::read_error::ReadError;
+use crate::reader::LogReader;
+use crate::reader::aborted_transactions::{TransactionReplay, producers_up_to};
 use crate::recovery;
 use crate::segment::{ClosedSegmentSizes, Segment};
-use crate::transactions::TransactionTrace;
+use crate::transactions::{AbortedTransaction, TransactionTrace};
 
 /// One attempt to repair a segment.
 pub(super) struct SegmentRepair<'a> {
@@ -41,6 +44,8 @@ pub(super) struct SegmentRepair<'a> {
     pub(super) end: Offset,
     /// The records that the segment has lost, in ascending order.
     pub(super) lost: &'a [LostRecords],
+    /// The offsets that earlier repairs of the log have given up.
+    pub(super) given_up: &'a [Range<Offset>],
     /// The base offset of an intact batch with a damaged leader epoch.
     pub(super) wrong_epoch: Option<Offset>,
     /// The offset up to which the log is compacted.
@@ -85,9 +90,25 @@ impl SegmentRepair<'_> {
 
     /// Returns whether the first batch of the log from `offset` on is intact, and `is_wanted`.
     pub(super) fn first_batch_is(&self, offset: Offset, is_wanted: impl FnOnce(&Batch<'_>) -> bool) -> bool {
-        let (options, mut bytes) = (ReadOptions { max_bytes: 1, ..ReadOptions::up_to(self.reader.end()) }, Vec::new());
-        self.reader.read(offset, options).ok().flatten().is_some_and(|slice| slice.read_into(&mut bytes).is_ok())
-            && Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok() && is_wanted(&batch))
+        let bytes = self.reader.read_bytes(offset, 1).unwrap_or_default();
+        Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok() && is_wanted(&batch))
+    }
+
+    /// Returns the aborted transactions that the log knows in the segment; `None` unless it is compacted. The batches
+    /// of others stay out, because a compaction may have removed their markers. Without an index none are known.
+    pub(super) fn known_aborts(&self) -> io::Result<Option<Vec<AbortedTransaction>>> {
+        if !self.run.is_compacted {
+            return Ok(None);
+        }
+        match self.reader.known_aborted(&(self.segment.base_offset..self.end)) {
+            Err(ReadError::Io(error)) if is_out_of_descriptors(&error) => Err(error),
+            known => Ok(Some(known.unwrap_or_default())),
+        }
+    }
+
+    /// Returns the offsets around the batch with `header` that an earlier repair has given up.
+    pub(super) fn given_up_around(&self, header: &BatchHeader) -> Option<&Range<Offset>> {
+        self.given_up.iter().find(|offsets| offsets.start <= header.base_offset && header.next_offset() <= offsets.end)
     }
 
     /// Returns a reader of the intact batches at `positions`; `None` if there are none, as in a removed file.
@@ -114,8 +135,7 @@ impl SegmentRepair<'_> {
             output.index_aborted(TransactionReplay::before(self.reader.segment_list().all(), segment)?);
         }
         if is_repaired {
-            let is_compacted = self.run.is_compacted || self.compacted_to > Offset(0);
-            output.trace = trace_before(self.reader, segment, (self.has_transactions, is_compacted), self.run.pace)?;
+            output.trace = self.trace_before()?;
         }
         let replaced = write(&mut output)
             .and_then(|()| output.trace.take().map_or(Ok(()), |trace| self.audit(trace, has_new_index)))
@@ -123,9 +143,36 @@ impl SegmentRepair<'_> {
         replaced.inspect_err(|_| segment_writer::discard(self.dir, shared, segment))
     }
 
+    /// Returns the transactions in front of the segment; `None` if they depend on a damaged one, whose own repair will
+    /// pass this one. Reads earlier segments only if this one has no snapshot, and the log has transactions.
+    fn trace_before(&self) -> Result<Option<TransactionTrace>, SegmentRepairError> {
+        let SegmentRepair { reader, segment, run, .. } = *self;
+        let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
+        let is_compacted = run.is_compacted || self.compacted_to > Offset(0);
+        let begin = |from, open| TransactionTrace::new(from, open, self.given_up.to_vec(), is_compacted);
+        if from < segment.base_offset && !self.has_transactions {
+            return Ok(Some(begin(Offset(0), BTreeMap::new())));
+        }
+        let (mut trace, list) = (begin(from, producers.transaction_headers()), reader.segment_list());
+        let earlier = list.from(from.max(reader.log_start_offset())).iter();
+        for earlier in earlier.take_while(|earlier| earlier.base_offset < segment.base_offset) {
+            if earlier.is_damaged() {
+                return Ok(None);
+            }
+            let mut batches = SegmentBatchReader::open(earlier, 0, run.memory.buffer_bytes, run.pace)?;
+            while let Some(batch) = batches.next()? {
+                if batch.header().base_offset >= from {
+                    trace.see(&batch);
+                }
+            }
+            trace.correct_index(&[]);
+        }
+        Ok(Some(trace))
+    }
+
     /// Has the log correct its transactions if they contradict the `trace` of the repaired segment.
     fn audit(&self, trace: TransactionTrace, has_new_index: bool) -> Result<(), SegmentRepairError> {
-        let mut audit = TransactionAudit::new(trace, (self.segment, self.end), has_new_index, self.truncations)?;
+        let mut audit = TransactionAudit::new(trace, self, has_new_index)?;
         audit.advance(self.reader, self.run.pace)?;
         if audit.finds_nothing() { Ok(()) } else { (self.run.correct_transactions)(audit) }
     }

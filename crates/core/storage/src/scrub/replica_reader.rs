@@ -8,12 +8,16 @@ use super::error::SegmentRepairError;
 use super::repair_options::{ReadReplica, RepairSourceRecords};
 use crate::compaction::segment_reader::RECORD_BYTES_MAX;
 use crate::compaction::transactions::CompactionTransactionTracker;
+use crate::reader::batch_listing;
+use crate::transactions::AbortedTransaction;
 
 /// The batches that another replica has at a range of offsets, a few at a time.
 pub(super) struct ReplicaBatchReader<'a> {
     replica: ReadReplica<'a>,
     /// The offsets that are not read yet.
     rest: Range<Offset>,
+    /// The only aborted transactions whose batches are wanted; `None` for all.
+    wanted_aborts: Option<&'a [AbortedTransaction]>,
 }
 
 /// Batches of another replica whose checksums and offsets are right.
@@ -30,7 +34,12 @@ pub(super) struct KeyedRecord<'a> {
 impl<'a> ReplicaBatchReader<'a> {
     /// Begins with the batch that has the first of `offsets`.
     pub(super) fn new(replica: ReadReplica<'a>, offsets: Range<Offset>) -> ReplicaBatchReader<'a> {
-        ReplicaBatchReader { replica, rest: offsets }
+        ReplicaBatchReader { replica, rest: offsets, wanted_aborts: None }
+    }
+
+    /// Leaves out the batches of aborted transactions that are not among the `known` ones, unless that is `None`.
+    pub(super) fn only_aborts(self, known: Option<&'a [AbortedTransaction]>) -> ReplicaBatchReader<'a> {
+        ReplicaBatchReader { wanted_aborts: known, ..self }
     }
 
     /// Returns the next batches that begin within the range, or `None` if no batch is left.
@@ -58,7 +67,11 @@ impl<'a> ReplicaBatchReader<'a> {
         let len =
             found.iter().take_while(|batch| batch.header().base_offset < end).map(|batch| batch.bytes().len()).sum();
         records.batches.truncate(len);
-        Ok(Some(VerifiedReplicaBatches(records)))
+        let mut verified = VerifiedReplicaBatches(records);
+        if let Some(known) = self.wanted_aborts.filter(|_| !verified.0.aborted.is_empty()) {
+            verified.0.batches = verified.without_aborts_besides(known)?;
+        }
+        Ok(Some(verified))
     }
 
     /// Calls `visit` with each committed record of the remaining batches that has a key.
@@ -89,15 +102,36 @@ impl VerifiedReplicaBatches {
         &self,
         mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), SegmentRepairError>,
     ) -> Result<(), SegmentRepairError> {
-        let mut transactions = self.transactions();
-        for batch in self.iter() {
-            if batch.header().attributes.is_control() {
-                transactions.see_control(&batch).map_err(unreadable)?;
-            } else if !transactions.see_data(&batch) {
-                visit_keys(&batch, &mut visit)?;
+        self.visit_batches(|batch, is_aborted| match is_aborted || batch.header().attributes.is_control() {
+            true => Ok(()),
+            false => visit_keys(batch, &mut visit),
+        })
+    }
+
+    fn without_aborts_besides(&self, known: &[AbortedTransaction]) -> Result<Vec<u8>, SegmentRepairError> {
+        let mut kept = Vec::new();
+        self.visit_batches(|batch, is_aborted| {
+            if !is_aborted || batch_listing::is_aborted(batch.header(), known) {
+                kept.extend_from_slice(batch.bytes());
             }
-        }
-        Ok(())
+            Ok(())
+        })?;
+        Ok(kept)
+    }
+
+    /// Calls `visit` with each batch, and whether it has aborted records.
+    fn visit_batches(
+        &self,
+        mut visit: impl FnMut(&Batch<'_>, bool) -> Result<(), SegmentRepairError>,
+    ) -> Result<(), SegmentRepairError> {
+        let mut transactions = self.transactions();
+        self.iter().try_for_each(|batch| {
+            let is_aborted = match batch.header().attributes.is_control() {
+                true => transactions.see_control(&batch).map(|_| false).map_err(unreadable)?,
+                false => transactions.see_data(&batch),
+            };
+            visit(&batch, is_aborted)
+        })
     }
 }
 

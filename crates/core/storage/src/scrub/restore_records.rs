@@ -15,27 +15,27 @@ use record::{Batch, GivenUpAnnouncement, Offset, ProducerId};
 
 use super::abort_markers::{AbortMarkers, placed};
 use super::error::SegmentRepairError;
+use super::repair::SegmentRepair;
 use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::{KeyedRecord, ReplicaBatchReader, unreadable};
 use crate::compaction::key_map::{OffsetMap, OffsetMapLimits};
 use crate::compaction::record_filter::{BatchRetentionDecision, CompactionRecordFilter, FilledOffsetMap};
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::compaction::transactions::CompactionTransactionTracker;
-use crate::leader_epochs::LeaderEpochs;
 use crate::producers::LastProducerBatches;
+use crate::transactions::AbortedTransaction;
 
 /// Writes lost records to the repaired segment.
 pub(super) struct LostRecordRestorer<'a> {
-    pub(super) run: &'a SegmentRepairOptions<'a>,
-    pub(super) last_batches: &'a LastProducerBatches,
-    pub(super) log_start_offset: Offset,
-    /// The offset up to which this log is compacted.
-    pub(super) compacted_to: Offset,
+    pub(super) repair: &'a SegmentRepair<'a>,
+    /// The result of [`SegmentRepair::known_aborts`].
+    pub(super) known_aborts: Option<&'a [AbortedTransaction]>,
     /// The abort markers in the segment.
     pub(super) markers: AbortMarkers<'a>,
     /// The commit markers that records in front of the lost ones need, unless the other replica still has its own.
     pub(super) commits: VecDeque<(ProducerId, Vec<u8>)>,
-    pub(super) epochs: &'a LeaderEpochs,
+    /// The end of the last given-up offsets for which the log was told that records come back.
+    pub(super) expected_to: Option<Offset>,
     /// `true` if some of the lost offsets have no records now.
     pub(super) has_gaps: bool,
     /// `true` if the other replica has markers for given-up records at the lost offsets.
@@ -51,12 +51,12 @@ impl LostRecordRestorer<'_> {
         lost: &Range<Offset>,
         output: &mut CleanedSegmentWriter<'_>,
     ) -> Result<(), SegmentRepairError> {
-        let wanted = lost.start.max(self.log_start_offset)..lost.end;
-        let mapped = (wanted.start < self.compacted_to.min(wanted.end)).then(|| self.map_keys(&wanted)).transpose()?;
-        let (run, last_batches) = (self.run, self.last_batches);
+        let SegmentRepair { run, last_batches, reader, compacted_to, .. } = *self.repair;
+        let wanted = lost.start.max(reader.log_start_offset())..lost.end;
+        let mapped = (wanted.start < compacted_to.min(wanted.end)).then(|| self.map_keys(&wanted)).transpose()?;
         let mut filter = mapped.as_ref().map(|mapped| filter(run, last_batches, mapped));
         let (mut written_to, mut read_to) = (wanted.start, wanted.start);
-        let mut source = ReplicaBatchReader::new(run.replica, wanted.clone());
+        let mut source = ReplicaBatchReader::new(run.replica, wanted.clone()).only_aborts(self.known_aborts);
         self.markers.skip_to(wanted.start);
         while let Some(batches) = source.next()? {
             if let Some(filter) = &mut filter {
@@ -64,13 +64,7 @@ impl LostRecordRestorer<'_> {
             }
             for batch in batches.iter() {
                 let header = batch.header();
-                // Such a batch would overlap the intact ones around the damage.
-                if header.base_offset < lost.start || header.next_offset() > lost.end {
-                    let (from, to) = (header.base_offset, header.next_offset());
-                    return Err(SegmentRepairError::Replica(format!(
-                        "its batch from offset {from} to {to} belongs elsewhere"
-                    )));
-                }
+                self.admit(&batch, lost)?;
                 let verdict =
                     filter.as_mut().map_or(Ok(BatchRetentionDecision::Keep), |filter| evaluate(filter, &batch))?;
                 self.write_markers(read_to..header.base_offset, output)?;
@@ -96,6 +90,29 @@ impl LostRecordRestorer<'_> {
         self.write_markers(read_to..wanted.end, output)
     }
 
+    /// Checks that `batch` may take the place of `lost` records.
+    fn admit(&mut self, batch: &Batch<'_>, lost: &Range<Offset>) -> Result<(), SegmentRepairError> {
+        let SegmentRepair { run, segment, dir, reader, compacted_to, .. } = *self.repair;
+        let (from, to) = (batch.header().base_offset, batch.header().next_offset());
+        // Such a batch would overlap the intact ones around the damage.
+        if from < lost.start || to > lost.end {
+            let reason = format!("its batch from offset {from} to {to} belongs elsewhere");
+            return Err(SegmentRepairError::Replica(reason));
+        }
+        // Damage may have hidden from the comparison with the leader that this log has markers there.
+        let is_unexpected = run.is_compacted && !segment.is_overwritten() && record::given_up_offsets(batch).is_none();
+        if let Some(offsets) = self.repair.given_up_around(batch.header())
+            && is_unexpected
+            && self.expected_to.replace(offsets.end) != Some(offsets.end)
+        {
+            (run.expect_records)(offsets)?;
+            if dir.compacted_to(&reader.log_name())?.unwrap_or_default() != compacted_to {
+                return Err(SegmentRepairError::GivenUp);
+            }
+        }
+        Ok(())
+    }
+
     /// Writes the markers that a compaction of the other replica may have removed from `gap`.
     fn write_markers(
         &mut self,
@@ -106,7 +123,7 @@ impl LostRecordRestorer<'_> {
         while offset < gap.end && !self.commits.is_empty() {
             self.markers.write_below(offset, output)?;
             if let Some((_, marker)) = self.commits.pop_front_if(|_| !self.markers.is_next_at(offset)) {
-                output.replace(&placed(marker, offset, self.epochs))?;
+                output.replace(&placed(marker, offset, self.repair.epochs))?;
             }
             offset = offset + 1;
         }
@@ -116,11 +133,11 @@ impl LostRecordRestorer<'_> {
     /// Returns the last offset of each key that the other replica has at the offsets `lost`, up to the end of this
     /// log's compacted part.
     fn map_keys(&self, lost: &Range<Offset>) -> Result<FilledOffsetMap, SegmentRepairError> {
-        let (memory, end) = (self.run.memory, self.compacted_to);
+        let (memory, end) = (self.repair.run.memory, self.repair.compacted_to);
         let limits = OffsetMapLimits { bytes: memory.map_bytes, load_factor: memory.load_factor };
         let count = u64::try_from(lost.end - lost.start).unwrap_or_default();
-        let mut keys = OffsetMap::new(limits, count, &self.run.secret);
-        ReplicaBatchReader::new(self.run.replica, lost.start..end).visit_keys(
+        let mut keys = OffsetMap::new(limits, count, &self.repair.run.secret);
+        ReplicaBatchReader::new(self.repair.run.replica, lost.start..end).visit_keys(
             |KeyedRecord { offset, key, .. }| {
                 let key = keys.hash(key);
                 let counts = offset < end && (offset < lost.end || keys.get(key).is_some());

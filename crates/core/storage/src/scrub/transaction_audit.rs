@@ -11,18 +11,14 @@ use std::sync::Arc;
 use record::Offset;
 
 use super::error::SegmentRepairError;
+use super::repair::SegmentRepair;
 use crate::compaction::IoThrottle;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::files::open_files::ReadMode;
-use crate::files::repair_list;
 use crate::producers::{ProducerStates, snapshot};
 use crate::reader::LogReader;
-use crate::reader::aborted_transactions::producers_up_to;
 use crate::segment::Segment;
 use crate::transactions::{AbortedTransaction, TransactionTrace, is_loss};
-
-/// The size of each read in bytes.
-const BUFFER_BYTES: u32 = 256 << 10;
 
 /// An audit that has found something to correct. [`crate::Log::correct_transactions`] finishes it.
 #[derive(Debug)]
@@ -32,6 +28,8 @@ pub struct TransactionAudit {
     pub(crate) repaired: Offset,
     /// The number of truncations of the log before the repair began.
     pub(crate) truncations: u64,
+    /// The size of each read in bytes.
+    buffer_bytes: u32,
     /// The base offset of the segment with the next batch, and its position; `None` once the audit has ended.
     pub(crate) next: Option<(Offset, u32)>,
     /// The right indexes in place of wrong ones, by the base offsets of their segments.
@@ -40,49 +38,23 @@ pub struct TransactionAudit {
     pub(crate) snapshots: BTreeMap<Offset, ProducerStates>,
 }
 
-/// Returns the transactions in front of `segment`; `None` if they depend on a damaged segment, whose own repair will
-/// pass this one. Reads earlier segments only if `segment` has no snapshot and the log `has_transactions`.
-pub(super) fn trace_before(
-    reader: &LogReader,
-    segment: &Segment,
-    (has_transactions, is_compacted): (bool, bool),
-    pace: IoThrottle<'_>,
-) -> Result<Option<TransactionTrace>, SegmentRepairError> {
-    let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
-    let given_up = repair_list::offsets(segment.files().disk(), segment.files().dir())?;
-    if from < segment.base_offset && !has_transactions {
-        return Ok(Some(TransactionTrace::new(Offset(0), BTreeMap::new(), given_up, is_compacted)));
-    }
-    let mut trace = TransactionTrace::new(from, producers.transaction_headers(), given_up, is_compacted);
-    let list = reader.segment_list();
-    let earlier = list.from(from.max(reader.log_start_offset())).iter();
-    for earlier in earlier.take_while(|earlier| earlier.base_offset < segment.base_offset) {
-        if earlier.is_damaged() {
-            return Ok(None);
-        }
-        let mut batches = SegmentBatchReader::open(earlier, 0, BUFFER_BYTES, pace)?;
-        while let Some(batch) = batches.next()? {
-            if batch.header().base_offset >= from {
-                trace.see(&batch);
-            }
-        }
-        trace.correct_index(&[]);
-    }
-    Ok(Some(trace))
-}
-
 impl TransactionAudit {
-    /// Begins at the end of the repaired `segment`, which is the offset `end`, with the `trace` of its new batches.
+    /// Begins at the end of the segment of `repair`, with the `trace` of its new batches.
     pub(super) fn new(
         trace: TransactionTrace,
-        (segment, end): (&Segment, Offset),
+        repair: &SegmentRepair<'_>,
         has_new_index: bool,
-        truncations: u64,
     ) -> io::Result<TransactionAudit> {
-        let (indexes, snapshots) = Default::default();
-        let mut audit =
-            TransactionAudit { trace, repaired: segment.base_offset, truncations, next: None, indexes, snapshots };
-        audit.leave(segment, end)?;
+        let mut audit = TransactionAudit {
+            trace,
+            repaired: repair.segment.base_offset,
+            truncations: repair.truncations,
+            buffer_bytes: repair.run.memory.buffer_bytes,
+            next: None,
+            indexes: BTreeMap::new(),
+            snapshots: BTreeMap::new(),
+        };
+        audit.leave(repair.segment, repair.end)?;
         if has_new_index {
             audit.indexes.clear();
         }
@@ -95,6 +67,7 @@ impl TransactionAudit {
     }
 
     /// Continues up to the end of the log. Ends at a damaged segment, whose own repair goes on from there.
+    /// Until then, `reader::returned_transactions` holds back the records whose results are unknown.
     pub(crate) fn advance(&mut self, reader: &LogReader, pace: IoThrottle<'_>) -> Result<(), SegmentRepairError> {
         while let Some((base_offset, position)) = self.next {
             let (end, list) = (reader.end(), reader.segment_list());
@@ -106,7 +79,7 @@ impl TransactionAudit {
                 break;
             }
             let size = segment.bytes_before(end).max(position);
-            let mut batches = SegmentBatchReader::part(segment, position..size, BUFFER_BYTES, pace)?;
+            let mut batches = SegmentBatchReader::part(segment, position..size, self.buffer_bytes, pace)?;
             while let Some(batch) = batches.next()? {
                 self.trace.see(&batch);
             }

@@ -21,7 +21,7 @@ use super::repair_options::{AnnounceLoss, SalvageReplicas};
 use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::inventory::Inventory;
-use crate::files::repair_list;
+use crate::transactions::AbortedTransaction;
 
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
 pub(super) fn run(
@@ -30,27 +30,31 @@ pub(super) fn run(
 ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
     let (segment, inventory) = (repair.segment, Inventory::load(repair.dir.disk(), repair.segment.files().dir())?);
     let listed_size = inventory.within(&(segment.base_offset..repair.end)).first().map(|entry| entry.size);
-    let (doubtful, mut padding) = (&overwritten_file::without_marker(repair)?, 0);
-    let earlier = &repair_list::offsets(repair.dir.disk(), segment.files().dir())?;
+    let (doubtful, mut forgotten, mut padding) = (overwritten_file::without_marker(repair)?, BTreeMap::new(), 0);
+    let known_aborts = repair.known_aborts()?;
     loop {
-        let (mut given_up, mut keeps_size) = (Vec::new(), false);
+        let (mut given_up, mut obstacle) = (Vec::new(), None);
         let kept = repair.replace(segment, |output| {
-            let markers = LostMarkers::new(repair, padding)?;
             let mut writer = Writer {
                 repair,
                 salvage,
-                markers,
-                doubtful,
-                earlier,
+                markers: LostMarkers::new(repair, padding)?,
+                doubtful: &doubtful,
+                forgotten: &forgotten,
+                known_aborts: known_aborts.as_deref(),
                 output,
                 copied_markers: Vec::new(),
+                copied_starts: BTreeMap::new(),
                 follows_marker: false,
             };
             given_up = writer.write()?;
-            let copied_markers = writer.copied_markers;
+            let Writer { markers, copied_markers, copied_starts, .. } = writer;
+            let unended = markers.without_later_marker(copied_starts)?;
             // Only its size tells the old file from this one, if somebody puts it back.
-            keeps_size = !given_up.is_empty() && [segment.sealed_size(), listed_size].contains(&Some(output.size()));
-            if keeps_size {
+            let keeps_size =
+                !given_up.is_empty() && [segment.sealed_size(), listed_size].contains(&Some(output.size()));
+            if keeps_size || !unended.is_empty() {
+                obstacle = Some(unended);
                 return Err(SegmentRepairError::GivenUp);
             }
             // Before the file is replaced, so that no crash leaves a repair unannounced.
@@ -58,10 +62,11 @@ pub(super) fn run(
             announce(&given_up.iter().map(|offsets| repair.announcement(offsets)).collect::<Vec<_>>())?;
             repair.allow_gaps()
         });
-        if !keeps_size {
-            return Ok((kept?.expect("a repaired segment differs from the damaged one"), given_up));
+        match obstacle {
+            None => return Ok((kept?.expect("a repaired segment differs from the damaged one"), given_up)),
+            Some(unended) if unended.is_empty() => padding += 1,
+            Some(unended) => forgotten.extend(unended),
         }
-        padding += 1;
     }
 }
 
@@ -71,11 +76,15 @@ struct Writer<'a, 'o> {
     markers: LostMarkers<'a>,
     /// The offset from which on each producer's salvaged batches are left out, because they may be aborted.
     doubtful: &'a BTreeMap<ProducerId, Offset>,
-    /// The offsets that earlier repairs have given up.
-    earlier: &'a [Range<Offset>],
+    /// The offset from which on each producer's batches are left out, because a compaction has removed their marker.
+    forgotten: &'a BTreeMap<ProducerId, Offset>,
+    /// The result of [`SegmentRepair::known_aborts`].
+    known_aborts: Option<&'a [AbortedTransaction]>,
     output: &'a mut CleanedSegmentWriter<'o>,
     /// The announcements in the markers of earlier repairs that have come from other replicas.
     copied_markers: Vec<GivenUpAnnouncement>,
+    /// The first offsets of the transactions that were copied into the compacted part, and have had no marker so far.
+    copied_starts: BTreeMap<ProducerId, Offset>,
     /// `true` if the last batch of the output is a marker.
     follows_marker: bool,
 }
@@ -127,10 +136,12 @@ impl Writer<'_, '_> {
 
     /// Copies the batches that other replicas serve, and takes their offsets out of `lost`.
     fn copy_from_others(&mut self, lost: &mut Range<Offset>) -> Result<(), SegmentRepairError> {
-        let mut source = ReplicaBatchReader::new(self.repair.run.replica, lost.clone());
+        let mut source = ReplicaBatchReader::new(self.repair.run.replica, lost.clone()).only_aborts(self.known_aborts);
         while let Some(batches) = source.next()? {
             for batch in batches.iter() {
-                if self.overlaps_marker(batch.header(), lost) {
+                // Only a disowned segment is followed by the markers that the other replica has.
+                let lacks_result = self.needs_result(batch.header()).is_some() && !self.repair.segment.is_overwritten();
+                if lacks_result || self.overlaps_marker(batch.header(), lost) {
                     return Err(SegmentRepairError::Nowhere);
                 }
                 self.copy(&batch, lost)?;
@@ -146,20 +157,21 @@ impl Writer<'_, '_> {
         let batches =
             ReplicatedBatches::check(&bytes).map_err(|error| SegmentRepairError::Replica(error.to_string()))?;
         let first = batches.iter().next();
-        let overlapping = first.as_ref().map(Batch::header).filter(|first| self.overlaps_marker(first, lost));
-        let end = overlapping.map(BatchHeader::next_offset).or(batches.first().map(|first| first.base_offset));
+        let refused_to = first.as_ref().and_then(|first| self.refused_to(first.header(), lost));
+        let end = refused_to.or(batches.first().map(|first| first.base_offset));
         let gap = lost.start..end.map_or(lost.end, |end| end.clamp(lost.start, lost.end));
-        let is_loss = overlapping.is_some() || self.is_loss(&gap);
+        let is_loss = refused_to.is_some() || self.is_loss(&gap);
         let given_up = if is_loss { Some(gap.clone()) } else { self.unmarked_part(&gap, first.as_ref()) };
         if let Some(given_up) = &given_up {
             self.place(self.markers.all_in(given_up)?)?;
         }
         lost.start = gap.end;
-        if overlapping.is_some() {
+        // A replica that serves the next batches also tells which of them are aborted.
+        if refused_to.is_some() || self.repair.run.is_compacted && !gap.is_empty() {
             return Ok(given_up);
         }
         for batch in batches.iter() {
-            if self.overlaps_marker(batch.header(), lost) {
+            if self.refused_to(batch.header(), lost).is_some() {
                 break;
             }
             let header = batch.header();
@@ -174,12 +186,24 @@ impl Writer<'_, '_> {
         Ok(given_up)
     }
 
+    /// Returns the offset up to which the records stay given up, if the salvaged batch with `header` is of no use.
+    fn refused_to(&self, header: &BatchHeader, lost: &Range<Offset>) -> Option<Offset> {
+        let overlap_end = self.overlaps_marker(header, lost).then(|| header.next_offset());
+        self.needs_result(header).map(|given_up| given_up.end).or(overlap_end)
+    }
+
+    /// Returns the given-up offsets around a batch whose transaction a compaction of this log may have forgotten.
+    fn needs_result(&self, header: &BatchHeader) -> Option<&Range<Offset>> {
+        let is_in_transaction = header.attributes.is_transactional() && !header.attributes.is_control();
+        self.repair.given_up_around(header).filter(|_| self.repair.run.is_compacted && is_in_transaction)
+    }
+
     /// Returns whether a batch of an old replica reaches from the `lost` offsets to a marker of an earlier repair.
     fn overlaps_marker(&self, header: &BatchHeader, lost: &Range<Offset>) -> bool {
         let (from, to) = (header.base_offset, header.next_offset());
         let reaches_back = from < lost.start && lost.start > self.repair.reader.log_start_offset();
         // The list lacks the repairs of versions before 0.37, and a marker can't be read in a damaged segment.
-        let is_listed = || self.earlier.iter().any(|given_up| given_up.start <= from && to <= given_up.end);
+        let is_listed = || self.repair.given_up_around(header).is_some();
         let is_marker =
             |offset| is_listed() || self.repair.first_batch_is(offset, |own| own.header().attributes.is_control());
         to > lost.start
@@ -189,7 +213,7 @@ impl Writer<'_, '_> {
     /// Returns the part of `gap` that an earlier repair has given up, unless the `next` batch is its marker.
     fn unmarked_part(&self, gap: &Range<Offset>, next: Option<&Batch<'_>>) -> Option<Range<Offset>> {
         let end = next.and_then(record::given_up_offsets).map_or(gap.end, |marked| marked.start.min(gap.end));
-        let parts = self.earlier.iter().map(|given_up| given_up.start.max(gap.start)..given_up.end.min(end));
+        let parts = self.repair.given_up.iter().map(|given_up| given_up.start.max(gap.start)..given_up.end.min(end));
         parts.filter(|part| !part.is_empty()).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
     }
 
@@ -207,6 +231,13 @@ impl Writer<'_, '_> {
         }
         self.place(self.markers.aborts_in(&(lost.start..from)))?;
         lost.start = to;
+        let BatchHeader { producer_id, attributes, .. } = *batch.header();
+        if attributes.is_transactional() && !attributes.is_control() && from < self.repair.compacted_to {
+            if self.forgotten.get(&producer_id).is_some_and(|first| *first <= from) {
+                return Ok(());
+            }
+            self.copied_starts.entry(producer_id).or_insert(from);
+        }
         self.copied_markers.extend(GivenUpAnnouncement::of_marker(batch));
         self.keep(batch)
     }
@@ -225,6 +256,9 @@ impl Writer<'_, '_> {
     fn keep(&mut self, batch: &Batch<'_>) -> Result<(), SegmentRepairError> {
         self.markers.see(batch.header());
         self.follows_marker = batch.header().attributes.is_control();
+        if self.follows_marker {
+            self.copied_starts.remove(&batch.header().producer_id);
+        }
         Ok(self.output.keep(batch)?)
     }
 }

@@ -7,9 +7,10 @@ mod lost_markers;
 mod missed_repairs;
 mod missing_batches;
 mod returned_files;
+mod returned_records;
 mod unseen_batches;
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -51,8 +52,22 @@ pub(super) fn repair_run<'a>(log: &Log, replica: ReadReplica<'a>, now: Timestamp
         secret: [5; 16],
         pace: &|_| Ok(()),
         expect_markers: &|_| Ok(()),
-        correct_transactions: &|_| Ok(()),
+        expect_records: &|_| Ok(()),
+        correct_transactions: &|_| panic!("only `repair_as_follower` corrects transactions"),
     }
+}
+
+/// Calls `repair` with options that change `log` as the scrubber of a follower does.
+fn repair_as_follower<T>(
+    log: &mut Log,
+    run: SegmentRepairOptions<'_>,
+    repair: impl FnOnce(&LogScrub, &SegmentRepairOptions<'_>) -> T,
+) -> T {
+    let (scrub, log) = (log.scrub(), RefCell::new(log));
+    let correct_transactions = &|audit| log.borrow_mut().correct_transactions(audit);
+    let expect_records =
+        &|offsets: &_| log.borrow_mut().revoke_markers(offsets).then_some(()).ok_or(SegmentRepairError::GivenUp);
+    repair(&scrub, &SegmentRepairOptions { correct_transactions, expect_records, ..run })
 }
 
 /// Checks all old segments of a log. Returns the base offsets of the damaged ones, with the records that they have

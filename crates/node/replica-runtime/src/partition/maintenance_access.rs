@@ -5,8 +5,7 @@ mod given_up;
 
 use record::{Batch, Offset, ReplicatedBatches, Timestamp};
 use storage::{
-    Compaction, CompactionSettings, DirtyLogRange, LogScrub, ReadError, ReadOptions, SegmentRepairError,
-    TransactionAudit,
+    Compaction, CompactionSettings, DirtyLogRange, LogScrub, ReadError, SegmentRepairError, TransactionAudit,
 };
 
 use super::Partition;
@@ -72,13 +71,13 @@ impl Partition {
     /// Verifies the next batches from `offset` on, and has the log checked at once if they show unknown damage. Returns
     /// the number of bytes that it has read. Blocks.
     pub fn verify_from(&self, offset: Offset) -> u64 {
-        let (options, mut bytes) = (ReadOptions::up_to(self.reader.end()), Vec::new());
-        let is_damaged = match self.reader.read(offset, ReadOptions { max_bytes: VERIFIED_BYTES, ..options }) {
-            Ok(Some(slice)) if slice.read_into(&mut bytes).is_ok() => {
-                !ReplicatedBatches::check(&bytes).is_ok_and(|all| all.iter().all(|batch| self.has_epoch_of(&batch)))
+        let (len, is_damaged) = match self.reader.read_bytes(offset, VERIFIED_BYTES) {
+            Ok(bytes) => {
+                let is_own = |all: ReplicatedBatches<'_>| all.iter().all(|batch| self.has_epoch_of(&batch));
+                (bytes.len(), !ReplicatedBatches::check(&bytes).is_ok_and(is_own))
             }
-            Ok(slice) => slice.is_some(),
-            Err(error) => matches!(error, ReadError::Corrupt { .. }) && self.reader.damaged_segments() == 0,
+            Err(ReadError::Corrupt { .. }) => (0, self.reader.damaged_segments() == 0),
+            Err(error) => (0, matches!(error, ReadError::Io(error) if !host::is_out_of_descriptors(&error))),
         };
         if is_damaged && !self.cleaning.awaits_check() && !self.reader.has_known_damage(offset) {
             // Only durable segments are checked, and sealing the active one syncs them all.
@@ -90,11 +89,16 @@ impl Partition {
             }
             self.scrubber.wake();
         }
-        bytes.len() as u64
+        len as u64
     }
 
-    /// Returns whether `batch` has the leader epoch that this log has at its offsets.
-    pub fn has_epoch_of(&self, batch: &Batch<'_>) -> bool {
+    /// Returns whether `batch` is intact and of this log's history. A replica may not know its damage yet, and one that
+    /// is out of sync may have other records at the same offsets.
+    pub fn is_of_same_history(&self, batch: &Batch<'_>) -> bool {
+        ReplicatedBatches::check(batch.bytes()).is_ok() && self.has_epoch_of(batch)
+    }
+
+    fn has_epoch_of(&self, batch: &Batch<'_>) -> bool {
         batch.header().partition_leader_epoch == self.epoch_at(batch.header().last_offset())
     }
 

@@ -1,21 +1,21 @@
 //! Tests repairs of compacted logs, whose replicas are compacted at different times: the last committed record of each
 //! key is there afterwards, and no deleted key is back.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use host::{Disk, OpenMode, SimDisk};
 use proptest::prelude::*;
 use record::{BatchBuilder, Compression, ProducerEpoch, ProducerId, STAMP_LEN, Timestamp, TransactionResult};
 
-use super::{check_all, repair_run, replica};
+use super::{check_all, repair_as_follower, repair_run, replica};
 use crate::tests::compaction::{MEMORY, RULES, begin_segment, header, keyed, put, records_of, try_compact};
 use crate::tests::support::*;
 use crate::tests::transactions::{committed, end, verify_transaction};
-use crate::{Log, LogReader, SegmentRepairOptions};
+use crate::{Log, LogConfig, LogReader, SegmentRepairOptions};
 
 #[derive(Clone, Copy, Debug)]
-enum Action {
+pub(super) enum Action {
     /// A producer writes a key in its transaction. Every third value is null.
     Write(i64, u8, u8),
     End(i64, TransactionResult),
@@ -27,7 +27,7 @@ enum Action {
     Damage(u16),
 }
 
-fn action() -> impl Strategy<Value = Action> {
+pub(super) fn action() -> impl Strategy<Value = Action> {
     let result = prop_oneof![Just(TransactionResult::Commit), Just(TransactionResult::Abort)];
     prop_oneof![
         6 => (1..4_i64, 0..5_u8, any::<u8>()).prop_map(|(id, key, value)| Action::Write(id, key, value)),
@@ -39,21 +39,31 @@ fn action() -> impl Strategy<Value = Action> {
 }
 
 /// Two replicas of a compacted log.
-struct Replicas {
-    sims: [SimDisk; 2],
-    logs: [Log; 2],
+pub(super) struct Replicas {
+    pub(super) sims: [SimDisk; 2],
+    pub(super) logs: [Log; 2],
     sequences: BTreeMap<i64, i32>,
-    now: i64,
+    pub(super) now: i64,
 }
 
 impl Replicas {
     fn new() -> Replicas {
+        Replicas::with(&small())
+    }
+
+    pub(super) fn with(config: &LogConfig) -> Replicas {
         let sims = [SimDisk::new(), SimDisk::new()];
-        let logs = [0, 1].map(|index| create(&sims[index], small()));
+        let logs = [0, 1].map(|index| create(&sims[index], config.clone()));
         Replicas { sims, logs, sequences: BTreeMap::new(), now: 10_000 }
     }
 
-    fn run(&mut self, action: Action) {
+    pub(super) fn run(&mut self, action: Action) {
+        self.run_in(action, 0..2);
+    }
+
+    /// Runs `action`, but appends only to the logs with these `numbers`.
+    pub(super) fn run_in(&mut self, action: Action, numbers: Range<usize>) {
+        let logs = &mut self.logs[numbers];
         let mut builder = BatchBuilder::new(Compression::None);
         let value = |value: u8| (!value.is_multiple_of(3)).then(|| value.to_string());
         match action {
@@ -62,19 +72,19 @@ impl Replicas {
                 builder.producer(ProducerId(id), ProducerEpoch(0), *sequence).transactional(true);
                 put(&mut builder, &[(&key.to_string(), value(of).as_deref())]);
                 let batch = builder.build();
-                for log in &mut self.logs {
+                for log in logs {
                     verify_transaction(log, id, *sequence);
                     append(log, std::slice::from_ref(&batch));
                 }
                 *sequence += 1;
             }
             Action::End(id, result) => {
-                self.logs.iter_mut().for_each(|log| _ = log.end_transaction(&end(id, result), EPOCH, NOW).unwrap());
+                logs.iter_mut().for_each(|log| _ = log.end_transaction(&end(id, result), EPOCH, NOW).unwrap());
             }
             Action::Plain(key, of) => {
                 put(&mut builder, &[(&key.to_string(), value(of).as_deref())]);
                 let batch = builder.build();
-                self.logs.iter_mut().for_each(|log| _ = append(log, std::slice::from_ref(&batch)));
+                logs.iter_mut().for_each(|log| _ = append(log, std::slice::from_ref(&batch)));
             }
             Action::Compact(index, ms) => {
                 self.now += ms;
@@ -113,12 +123,10 @@ impl Replicas {
         file.write_all_at(&[!bytes[position]], position as u64).unwrap();
         let replica = replica(good.reader());
         let run = SegmentRepairOptions { is_compacted: true, ..repair_run(damaged, &replica, Timestamp(self.now)) };
-        let (found, scrub, damaged) = (check_all(damaged), damaged.scrub(), RefCell::new(damaged));
-        let correct_transactions = &|audit| damaged.borrow_mut().correct_transactions(audit);
-        for (base_offset, _) in found {
-            scrub.repair(base_offset, &SegmentRepairOptions { correct_transactions, ..run }).unwrap();
+        for (base_offset, _) in check_all(damaged) {
+            repair_as_follower(damaged, run, |scrub, run| scrub.repair(base_offset, run)).unwrap();
         }
-        let reader = damaged.borrow().reader();
+        let reader = damaged.reader();
         assert_eq!((reader.damaged_segments(), reader.last_stable(reader.end()).offset), (0, stable));
     }
 }
@@ -187,17 +195,14 @@ fn a_transaction_whose_abort_is_lost_with_its_index_neither_counts_nor_deletes_k
         disk.open(path, OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
     }
     damaged.close().unwrap();
-    let damaged = RefCell::new(open(sim, small(), crate::LastShutdown::Clean));
-    let (replica, correct_transactions) =
-        (replica(good.reader()), &|audit| damaged.borrow_mut().correct_transactions(audit));
-    let run = repair_run(&damaged.borrow(), &replica, Timestamp(now));
-    let found = check_all(&damaged.borrow());
+    let (mut damaged, replica) = (open(sim, small(), crate::LastShutdown::Clean), replica(good.reader()));
+    let run = SegmentRepairOptions { is_compacted: true, ..repair_run(&damaged, &replica, Timestamp(now)) };
+    let found = check_all(&damaged);
     assert_eq!(found.len(), 2);
     for (base_offset, _) in found {
-        let scrub = damaged.borrow().scrub();
-        scrub.repair(base_offset, &SegmentRepairOptions { is_compacted: true, correct_transactions, ..run }).unwrap();
+        repair_as_follower(&mut damaged, run, |scrub, run| scrub.repair(base_offset, run)).unwrap();
     }
-    assert_eq!(table(&damaged.borrow().reader()), table(&good.reader()));
+    assert_eq!(table(&damaged.reader()), table(&good.reader()));
 }
 
 /// The damaged replica has forgotten that the key was deleted. The other one still has the value, and the tombstone

@@ -1,7 +1,5 @@
 //! Tests of repairs that bring records or markers of transactions which the log has never seen.
 
-use std::cell::RefCell;
-
 use proptest::prelude::*;
 use record::TransactionResult::{Abort, Commit};
 use record::{Batch, ReplicatedBatches};
@@ -33,12 +31,9 @@ fn repair_from(log: &mut Log, leader: &Log, is_compacted: bool) {
         let rest = batches.iter().filter(|batch| batch.next > from.0).flat_map(|batch| batch.bytes.clone());
         Ok(RepairSourceRecords { batches: rest.collect(), aborted: Vec::new(), end })
     };
-    let run = SegmentRepairOptions { is_compacted, ..repair_run(log, &replica, NOW) };
-    let (reader, log) = (log.reader(), RefCell::new(log));
-    let correct_transactions = &|audit| log.borrow_mut().correct_transactions(audit);
-    for segment in reader.sealed_segments().into_iter().filter(|segment| segment.is_damaged) {
-        let scrub = log.borrow().scrub();
-        scrub.repair(segment.base_offset, &SegmentRepairOptions { stable: end, correct_transactions, ..run }).unwrap();
+    let run = SegmentRepairOptions { is_compacted, stable: end, ..repair_run(log, &replica, NOW) };
+    for segment in log.reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged) {
+        repair_as_follower(log, run, |scrub, run| scrub.repair(segment.base_offset, run)).unwrap();
     }
 }
 
@@ -93,6 +88,32 @@ fn a_compacted_log_hides_aborted_records_that_come_back_but_waits_for_no_marker_
     assert_eq!(committed(&copy.reader()), ([0].into_iter().chain(2..16).collect(), 17));
 }
 
+#[test]
+fn records_that_come_back_are_held_back_while_later_damage_hides_their_result() {
+    for result in [Abort, Commit] {
+        let (mut leader, mut model) = (create(&SimDisk::new(), small()), TransactionModel::default());
+        let actions = [&[Plain, Write(1), Plain][..], &[Plain; 24], &[End(1, result)]].concat();
+        actions.iter().for_each(|action| model.run(&mut leader, *action));
+        let sim = SimDisk::new();
+        let mut copy = copy_without(&sim, &leader, &(1..3));
+        let later = Disk::sim(sim.clone()).open(&files(&sim, ".log")[2], OpenMode::ReadWrite).unwrap();
+        later.write_all_at(b"damage", 70).unwrap();
+        assert_eq!(check_all(&copy).len(), 2);
+        let source = replica(leader.reader());
+        let run = repair_run(&copy, &source, NOW);
+        repair_as_follower(&mut copy, run, |scrub, run| scrub.repair(Offset(0), run)).unwrap();
+        for mut log in [open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash), copy] {
+            let reader = log.reader();
+            let read = |from| {
+                reader.read_committed(Offset(from), ReadOptions { max_bytes: 1, ..ReadOptions::up_to(reader.end()) })
+            };
+            assert!(read(0).is_ok() && matches!(read(1), Err(ReadError::Corrupt { .. })), "{:?}", read(1));
+            repair_from(&mut log, &leader, false);
+            assert_eq!(committed(&reader), model.expected());
+        }
+    }
+}
+
 /// Returns a log with these segments, of which the second one is damaged in its batch with this `number`.
 fn damaged_at(sim: &SimDisk, segments: [&[Action]; 3], number: usize) -> (Log, TransactionModel) {
     let (mut log, mut model) = (create(sim, small()), TransactionModel::default());
@@ -112,13 +133,11 @@ fn damaged_at(sim: &SimDisk, segments: [&[Action]; 3], number: usize) -> (Log, T
 fn repair_without_source(log: &mut Log, is_compacted: bool) {
     let (base_offset, end) = (check_all(log)[0].0, log.reader().end().offset);
     let nothing = |_| Ok(RepairSourceRecords { end, ..RepairSourceRecords::default() });
-    let (scrub, run, log) = (log.scrub(), repair_run(log, &nothing, NOW), RefCell::new(log));
-    let correct_transactions = &|audit| log.borrow_mut().correct_transactions(audit);
-    let run = SegmentRepairOptions { is_compacted, correct_transactions, ..run };
-    match is_compacted {
-        true => _ = scrub.repair(base_offset, &run).unwrap(),
-        false => _ = scrub.repair_uncleanly(base_offset, &run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap(),
-    }
+    let run = SegmentRepairOptions { is_compacted, ..repair_run(log, &nothing, NOW) };
+    repair_as_follower(log, run, |scrub, run| match is_compacted {
+        true => _ = scrub.repair(base_offset, run).unwrap(),
+        false => _ = scrub.repair_uncleanly(base_offset, run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap(),
+    });
 }
 
 #[test]
@@ -145,12 +164,11 @@ fn a_transaction_stays_ended_if_its_records_are_deleted_and_its_marker_is_lost()
         let (mut log, _) = damaged_at(&SimDisk::new(), segments, 1);
         let lost = check_all(&log);
         log.advance_start(Offset(start)).unwrap();
-        let (scrub, run, log) =
-            (log.scrub(), repair_run(&log, &|_| Err(io::ErrorKind::NotFound.into()), NOW), RefCell::new(log));
-        let correct_transactions = &|audit| log.borrow_mut().correct_transactions(audit);
-        let run = SegmentRepairOptions { correct_transactions, ..run };
-        scrub.repair_uncleanly(lost[0].0, &run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap();
-        assert_eq!(committed(&log.borrow().reader()), (expected.to_vec(), 5), "{start}");
+        let run = repair_run(&log, &|_| Err(io::ErrorKind::NotFound.into()), NOW);
+        repair_as_follower(&mut log, run, |scrub, run| {
+            scrub.repair_uncleanly(lost[0].0, run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap()
+        });
+        assert_eq!(committed(&log.reader()), (expected.to_vec(), 5), "{start}");
     }
 }
 

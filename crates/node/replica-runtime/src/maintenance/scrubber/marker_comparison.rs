@@ -5,8 +5,8 @@
 use std::io::ErrorKind;
 use std::ops::Range;
 
-use record::{Batch, BrokerId, GivenUpAnnouncement, Offset, ReplicatedBatches};
-use storage::{Log, ReadOptions};
+use record::{Batch, BrokerId, GivenUpAnnouncement, Offset};
+use storage::Log;
 
 use super::Scrubber;
 use super::backlog::ComparisonProgress;
@@ -87,7 +87,8 @@ impl Scrubber {
     ) -> Result<(), (Offset, Obstacle)> {
         let name = (partition.topic_id(), partition.index());
         let both_at = |offset| {
-            let own = own_batches(partition, offset).ok_or(Obstacle::Unreadable)?;
+            let own = partition.reader().read_bytes(offset, READ_BYTES).ok().filter(|own| !own.is_empty());
+            let own = own.ok_or(Obstacle::Unreadable)?;
             let leaders = replicas.read_uncommitted(leader, name, offset, READ_BYTES).map_err(|error| {
                 if error.kind() == ErrorKind::TimedOut { Obstacle::SilentLeader } else { Obstacle::Unreadable }
             })?;
@@ -137,18 +138,9 @@ fn verdict(offsets: Range<Offset>, mut both_at: impl FnMut(Offset) -> Result<(Fo
     Verdict::Equal
 }
 
-fn own_batches(partition: &Partition, offset: Offset) -> Option<Vec<u8>> {
-    let (reader, mut bytes) = (partition.reader(), Vec::new());
-    let slice =
-        reader.read(offset, ReadOptions { max_bytes: READ_BYTES, ..ReadOptions::up_to(reader.end()) }).ok()??;
-    slice.read_into(&mut bytes).ok().map(|()| bytes)
-}
-
 /// Returns the batches in `bytes` up to the first one that is damaged, or at which this log will be truncated.
 fn of_same_history<'b>(partition: &Partition, bytes: &'b [u8]) -> impl Iterator<Item = Batch<'b>> {
-    record::batches(bytes)
-        .map_while(Result::ok)
-        .take_while(|batch| ReplicatedBatches::check(batch.bytes()).is_ok() && partition.has_epoch_of(batch))
+    record::batches(bytes).map_while(Result::ok).take_while(|batch| partition.is_of_same_history(batch))
 }
 
 /// Returns what the `batches` say that a read from `offset` has returned; `None` if they don't reach that offset.

@@ -112,6 +112,7 @@ impl Scrubber {
             is_clock_in_doubt: self.clock.doubt().is_some(),
             secret,
             pace: &|bytes| self.pace(bytes, &self.repairs),
+            expect_records: &|offsets| partition.expect_records(offsets),
             correct_transactions: &|audit| partition.correct_transactions(audit),
             expect_markers: &|markers| Ok(partition.expect_repair(base_offset, markers).map_err(io::Error::other)?),
         };

@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind};
 use std::ops::Range;
 
 use metadata::Image;
-use record::{Batch, BrokerId, Offset, ReplicatedBatches};
+use record::{Batch, BrokerId, Offset};
 use storage::RepairSourceRecords;
 
 use super::remote_replicas::{READ_BYTES, RepairReplicas};
@@ -41,7 +41,12 @@ impl<'a> UncleanSource<'a> {
     /// `NotFound` if none does, and `Interrupted` if the node stops.
     pub fn read(&self, from: Offset) -> io::Result<RepairSourceRecords> {
         for broker in &self.brokers {
-            match self.replicas.read_uncommitted(*broker, self.key(), from, READ_BYTES) {
+            // A compacted log may have forgotten the results of transactions.
+            let records = match self.partition.cleanup().compacts {
+                true => self.replicas.read(*broker, self.key(), from),
+                false => self.replicas.read_uncommitted(*broker, self.key(), from, READ_BYTES),
+            };
+            match records {
                 Ok(mut records) => {
                     records.batches = self.usable(record::batches(&records.batches).map_while(Result::ok));
                     if !records.batches.is_empty() {
@@ -90,7 +95,7 @@ impl<'a> UncleanSource<'a> {
         loop {
             let bytes = self.replicas.salvage(broker, self.key(), &offsets)?;
             let batches = || record::batches(&bytes).map_while(Result::ok);
-            let usable = self.usable(batches().skip_while(|batch| !self.is_usable(batch)));
+            let usable = self.usable(batches().skip_while(|batch| !self.partition.is_of_same_history(batch)));
             match batches().last().map(|last| last.header().next_offset()) {
                 Some(next) if usable.is_empty() && offsets.start < next && next < offsets.end => offsets.start = next,
                 _ => return Ok(usable),
@@ -98,15 +103,13 @@ impl<'a> UncleanSource<'a> {
         }
     }
 
-    /// Returns the bytes of `batches` up to the first one that is not usable.
+    /// Returns the bytes of `batches` up to the first one that is damaged, or of another history.
     fn usable<'b>(&self, batches: impl Iterator<Item = Batch<'b>>) -> Vec<u8> {
-        batches.take_while(|batch| self.is_usable(batch)).map(|batch| batch.bytes()).collect::<Vec<_>>().concat()
-    }
-
-    /// Returns whether `batch` is intact and of this log's history. A replica may not know its damage yet, and one that
-    /// is out of sync may have other records at the same offsets.
-    fn is_usable(&self, batch: &Batch<'_>) -> bool {
-        ReplicatedBatches::check(batch.bytes()).is_ok() && self.partition.has_epoch_of(batch)
+        batches
+            .take_while(|batch| self.partition.is_of_same_history(batch))
+            .map(|batch| batch.bytes())
+            .collect::<Vec<_>>()
+            .concat()
     }
 
     fn key(&self) -> PartitionKey {

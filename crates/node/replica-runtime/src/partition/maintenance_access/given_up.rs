@@ -1,7 +1,9 @@
 //! The partition's part in telling all replicas which records an unclean repair has given up (ADR 47).
 
+use std::ops::Range;
+
 use record::{GivenUpAnnouncement, LeaderEpoch, Offset, ReplicatedBatches};
-use storage::{AppendError, Log};
+use storage::{AppendError, Log, SegmentRepairError};
 
 use crate::partition::leadership::Leadership;
 use crate::partition::replication::FollowerState;
@@ -56,6 +58,16 @@ impl Partition {
             self.flush();
         }
         Ok(())
+    }
+
+    /// Prepares a compacted follower for a repair that brings records back to the given-up `offsets`. Blocks. A leader
+    /// has had these records before, or its followers would have given them up.
+    ///
+    /// # Errors
+    /// The log can't be written.
+    pub fn expect_records(&self, offsets: &Range<Offset>) -> Result<(), SegmentRepairError> {
+        let is_prepared = self.log.with(|log| self.is_led_here() || log.revoke_markers(offsets));
+        is_prepared.unwrap_or(false).then_some(()).ok_or(SegmentRepairError::GivenUp)
     }
 
     /// Announces the repairs whose markers the log has without an announcement, if this node leads. Blocks.
