@@ -20,6 +20,7 @@ use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::decide::streams::StreamNumbers;
 use crate::error::LinkError;
 use crate::local_part::led_partitions;
 use crate::progress::lock;
@@ -28,8 +29,6 @@ use pace::Pace;
 use partition::LedPartition;
 use stream::{Assignment, Copier, Stream};
 
-/// The largest number of streams to one broker of the source.
-const STREAMS_PER_BROKER: usize = 8;
 /// The longest time between two requests for the source's leaders.
 const LEADERS_EVERY: Duration = Duration::from_secs(5);
 /// The shortest time between two such requests, and that after a failure.
@@ -45,9 +44,10 @@ pub async fn run(source: Rc<Source>) {
     let copier = Rc::new(Copier { source, pace, progress, leaders_changed: Notify::new() });
     // Dropping a stream's `JoinSet` ends its task.
     let mut streams: HashMap<StreamKey, (watch::Sender<Assignment>, JoinSet<()>)> = HashMap::new();
+    let mut numbers = StreamNumbers::default();
     loop {
         let led = running_partitions(&cx.view(), link);
-        let assignments = assign(&copier, &led).await;
+        let assignments = assign(&copier, &led, &mut numbers).await;
         let is_complete = assignments.values().map(Vec::len).sum::<usize>() == led.len();
         copier.pace.share_among(assignments.len());
         streams.retain(|key, _| assignments.contains_key(key));
@@ -76,23 +76,26 @@ fn running_partitions(view: &View, link: Uuid) -> Vec<LedPartition> {
 }
 
 /// Returns the partitions of each stream. A partition without a leader at the source gets the reason in its status.
-async fn assign(copier: &Copier, led: &[LedPartition]) -> HashMap<StreamKey, Assignment> {
+async fn assign(copier: &Copier, led: &[LedPartition], numbers: &mut StreamNumbers) -> HashMap<StreamKey, Assignment> {
     let mut assignments = HashMap::<_, Assignment>::new();
     if led.is_empty() {
         return assignments;
     }
     let names = led.iter().map(|one| &*one.mirror.name).collect();
     let topics = async { SourceTopics::read(&copier.source.client().await?, names).await }.await;
+    let (mut partitions, mut copies) = (Vec::new(), Vec::new());
     for one in led {
         match topics.as_ref().map_err(LinkError::clone).and_then(|topics| leader_of(topics, one)) {
             Ok((leader, epoch)) => {
-                // The stream of a partition doesn't depend on other partitions, so new topics disturb none.
-                let key = [&one.mirror.topic_id.0[..], &one.log.index().0.to_be_bytes()].concat();
-                let number = record::crc32c(&key) as usize % STREAMS_PER_BROKER;
-                assignments.entry((leader, number)).or_default().push((one.clone(), epoch));
+                partitions.push((leader, one.mirror.topic_id, one.log.index()));
+                copies.push((one.clone(), epoch));
             }
             Err(error) => lock(&copier.progress.partition(one.mirror.topic_id, one.log.index())).fail(&error),
         }
+    }
+    *numbers = numbers.for_partitions(&partitions);
+    for (partition, copy) in partitions.iter().zip(copies) {
+        assignments.entry((partition.0, numbers.of(partition))).or_default().push(copy);
     }
     assignments
 }

@@ -4,6 +4,7 @@ pub mod acls;
 pub mod checkpoint;
 pub mod cursor;
 pub mod selection;
+pub mod streams;
 pub mod topics;
 
 use metadata::Image;

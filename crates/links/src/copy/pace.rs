@@ -10,8 +10,10 @@ pub const FIRST_FETCH_BYTES: usize = 256 << 10;
 const FETCH_BYTES_MAX: usize = 16 << 20;
 /// The memory for the responses of all streams of a link, in bytes.
 const BUDGET_BYTES: usize = 128 << 20;
-/// The time for which a fetch may take. Fetches grow while they take less than half of it.
+/// The time for which a fetch may take. Full fetches grow by the factor by which they were faster.
 const FETCH_TIME: Duration = Duration::from_secs(2);
+/// The largest such factor, because a line may let a short burst pass at more than its rate.
+const GROWTH_MAX: f64 = 8.0;
 
 /// The limits that all streams of a link on one broker share.
 pub struct Pace {
@@ -50,7 +52,7 @@ impl Pace {
         }
         match sent.elapsed() {
             time if time > FETCH_TIME => (allowed / 2).max(FIRST_FETCH_BYTES),
-            time if time < FETCH_TIME / 2 && bytes >= allowed / 2 => allowed * 4,
+            time if bytes >= allowed / 2 => allowed * FETCH_TIME.div_duration_f64(time).min(GROWTH_MAX) as usize,
             _ => allowed,
         }
     }
