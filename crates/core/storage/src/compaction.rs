@@ -47,7 +47,7 @@ use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
 use crate::read_error::BatchHeaderScanError;
 use crate::reader::LogReader;
-use crate::reader::aborted_transactions;
+use crate::reader::{aborted_transactions, transaction_replay};
 use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::shared_log::SegmentList;
 use crate::transactions::AbortedTransaction;
@@ -248,7 +248,7 @@ impl Compaction {
         let start = self.first_offset(&list);
         let (all, first) = (list.all(), list.all().len() - list.from(start).len());
         let last_size = all[all.len() - 1].bytes_before(self.reader.end());
-        let mut found = aborted_transactions::in_batches(all, first, last_size)?;
+        let mut found = transaction_replay::in_batches(all, first, last_size)?;
         let aborted = found.values().flatten().filter(|one| one.first_offset < end && one.last_offset >= start);
         let aborted = aborted.copied().collect();
         for segment in all[first..].iter().filter(|segment| segment.sealed_size().is_some()) {

@@ -11,6 +11,7 @@ pub(crate) mod page_cache_residency;
 mod returned_transactions;
 mod tiering;
 pub(crate) mod timestamp_lookup;
+pub(crate) mod transaction_replay;
 
 use std::io;
 use std::sync::Arc;

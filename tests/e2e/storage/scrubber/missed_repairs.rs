@@ -57,16 +57,19 @@ fn a_follower_gives_up_the_same_records_and_keeps_its_file() {
     assert!(fs::read(data.join("quarantine").join(&name)).unwrap() == fs::read(snapshot.path().join(name)).unwrap());
 }
 
-#[test]
-fn the_other_replica_takes_the_records_back_if_the_node_is_elected() {
+/// Gives up records of a topic with two replicas and these `configs`, and calls `meanwhile`. Then elects the follower
+/// with its log from before, and checks that both have all records again.
+fn assert_takes_records_back(configs: &[&str], meanwhile: impl FnOnce(&Nodes, &str)) {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
-    let topic = nodes.create("damaged", &["--partitions", "1", "--replication-factor", "2"]);
+    let configs = Vec::from_iter(configs.iter().flat_map(|config| ["--config", config]));
+    let topic = nodes.create("damaged", &[&["--partitions", "1", "--replication-factor", "2"], &configs[..]].concat());
     let [leader, id] = nodes.partitions(&topic)[0].replicas[..] else { panic!("the topic has two replicas") };
     write(&mut Connection::open(nodes.node(leader)), &topic);
     nodes.until_in_sync(&topic);
     let (data, snapshot) = (nodes.node(id).partition_dir(&topic, 0), tempfile::tempdir().unwrap());
     copy_while_stopped(&mut nodes, id, &data, snapshot.path());
     give_up(&nodes, &topic);
+    meanwhile(&nodes, &topic);
     on(nodes.running(), RARE_CHECKS);
     nodes.node_mut(id).stop();
     nodes.until(&topic, "only the leader is in sync", |all| all[0].isr == [leader]);
@@ -75,11 +78,25 @@ fn the_other_replica_takes_the_records_back_if_the_node_is_elected() {
     nodes.node_mut(id).start_again();
     nodes.until(&topic, "nobody leads", |all| all[0].leader < 0);
     until("the node is elected", || ended(nodes.node(id), &["cluster", "elect", "--yes"]).0 == Some(0));
-    nodes.node_mut(leader).start_again();
-    nodes.until_in_sync(&topic);
-    until_settled(&nodes);
-    nodes.assert_equal_logs(&topic);
+    assert_equal_with(&mut nodes, leader, &topic);
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
+}
+
+#[test]
+fn the_other_replica_takes_the_records_back_if_the_node_is_elected() {
+    assert_takes_records_back(&[], |_, _| ());
+}
+
+/// The later segments could have had tombstones or transaction markers for the records.
+#[test]
+fn a_compacted_replica_takes_the_records_back_with_all_later_ones() {
+    let waits = "min.compaction.lag.ms=3600000";
+    let configs = ["cleanup.policy=compact", "segment.bytes=1048576", "min.cleanable.dirty.ratio=0", waits];
+    assert_takes_records_back(&configs, |nodes, topic| {
+        on(nodes.running(), &format!("topic alter {topic} --set min.compaction.lag.ms=0"));
+        until("the leader has compacted", || on(nodes.running(), &format!("consume {topic}")).len() < 10 * KEYS);
+        on(nodes.running(), &format!("topic alter {topic} --set {waits}"));
+    });
 }
 
 /// Gives up records of an only replica. Returns the topic, its leader, and a copy of the log from before.

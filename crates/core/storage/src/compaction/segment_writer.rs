@@ -12,7 +12,7 @@ use super::error::CompactionError;
 use super::segment_reader::IoThrottle;
 use crate::files;
 use crate::log_dir::LogDir;
-use crate::reader::aborted_transactions::TransactionReplay;
+use crate::reader::transaction_replay::TransactionReplay;
 use crate::segment::index::{self, OffsetIndexEntry, TimeIndexEntry};
 use crate::segment::indexer::SegmentIndexer;
 use crate::segment::{ClosedSegmentSizes, Segment};

@@ -15,7 +15,7 @@ use crate::files::open_files::ReadMode;
 use crate::log_position::LogPosition;
 use crate::producers::{SequenceCheckResult, SequenceError, TransactionChange};
 use crate::read_error::ReadError;
-use crate::reader::aborted_transactions;
+use crate::reader::transaction_replay;
 use crate::reader::{LogReader, ReadOptions};
 use crate::transactions::{
     AbortedTransaction, JournalEntry, StaleMarkerError, TransactionEnd, TransactionJournal, TxnVerificationGuard,
@@ -188,7 +188,7 @@ impl Log {
     fn rebuild_aborted(&self) -> io::Result<()> {
         self.note_last_abort()?;
         let (list, end) = (self.shared.segments.load(), self.active.end(self.next_offset));
-        self.active.segment().transactions.replace(&aborted_transactions::in_last(list.all(), end.position)?)
+        self.active.segment().transactions.replace(&transaction_replay::in_last(list.all(), end.position)?)
     }
 
     /// Writes a note about the index of the active segment's aborted transactions, by which a start sees whether

@@ -18,8 +18,8 @@ use crate::log_position::LogPosition;
 use crate::producers::ProducerStates;
 use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::read_error::BatchHeaderScanError;
-use crate::reader::aborted_transactions;
 use crate::reader::timestamp_lookup;
+use crate::reader::transaction_replay;
 use crate::retention::append_times::AppendTimes;
 use crate::segment::active::{ActiveSegment, unless_dispensable};
 use crate::segment::header_replay::replay;
@@ -472,7 +472,7 @@ fn shorten_indexes(segments: &[Arc<Segment>], segment: &Segment, end: LogPositio
     segment.time_index.truncate(|entry| is_below(entry.relative_offset))?;
     match segment.transactions.truncate(end.offset) {
         Err(error) if is_loss(&error) => {
-            segment.transactions.replace(&aborted_transactions::in_last(segments, end.position)?)
+            segment.transactions.replace(&transaction_replay::in_last(segments, end.position)?)
         }
         truncated => truncated,
     }

@@ -13,7 +13,7 @@ use record::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TransactionResult};
 use super::source::LogSource;
 use crate::files::open_files::ReadMode;
 use crate::read_error::ReadError;
-use crate::reader::aborted_transactions::producers_up_to;
+use crate::reader::transaction_replay::producers_up_to;
 use crate::segment::Segment;
 use crate::segment::header_replay::replay;
 

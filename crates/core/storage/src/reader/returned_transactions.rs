@@ -4,11 +4,11 @@
 //! damage, and the repair of that goes on from there. Until then, no consumer of committed records may get the records.
 
 use std::io;
-use std::sync::{Arc, PoisonError};
+use std::sync::PoisonError;
 
 use record::Offset;
 
-use super::aborted_transactions::TransactionReplay;
+use super::transaction_replay::TransactionReplay;
 use crate::files::open_files::ReadMode;
 use crate::files::repair_list;
 use crate::read_error::BatchHeaderScanError;
@@ -24,17 +24,18 @@ pub(super) fn returned_from(list: &SegmentList, index: usize, mode: ReadMode) ->
     if mode == ReadMode::CachedOnly {
         return Err(io::ErrorKind::WouldBlock.into());
     }
-    let first = search(list, &list.all()[index])?;
+    let first = search(list, index)?;
     cache().insert(index, first);
     Ok(first)
 }
 
-fn search(list: &SegmentList, damaged: &Arc<Segment>) -> io::Result<Option<Offset>> {
+fn search(list: &SegmentList, index: usize) -> io::Result<Option<Offset>> {
+    let damaged = &list.all()[index];
     let given_up = repair_list::offsets(damaged.files().disk(), damaged.files().dir())?;
     if given_up.iter().all(|offsets| offsets.start >= damaged.base_offset) {
         return Ok(None);
     }
-    let mut open = TransactionReplay::open_before(list.all(), damaged)?;
+    let mut open = TransactionReplay::open_after(&list.all()[..index], damaged)?;
     open.retain(|first| given_up.iter().any(|offsets| offsets.contains(first)));
     for first in open {
         if has_records_at(&list.from(first)[0], first)? {

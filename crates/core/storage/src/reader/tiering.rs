@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use record::{Offset, Timestamp};
 
-use super::aborted_transactions::producers_up_to;
+use super::transaction_replay::producers_up_to;
 use super::{LogReader, timestamp_lookup};
 use crate::files::open_files::ReadMode;
 use crate::files::{self, Durable};

@@ -14,7 +14,7 @@ use super::segment_verification::damage_in;
 use crate::files::last_abort;
 use crate::files::open_files::ReadMode;
 use crate::producers::snapshot::NewestProducerSnapshot;
-use crate::reader::aborted_transactions::{self, TransactionReplay};
+use crate::reader::transaction_replay::{self, TransactionReplay};
 use crate::segment::Segment;
 use crate::segment::header_replay::replay;
 use crate::transactions::{AbortedTransaction, TransactionIndex, is_loss};
@@ -75,7 +75,7 @@ fn rebuild_doubtful(
     // Neighbours share one pass, because their snapshots may be gone too.
     for run in doubtful.chunk_by(|one, next| one + 1 == *next) {
         let (first, end) = (run[0], run[0] + run.len());
-        let mut found = aborted_transactions::in_batches(&segments[..end], first, last_size)?;
+        let mut found = transaction_replay::in_batches(&segments[..end], first, last_size)?;
         for segment in &segments[first..end] {
             let entries = found.remove(&segment.base_offset).unwrap_or_default();
             if !entries.is_empty() || listing.has_transaction_index(segment.base_offset) {
@@ -119,7 +119,7 @@ fn replace(segment: &Segment, entries: &[AbortedTransaction]) -> io::Result<()> 
 pub(super) fn check_last(segments: &[Arc<Segment>], size: u32, end: Offset) -> io::Result<()> {
     let segment = segments.last().expect("a log has a segment");
     match segment.transactions.check(end) {
-        Err(error) if is_loss(&error) => replace(segment, &aborted_transactions::in_last(segments, size)?)?,
+        Err(error) if is_loss(&error) => replace(segment, &transaction_replay::in_last(segments, size)?)?,
         checked => checked?,
     }
     segment.transactions.close();

@@ -12,7 +12,7 @@ use super::replica_reader::{KeyedRecord, visit_keys};
 use crate::compaction::CompactionError;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::reader::LogReader;
-use crate::reader::aborted_transactions::producers_up_to;
+use crate::reader::transaction_replay::producers_up_to;
 use crate::segment::Segment;
 
 /// The committed records of a log outside of its known damage.

@@ -17,8 +17,8 @@ use super::error::SegmentRepairError;
 use super::repair::SegmentRepair;
 use crate::compaction::CompactionError;
 use crate::producers::ProducerStates;
-use crate::reader::aborted_transactions::{producers_from, producers_up_to};
 use crate::reader::batch_listing::is_aborted;
+use crate::reader::transaction_replay::{producers_from, producers_up_to};
 use crate::transactions::AbortedTransaction;
 
 /// The transactions of a log at the offset up to which a repair has written its segment.

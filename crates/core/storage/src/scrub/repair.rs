@@ -25,7 +25,7 @@ use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
 use crate::read_error::ReadError;
 use crate::reader::LogReader;
-use crate::reader::aborted_transactions::{TransactionReplay, producers_up_to};
+use crate::reader::transaction_replay::{TransactionReplay, producers_up_to};
 use crate::recovery;
 use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::transactions::{AbortedTransaction, TransactionTrace};
@@ -172,7 +172,9 @@ impl SegmentRepair<'_> {
 
     /// Has the log correct its transactions if they contradict the `trace` of the repaired segment.
     fn audit(&self, trace: TransactionTrace, has_new_index: bool) -> Result<(), SegmentRepairError> {
-        let mut audit = TransactionAudit::new(trace, self, has_new_index)?;
+        let SegmentRepair { segment, end, truncations, run, .. } = *self;
+        let mut audit =
+            TransactionAudit::new(trace, (segment, end), has_new_index, truncations, run.memory.buffer_bytes)?;
         audit.advance(self.reader, self.run.pace)?;
         if audit.finds_nothing() { Ok(()) } else { (self.run.correct_transactions)(audit) }
     }

@@ -11,7 +11,6 @@ use std::sync::Arc;
 use record::Offset;
 
 use super::error::SegmentRepairError;
-use super::repair::SegmentRepair;
 use crate::compaction::IoThrottle;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::files::open_files::ReadMode;
@@ -39,22 +38,17 @@ pub struct TransactionAudit {
 }
 
 impl TransactionAudit {
-    /// Begins at the end of the segment of `repair`, with the `trace` of its new batches.
+    /// Begins at the end of the repaired `segment`, which is the offset `end`, with the `trace` of its new batches.
     pub(super) fn new(
         trace: TransactionTrace,
-        repair: &SegmentRepair<'_>,
+        (segment, end): (&Segment, Offset),
         has_new_index: bool,
+        truncations: u64,
+        buffer_bytes: u32,
     ) -> io::Result<TransactionAudit> {
-        let mut audit = TransactionAudit {
-            trace,
-            repaired: repair.segment.base_offset,
-            truncations: repair.truncations,
-            buffer_bytes: repair.run.memory.buffer_bytes,
-            next: None,
-            indexes: BTreeMap::new(),
-            snapshots: BTreeMap::new(),
-        };
-        audit.leave(repair.segment, repair.end)?;
+        let (repaired, (next, indexes, snapshots)) = (segment.base_offset, Default::default());
+        let mut audit = TransactionAudit { trace, repaired, truncations, buffer_bytes, next, indexes, snapshots };
+        audit.leave(segment, end)?;
         if has_new_index {
             audit.indexes.clear();
         }

@@ -8,7 +8,7 @@
 //! A transaction is in the index of the segment with its marker. An entry is written before the marker, so no reader
 //! sees an aborted record without its entry. The file exists only if the segment has such markers.
 //!
-//! The index can be rebuilt from the batches ([`crate::reader::aborted_transactions`]). An [`TxnIndexChecksum`] beside
+//! The index can be rebuilt from the batches ([`crate::reader::transaction_replay`]). An [`TxnIndexChecksum`] beside
 //! the file reports whether entries are lost. The first use of the index compares the two.
 
 use std::io;
