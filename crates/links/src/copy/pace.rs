@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-/// The size of a stream's first fetch in bytes. It must arrive in time on a slow line.
+/// The size of a stream's first fetch in bytes.
 pub const FIRST_FETCH_BYTES: usize = 256 << 10;
+const FETCH_BYTES_MIN: usize = 16 << 10;
 const FETCH_BYTES_MAX: usize = 16 << 20;
 /// The memory for the responses of all streams of a link, in bytes.
 const BUDGET_BYTES: usize = 128 << 20;
@@ -51,7 +52,7 @@ impl Pace {
             self.paid_at.set(self.paid_at.get().max(sent) + Duration::from_secs_f64(bytes as f64 / rate as f64));
         }
         match sent.elapsed() {
-            time if time > FETCH_TIME => (allowed / 2).max(FIRST_FETCH_BYTES),
+            time if time > FETCH_TIME => (allowed / 2).max(FETCH_BYTES_MIN),
             time if bytes >= allowed / 2 => allowed * FETCH_TIME.div_duration_f64(time).min(GROWTH_MAX) as usize,
             _ => allowed,
         }

@@ -15,7 +15,8 @@ pub(crate) struct CopyConnection {
 
 impl CopyConnection {
     pub(crate) async fn open(client: &Client, broker: BrokerId) -> Result<CopyConnection, RequestError> {
-        let connection = client.open_connection(&client.address_of(broker)?).await?;
+        let mut connection = client.open_connection(&client.address_of(broker)?).await?;
+        connection.wait_for_slow_responses();
         let skips_lost_segments = own_api_probe::last_key(connection.call(&own_api_probe::request()).await)? == 0;
         Ok(CopyConnection { connection, skips_lost_segments })
     }

@@ -11,8 +11,9 @@
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -52,6 +53,10 @@ pub struct Connection {
     tasks: [AbortHandle; 2],
     /// `true` as soon as a call finds that the connection has failed. The tasks end a moment later.
     has_failed: AtomicBool,
+    /// The number of reads that have brought bytes.
+    reads: Arc<AtomicU64>,
+    /// `true` if a call goes on after its timeout as long as bytes arrive.
+    is_patient: bool,
 }
 
 /// An order for the writer task.
@@ -223,6 +228,7 @@ impl Connection {
         let (awaiting, awaited) = mpsc::channel(QUEUE_LEN);
         let (max_bytes, tls) = (options.max_response_bytes, options.protection.tls.clone());
         let reader = ResponseReader { address: address.clone(), max_bytes, tls, frames: FrameReader::new(read) };
+        let reads = Arc::clone(&reader.frames.reads);
         let tasks = [
             tokio::spawn(write_requests(write, outgoing, awaiting)).abort_handle(),
             tokio::spawn(reader.read_responses(awaited)).abort_handle(),
@@ -236,7 +242,15 @@ impl Connection {
             requests,
             tasks,
             has_failed: AtomicBool::new(false),
+            reads,
+            is_patient: false,
         }
+    }
+
+    /// Lets calls time out only if no byte arrives for their timeout. On a slow line, a large response would otherwise
+    /// be requested again and again.
+    pub fn wait_for_slow_responses(&mut self) {
+        self.is_patient = true;
     }
 
     /// Returns whether further requests can be sent on the connection.
@@ -397,15 +411,21 @@ impl Connection {
     ) -> Result<T, CallError> {
         let closed = || self.failed_with(CallError::Closed { address: self.address.clone(), api });
         let after = self.request_timeout + extra_time;
-        let exchange = async {
+        let mut exchange = pin!(async {
             self.requests.send(WriterCommand::Send(sent)).await.map_err(|_| closed())?;
             completion.await.map_err(|_| closed())
-        };
-        timeout(after, exchange).await.unwrap_or_else(|_| {
-            // Responses come in order, so none can follow one that does not come.
-            self.close();
-            Err(CallError::TimedOut { address: self.address.clone(), api, after })
-        })
+        });
+        loop {
+            let reads = self.reads.load(Ordering::Relaxed);
+            if let Ok(completed) = timeout(after, &mut exchange).await {
+                return completed;
+            }
+            if !self.is_patient || self.reads.load(Ordering::Relaxed) == reads {
+                // Responses come in order, so none can follow one that does not come.
+                self.close();
+                return Err(CallError::TimedOut { address: self.address.clone(), api, after });
+            }
+        }
     }
 
     /// Records that the connection has failed with `error`, so that no later call uses it. Earlier ones may still get

@@ -5,6 +5,8 @@
 
 use std::io;
 use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{BufMut as _, Bytes};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
@@ -24,11 +26,19 @@ pub(super) struct FrameReader<R> {
     taken: usize,
     /// The length of the last complete frame.
     last_len: usize,
+    /// The number of reads that have brought bytes.
+    pub reads: Arc<AtomicU64>,
 }
 
 impl<R: AsyncRead + Unpin> FrameReader<R> {
     pub fn new(read: R) -> FrameReader<R> {
-        FrameReader { read, buffer: Vec::with_capacity(WAITING_BYTES_MIN), taken: 0, last_len: 0 }
+        FrameReader {
+            read,
+            buffer: Vec::with_capacity(WAITING_BYTES_MIN),
+            taken: 0,
+            last_len: 0,
+            reads: Arc::default(),
+        }
     }
 
     /// Reads the size that the next frame declares. Fails with `UnexpectedEof` at the end of the connection.
@@ -59,6 +69,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
             if self.read.read_buf(&mut room).await? == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
+            self.reads.fetch_add(1, Ordering::Relaxed);
             host::yield_if_due();
         }
         self.taken += len;

@@ -135,6 +135,28 @@ async fn a_broker_that_does_not_respond_is_a_timeout() {
 }
 
 #[tokio::test]
+async fn a_patient_call_times_out_only_when_its_response_stops() {
+    let call = async |missing: usize| {
+        let (mut connection, mut stream) = connected(&options()).await;
+        connection.request_timeout = Duration::from_secs(2);
+        connection.wait_for_slow_responses();
+        let slow_line = async {
+            let mut response = Vec::new();
+            answer(&mut response, request(&mut stream).await, &metadata(1)).await;
+            let mut ticks = tokio::time::interval(Duration::from_secs(3) / response.len() as u32);
+            for byte in &response[..response.len() - missing] {
+                ticks.tick().await;
+                stream.write_all(&[*byte]).await.unwrap();
+            }
+        };
+        let request = MetadataRequest::default();
+        tokio::join!(connection.call(&request), slow_line).0.map(drop)
+    };
+    let called = tokio::join!(call(0), call(1));
+    assert!(matches!(called, (Ok(()), Err(CallError::TimedOut { .. }))), "{called:?}");
+}
+
+#[tokio::test]
 async fn the_error_for_a_closed_port_says_what_to_do() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address: Address = listener.local_addr().unwrap().to_string().parse().unwrap();
