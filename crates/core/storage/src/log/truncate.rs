@@ -73,9 +73,15 @@ impl Log {
             return self.restart_keeping(offset, keep);
         }
         let cut = self.locate(offset).and_then(|cut| self.without_gap(cut));
-        let cut = self.refusable(cut)?;
+        let (cut, takes_damage) = self.refusable(cut)?;
+        if takes_damage && keep.is_none() {
+            // Nobody has asked to delete these bytes, and they may be the only copy of their records.
+            let (kept, retired) = self.truncate_to_quarantine(offset)?;
+            tracing::warn!(log = self.name(), kept = %kept.display(), "the log was cut within damage, which is kept");
+            return Ok(retired);
+        }
         if cut.end.offset < start {
-            return self.restart_keeping(offset, keep);
+            return self.restart_keeping(if takes_damage { start } else { offset }, keep);
         }
         self.truncate_at(cut, keep)
     }
@@ -273,13 +279,18 @@ impl Log {
         Ok(TruncationPoint { index, end: LogPosition { offset: end, segment: segment.base_offset, position }, pause })
     }
 
-    /// Returns `cut` with the end offset of the last batch before it. After a crash, recovery finds that end, too.
-    fn without_gap(&self, cut: TruncationPoint) -> io::Result<TruncationPoint> {
+    /// Moves `cut` to the end of the last intact batch before it, which recovery finds too. Also returns whether
+    /// damaged bytes lie in between.
+    fn without_gap(&self, cut: TruncationPoint) -> io::Result<(TruncationPoint, bool)> {
         let list = self.shared.segments.load();
         let segment = &list.all()[cut.index];
-        let scan = segment.scan_for(cut.end.offset + -1, cut.end.position, ReadMode::MayBlock)?;
-        let end = end_of_batches(segment.base_offset, scan)?;
-        Ok(TruncationPoint { end: LogPosition { offset: end.min(cut.end.offset), ..cut.end }, ..cut })
+        let in_front =
+            |at, damage: &Damage| if (damage.position..=damage.end()).contains(&at) { damage.position } else { at };
+        let position = segment.damage().iter().rfold(cut.end.position, in_front);
+        let scan = segment.scan_for(cut.end.offset + -1, position, ReadMode::MayBlock)?;
+        let offset = end_of_batches(segment.base_offset, scan)?.min(cut.end.offset);
+        let takes_damage = position < cut.end.position;
+        Ok((TruncationPoint { end: LogPosition { offset, position, ..cut.end }, ..cut }, takes_damage))
     }
 
     /// Truncates the log at `cut`. Readers first see the lower end, then the shorter list of segments; only then do the

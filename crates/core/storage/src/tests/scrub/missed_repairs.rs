@@ -105,6 +105,31 @@ fn a_replica_takes_the_records_back_if_its_leader_is_from_before_the_repair() {
 }
 
 #[test]
+fn a_truncation_within_a_disowned_or_damaged_segment_keeps_its_bytes() {
+    for (is_disowned, to_quarantine) in [(true, true), (true, false), (false, true), (false, false)] {
+        let sim = SimDisk::new();
+        let (mut follower, snapshot) = repaired(&sim, small());
+        let leader = open(&snapshot, small(), LastShutdown::ProcessCrash);
+        if is_disowned {
+            revoke_all(&mut follower);
+        } else {
+            overwrite(&sim, 65, |byte| !byte, 1);
+            check_all(&follower);
+        }
+        let original = Disk::sim(sim.clone()).read(&first_segment()).unwrap();
+        match to_quarantine {
+            true => _ = follower.truncate_to_quarantine(Offset(1)).unwrap(),
+            false => _ = follower.truncate_to(Offset(1)).unwrap(),
+        }
+        let (disk, quarantine) = (Disk::sim(sim), Path::new("/data/quarantine").join(NAME));
+        let mut kept = disk.read_dir(&quarantine).unwrap().into_iter();
+        assert!(kept.any(|entry| disk.read(&quarantine.join(entry.name)).unwrap() == original));
+        follower.seal().unwrap();
+        assert_becomes_equal(&mut follower, &leader);
+    }
+}
+
+#[test]
 fn a_replica_with_the_markers_alone_announces_them_or_takes_the_records_back_whatever_crashes() {
     let ((leader, snapshot), sim) = (repaired(&SimDisk::new(), small()), SimDisk::new());
     let old = || open(&snapshot.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
