@@ -19,7 +19,6 @@
 //!
 //! Everything here runs without the lock on the log. Appends, readers, retention and moves don't wait for it.
 
-mod abort_markers;
 mod bad_sectors;
 mod clean_repair;
 mod damaged_ranges;
@@ -28,6 +27,7 @@ mod idle_segment;
 mod intact_records;
 mod lost_markers;
 mod lost_tombstones;
+mod needed_markers;
 mod overwritten_file;
 mod progress_checkpoint;
 mod repair;

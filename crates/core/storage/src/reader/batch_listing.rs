@@ -190,6 +190,6 @@ pub fn is_aborted(batch: &BatchHeader, aborted: &[AbortedTransaction]) -> bool {
     has_transactional_records(batch) && next_of_producer().is_some_and(|one| one.first_offset <= batch.base_offset)
 }
 
-fn has_transactional_records(header: &BatchHeader) -> bool {
+pub(crate) fn has_transactional_records(header: &BatchHeader) -> bool {
     header.attributes.is_transactional() && !header.attributes.is_control()
 }

@@ -7,11 +7,11 @@ use std::path::PathBuf;
 
 use record::Offset;
 
-use super::abort_markers::AbortMarkers;
 use super::error::SegmentRepairError;
 use super::intact_records::IntactRecords;
 use super::lost_markers::LostMarkers;
 use super::lost_tombstones::{DeletedKeySearch, LastOffsetsByKey, RepairRecordCounts};
+use super::needed_markers::NeededMarkers;
 use super::repair::SegmentRepair;
 use super::restore_records::LostRecordRestorer;
 use crate::compaction::segment_reader::SegmentBatchReader;
@@ -25,6 +25,7 @@ impl SegmentRepair<'_> {
         let uncompacted = self.uncompacted_losses();
         let before = RepairRecordCounts::count(self.run, &uncompacted)?;
         let deleted = self.deleted_keys(&uncompacted, before)?;
+        let returned = self.returned_tombstones()?;
         // The oldest values go first, so that a crash leaves no key with an older value than it had.
         self.remove_from_older_segments(&deleted)?;
         let kept = self.replace(self.segment, |output| {
@@ -37,7 +38,42 @@ impl SegmentRepair<'_> {
             }
             Ok(())
         })?;
+        self.compact_returned_tombstones(returned)?;
         Ok(kept.expect("a repaired segment differs from the damaged one"))
+    }
+
+    /// Returns the first given-up offsets among the lost ones at which the other replica has tombstones, if this log is
+    /// compacted there.
+    fn returned_tombstones(&self) -> Result<Option<Offset>, SegmentRepairError> {
+        for (lost, given_up) in self.lost.iter().flat_map(|lost| self.given_up.iter().map(move |one| (lost, one))) {
+            let start = lost.offsets.start.max(given_up.start).max(self.reader.log_start_offset());
+            let both = [start..lost.offsets.end.min(given_up.end).min(self.compacted_to)];
+            if self.run.is_compacted && RepairRecordCounts::count(self.run, &both)?.tombstones > 0 {
+                return Ok(Some(start));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Lets the next compaction apply the tombstones from `offset` on, which this log may never have seen.
+    fn compact_returned_tombstones(&self, offset: Option<Offset>) -> Result<(), SegmentRepairError> {
+        let Some(offset) = offset else { return Ok(()) };
+        self.dir.lower_compacted_to(&self.reader.log_name(), offset)?;
+        Ok(self.dir.write_checkpoints()?)
+    }
+
+    /// Tells a compacted log if it lacks the commit marker of given-up records that are back below `end`. Then damage
+    /// has kept the comparison with the leader from finding them.
+    fn check_returned(&self, trace: Option<&TransactionTrace>, end: Offset) -> Result<(), SegmentRepairError> {
+        let returned = trace.map(TransactionTrace::returned_unended).unwrap_or_default();
+        if returned.is_empty() || !self.run.is_compacted || self.segment.is_overwritten() {
+            return Ok(());
+        }
+        let lacking = LostMarkers::with_unended(self, returned.clone())?.without_any_commit(end)?;
+        let Some(offsets) = lacking.iter().find_map(|id| self.given_up_around(&returned[id])) else { return Ok(()) };
+        (self.run.expect_records)(offsets)?;
+        let is_current = self.dir.compacted_to(&self.reader.log_name())?.unwrap_or_default() == self.compacted_to;
+        is_current.then_some(()).ok_or(SegmentRepairError::GivenUp)
     }
 
     /// Returns the lost offsets of a compacted log whose tombstones may not have removed earlier values yet.
@@ -107,9 +143,7 @@ impl SegmentRepair<'_> {
         let mut restore = LostRecordRestorer {
             repair: self,
             known_aborts: known_aborts.as_deref(),
-            markers: AbortMarkers::new(ending_here, self.epochs, run.now),
-            commits: VecDeque::new(),
-            expected_to: None,
+            markers: NeededMarkers::new(ending_here, self.epochs, run.now),
             has_gaps: false,
             has_given_up: false,
             repairs: Vec::new(),
@@ -122,11 +156,12 @@ impl SegmentRepair<'_> {
             copy_intact(position..records.positions.start, output)?;
             // Without its marker, a transaction would get the result of its producer's next one.
             let unended = output.trace.as_ref().map(TransactionTrace::known_unended).unwrap_or_default();
-            restore.commits = match run.is_compacted && !unended.is_empty() {
+            restore.markers.unplaced = match run.is_compacted && !unended.is_empty() {
                 true => LostMarkers::with_unended(self, unended)?.commits_before(records.offsets.end)?.into(),
                 false => VecDeque::new(),
             };
             restore.write(&records.offsets, output)?;
+            self.check_returned(output.trace.as_ref(), records.offsets.end)?;
             position = records.positions.end;
         }
         copy_intact(position..segment.sealed_size().unwrap_or_default(), output)?;

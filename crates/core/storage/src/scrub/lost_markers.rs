@@ -12,8 +12,8 @@ use std::ops::{ControlFlow, Range};
 
 use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, TransactionMarker, TransactionResult};
 
-use super::abort_markers::new_marker;
 use super::error::SegmentRepairError;
+use super::needed_markers::new_marker;
 use super::repair::SegmentRepair;
 use crate::compaction::CompactionError;
 use crate::producers::ProducerStates;
@@ -32,12 +32,25 @@ pub(super) struct LostMarkers<'a> {
     /// The latest batch of each transaction that has had no marker so far.
     unended: BTreeMap<ProducerId, BatchHeader>,
     /// The number of unused bytes in each marker that names a gap.
-    padding: usize,
+    pub(super) padding: usize,
+    /// The markers that an earlier attempt has got from other replicas; `None` in the first one.
+    pub(super) foreseen: Option<CopiedEnds>,
+    /// `true` once a commit marker was due, which those of other replicas may make needless.
+    pub(super) has_committed: bool,
 }
+
+/// The markers of other replicas by their producers and offsets; `true` for a commit.
+pub(super) type CopiedEnds = BTreeMap<(ProducerId, Offset), bool>;
+
+/// A producer whose transaction needs a marker, after the offset in front of which that must come.
+type Deadline = (Offset, ProducerId);
+
+/// The deadline of a transaction whose producer has no further marker.
+const END: Offset = Offset(i64::MAX);
 
 impl<'a> LostMarkers<'a> {
     /// Reads the batch headers in front of the damaged segment.
-    pub(super) fn new(repair: &'a SegmentRepair<'a>, padding: usize) -> Result<LostMarkers<'a>, CompactionError> {
+    pub(super) fn new(repair: &'a SegmentRepair<'a>) -> Result<LostMarkers<'a>, CompactionError> {
         let (mut markers, base_offset) =
             (LostMarkers::with_unended(repair, BTreeMap::new())?, repair.segment.base_offset);
         visit_batches(repair, repair.reader.log_start_offset()..base_offset, |header, _| {
@@ -47,8 +60,14 @@ impl<'a> LostMarkers<'a> {
         // A follower may wait for the marker of a transaction whose records are deleted or given up.
         let (producers, from) = producers_up_to(repair.segment.files(), base_offset)?;
         let mut unended = if from == base_offset { producers.transaction_headers() } else { BTreeMap::new() };
+        // If a compaction has removed them, the result is gone too. Each replica with the records knows it itself.
+        let compacted = repair.reader.log_start_offset()..repair.compacted_to;
+        unended.retain(|_, first| {
+            !compacted.contains(&first.base_offset)
+                || repair.given_up.iter().any(|one| one.contains(&first.base_offset))
+        });
         unended.append(&mut markers.unended);
-        Ok(LostMarkers { unended, padding, ..markers })
+        Ok(LostMarkers { unended, ..markers })
     }
 
     /// Begins where the transactions with these latest batches are `unended`.
@@ -60,7 +79,16 @@ impl<'a> LostMarkers<'a> {
         let aborted = reader.known_aborted(&(reader.log_start_offset()..known_end))?;
         let behind = || producers_from(repair.segment.files(), repair.end);
         let behind_lost_index = repair.segment.may_lack_aborts(repair.end)?.then(behind).transpose()?;
-        Ok(LostMarkers { repair, aborted, known_end, behind_lost_index, unended, padding: 0 })
+        Ok(LostMarkers {
+            repair,
+            aborted,
+            known_end,
+            behind_lost_index,
+            unended,
+            padding: 0,
+            foreseen: None,
+            has_committed: false,
+        })
     }
 
     /// Returns a marker for each transaction that is known to be committed, and gets no such marker from `from` on.
@@ -71,6 +99,14 @@ impl<'a> LostMarkers<'a> {
             .into_iter()
             .map(|id| (id, self.marker(TransactionResult::Commit, id)))
             .collect())
+    }
+
+    /// Returns the producers whose committed transaction provably gets no such marker from `from` on.
+    pub(super) fn without_any_commit(&self, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
+        if self.has_damage_in(from..self.known_end) {
+            return Ok(Vec::new());
+        }
+        Ok(self.by_urgency(self.without_commit_marker(from)?, from))
     }
 
     /// Returns those of the transactions with the first offsets `unended` that no later segment can have a marker for.
@@ -110,16 +146,17 @@ impl<'a> LostMarkers<'a> {
 
     /// Returns all markers for `gap` by their offsets. One takes its last offset, so that readers reach the end of a
     /// log that ends with the gap. Each names the gap, so that links and backups notice if its records come back.
-    pub(super) fn all_in(&self, gap: &Range<Offset>) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
+    pub(super) fn all_in(&mut self, gap: &Range<Offset>) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
         let mut markers = self.aborts_in(gap);
         let (result, ended) = match &self.behind_lost_index {
             Some(behind) => (TransactionResult::Abort, self.without_result(behind, gap.end)?),
             None => (TransactionResult::Commit, self.without_commit_marker(gap.end)?),
         };
         let free = (gap.start.0..gap.end.0).map(Offset).filter(|offset| !markers.contains_key(offset));
-        let ends =
-            self.by_urgency(ended, gap.start).into_iter().zip(free).map(|(id, at)| (at, self.marker(result, id)));
-        markers.extend(ends.collect::<Vec<_>>());
+        let ended = self.by_urgency(ended, gap.start);
+        let ends: Vec<_> = ended.iter().zip(free).map(|(id, at)| (at, self.marker(result, *id))).collect();
+        self.has_committed |= result == TransactionResult::Commit && !ended.is_empty();
+        markers.extend(ends);
         let log = self.repair.reader.log_name();
         markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_in(&log, *last));
         let announcement = self.repair.announcement(gap);
@@ -128,15 +165,19 @@ impl<'a> LostMarkers<'a> {
     }
 
     /// Sorts producers by their next abort from `from` on, before which their markers must come.
-    fn by_urgency(&self, mut ids: Vec<ProducerId>, from: Offset) -> Vec<ProducerId> {
-        let later_aborts = || self.aborted.iter().filter(|one| one.last_offset >= from);
-        ids.sort_by_cached_key(|id| later_aborts().position(|one| one.producer_id == *id).unwrap_or(usize::MAX));
-        ids
+    fn by_urgency(&self, mut deadlines: Vec<Deadline>, from: Offset) -> Vec<ProducerId> {
+        deadlines.sort_by_cached_key(|&(deadline, id)| self.next_abort(id, from).min(deadline));
+        deadlines.into_iter().map(|(_, id)| id).collect()
+    }
+
+    fn next_abort(&self, id: ProducerId, from: Offset) -> Offset {
+        let abort = self.aborted.iter().find(|one| one.producer_id == id && one.last_offset >= from);
+        abort.map_or(END, |abort| abort.last_offset)
     }
 
     /// Returns and logs the producers whose transaction is not known to be aborted, to be open `behind` the segment, or
     /// to continue from the offset `from` on.
-    fn without_result(&self, behind: &ProducerStates, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
+    fn without_result(&self, behind: &ProducerStates, from: Offset) -> Result<Vec<Deadline>, CompactionError> {
         let mut unknown = self.unended.clone();
         unknown.retain(|id, latest| {
             self.is_committed(latest) && behind.transaction_start(*id).is_none_or(|first| first > latest.base_offset)
@@ -147,7 +188,7 @@ impl<'a> LostMarkers<'a> {
             tracing::error!(log = self.repair.reader.log_name(), producer_id = id.0,
                 last_offset = %latest.last_offset(), "the result of a transaction is lost; it counts as aborted");
         }
-        Ok(unknown.into_keys().collect())
+        Ok(unknown.into_keys().map(|id| (END, id)).collect())
     }
 
     /// Returns the `sought` producers that write more records in the same epoch from `from` on, and commit them with a
@@ -181,8 +222,8 @@ impl<'a> LostMarkers<'a> {
     }
 
     /// Returns the producers whose transaction was committed, and whose next marker from `from` on doesn't say so.
-    fn without_commit_marker(&self, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
-        let (mut sought, mut lacking) = (self.unended.clone(), Vec::new());
+    fn without_commit_marker(&self, from: Offset) -> Result<Vec<Deadline>, CompactionError> {
+        let (mut sought, mut next_markers) = (self.unended.clone(), Vec::new());
         sought.retain(|_, latest| self.is_committed(latest));
         if !sought.is_empty() {
             self.forget_ending_later(&mut sought)?;
@@ -192,15 +233,29 @@ impl<'a> LostMarkers<'a> {
             if header.base_offset >= self.known_end {
                 return ControlFlow::Break(());
             }
-            if header.attributes.is_control()
-                && let Some(latest) = sought.remove(&header.producer_id)
-                && (self.aborts_before(&latest, header.next_offset()) || !self.commits_at(header.base_offset))
-            {
-                lacking.push(header.producer_id);
+            if header.attributes.is_control() && sought.remove(&header.producer_id).is_some() {
+                next_markers.push((header.producer_id, header.base_offset));
             }
             if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
-        Ok(lacking.into_iter().chain(sought.into_keys()).collect())
+        next_markers.extend(sought.into_keys().map(|id| (id, END)));
+        Ok(next_markers.into_iter().filter_map(|(id, own)| Some((self.deadline(id, from..own)?, id))).collect())
+    }
+
+    /// Returns the offset in front of which the producer `id` needs a commit marker; `None` if it gets one anyway. The
+    /// log has no intact marker of that producer at `offsets`, but has one at their end.
+    fn deadline(&self, id: ProducerId, offsets: Range<Offset>) -> Option<Offset> {
+        let latest = &self.unended[&id];
+        let copied = self.foreseen.iter().flat_map(|ends| ends.range((id, offsets.start)..=(id, offsets.end))).next();
+        let (next, commits) = match copied {
+            Some(((_, offset), commits)) => (*offset, *commits),
+            None => (offsets.end, offsets.end != END && self.commits_at(offsets.end)),
+        };
+        if !commits || self.aborts_before(latest, next + 1) {
+            return Some(next);
+        }
+        let unknown_from = if self.foreseen.is_some() { self.repair.end } else { offsets.start };
+        self.has_damage_in(unknown_from..next).then_some(END)
     }
 
     /// Removes the transactions that may end behind the segment, where damage may have taken their aborts.
@@ -224,6 +279,14 @@ impl<'a> LostMarkers<'a> {
     fn commits_at(&self, offset: Offset) -> bool {
         let commits = |marker: TransactionMarker| marker.result == TransactionResult::Commit;
         self.repair.first_batch_is(offset, |batch| TransactionMarker::read(batch).is_some_and(commits))
+    }
+
+    /// Returns whether records at `offsets` may be lost. Their repair may bring an abort that the index lacks.
+    fn has_damage_in(&self, offsets: Range<Offset>) -> bool {
+        let SegmentRepair { reader, lost, end, .. } = *self.repair;
+        let later = reader.segment_list();
+        lost.iter().any(|lost| lost.offsets.start.max(offsets.start) < lost.offsets.end.min(offsets.end))
+            || later.from(end).iter().any(|segment| segment.base_offset < offsets.end && segment.is_damaged())
     }
 
     /// Returns whether the producer of `batch` aborts a later transaction below `end`.

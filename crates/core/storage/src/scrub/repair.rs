@@ -9,10 +9,10 @@ use std::sync::Arc;
 use config_types::log::LogConfig;
 use record::{Batch, BatchHeader, GivenUpAnnouncement, Offset, ProducerId};
 
-use super::abort_markers::placed;
 use super::damaged_ranges::LostRecords;
 use super::error::SegmentRepairError;
 use super::lost_tombstones::LastOffsetsByKey;
+use super::needed_markers::placed;
 use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::unreadable;
 use super::transaction_audit::TransactionAudit;

@@ -34,8 +34,8 @@ pub struct SegmentRepairOptions<'a> {
     pub pace: IoThrottle<'a>,
     /// The function that learns of the markers for given-up records that the repair copies, before the log has them.
     pub expect_markers: AnnounceLoss<'a>,
-    /// The function that learns of given-up offsets whose records are about to come back to a compacted log, in a
-    /// segment that isn't disowned. A follower calls [`crate::Log::revoke_markers`].
+    /// The function that learns of given-up offsets whose records are about to come back to a compacted log that lacks
+    /// their commit marker. A follower calls [`crate::Log::revoke_markers`].
     pub expect_records: &'a dyn Fn(&Range<Offset>) -> Result<(), SegmentRepairError>,
     /// The function that calls [`crate::Log::correct_transactions`].
     pub correct_transactions: &'a dyn Fn(TransactionAudit) -> Result<(), SegmentRepairError>,

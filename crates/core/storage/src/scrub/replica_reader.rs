@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use record::{Batch, Offset, RecordError, ReplicatedBatches, batches};
+use record::{Batch, GivenUpAnnouncement, Offset, RecordError, ReplicatedBatches, batches};
 
 use super::error::SegmentRepairError;
 use super::repair_options::{ReadReplica, RepairSourceRecords};
@@ -18,6 +18,8 @@ pub(super) struct ReplicaBatchReader<'a> {
     rest: Range<Offset>,
     /// The only aborted transactions whose batches are wanted; `None` for all.
     wanted_aborts: Option<&'a [AbortedTransaction]>,
+    /// The note of the first batch behind the range, if that was read and is a marker for given-up offsets.
+    pub(super) note_behind: Option<GivenUpAnnouncement>,
 }
 
 /// Batches of another replica whose checksums and offsets are right.
@@ -34,12 +36,17 @@ pub(super) struct KeyedRecord<'a> {
 impl<'a> ReplicaBatchReader<'a> {
     /// Begins with the batch that has the first of `offsets`.
     pub(super) fn new(replica: ReadReplica<'a>, offsets: Range<Offset>) -> ReplicaBatchReader<'a> {
-        ReplicaBatchReader { replica, rest: offsets, wanted_aborts: None }
+        ReplicaBatchReader { replica, rest: offsets, wanted_aborts: None, note_behind: None }
     }
 
     /// Leaves out the batches of aborted transactions that are not among the `known` ones, unless that is `None`.
     pub(super) fn only_aborts(self, known: Option<&'a [AbortedTransaction]>) -> ReplicaBatchReader<'a> {
         ReplicaBatchReader { wanted_aborts: known, ..self }
+    }
+
+    /// Returns the offset behind the batches that were read, whether they were left out or not.
+    pub(super) fn next_offset(&self) -> Offset {
+        self.rest.start
     }
 
     /// Returns the next batches that begin within the range, or `None` if no batch is left.
@@ -64,6 +71,8 @@ impl<'a> ReplicaBatchReader<'a> {
             )));
         }
         self.rest.start = last.next_offset();
+        let behind = found.iter().find(|batch| batch.header().base_offset >= end);
+        self.note_behind = behind.and_then(|batch| GivenUpAnnouncement::of_marker(&batch));
         let len =
             found.iter().take_while(|batch| batch.header().base_offset < end).map(|batch| batch.bytes().len()).sum();
         records.batches.truncate(len);

@@ -8,13 +8,12 @@
 //! The other replica may be compacted meanwhile. That does no harm, because the lost records are read again after the
 //! keys: whatever is still there then has no later record, unless its key was seen.
 
-use std::collections::VecDeque;
 use std::ops::Range;
 
-use record::{Batch, GivenUpAnnouncement, Offset, ProducerId};
+use record::{Batch, BatchHeader, GivenUpAnnouncement, Offset};
 
-use super::abort_markers::{AbortMarkers, placed};
 use super::error::SegmentRepairError;
+use super::needed_markers::NeededMarkers;
 use super::repair::SegmentRepair;
 use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::{KeyedRecord, ReplicaBatchReader, unreadable};
@@ -30,12 +29,8 @@ pub(super) struct LostRecordRestorer<'a> {
     pub(super) repair: &'a SegmentRepair<'a>,
     /// The result of [`SegmentRepair::known_aborts`].
     pub(super) known_aborts: Option<&'a [AbortedTransaction]>,
-    /// The abort markers in the segment.
-    pub(super) markers: AbortMarkers<'a>,
-    /// The commit markers that records in front of the lost ones need, unless the other replica still has its own.
-    pub(super) commits: VecDeque<(ProducerId, Vec<u8>)>,
-    /// The end of the last given-up offsets for which the log was told that records come back.
-    pub(super) expected_to: Option<Offset>,
+    /// The markers that the other replica may lack.
+    pub(super) markers: NeededMarkers<'a>,
     /// `true` if some of the lost offsets have no records now.
     pub(super) has_gaps: bool,
     /// `true` if the other replica has markers for given-up records at the lost offsets.
@@ -64,70 +59,28 @@ impl LostRecordRestorer<'_> {
             }
             for batch in batches.iter() {
                 let header = batch.header();
-                self.admit(&batch, lost)?;
+                check_place(header, lost)?;
                 let verdict =
                     filter.as_mut().map_or(Ok(BatchRetentionDecision::Keep), |filter| evaluate(filter, &batch))?;
-                self.write_markers(read_to..header.base_offset, output)?;
+                let note = GivenUpAnnouncement::of_marker(&batch);
+                self.markers.write_in(read_to..header.base_offset, note.as_ref(), output)?;
                 read_to = header.next_offset();
-                // A later gap may lie within the next transaction.
-                self.commits.retain(|(id, _)| *id != header.producer_id);
-                if self.markers.is_emptied(&batch) {
+                self.has_given_up |= record::given_up_offsets(&batch).is_some();
+                self.repairs.extend(note.clone());
+                if self.markers.replace(&batch, note.as_ref(), output)? {
                     continue;
                 }
-                self.markers.skip_to(header.next_offset());
                 match verdict {
                     BatchRetentionDecision::Keep => output.keep(&batch)?,
                     BatchRetentionDecision::Replace(bytes) => output.replace(&bytes)?,
                     BatchRetentionDecision::Drop => continue,
                 }
                 self.has_gaps |= header.base_offset > written_to;
-                self.has_given_up |= record::given_up_offsets(&batch).is_some();
-                self.repairs.extend(GivenUpAnnouncement::of_marker(&batch));
                 written_to = header.next_offset();
             }
         }
         self.has_gaps |= written_to < wanted.end;
-        self.write_markers(read_to..wanted.end, output)
-    }
-
-    /// Checks that `batch` may take the place of `lost` records.
-    fn admit(&mut self, batch: &Batch<'_>, lost: &Range<Offset>) -> Result<(), SegmentRepairError> {
-        let SegmentRepair { run, segment, dir, reader, compacted_to, .. } = *self.repair;
-        let (from, to) = (batch.header().base_offset, batch.header().next_offset());
-        // Such a batch would overlap the intact ones around the damage.
-        if from < lost.start || to > lost.end {
-            let reason = format!("its batch from offset {from} to {to} belongs elsewhere");
-            return Err(SegmentRepairError::Replica(reason));
-        }
-        // Damage may have hidden from the comparison with the leader that this log has markers there.
-        let is_unexpected = run.is_compacted && !segment.is_overwritten() && record::given_up_offsets(batch).is_none();
-        if let Some(offsets) = self.repair.given_up_around(batch.header())
-            && is_unexpected
-            && self.expected_to.replace(offsets.end) != Some(offsets.end)
-        {
-            (run.expect_records)(offsets)?;
-            if dir.compacted_to(&reader.log_name())?.unwrap_or_default() != compacted_to {
-                return Err(SegmentRepairError::GivenUp);
-            }
-        }
-        Ok(())
-    }
-
-    /// Writes the markers that a compaction of the other replica may have removed from `gap`.
-    fn write_markers(
-        &mut self,
-        gap: Range<Offset>,
-        output: &mut CleanedSegmentWriter<'_>,
-    ) -> Result<(), SegmentRepairError> {
-        let mut offset = gap.start;
-        while offset < gap.end && !self.commits.is_empty() {
-            self.markers.write_below(offset, output)?;
-            if let Some((_, marker)) = self.commits.pop_front_if(|_| !self.markers.is_next_at(offset)) {
-                output.replace(&placed(marker, offset, self.repair.epochs))?;
-            }
-            offset = offset + 1;
-        }
-        self.markers.write_below(gap.end, output)
+        self.markers.write_in(read_to..wanted.end, source.note_behind.as_ref(), output)
     }
 
     /// Returns the last offset of each key that the other replica has at the offsets `lost`, up to the end of this
@@ -146,6 +99,15 @@ impl LostRecordRestorer<'_> {
         )?;
         Ok(FilledOffsetMap { keys, end })
     }
+}
+
+/// Checks that the batch with `header` doesn't overlap the intact ones around the `lost` offsets.
+fn check_place(header: &BatchHeader, lost: &Range<Offset>) -> Result<(), SegmentRepairError> {
+    let (from, to) = (header.base_offset, header.next_offset());
+    if from < lost.start || to > lost.end {
+        return Err(SegmentRepairError::Replica(format!("its batch from offset {from} to {to} belongs elsewhere")));
+    }
+    Ok(())
 }
 
 /// Returns the rules for lost records in the compacted part of the log.

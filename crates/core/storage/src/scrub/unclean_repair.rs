@@ -10,18 +10,33 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 
-use record::{Batch, BatchHeader, GivenUpAnnouncement, Offset, ProducerId, ReplicatedBatches};
+use record::{
+    Batch, BatchHeader, GivenUpAnnouncement, Offset, ProducerId, ReplicatedBatches, TransactionMarker,
+    TransactionResult,
+};
 
-use super::abort_markers::placed;
 use super::error::SegmentRepairError;
-use super::lost_markers::LostMarkers;
+use super::lost_markers::{CopiedEnds, LostMarkers};
+use super::needed_markers::placed;
 use super::overwritten_file;
 use super::repair::SegmentRepair;
 use super::repair_options::{AnnounceLoss, SalvageReplicas};
 use super::replica_reader::ReplicaBatchReader;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::inventory::Inventory;
+use crate::reader::batch_listing::has_transactional_records;
 use crate::transactions::AbortedTransaction;
+
+/// The findings of earlier attempts to write the segment. Each new one takes another attempt.
+#[derive(Clone, Default, PartialEq)]
+struct Findings {
+    /// The number of unused bytes in each marker. Only its size tells the old file from the new one.
+    padding: usize,
+    /// The offset from which on each producer's batches are left out, because a compaction has removed their marker.
+    forgotten: BTreeMap<ProducerId, Offset>,
+    /// The markers of other replicas. A needless commit marker would take the offset of one that a replica needs.
+    foreseen: Option<CopiedEnds>,
+}
 
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
 pub(super) fn run(
@@ -30,44 +45,54 @@ pub(super) fn run(
 ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
     let (segment, inventory) = (repair.segment, Inventory::load(repair.dir.disk(), repair.segment.files().dir())?);
     let listed_size = inventory.within(&(segment.base_offset..repair.end)).first().map(|entry| entry.size);
-    let (doubtful, mut forgotten, mut padding) = (overwritten_file::without_marker(repair)?, BTreeMap::new(), 0);
-    let known_aborts = repair.known_aborts()?;
+    let (doubtful, known_aborts) = (&overwritten_file::without_marker(repair)?, repair.known_aborts()?);
+    let mut findings = Findings::default();
     loop {
-        let (mut given_up, mut obstacle) = (Vec::new(), None);
+        let (mut given_up, known) = (Vec::new(), findings.clone());
         let kept = repair.replace(segment, |output| {
+            let mut markers = LostMarkers::new(repair)?;
+            (markers.padding, markers.foreseen) = (known.padding, known.foreseen.clone());
             let mut writer = Writer {
                 repair,
                 salvage,
-                markers: LostMarkers::new(repair, padding)?,
-                doubtful: &doubtful,
-                forgotten: &forgotten,
+                markers,
+                doubtful,
+                forgotten: &known.forgotten,
                 known_aborts: known_aborts.as_deref(),
                 output,
-                copied_markers: Vec::new(),
-                copied_starts: BTreeMap::new(),
+                copied: Copied::default(),
                 follows_marker: false,
             };
             given_up = writer.write()?;
-            let Writer { markers, copied_markers, copied_starts, .. } = writer;
-            let unended = markers.without_later_marker(copied_starts)?;
-            // Only its size tells the old file from this one, if somebody puts it back.
-            let keeps_size =
-                !given_up.is_empty() && [segment.sealed_size(), listed_size].contains(&Some(output.size()));
-            if keeps_size || !unended.is_empty() {
-                obstacle = Some(unended);
+            let Writer { markers, copied, .. } = writer;
+            findings.forgotten.extend(markers.without_later_marker(copied.starts)?);
+            if markers.has_committed || known.foreseen.is_some() {
+                findings.foreseen = Some(copied.ends);
+            }
+            let keeps_size = [segment.sealed_size(), listed_size].contains(&Some(output.size()));
+            findings.padding += usize::from(keeps_size && !given_up.is_empty());
+            if findings != known {
                 return Err(SegmentRepairError::GivenUp);
             }
             // Before the file is replaced, so that no crash leaves a repair unannounced.
-            (repair.run.expect_markers)(&copied_markers)?;
+            (repair.run.expect_markers)(&copied.announcements)?;
             announce(&given_up.iter().map(|offsets| repair.announcement(offsets)).collect::<Vec<_>>())?;
             repair.allow_gaps()
         });
-        match obstacle {
-            None => return Ok((kept?.expect("a repaired segment differs from the damaged one"), given_up)),
-            Some(unended) if unended.is_empty() => padding += 1,
-            Some(unended) => forgotten.extend(unended),
+        if findings == known {
+            return Ok((kept?.expect("a repaired segment differs from the damaged one"), given_up));
         }
     }
+}
+
+/// The facts about the batches that have come from other replicas.
+#[derive(Default)]
+struct Copied {
+    /// The announcements in the markers of earlier repairs.
+    announcements: Vec<GivenUpAnnouncement>,
+    /// The first offsets of the transactions whose markers a compaction may have removed, and have not come yet.
+    starts: BTreeMap<ProducerId, Offset>,
+    ends: CopiedEnds,
 }
 
 struct Writer<'a, 'o> {
@@ -76,15 +101,11 @@ struct Writer<'a, 'o> {
     markers: LostMarkers<'a>,
     /// The offset from which on each producer's salvaged batches are left out, because they may be aborted.
     doubtful: &'a BTreeMap<ProducerId, Offset>,
-    /// The offset from which on each producer's batches are left out, because a compaction has removed their marker.
     forgotten: &'a BTreeMap<ProducerId, Offset>,
     /// The result of [`SegmentRepair::known_aborts`].
     known_aborts: Option<&'a [AbortedTransaction]>,
     output: &'a mut CleanedSegmentWriter<'o>,
-    /// The announcements in the markers of earlier repairs that have come from other replicas.
-    copied_markers: Vec<GivenUpAnnouncement>,
-    /// The first offsets of the transactions that were copied into the compacted part, and have had no marker so far.
-    copied_starts: BTreeMap<ProducerId, Offset>,
+    copied: Copied,
     /// `true` if the last batch of the output is a marker.
     follows_marker: bool,
 }
@@ -139,13 +160,15 @@ impl Writer<'_, '_> {
         let mut source = ReplicaBatchReader::new(self.repair.run.replica, lost.clone()).only_aborts(self.known_aborts);
         while let Some(batches) = source.next()? {
             for batch in batches.iter() {
-                // Only a disowned segment is followed by the markers that the other replica has.
-                let lacks_result = self.needs_result(batch.header()).is_some() && !self.repair.segment.is_overwritten();
-                if lacks_result || self.overlaps_marker(batch.header(), lost) {
+                if self.overlaps_marker(batch.header(), lost) {
                     return Err(SegmentRepairError::Nowhere);
                 }
                 self.copy(&batch, lost)?;
             }
+            // Aborted batches that were left out must not be salvaged.
+            let read_to = source.next_offset().min(lost.end);
+            self.place(self.markers.aborts_in(&(lost.start..read_to)))?;
+            lost.start = lost.start.max(read_to);
         }
         Ok(())
     }
@@ -163,7 +186,7 @@ impl Writer<'_, '_> {
         let is_loss = refused_to.is_some() || self.is_loss(&gap);
         let given_up = if is_loss { Some(gap.clone()) } else { self.unmarked_part(&gap, first.as_ref()) };
         if let Some(given_up) = &given_up {
-            self.place(self.markers.all_in(given_up)?)?;
+            self.give_up(given_up)?;
         }
         lost.start = gap.end;
         // A replica that serves the next batches also tells which of them are aborted.
@@ -189,13 +212,10 @@ impl Writer<'_, '_> {
     /// Returns the offset up to which the records stay given up, if the salvaged batch with `header` is of no use.
     fn refused_to(&self, header: &BatchHeader, lost: &Range<Offset>) -> Option<Offset> {
         let overlap_end = self.overlaps_marker(header, lost).then(|| header.next_offset());
-        self.needs_result(header).map(|given_up| given_up.end).or(overlap_end)
-    }
-
-    /// Returns the given-up offsets around a batch whose transaction a compaction of this log may have forgotten.
-    fn needs_result(&self, header: &BatchHeader) -> Option<&Range<Offset>> {
-        let is_in_transaction = header.attributes.is_transactional() && !header.attributes.is_control();
-        self.repair.given_up_around(header).filter(|_| self.repair.run.is_compacted && is_in_transaction)
+        // Behind a gap, a replica may serve the batch with its result. A compaction may have removed that from this log.
+        let lacks_result =
+            self.repair.run.is_compacted && has_transactional_records(header) && header.base_offset <= lost.start;
+        self.repair.given_up_around(header).filter(|_| lacks_result).map(|given_up| given_up.end).or(overlap_end)
     }
 
     /// Returns whether a batch of an old replica reaches from the `lost` offsets to a marker of an earlier repair.
@@ -231,19 +251,27 @@ impl Writer<'_, '_> {
         }
         self.place(self.markers.aborts_in(&(lost.start..from)))?;
         lost.start = to;
-        let BatchHeader { producer_id, attributes, .. } = *batch.header();
-        if attributes.is_transactional() && !attributes.is_control() && from < self.repair.compacted_to {
+        let (header, producer_id) = (batch.header(), batch.header().producer_id);
+        let is_returned = || self.repair.run.is_compacted && self.repair.given_up_around(header).is_some();
+        if has_transactional_records(header) && (from < self.repair.compacted_to || is_returned()) {
             if self.forgotten.get(&producer_id).is_some_and(|first| *first <= from) {
                 return Ok(());
             }
-            self.copied_starts.entry(producer_id).or_insert(from);
+            self.copied.starts.entry(producer_id).or_insert(from);
         }
-        self.copied_markers.extend(GivenUpAnnouncement::of_marker(batch));
+        self.copied.announcements.extend(GivenUpAnnouncement::of_marker(batch));
+        let commits = TransactionMarker::read(batch).map(|marker| marker.result == TransactionResult::Commit);
+        self.copied.ends.extend(commits.map(|commits| ((producer_id, from), commits)));
         self.keep(batch)
     }
 
     fn skip(&mut self, gap: Range<Offset>) -> Result<(), SegmentRepairError> {
-        if self.is_loss(&gap) { self.place(self.markers.all_in(&gap)?) } else { Ok(()) }
+        if self.is_loss(&gap) { self.give_up(&gap) } else { Ok(()) }
+    }
+
+    fn give_up(&mut self, gap: &Range<Offset>) -> Result<(), SegmentRepairError> {
+        let markers = self.markers.all_in(gap)?;
+        self.place(markers)
     }
 
     /// Writes `batches` at their offsets, with the leader epochs that the log has there.
@@ -257,7 +285,7 @@ impl Writer<'_, '_> {
         self.markers.see(batch.header());
         self.follows_marker = batch.header().attributes.is_control();
         if self.follows_marker {
-            self.copied_starts.remove(&batch.header().producer_id);
+            self.copied.starts.remove(&batch.header().producer_id);
         }
         Ok(self.output.keep(batch)?)
     }

@@ -1,6 +1,7 @@
 //! Tests that the scrubber finds each damaged byte of an old segment, that everything else stays readable, and that a
 //! repair gives the log the records of another replica, whatever crashes on the way.
 
+mod both_damaged;
 mod compacted_logs;
 mod deleted_keys;
 mod lost_markers;

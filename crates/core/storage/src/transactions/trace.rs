@@ -87,6 +87,12 @@ impl TransactionTrace {
         known.map(|(id, one)| (*id, one.latest)).collect()
     }
 
+    /// Returns the latest batch of each transaction that has had no marker so far, if it was once given up.
+    pub(crate) fn returned_unended(&self) -> BTreeMap<ProducerId, BatchHeader> {
+        let is_returned = |header: &BatchHeader| self.given_up.iter().any(|one| one.contains(&header.base_offset));
+        self.unended.iter().map(|(id, one)| (*id, one.latest)).filter(|(_, latest)| is_returned(latest)).collect()
+    }
+
     /// Takes note that no further batch lies below `offset`.
     pub(crate) fn reach(&mut self, offset: Offset) {
         if offset > self.next {

@@ -11,15 +11,15 @@ use crate::LogConfig;
 use crate::tests::transactions::committed;
 
 /// Long enough for tombstones and markers to expire.
-const FORGET: [Action; 6] =
+pub(super) const FORGET: [Action; 6] =
     [Compact(0, 2_000), Plain(9, 1), Compact(0, 2_000), Plain(9, 1), Compact(0, 2_000), Plain(9, 1)];
 
-fn config() -> LogConfig {
+pub(super) fn config() -> LogConfig {
     LogConfig { is_compacted: true, ..small() }
 }
 
 /// Runs each action in a segment of its own.
-fn run_sealed(replicas: &mut Replicas, actions: &[Action]) {
+pub(super) fn run_sealed(replicas: &mut Replicas, actions: &[Action]) {
     for action in actions {
         replicas.run(*action);
         replicas.logs.iter_mut().for_each(seal);
@@ -88,20 +88,20 @@ fn give_up_with(log: &mut Log, base_offset: Offset, run: SegmentRepairOptions<'_
 }
 
 /// Returns a new replica of `log`.
-fn copy_of(sim: &SimDisk, log: &Log) -> Log {
+pub(super) fn copy_of(sim: &SimDisk, log: &Log) -> Log {
     let (mut copy, bytes) = (create(sim, config()), bytes_of(&read_all(&log.reader()).unwrap()));
     copy.append_as_follower(&ReplicatedBatches::check(&bytes).unwrap(), NOW).unwrap();
     seal(&mut copy);
     copy
 }
 
-/// Damages the batch at `offset` in the first log.
-fn damage_batch(replicas: &Replicas, offset: Offset) {
-    let reader = replicas.logs[0].reader();
-    let (at, slice) = reader.read_at(offset, ReadOptions::up_to(reader.end())).unwrap().unwrap();
-    let file = Disk::sim(replicas.sims[0].clone()).open(&path_of(at.segment), OpenMode::ReadWrite).unwrap();
-    file.write_all_at(b"bad", slice.position + 62).unwrap();
-    check_all(&replicas.logs[0]);
+/// Damages the batch at or behind `offset` in the log with this `number`, unless that is known to be damaged.
+pub(super) fn damage_in(replicas: &Replicas, number: usize, offset: Offset) {
+    let reader = replicas.logs[number].reader();
+    let Ok(Some((at, slice))) = reader.read_at(offset, ReadOptions::up_to(reader.end())) else { return };
+    let file = Disk::sim(replicas.sims[number].clone()).open(&path_of(at.segment), OpenMode::ReadWrite).unwrap();
+    file.write_all_at(b"bad", slice.position + 30).unwrap();
+    check_all(&replicas.logs[number]);
 }
 
 /// Repairs the first log with the records of the second one, as the scrubber does in several rounds.
@@ -136,7 +136,7 @@ fn assert_keys(replicas: &mut Replicas) {
 fn assert_takes_back(before: &[Action], lost: &[Action], after: &[Action], is_damaged: bool) {
     let (mut replicas, offsets) = without(before, lost, after);
     if is_damaged {
-        damage_batch(&replicas, offsets.end + -1);
+        damage_in(&replicas, 0, offsets.end + -1);
     } else {
         assert!(replicas.logs[0].revoke_markers(&offsets));
     }
@@ -171,6 +171,26 @@ fn records_come_back_with_the_tombstones_and_markers_that_were_compacted_away() 
 }
 
 #[test]
+fn records_that_are_back_are_repaired_like_others() {
+    for is_unclean in [false, true] {
+        let (mut replicas, offsets) = without(&[], &[Write(1, 0, 1)], &[End(1, Commit)]);
+        assert!(replicas.logs[0].revoke_markers(&offsets));
+        repair_first(&mut replicas);
+        FORGET.into_iter().for_each(|action| replicas.copy_after(action));
+        damage_in(&replicas, 0, offsets.start);
+        let Replicas { logs: [log, other], .. } = &mut replicas;
+        let source = replica(other.reader());
+        let run = SegmentRepairOptions { is_compacted: true, ..repair_run(log, &source, NOW) };
+        match is_unclean {
+            true => give_up_with(log, Offset(0), run, &[]),
+            false => _ = repair_as_follower(log, run, |scrub, run| scrub.repair(Offset(0), run)).unwrap(),
+        }
+        assert_eq!(log.reader().damaged_segments(), 0);
+        assert_keys(&mut replicas);
+    }
+}
+
+#[test]
 fn a_copy_of_a_compacted_leader_gets_the_tombstones_back_too() {
     let (mut replicas, offsets) = without(&[], &[Plain(0, 1)], &[&[Plain(7, 1), Plain(0, 3)][..], &FORGET].concat());
     let (sim, batches) = (SimDisk::new(), read_all(&replicas.logs[0].reader()).unwrap());
@@ -188,7 +208,7 @@ fn a_copy_of_a_compacted_leader_gets_the_tombstones_back_too() {
 #[test]
 fn aborted_records_stay_out_if_later_damage_keeps_the_log_from_learning_their_result() {
     let (mut replicas, offsets) = without(&[], &[Write(1, 0, 1)], &[Plain(7, 1), End(1, Abort)]);
-    damage_batch(&replicas, offsets.end);
+    damage_in(&replicas, 0, offsets.end);
     assert!(replicas.logs[0].revoke_markers(&offsets));
     repair_first(&mut replicas);
     assert_keys(&mut replicas);
@@ -204,7 +224,7 @@ fn an_unclean_repair_brings_back_no_transaction_that_was_compacted_away() {
             replicas.logs[0].expire_producers(Timestamp(i64::MAX / 2));
         }
         run_sealed(&mut replicas, &FORGET);
-        damage_batch(&replicas, Offset(2));
+        damage_in(&replicas, 0, Offset(2));
         let Replicas { logs: [log, other], .. } = &mut replicas;
         let source = replica(other.reader());
         give_up_with(log, Offset(0), repair_run(log, &source, NOW), &[]);
@@ -216,7 +236,7 @@ fn an_unclean_repair_brings_back_no_transaction_that_was_compacted_away() {
 fn an_unclean_repair_brings_back_no_records_of_a_transaction_whose_result_is_unknown() {
     for (later, last) in [(&[][..], &[End(1, Abort)][..]), (&[&[End(1, Abort)][..], &FORGET].concat(), &[])] {
         let (mut replicas, offsets) = without(&[Plain(0, 1)], &[Write(1, 0, 2)], later);
-        damage_batch(&replicas, offsets.end + -1);
+        damage_in(&replicas, 0, offsets.end + -1);
         let Replicas { logs: [log, old], .. } = &mut replicas;
         let (base_offset, run) = (check_all(log)[0].0, repair_run(log, &|_| Err(io::ErrorKind::NotFound.into()), NOW));
         give_up_with(log, base_offset, run, &read_all(&old.reader()).unwrap());

@@ -131,7 +131,12 @@ fn verdict(offsets: Range<Offset>, mut both_at: impl FnMut(Offset) -> Result<(Fo
             // A compaction has removed the records, so there is nothing to give up.
             Ok((Found::Records(own), Found::Marker { at, .. })) if own.start > at => at + 1,
             Ok((Found::Records(_), Found::Marker { .. })) => return Verdict::OutdatedRecords,
-            Ok((own @ Found::Marker { at, .. }, leaders)) if own == leaders => at + 1,
+            // A follower needs further markers for the transactions that only its leader has compacted away.
+            Ok((Found::Marker { at, given_up }, Found::Marker { at: last, given_up: leaders }))
+                if at <= last && given_up == leaders =>
+            {
+                at + 1
+            }
             Ok((Found::Marker { given_up, .. }, _)) => return Verdict::OutdatedMarkers(given_up),
         };
     }
@@ -179,6 +184,8 @@ mod tests {
     fn replicas_differ_also_if_only_some_records_have_come_back() {
         for (own, leaders, expected) in [
             ("m---m", "m---m", Verdict::Equal),
+            ("m-m-m", "m---m", Verdict::Equal),
+            ("m---m", "m-m-m", Verdict::OutdatedMarkers(OFFSETS)),
             ("mrrrr", "mrrrr", Verdict::Equal),
             ("r-r-r", "--rrr", Verdict::Equal),
             ("---rr", "-m-rr", Verdict::Equal),

@@ -1,0 +1,162 @@
+//! Tests unclean repairs of logs whose replicas are both damaged, and may have been compacted at different times.
+
+use proptest::prelude::*;
+use record::TransactionResult::{Abort, Commit};
+use record::{Batch, ReplicatedBatches, TransactionMarker};
+
+use super::compacted_logs::Action::{self, Compact, Damage, End, Plain, Write};
+use super::compacted_logs::{Replicas, action};
+use super::returned_records::{FORGET, config, copy_of, damage_in, run_sealed};
+use super::*;
+use crate::tests::compaction::header;
+use crate::tests::transactions::committed;
+
+/// Repairs the first log uncleanly with the second one, and returns the announcements.
+fn repair_leader(
+    Replicas { logs: [leader, follower], now, .. }: &mut Replicas,
+    is_compacted: bool,
+) -> Vec<GivenUpAnnouncement> {
+    let (served, other, announced) = (replica(follower.reader()), follower.scrub(), RefCell::new(Vec::new()));
+    let source = |from| {
+        let is_useful = |records: &RepairSourceRecords| {
+            ReplicatedBatches::check(&records.batches).is_ok_and(|batches| batches.first().is_some())
+        };
+        served(from).ok().filter(is_useful).ok_or(io::ErrorKind::NotFound.into())
+    };
+    let announce = |lost: &[GivenUpAnnouncement]| {
+        announced.borrow_mut().extend_from_slice(lost);
+        Ok(())
+    };
+    for (base_offset, _) in check_all(leader) {
+        let run = SegmentRepairOptions { is_compacted, ..repair_run(leader, &source, Timestamp(*now)) };
+        repair_as_follower(leader, run, |scrub, run| {
+            scrub.repair_uncleanly(base_offset, run, &|offsets| other.salvage(offsets), &announce).unwrap()
+        });
+    }
+    announced.into_inner()
+}
+
+/// Repairs the second log with the first one; uncleanly if it must, as while that is allowed.
+fn repair_follower(Replicas { logs: [leader, follower], now, .. }: &mut Replicas, is_compacted: bool) {
+    let source = replica(leader.reader());
+    for (base_offset, _) in check_all(follower) {
+        let run = SegmentRepairOptions { is_compacted, ..repair_run(follower, &source, Timestamp(*now)) };
+        repair_as_follower(follower, run, |scrub, run| match scrub.repair(base_offset, run) {
+            Err(SegmentRepairError::Replica(_)) => {
+                scrub.repair_uncleanly(base_offset, run, &|_| Err(io::ErrorKind::Other.into()), &|_| Ok(())).map(drop)
+            }
+            repaired => repaired.map(drop),
+        })
+        .unwrap();
+    }
+}
+
+/// Checks that all records that are left have their results, after each log has lost the batches at its `damaged`
+/// offsets. The segments have `segment_len` of the `actions` each.
+fn assert_keeps_results(actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) {
+    let (mut replicas, mut whole) = (Replicas::with(&config()), Replicas::with(&config()));
+    let actions = [actions, &[End(1, Abort), End(2, Commit), End(3, Abort), Plain(8, 1)]].concat();
+    for segment in actions.chunks(segment_len) {
+        let (last, others) = segment.split_last().unwrap();
+        others.iter().for_each(|action| replicas.run(*action));
+        run_sealed(&mut replicas, &[*last]);
+    }
+    actions.iter().filter(|one| !matches!(one, Compact(..))).for_each(|action| whole.run(*action));
+    for (number, offsets) in damaged.into_iter().enumerate() {
+        offsets.iter().for_each(|offset| damage_in(&replicas, number, Offset(*offset)));
+    }
+    let is_compacted = actions.iter().any(|one| matches!(one, Compact(..)));
+    let announced = repair_leader(&mut replicas, is_compacted);
+    repair_follower(&mut replicas, is_compacted);
+    replicas.logs[1].follow_announcements(&announced, false).unwrap();
+    repair_follower(&mut replicas, is_compacted);
+
+    let (visible, end) = committed(&whole.logs[0].reader());
+    let copies = replicas.logs.each_ref().map(|log| copy_of(&SimDisk::new(), log));
+    for (number, log) in replicas.logs.iter().chain(&copies).enumerate() {
+        let batches = read_all(&log.reader()).unwrap();
+        let has_records = |one: &&ExpectedBatch| header(one).record_count > 0 && !header(one).attributes.is_control();
+        let present = Vec::from_iter(batches.iter().filter(has_records).map(|one| one.base));
+        let among = |offsets: &[i64]| Vec::from_iter(present.iter().filter(|offset| offsets.contains(offset)));
+        let (seen, stable) = committed(&log.reader());
+        assert_eq!((among(&seen), stable), (among(&visible), end), "log {number}: {}", describe(&replicas));
+        // Otherwise each comparison with the leader would disown the segment again.
+        let is_given_up = |one: &&ExpectedBatch| announced.iter().any(|note| note.offsets.contains(&Offset(one.base)));
+        let is_marker = |one: &ExpectedBatch| record::given_up_offsets(&Batch::parse(&one.bytes).unwrap()).is_some();
+        assert!(batches.iter().filter(is_given_up).all(is_marker), "log {number}: {}", describe(&replicas));
+    }
+}
+
+/// Lists the offset, the producer and the kind of each batch. A star marks those for given-up offsets.
+fn describe(replicas: &Replicas) -> String {
+    let describe = |one: &ExpectedBatch| {
+        let batch = Batch::parse(&one.bytes).unwrap();
+        let kind = TransactionMarker::read(&batch)
+            .map_or(format!("{} records", header(one).record_count), |marker| format!("{:?}", marker.result));
+        format!(
+            "{} p{} {kind}{}",
+            one.base,
+            header(one).producer_id.0,
+            record::given_up_offsets(&batch).map_or("", |_| "*")
+        )
+    };
+    let lines = replicas
+        .logs
+        .iter()
+        .map(|log| Vec::from_iter(read_all(&log.reader()).unwrap().iter().map(describe)).join(", "));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn a_transaction_that_only_the_leader_has_compacted_away_stays_aborted() {
+    let actions =
+        [&[Plain(0, 1), Write(1, 0, 2), End(1, Abort), Plain(1, 1), Write(1, 2, 1), End(1, Commit)][..], &FORGET];
+    for segment_len in [2, 6] {
+        for follower in [2, 3] {
+            assert_keeps_results(&actions.concat(), segment_len, [&[0, 3], &[follower]]);
+        }
+    }
+}
+
+#[test]
+fn a_lost_commit_is_written_again_if_the_other_replica_may_have_a_later_abort() {
+    let actions = [Write(1, 0, 1), End(1, Commit), End(1, Abort), Write(1, 1, 1), End(1, Commit)];
+    assert_keeps_results(&actions, 5, [&[1, 2], &[1]]);
+}
+
+#[test]
+fn the_only_offset_of_a_gap_goes_to_the_marker_that_no_replica_has() {
+    for (lost, kept) in [(1, 2), (2, 1)] {
+        let ends = [End(lost, Commit), End(kept, Commit), End(kept, Abort), End(lost, Abort)];
+        assert_keeps_results(&[&[Write(1, 0, 1), Write(2, 1, 1)][..], &ends].concat(), 4, [&[2, 3], &[2]]);
+    }
+}
+
+#[test]
+fn a_leader_invents_no_result_for_a_transaction_that_it_has_compacted_away() {
+    for result in [Abort, Commit] {
+        let actions = [Write(1, 0, 1), Plain(0, 1), End(1, result), Plain(1, 1), Write(1, 2, 1), End(1, Abort)];
+        assert_keeps_results(&[&actions[..], &[Compact(0, 0); 2]].concat(), 2, [&[2], &[2]]);
+    }
+}
+
+#[test]
+fn a_needless_commit_marker_does_not_take_the_offset_of_an_abort_that_only_the_follower_needs() {
+    let actions = [Write(1, 0, 1), Write(2, 1, 1), End(2, Abort), End(1, Commit), Write(2, 2, 1), End(2, Commit)];
+    assert_keeps_results(&[&actions[..], &[Compact(0, 0); 2]].concat(), 6, [&[2, 3], &[2]]);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases.max(300)))]
+
+    #[test(long)]
+    fn any_batches_may_be_lost(
+        mut actions in prop::collection::vec(action(), 10..50),
+        compacts in prop::bool::weighted(0.8),
+        segment_len in 1..8_usize,
+        [leader, follower] in [prop::collection::vec(0..20_i64, 1..6), prop::collection::vec(0..20_i64, 1..6)],
+    ) {
+        actions.retain(|one| !matches!(one, Damage(_)) && (compacts || !matches!(one, Compact(..))));
+        assert_keeps_results(&actions, segment_len, [&leader, &follower]);
+    }
+}
