@@ -39,6 +39,8 @@ const DELETES_SCHEMAS: &str =
 pub struct Leader {
     partition: Arc<Partition>,
     tenure: LeadershipTenure,
+    /// The partition's count of repairs that may have brought records back.
+    returns: u64,
     threads: Threads,
     clock: Clock,
     /// The lock that a change holds from its last decision until its records are applied.
@@ -81,6 +83,7 @@ impl Leader {
     pub fn new(partition: Arc<Partition>, threads: Threads, clock: Clock) -> Leader {
         Leader {
             tenure: partition.tenure(),
+            returns: partition.cleaning().returns(),
             partition,
             threads,
             clock,
@@ -107,10 +110,11 @@ impl Leader {
     }
 
     /// Returns whether this node has led the partition without a break since the state was created. Otherwise the log
-    /// may have lost records that the state has seen.
+    /// may have lost records that the state has seen. A repair that brings records back ends the state too.
     pub fn is_current(&self) -> bool {
         self.partition.is_served()
             && self.partition.tenure() == self.tenure
+            && self.partition.cleaning().returns() == self.returns
             && !self.is_dismissed.load(Ordering::Acquire)
     }
 

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use harness::Broker;
 use harness::batch::{self, Identity, Record};
 use harness::connection::Connection;
 use harness::tools::output_of;
@@ -195,6 +196,29 @@ fn replicas_that_both_have_the_announcement_become_equal() {
         assert_equal_with(&mut nodes, follower, &topic);
         assert!(fs::read(&segment).unwrap() == expected);
     }
+}
+
+#[test]
+fn a_coordinator_gets_the_offsets_that_come_back() {
+    const OFFSETS: &str = "__consumer_offsets";
+    let mut broker = Broker::own(&options(SCRUBBING.iter().chain(&["offsets.topic.num.partitions=1"])));
+    on(&broker, "topic create t");
+    for group in ["lost", "other"] {
+        on(&broker, &format!("group reset {group} --topic t --to-earliest --execute"));
+    }
+    let segment = first_segment(&broker, OFFSETS);
+    let original = fs::read(&segment).unwrap();
+    damage(&broker, OFFSETS, 0..1);
+    on(&broker, &format!("topic alter {OFFSETS} {ALLOW}"));
+    until("the offset is given up", || has_logged(&broker, &["segment was repaired"]));
+    broker.stop();
+    broker.start_again();
+    let is_listed = |group| format!("{:?}", ended(&broker, &["group", "list"])).contains(group);
+    until("the groups are loaded", || is_listed("other"));
+    assert!(!is_listed("lost"));
+    fs::write(segment.with_extension("old"), original).unwrap();
+    fs::rename(segment.with_extension("old"), &segment).unwrap();
+    until("the group is back", || is_listed("lost"));
 }
 
 /// Moves the only replica of `topic` away from the node `from`, and checks that it is served.

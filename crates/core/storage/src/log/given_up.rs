@@ -54,13 +54,19 @@ impl Log {
         epoch: LeaderEpoch,
         now: Timestamp,
     ) -> Result<bool, AppendError> {
-        let end = self.next_offset;
-        let next = self.shared.segments.load().from(base_offset).get(1).map_or(end, |next| next.base_offset);
-        if !self.listed_repairs()?.iter().any(|one| one.offsets.start < next && base_offset < one.offsets.end) {
+        if !self.has_given_up_in(base_offset)? {
             return Ok(false);
         }
+        let end = self.next_offset;
         self.announce_given_up(&[GivenUpAnnouncement { offsets: end..end, compacted_to: end }], epoch, now)?;
         Ok(true)
+    }
+
+    /// Returns whether a listed repair has given up offsets of the segment at `base_offset`.
+    pub fn has_given_up_in(&mut self, base_offset: Offset) -> Result<bool, AppendError> {
+        let next = self.shared.segments.load().from(base_offset).get(1).map(|next| next.base_offset);
+        let end = next.unwrap_or(self.next_offset);
+        Ok(self.listed_repairs()?.iter().any(|one| one.offsets.start < end && base_offset < one.offsets.end))
     }
 
     /// Disowns the segments with markers at `offsets`, where the leader has something else, and the later ones that

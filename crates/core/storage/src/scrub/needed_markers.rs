@@ -40,8 +40,8 @@ impl<'a> NeededMarkers<'a> {
         while self.aborted.pop_front_if(|next| next.last_offset < offset).is_some() {}
     }
 
-    /// Writes the markers for `gap`. Those at the given-up offsets of `note` get it, or they would count as records that
-    /// the leader lacks.
+    /// Writes the markers for `gap`. Those at the given-up offsets of `note` get it, or they would count as records
+    /// that the leader lacks.
     pub(super) fn write_in(
         &mut self,
         mut gap: Range<Offset>,

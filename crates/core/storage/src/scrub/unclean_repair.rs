@@ -212,7 +212,7 @@ impl Writer<'_, '_> {
     /// Returns the offset up to which the records stay given up, if the salvaged batch with `header` is of no use.
     fn refused_to(&self, header: &BatchHeader, lost: &Range<Offset>) -> Option<Offset> {
         let overlap_end = self.overlaps_marker(header, lost).then(|| header.next_offset());
-        // Behind a gap, a replica may serve the batch with its result. A compaction may have removed that from this log.
+        // Behind a gap, a replica may serve the batch with its result. This log may have compacted that away.
         let lacks_result =
             self.repair.run.is_compacted && has_transactional_records(header) && header.base_offset <= lost.start;
         self.repair.given_up_around(header).filter(|_| lacks_result).map(|given_up| given_up.end).or(overlap_end)

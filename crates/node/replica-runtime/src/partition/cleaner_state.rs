@@ -22,6 +22,8 @@ pub struct CleanerState {
     is_active_suspect: AtomicBool,
     /// `true` while the scrubber checks the whole log because it was suspect.
     is_being_checked: AtomicBool,
+    /// The number of repairs that may have brought given-up records back.
+    returns: AtomicU64,
     dirty_bytes: AtomicU64,
     /// The end of the last complete compaction in milliseconds since the Unix epoch, or -1.
     compacted_at_ms: AtomicI64,
@@ -54,6 +56,7 @@ impl Default for CleanerState {
             is_suspect: AtomicBool::new(false),
             is_active_suspect: AtomicBool::new(false),
             is_being_checked: AtomicBool::new(false),
+            returns: AtomicU64::new(0),
             dirty_bytes: AtomicU64::new(0),
             compacted_at_ms: AtomicI64::new(-1),
             mirror_limit: AtomicI64::new(0),
@@ -150,9 +153,16 @@ impl CleanerState {
         self.is_suspect.load(SeqCst) || self.is_being_checked.load(SeqCst)
     }
 
-    /// Lets the log be compacted again, because a part of it was repaired.
-    pub fn note_repaired(&self) {
+    /// Lets the log be compacted again, because a part of it was repaired. That part `had_given_up` offsets, or not.
+    pub fn note_repaired(&self, had_given_up: bool) {
         *self.lock_failure() = None;
+        self.returns.fetch_add(had_given_up.into(), SeqCst);
+    }
+
+    /// Returns a number that changes when given-up records may have come back. A state that was read from the log
+    /// before lacks them.
+    pub fn returns(&self) -> u64 {
+        self.returns.load(SeqCst)
     }
 
     /// Returns whether the log was set aside after a failed compaction.

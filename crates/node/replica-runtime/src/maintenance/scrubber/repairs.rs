@@ -58,13 +58,14 @@ impl Scrubber {
         if !partition.cleaning().claim_for_repair() {
             return;
         }
+        let had_given_up = partition.has_given_up_in(base_offset);
         let repaired = self.repair_from_others(partition, base_offset);
         partition.cleaning().release();
         let (log, key) = (partition.reader().log_name(), key(partition, base_offset));
         match repaired {
             Ok(kept) => {
                 failures.forget(&key);
-                partition.cleaning().note_repaired();
+                partition.cleaning().note_repaired(had_given_up);
                 partition.announce_unannounced();
                 self.metrics.repaired_segments.fetch_add(1, Relaxed);
                 let kept = kept.display();

@@ -60,6 +60,11 @@ impl Partition {
         Ok(())
     }
 
+    /// Returns whether a repair may have given up offsets of the segment at `base_offset`. Blocks.
+    pub fn has_given_up_in(&self, base_offset: Offset) -> bool {
+        !matches!(self.log.with(|log| log.has_given_up_in(base_offset)), Ok(Ok(false)))
+    }
+
     /// Prepares a compacted follower for a repair that brings records back to the given-up `offsets`. Blocks. A leader
     /// has had these records before, or its followers would have given them up.
     ///
