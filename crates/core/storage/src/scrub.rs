@@ -35,6 +35,7 @@ mod repair_options;
 mod replica_reader;
 mod restore_records;
 mod salvage;
+mod salvaged_transactions;
 mod transaction_audit;
 mod unclean_repair;
 

@@ -174,11 +174,12 @@ impl Log {
         let list = self.shared.segments.load();
         let segment = &list.all()[cut.index];
         let size = segment.sealed_size().unwrap_or_else(|| self.active.end(self.next_offset).position);
-        let behind = cut.end.position..size;
-        let copied = self
-            .dir
-            .take_space(behind.len() as u64)
-            .and_then(|()| keep.copy(self.dir.disk(), &*segment.log()?, cut.end.offset, behind));
+        let copied = segment.log().and_then(|file| {
+            // The file may have been cut short since it was sealed.
+            let behind = cut.end.position..(file.len()?.min(size.into()) as u32).max(cut.end.position);
+            self.dir.take_space(behind.len() as u64)?;
+            keep.copy(self.dir.disk(), &file, cut.end.offset, behind)
+        });
         match copied {
             // Appends need less space, so the disk doesn't count as full.
             Err(error) if is_storage_full(&error) => Err(AppendError::StorageFull),

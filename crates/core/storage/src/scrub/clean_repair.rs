@@ -157,7 +157,10 @@ impl SegmentRepair<'_> {
             // Without its marker, a transaction would get the result of its producer's next one.
             let unended = output.trace.as_ref().map(TransactionTrace::known_unended).unwrap_or_default();
             restore.markers.unplaced = match run.is_compacted && !unended.is_empty() {
-                true => LostMarkers::with_unended(self, unended)?.commits_before(records.offsets.end)?.into(),
+                true => LostMarkers::with_unended(self, unended)?
+                    .without_compacted()?
+                    .commits_before(records.offsets.end)?
+                    .into(),
                 false => VecDeque::new(),
             };
             restore.write(&records.offsets, output)?;

@@ -91,6 +91,23 @@ impl<'a> LostMarkers<'a> {
         })
     }
 
+    /// Forgets the transactions in front of the segment that a compaction has removed, with their results.
+    pub(super) fn without_compacted(mut self) -> Result<LostMarkers<'a>, CompactionError> {
+        let end = self.repair.segment.base_offset;
+        let mut gone = self.unended.clone();
+        gone.retain(|_, first| first.base_offset < end.min(self.repair.compacted_to));
+        let Some(start) = gone.values().map(|first| first.base_offset).min() else { return Ok(self) };
+        visit_batches(self.repair, start..end, |header, _| {
+            if gone.get(&header.producer_id).is_some_and(|first| (first.base_offset..end).contains(&header.base_offset))
+            {
+                gone.remove(&header.producer_id);
+            }
+            if gone.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        self.unended.retain(|id, _| !gone.contains_key(id));
+        Ok(self)
+    }
+
     /// Returns a marker for each transaction that is known to be committed, and gets no such marker from `from` on.
     pub(super) fn commits_before(&self, from: Offset) -> Result<Vec<(ProducerId, Vec<u8>)>, CompactionError> {
         let lacking = if self.behind_lost_index.is_some() { Vec::new() } else { self.without_commit_marker(from)? };
@@ -128,6 +145,28 @@ impl<'a> LostMarkers<'a> {
         Ok(unended)
     }
 
+    /// Removes the `open` transactions whose commit markers follow in this log from `from` on, without any gap.
+    pub(super) fn forget_committed(
+        &self,
+        open: &mut BTreeMap<ProducerId, Offset>,
+        from: Offset,
+    ) -> Result<(), CompactionError> {
+        let (mut sought, mut next) = (BTreeSet::from_iter(open.keys().copied()), from);
+        visit_batches(self.repair, from..self.known_end, |header, may_hide_records| {
+            if sought.is_empty() || header.base_offset != next || may_hide_records {
+                return ControlFlow::Break(());
+            }
+            next = header.next_offset();
+            if header.attributes.is_control()
+                && sought.remove(&header.producer_id)
+                && self.commits_at(header.base_offset)
+            {
+                open.remove(&header.producer_id);
+            }
+            ControlFlow::Continue(())
+        })
+    }
+
     /// Takes note of the next batch.
     pub(super) fn see(&mut self, header: &BatchHeader) {
         if header.attributes.is_control() {
@@ -146,14 +185,20 @@ impl<'a> LostMarkers<'a> {
 
     /// Returns all markers for `gap` by their offsets. One takes its last offset, so that readers reach the end of a
     /// log that ends with the gap. Each names the gap, so that links and backups notice if its records come back.
-    pub(super) fn all_in(&mut self, gap: &Range<Offset>) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
+    /// The producers `in_doubt` get none.
+    pub(super) fn all_in(
+        &mut self,
+        gap: &Range<Offset>,
+        in_doubt: &BTreeMap<ProducerId, Offset>,
+    ) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
         let mut markers = self.aborts_in(gap);
         let (result, ended) = match &self.behind_lost_index {
             Some(behind) => (TransactionResult::Abort, self.without_result(behind, gap.end)?),
             None => (TransactionResult::Commit, self.without_commit_marker(gap.end)?),
         };
         let free = (gap.start.0..gap.end.0).map(Offset).filter(|offset| !markers.contains_key(offset));
-        let ended = self.by_urgency(ended, gap.start);
+        let mut ended = self.by_urgency(ended, gap.start);
+        ended.retain(|id| !in_doubt.contains_key(id));
         let ends: Vec<_> = ended.iter().zip(free).map(|(id, at)| (at, self.marker(result, *id))).collect();
         self.has_committed |= result == TransactionResult::Commit && !ended.is_empty();
         markers.extend(ends);

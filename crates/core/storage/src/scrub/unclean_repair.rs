@@ -22,9 +22,10 @@ use super::overwritten_file;
 use super::repair::SegmentRepair;
 use super::repair_options::{AnnounceLoss, SalvageReplicas};
 use super::replica_reader::ReplicaBatchReader;
+use super::salvaged_transactions::{SalvagedTransactions, WithoutCommit};
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::inventory::Inventory;
-use crate::reader::batch_listing::has_transactional_records;
+use crate::reader::batch_listing::{has_transactional_records, is_aborted};
 use crate::transactions::AbortedTransaction;
 
 /// The findings of earlier attempts to write the segment. Each new one takes another attempt.
@@ -36,6 +37,7 @@ struct Findings {
     forgotten: BTreeMap<ProducerId, Offset>,
     /// The markers of other replicas. A needless commit marker would take the offset of one that a replica needs.
     foreseen: Option<CopiedEnds>,
+    without_commit: WithoutCommit,
 }
 
 /// Repairs a segment. Returns the path at which the damaged file is kept, and the offsets that were given up.
@@ -61,10 +63,12 @@ pub(super) fn run(
                 known_aborts: known_aborts.as_deref(),
                 output,
                 copied: Copied::default(),
+                salvaged: SalvagedTransactions { open: BTreeMap::new(), without_commit: known.without_commit.clone() },
                 follows_marker: false,
             };
             given_up = writer.write()?;
-            let Writer { markers, copied, .. } = writer;
+            let Writer { markers, copied, salvaged, .. } = writer;
+            findings.without_commit = salvaged.without_commit;
             findings.forgotten.extend(markers.without_later_marker(copied.starts)?);
             if markers.has_committed || known.foreseen.is_some() {
                 findings.foreseen = Some(copied.ends);
@@ -106,6 +110,7 @@ struct Writer<'a, 'o> {
     known_aborts: Option<&'a [AbortedTransaction]>,
     output: &'a mut CleanedSegmentWriter<'o>,
     copied: Copied,
+    salvaged: SalvagedTransactions,
     /// `true` if the last batch of the output is a marker.
     follows_marker: bool,
 }
@@ -126,6 +131,8 @@ impl Writer<'_, '_> {
         for lost in lost {
             self.copy_intact(position..lost.positions.start)?;
             given_up.extend(self.fill(lost.offsets.start.max(reader.log_start_offset())..lost.offsets.end)?);
+            self.markers.forget_committed(&mut self.salvaged.open, lost.offsets.end)?;
+            self.salvaged.end_at(lost.offsets.end);
             position = lost.positions.end;
         }
         self.copy_intact(position..segment.sealed_size().unwrap_or_default())?;
@@ -185,6 +192,9 @@ impl Writer<'_, '_> {
         let gap = lost.start..end.map_or(lost.end, |end| end.clamp(lost.start, lost.end));
         let is_loss = refused_to.is_some() || self.is_loss(&gap);
         let given_up = if is_loss { Some(gap.clone()) } else { self.unmarked_part(&gap, first.as_ref()) };
+        if first.as_ref().is_none_or(|first| first.header().base_offset > gap.start) {
+            self.salvaged.end_at(gap.start);
+        }
         if let Some(given_up) = &given_up {
             self.give_up(given_up)?;
         }
@@ -203,19 +213,32 @@ impl Writer<'_, '_> {
                     "a batch of an overwritten file is left out, because its transaction may be aborted");
                 lost.start = header.next_offset();
             } else {
+                if self.may_be_forgotten(header) {
+                    self.salvaged.begin(header);
+                }
                 self.copy(&batch, lost)?;
             }
         }
         Ok(given_up)
     }
 
+    /// Returns whether a compaction of this log may have removed the abort of the batch with `header`.
+    fn may_be_forgotten(&self, header: &BatchHeader) -> bool {
+        let is_compacted = header.base_offset < self.repair.compacted_to && !self.repair.segment.is_overwritten();
+        is_compacted && has_transactional_records(header) && !is_aborted(header, self.known_aborts.unwrap_or_default())
+    }
+
     /// Returns the offset up to which the records stay given up, if the salvaged batch with `header` is of no use.
     fn refused_to(&self, header: &BatchHeader, lost: &Range<Offset>) -> Option<Offset> {
-        let overlap_end = self.overlaps_marker(header, lost).then(|| header.next_offset());
+        let is_refused = self.overlaps_marker(header, lost) || self.salvaged.refuses(header);
         // Behind a gap, a replica may serve the batch with its result. This log may have compacted that away.
         let lacks_result =
             self.repair.run.is_compacted && has_transactional_records(header) && header.base_offset <= lost.start;
-        self.repair.given_up_around(header).filter(|_| lacks_result).map(|given_up| given_up.end).or(overlap_end)
+        self.repair
+            .given_up_around(header)
+            .filter(|_| lacks_result)
+            .map(|given_up| given_up.end)
+            .or(is_refused.then(|| header.next_offset()))
     }
 
     /// Returns whether a batch of an old replica reaches from the `lost` offsets to a marker of an earlier repair.
@@ -251,6 +274,7 @@ impl Writer<'_, '_> {
         }
         self.place(self.markers.aborts_in(&(lost.start..from)))?;
         lost.start = to;
+        self.salvaged.see(batch);
         let (header, producer_id) = (batch.header(), batch.header().producer_id);
         let is_returned = || self.repair.run.is_compacted && self.repair.given_up_around(header).is_some();
         if has_transactional_records(header) && (from < self.repair.compacted_to || is_returned()) {
@@ -270,7 +294,7 @@ impl Writer<'_, '_> {
     }
 
     fn give_up(&mut self, gap: &Range<Offset>) -> Result<(), SegmentRepairError> {
-        let markers = self.markers.all_in(gap)?;
+        let markers = self.markers.all_in(gap, &self.salvaged.open)?;
         self.place(markers)
     }
 

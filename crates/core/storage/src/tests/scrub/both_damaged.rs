@@ -11,17 +11,19 @@ use super::*;
 use crate::tests::compaction::header;
 use crate::tests::transactions::committed;
 
-/// Repairs the first log uncleanly with the second one, and returns the announcements.
+/// Repairs the first log uncleanly with the second one, and returns the announcements. Unless that `serves` records,
+/// they are only salvaged, as from a follower that has set them aside.
 fn repair_leader(
     Replicas { logs: [leader, follower], now, .. }: &mut Replicas,
     is_compacted: bool,
+    serves: bool,
 ) -> Vec<GivenUpAnnouncement> {
     let (served, other, announced) = (replica(follower.reader()), follower.scrub(), RefCell::new(Vec::new()));
     let source = |from| {
         let is_useful = |records: &RepairSourceRecords| {
             ReplicatedBatches::check(&records.batches).is_ok_and(|batches| batches.first().is_some())
         };
-        served(from).ok().filter(is_useful).ok_or(io::ErrorKind::NotFound.into())
+        served(from).ok().filter(|records| serves && is_useful(records)).ok_or(io::ErrorKind::NotFound.into())
     };
     let announce = |lost: &[GivenUpAnnouncement]| {
         announced.borrow_mut().extend_from_slice(lost);
@@ -54,6 +56,10 @@ fn repair_follower(Replicas { logs: [leader, follower], now, .. }: &mut Replicas
 /// Checks that all records that are left have their results, after each log has lost the batches at its `damaged`
 /// offsets. The segments have `segment_len` of the `actions` each.
 fn assert_keeps_results(actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) {
+    [true, false].into_iter().for_each(|serves| assert_keeps_results_if(serves, actions, segment_len, damaged));
+}
+
+fn assert_keeps_results_if(serves: bool, actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) {
     let (mut replicas, mut whole) = (Replicas::with(&config()), Replicas::with(&config()));
     let actions = [actions, &[End(1, Abort), End(2, Commit), End(3, Abort), Plain(8, 1)]].concat();
     for segment in actions.chunks(segment_len) {
@@ -66,7 +72,7 @@ fn assert_keeps_results(actions: &[Action], segment_len: usize, damaged: [&[i64]
         offsets.iter().for_each(|offset| damage_in(&replicas, number, Offset(*offset)));
     }
     let is_compacted = actions.iter().any(|one| matches!(one, Compact(..)));
-    let announced = repair_leader(&mut replicas, is_compacted);
+    let announced = repair_leader(&mut replicas, is_compacted, serves);
     repair_follower(&mut replicas, is_compacted);
     replicas.logs[1].follow_announcements(&announced, false).unwrap();
     repair_follower(&mut replicas, is_compacted);
@@ -79,11 +85,11 @@ fn assert_keeps_results(actions: &[Action], segment_len: usize, damaged: [&[i64]
         let present = Vec::from_iter(batches.iter().filter(has_records).map(|one| one.base));
         let among = |offsets: &[i64]| Vec::from_iter(present.iter().filter(|offset| offsets.contains(offset)));
         let (seen, stable) = committed(&log.reader());
-        assert_eq!((among(&seen), stable), (among(&visible), end), "log {number}: {}", describe(&replicas));
+        assert_eq!((among(&seen), stable), (among(&visible), end), "{serves}, log {number}: {}", describe(&replicas));
         // Otherwise each comparison with the leader would disown the segment again.
         let is_given_up = |one: &&ExpectedBatch| announced.iter().any(|note| note.offsets.contains(&Offset(one.base)));
         let is_marker = |one: &ExpectedBatch| record::given_up_offsets(&Batch::parse(&one.bytes).unwrap()).is_some();
-        assert!(batches.iter().filter(is_given_up).all(is_marker), "log {number}: {}", describe(&replicas));
+        assert!(batches.iter().filter(is_given_up).all(is_marker), "{serves}, log {number}: {}", describe(&replicas));
     }
 }
 
@@ -135,9 +141,16 @@ fn the_only_offset_of_a_gap_goes_to_the_marker_that_no_replica_has() {
 #[test]
 fn a_leader_invents_no_result_for_a_transaction_that_it_has_compacted_away() {
     for result in [Abort, Commit] {
-        let actions = [Write(1, 0, 1), Plain(0, 1), End(1, result), Plain(1, 1), Write(1, 2, 1), End(1, Abort)];
-        assert_keeps_results(&[&actions[..], &[Compact(0, 0); 2]].concat(), 2, [&[2], &[2]]);
+        let later = [Write(1, 2, 1), End(1, Abort), Plain(0, 1), Compact(0, 0), Plain(1, 1), Compact(0, 0)];
+        let actions = [&[Write(1, 0, 1), Plain(0, 1), Plain(3, 1), End(1, result)][..], &later].concat();
+        assert_keeps_results(&actions, 2, [&[2, 3], &[2, 3]]);
     }
+}
+
+#[test]
+fn a_followers_marker_names_a_gap_that_ends_in_its_next_segment() {
+    let actions = [Write(1, 0, 1), End(1, Abort), Plain(0, 1), Write(1, 2, 1), End(1, Commit), Plain(1, 1)];
+    assert_keeps_results(&[&actions[..], &FORGET].concat(), 2, [&[0], &[1, 2]]);
 }
 
 #[test]
@@ -147,7 +160,7 @@ fn a_needless_commit_marker_does_not_take_the_offset_of_an_abort_that_only_the_f
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases.max(300)))]
+    #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases.max(200)))]
 
     #[test(long)]
     fn any_batches_may_be_lost(

@@ -130,6 +130,17 @@ fn a_truncation_within_a_disowned_or_damaged_segment_keeps_its_bytes() {
 }
 
 #[test]
+fn a_follower_copies_the_rest_of_a_file_that_is_cut_short_while_it_runs() {
+    let sim = SimDisk::new();
+    let ((mut follower, batches), (leader, _)) = (filled(&sim), filled(&SimDisk::new()));
+    let file = Disk::sim(sim.clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap();
+    file.set_len(batches[0].bytes.len() as u64 + 20).unwrap();
+    check_all(&follower);
+    follower.truncate_damage().unwrap();
+    assert_becomes_equal(&mut follower, &leader);
+}
+
+#[test]
 fn a_replica_with_the_markers_alone_announces_them_or_takes_the_records_back_whatever_crashes() {
     let ((leader, snapshot), sim) = (repaired(&SimDisk::new(), small()), SimDisk::new());
     let old = || open(&snapshot.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
