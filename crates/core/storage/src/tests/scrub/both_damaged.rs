@@ -139,12 +139,23 @@ fn the_only_offset_of_a_gap_goes_to_the_marker_that_no_replica_has() {
 }
 
 #[test]
-fn a_leader_invents_no_result_for_a_transaction_that_it_has_compacted_away() {
-    for result in [Abort, Commit] {
-        let later = [Write(1, 2, 1), End(1, Abort), Plain(0, 1), Compact(0, 0), Plain(1, 1), Compact(0, 0)];
-        let actions = [&[Write(1, 0, 1), Plain(0, 1), Plain(3, 1), End(1, result)][..], &later].concat();
-        assert_keeps_results(&actions, 2, [&[2, 3], &[2, 3]]);
+fn no_repair_invents_a_result_for_a_transaction_that_it_has_compacted_away() {
+    // The segments are too large to be merged, so the second one begins with a snapshot.
+    let others = |keys: Range<u8>| Vec::from_iter(keys.map(|key| Plain(key, 1)));
+    let later = [Write(1, 1, 1), End(1, Abort), Plain(1, 1), Compact(0, 0), Plain(1, 1), Compact(0, 0)];
+    let actions =
+        [&[Write(1, 0, 1)][..], &others(10..16), &[Plain(1, 1), Plain(16, 1), End(1, Abort)], &others(17..21), &later];
+    assert_keeps_results(&actions.concat(), 7, [&[8, 9], &[9]]);
+
+    let mut replicas = Replicas::with(&config());
+    for segment in actions.concat().chunks(7) {
+        segment.iter().for_each(|action| replicas.run(*action));
+        run_sealed(&mut replicas, &[Compact(1, 0)]);
     }
+    run_sealed(&mut replicas, &[Compact(0, 0), Compact(1, 0)]);
+    damage_in(&replicas, 1, Offset(8));
+    repair_follower(&mut replicas, true);
+    assert!(!describe(&replicas).contains("Commit"), "{}", describe(&replicas));
 }
 
 #[test]
