@@ -145,7 +145,7 @@ impl<'a> LostMarkers<'a> {
         Ok(unended)
     }
 
-    /// Removes the `open` transactions whose commit markers follow in this log from `from` on, without any gap.
+    /// Removes the `open` transactions whose commit markers or committed records follow from `from` on, without a gap.
     pub(super) fn forget_committed(
         &self,
         open: &mut BTreeMap<ProducerId, Offset>,
@@ -157,11 +157,12 @@ impl<'a> LostMarkers<'a> {
                 return ControlFlow::Break(());
             }
             next = header.next_offset();
-            if header.attributes.is_control()
-                && sought.remove(&header.producer_id)
-                && self.commits_at(header.base_offset)
-            {
-                open.remove(&header.producer_id);
+            if header.attributes.is_transactional() && sought.remove(&header.producer_id) {
+                let commits = match header.attributes.is_control() {
+                    true => self.commits_at(header.base_offset),
+                    false => header.record_count > 0 && self.behind_lost_index.is_none() && self.is_committed(header),
+                };
+                open.retain(|id, _| !commits || *id != header.producer_id);
             }
             ControlFlow::Continue(())
         })

@@ -159,6 +159,18 @@ fn no_repair_invents_a_result_for_a_transaction_that_it_has_compacted_away() {
 }
 
 #[test]
+fn a_salvaged_batch_is_kept_if_the_log_has_the_rest_of_its_transaction() {
+    let mut replicas = Replicas::with(&config());
+    let actions = [Write(1, 0, 1), Write(1, 1, 1), Plain(2, 1), End(1, Commit), Plain(2, 2), Compact(0, 0)];
+    run_sealed(&mut replicas, &actions);
+    damage_in(&replicas, 0, Offset(0));
+    assert_eq!(
+        (repair_leader(&mut replicas, true, false), committed(&replicas.logs[0].reader()).0),
+        (vec![], vec![0, 1, 4])
+    );
+}
+
+#[test]
 fn a_followers_marker_names_a_gap_that_ends_in_its_next_segment() {
     let actions = [Write(1, 0, 1), End(1, Abort), Plain(0, 1), Write(1, 2, 1), End(1, Commit), Plain(1, 1)];
     assert_keeps_results(&[&actions[..], &FORGET].concat(), 2, [&[0], &[1, 2]]);
