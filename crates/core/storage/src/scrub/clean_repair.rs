@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use record::Offset;
 
+use super::damaged_ranges::LostRecords;
 use super::error::SegmentRepairError;
 use super::intact_records::IntactRecords;
 use super::lost_markers::LostMarkers;
@@ -29,7 +30,7 @@ impl SegmentRepair<'_> {
         // The oldest values go first, so that a crash leaves no key with an older value than it had.
         self.remove_from_older_segments(&deleted)?;
         let kept = self.replace(self.segment, |output| {
-            self.restore(&deleted, output)?;
+            self.restore(&deleted, returned.is_some(), output)?;
             // The search for deleted keys has relied on these tombstones.
             if before.tombstones > 0
                 && RepairRecordCounts::count(self.run, &uncompacted)?.tombstones < before.tombstones
@@ -78,8 +79,12 @@ impl SegmentRepair<'_> {
 
     /// Returns the lost offsets of a compacted log whose tombstones may not have removed earlier values yet.
     fn uncompacted_losses(&self) -> Vec<Range<Offset>> {
-        let start = self.reader.log_start_offset().max(self.compacted_to);
-        let lost = self.lost.iter().map(|lost| lost.offsets.start.max(start)..lost.offsets.end);
+        let lost = self.lost.iter().map(|LostRecords { offsets, .. }| {
+            // No compaction has seen the records that come back.
+            let given_up = self.given_up.iter().filter(|one| one.end > offsets.start).map(|one| one.start);
+            let start = given_up.fold(self.compacted_to, Offset::min).max(self.reader.log_start_offset());
+            offsets.start.max(start)..offsets.end
+        });
         lost.filter(|offsets| self.run.is_compacted && offsets.start < offsets.end).collect()
     }
 
@@ -133,6 +138,7 @@ impl SegmentRepair<'_> {
     fn restore(
         &self,
         deleted: &LastOffsetsByKey,
+        has_new_tombstones: bool,
         output: &mut CleanedSegmentWriter<'_>,
     ) -> Result<(), SegmentRepairError> {
         let SegmentRepair { run, segment, .. } = *self;
@@ -144,6 +150,7 @@ impl SegmentRepair<'_> {
             repair: self,
             known_aborts: known_aborts.as_deref(),
             markers: NeededMarkers::new(ending_here, self.epochs, run.now),
+            keeps_deletions: has_new_tombstones || run.is_clock_in_doubt,
             has_gaps: false,
             has_given_up: false,
             repairs: Vec::new(),

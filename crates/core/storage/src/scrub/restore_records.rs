@@ -31,6 +31,8 @@ pub(super) struct LostRecordRestorer<'a> {
     pub(super) known_aborts: Option<&'a [AbortedTransaction]>,
     /// The markers that the other replica may lack.
     pub(super) markers: NeededMarkers<'a>,
+    /// `true` if no tombstone may expire on the way.
+    pub(super) keeps_deletions: bool,
     /// `true` if some of the lost offsets have no records now.
     pub(super) has_gaps: bool,
     /// `true` if the other replica has markers for given-up records at the lost offsets.
@@ -49,7 +51,7 @@ impl LostRecordRestorer<'_> {
         let SegmentRepair { run, last_batches, reader, compacted_to, .. } = *self.repair;
         let wanted = lost.start.max(reader.log_start_offset())..lost.end;
         let mapped = (wanted.start < compacted_to.min(wanted.end)).then(|| self.map_keys(&wanted)).transpose()?;
-        let mut filter = mapped.as_ref().map(|mapped| filter(run, last_batches, mapped));
+        let mut filter = mapped.as_ref().map(|mapped| filter(run, last_batches, mapped, self.keeps_deletions));
         let (mut written_to, mut read_to) = (wanted.start, wanted.start);
         let mut source = ReplicaBatchReader::new(run.replica, wanted.clone()).only_aborts(self.known_aborts);
         self.markers.skip_to(wanted.start);
@@ -115,12 +117,13 @@ fn filter<'m>(
     run: &SegmentRepairOptions<'_>,
     last_batches: &'m LastProducerBatches,
     mapped: &'m FilledOffsetMap,
+    keeps_deletions: bool,
 ) -> CompactionRecordFilter<'m> {
     CompactionRecordFilter {
         mapped,
         now: run.now,
         delete_retention_ms: run.delete_retention_ms,
-        keeps_deletions: run.is_clock_in_doubt,
+        keeps_deletions,
         last_batches,
         end: Offset(i64::MAX),
         transactions: CompactionTransactionTracker::default(),

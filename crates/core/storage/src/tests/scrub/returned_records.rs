@@ -160,6 +160,8 @@ fn records_come_back_with_the_tombstones_and_markers_that_were_compacted_away() 
     for (lost, later) in [
         (Plain(0, 1), &[Plain(0, 3)][..]),
         (Plain(1, 3), &[]),
+        (Plain(1, 3), &[Compact(1, 0)]),
+        (Plain(1, 3), &[Compact(1, 0), Plain(7, 1), Compact(1, 2_000)]),
         (Write(1, 0, 1), &[End(1, Abort)]),
         (Write(1, 0, 1), &[End(1, Commit)]),
     ] {
