@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use super::all_replicas::{ALLOW, assert_whole_except, damage, filled};
 use super::last_batch::checked;
-use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, options, until, write};
+use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, large, options, until, write};
 use crate::cluster::ended;
 use crate::operations::links::on;
 use crate::replication::{Nodes, log_bytes};
@@ -62,6 +62,7 @@ fn a_follower_gives_up_the_same_records_and_keeps_its_file() {
 /// with its log from before, and checks that both have all records again.
 fn assert_takes_records_back(configs: &[&str], meanwhile: impl FnOnce(&Nodes, &str)) {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let is_compacted = configs.contains(&"cleanup.policy=compact");
     let configs = Vec::from_iter(configs.iter().flat_map(|config| ["--config", config]));
     let topic = nodes.create("damaged", &[&["--partitions", "1", "--replication-factor", "2"], &configs[..]].concat());
     let [leader, id] = nodes.partitions(&topic)[0].replicas[..] else { panic!("the topic has two replicas") };
@@ -79,7 +80,13 @@ fn assert_takes_records_back(configs: &[&str], meanwhile: impl FnOnce(&Nodes, &s
     nodes.node_mut(id).start_again();
     nodes.until(&topic, "nobody leads", |all| all[0].leader < 0);
     until("the node is elected", || ended(nodes.node(id), &["cluster", "elect", "--yes"]).0 == Some(0));
-    assert_equal_with(&mut nodes, leader, &topic);
+    nodes.node_mut(leader).start_again();
+    nodes.until_in_sync(&topic);
+    until_settled(&nodes);
+    let [elected, other] = [id, leader].map(|id| log_bytes(&nodes.node(id).partition_dir(&topic, 0)));
+    // In front of the given-up records, a compacted replica stays compacted.
+    let from = if is_compacted { (0..3).map(|number| large(number).len()).sum() } else { 0 };
+    assert!(other.ends_with(&elected[from..]) && other.len() <= elected.len(), "{} bytes", other.len());
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
 }
 
