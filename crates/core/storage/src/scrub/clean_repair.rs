@@ -43,8 +43,8 @@ impl SegmentRepair<'_> {
         Ok(kept.expect("a repaired segment differs from the damaged one"))
     }
 
-    /// Returns the first given-up offsets among the lost ones at which the other replica has tombstones, if this log is
-    /// compacted there.
+    /// Returns the offset from which the log must be compacted again, because the repair brings given-up tombstones
+    /// back into its compacted part; `None` if it brings none.
     fn returned_tombstones(&self) -> Result<Option<Offset>, SegmentRepairError> {
         for (lost, given_up) in self.lost.iter().flat_map(|lost| self.given_up.iter().map(move |one| (lost, one))) {
             let start = lost.offsets.start.max(given_up.start).max(self.reader.log_start_offset());
