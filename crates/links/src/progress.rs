@@ -50,6 +50,16 @@ pub struct PartitionProgress {
     goal: Option<(Offset, Instant)>,
     awaits_transaction: bool,
     problem: Option<Arc<str>>,
+    /// The latest known cause of a long time between two fetches, and the time until which it has lasted or will last.
+    delay: Option<(Delay, Instant)>,
+}
+
+/// A cause of a long time between two fetches, other than a silent source.
+#[derive(Clone, Copy)]
+pub enum Delay {
+    SlowResponse,
+    RateLimit,
+    Quota,
 }
 
 /// The ends of a partition at the source.
@@ -121,7 +131,7 @@ impl PartitionProgress {
 
     /// Makes the lag unknown until the next fetch.
     fn interrupt(&mut self) {
-        (self.confirmed_at, self.problem) = (None, None);
+        (self.confirmed_at, self.problem, self.delay) = (None, None, None);
     }
 
     /// Notes why the partition copies nothing.
@@ -129,11 +139,26 @@ impl PartitionProgress {
         self.problem = Some(error.text());
     }
 
+    /// Notes that `cause` delays the next fetch until `end`.
+    pub fn delay(&mut self, cause: Delay, end: Instant) {
+        self.delay = Some((cause, end));
+    }
+
+    /// Returns why no fetch has succeeded lately; `None` before the first one, unless that is delayed.
+    fn silence(&self) -> Option<&'static str> {
+        match self.delay.filter(|(_, end)| end.elapsed() < CURRENT_FOR).map(|(cause, _)| cause) {
+            Some(Delay::SlowResponse) => Some("the source's responses arrive slowly"),
+            Some(Delay::RateLimit) => Some("the link's rate limit delays the next fetch"),
+            Some(Delay::Quota) => Some("a quota of the source delays the next fetch"),
+            None => self.confirmed_at.map(|_| "no recent response of the source"),
+        }
+    }
+
     /// Returns the fields of the status that concern the source. `is_running` is `false` after a pause or stop.
     pub fn status(&self, is_running: bool) -> MirrorPartition {
         let is_recent = self.confirmed_at.is_some_and(|at| at.elapsed() < CURRENT_FOR);
         let is_current = is_running && is_recent && self.problem.is_none();
-        let silence = (!is_recent && self.confirmed_at.is_some()).then(|| "no recent response of the source".into());
+        let silence = self.silence().filter(|_| !is_recent).map(Arc::from);
         MirrorPartition {
             source_end: self.source_end.unwrap_or(Offset(-1)),
             is_current,

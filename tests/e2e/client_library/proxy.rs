@@ -27,6 +27,8 @@ pub enum Fault {
     Late,
     /// The proxy keeps the connection open, but passes no more of the broker's responses to the client.
     Silent,
+    /// The proxy passes on the response at 10 kB/s.
+    Slow,
     /// The proxy responds to EndTxn or InitProducerId with this error code, and doesn't pass it on. No other request
     /// may be under way.
     Refused(ErrorCode),
@@ -226,6 +228,10 @@ fn answers(mut broker: &TcpStream, mut client: &TcpStream, awaited: mpsc::Receiv
         match fault {
             Some(Fault::Unanswered) => return Ok(()),
             Some(Fault::Silent) => continue,
+            Some(Fault::Slow) => {
+                harness::slow_line::write(client, &frame)?;
+                continue;
+            }
             Some(Fault::ErrorCodeAt { from_end, code }) => {
                 let at = frame.len() - from_end;
                 frame[at..at + 2].copy_from_slice(&code.0.to_be_bytes());

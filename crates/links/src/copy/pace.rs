@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
 /// The size of a stream's first fetch in bytes.
 pub const FIRST_FETCH_BYTES: usize = 256 << 10;
@@ -38,11 +38,13 @@ impl Pace {
         self.bytes_max.set((total / streams.max(1)).clamp(1, FETCH_BYTES_MAX));
     }
 
-    /// Waits until the rate allows a fetch, and returns its size in bytes, at most `wanted`.
-    pub async fn allow(&self, wanted: usize) -> usize {
-        if self.paid_at.get() > Instant::now() {
-            sleep_until(self.paid_at.get()).await;
-        }
+    /// Returns the time until the rate allows a fetch.
+    pub fn pause(&self) -> Duration {
+        self.paid_at.get().saturating_duration_since(Instant::now())
+    }
+
+    /// Returns the size of a fetch in bytes, at most `wanted`.
+    pub fn limit(&self, wanted: usize) -> usize {
         wanted.min(self.bytes_max.get())
     }
 

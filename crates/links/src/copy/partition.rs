@@ -19,7 +19,7 @@ use crate::commits::Finding;
 use crate::decide::cursor::{Compaction, CopyError, Cursor};
 use crate::decide::topics::{given_up_in, is_repartition, noted_gaps_end, stop, tombstones_ms};
 use crate::error::LinkError;
-use crate::progress::{LinkProgress, SharedProgress, SourceEnds, age_ms, lock};
+use crate::progress::{Delay, LinkProgress, SharedProgress, SourceEnds, age_ms, lock};
 
 /// The pause after a first failure. It doubles with each further one, up to the second value.
 const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
@@ -210,6 +210,11 @@ impl PartitionCopy {
             lock(&self.progress).confirm(sent, cursor.log_end, ends);
             self.pause = RETRY_PAUSE.0;
         }
+    }
+
+    /// Notes for the status that `cause` delays the next fetch until `end`.
+    pub fn delay(&self, cause: Delay, end: Instant) {
+        lock(&self.progress).delay(cause, end);
     }
 
     /// Drops the cursor until after a pause. Returns what the mirror's record must say about `error`.

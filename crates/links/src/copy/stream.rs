@@ -1,6 +1,7 @@
 //! [`Stream`]: one connection to a broker of the source, and the loop that fetches and appends its partitions.
 
 use std::collections::HashMap;
+use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,7 +11,7 @@ use client::{ConsumerConfig, FetchedLogs, Isolation, LogFetcher, OffsetFound, Of
 use metadata::records::MirrorRecord;
 use record::{BrokerId, LeaderEpoch, Offset, Timestamp};
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::pace::{FIRST_FETCH_BYTES, Pace};
 use super::partition::{Append, LedPartition, PartitionCopy};
@@ -21,7 +22,7 @@ use crate::coordinator;
 use crate::decide::cursor::{CopyError, Cursor};
 use crate::decide::topics::compacts;
 use crate::error::LinkError;
-use crate::progress::LinkProgress;
+use crate::progress::{Delay, LinkProgress};
 use crate::source::{Source, SourceTopics};
 
 /// The time for which the source may wait for records. A checkpoint waits for up to two fetches.
@@ -30,6 +31,8 @@ const FETCH_WAIT: Duration = Duration::from_millis(400);
 const FOLLOWERS_WAIT: Duration = Duration::from_secs(2);
 /// The pause of a stream that has nothing to fetch.
 const IDLE_PAUSE: Duration = Duration::from_millis(50);
+/// The shortest wait whose cause the status gets.
+const LONG_DELAY: Duration = Duration::from_secs(2);
 /// The time between two responses in which nobody can delete a topic, create it again, and fill it.
 const SAME_TOPIC_WITHIN: Duration = Duration::from_millis(600);
 
@@ -100,7 +103,8 @@ impl Stream {
 
     /// Makes one fetch, and appends its batches.
     async fn round(&mut self) -> Result<(), LinkError> {
-        let allowed = self.copier.pace.allow(self.fetch_bytes).await;
+        self.pause(Delay::RateLimit, self.copier.pace.pause()).await;
+        let allowed = self.copier.pace.limit(self.fetch_bytes);
         self.await_followers().await;
         self.open_cursors().await?;
         // Without a fetch session the first partitions would fill every response.
@@ -127,7 +131,7 @@ impl Stream {
             ..ConsumerConfig::default()
         };
         let sent = Instant::now();
-        let fetched = fetcher.fetch(&wanted, &config).await?;
+        let fetched = watched(&self.partitions, fetcher.read_count(), fetcher.fetch(&wanted, &config)).await?;
         let bytes = fetched.logs.iter().flatten().flatten().map(|log| log.batches.len()).sum();
         self.fetch_bytes = self.copier.pace.count(bytes, allowed, sent);
         self.copier.progress.fetched_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
@@ -140,10 +144,18 @@ impl Stream {
             self.append(&places, fetched).await?;
             places.iter().for_each(|at| self.partitions[*at].confirm(sent, bytes == 0));
         }
-        if !pause.is_zero() {
-            sleep(pause).await;
-        }
+        self.pause(Delay::Quota, pause).await;
         Ok(())
+    }
+
+    /// Waits for `time`, and lets the status name the `cause` if that is long.
+    async fn pause(&self, cause: Delay, time: Duration) {
+        if time >= LONG_DELAY {
+            self.partitions.iter().for_each(|one| one.delay(cause, Instant::now() + time));
+        }
+        if !time.is_zero() {
+            sleep(time).await;
+        }
     }
 
     async fn await_followers(&mut self) {
@@ -266,6 +278,20 @@ impl Stream {
                 Err(error) => Some(error.clone()),
             };
             self.fail(at, retry.map_or(error, CopyError::Retry));
+        }
+    }
+}
+
+/// Waits for `fetch`, and lets the status of the `partitions` say so while its bytes arrive slowly.
+async fn watched<T>(partitions: &[PartitionCopy], read_count: impl Fn() -> u64, fetch: impl Future<Output = T>) -> T {
+    let mut fetch = pin!(fetch);
+    loop {
+        let before = read_count();
+        if let Ok(fetched) = timeout(LONG_DELAY, &mut fetch).await {
+            return fetched;
+        }
+        if read_count() > before {
+            partitions.iter().for_each(|one| one.delay(Delay::SlowResponse, Instant::now()));
         }
     }
 }

@@ -1,9 +1,10 @@
-//! Changes at the source while its link doesn't run, and the retention of mirrors.
+//! Changes at the source while its link doesn't run, delays of a link, and the retention of mirrors.
 
 use harness::Broker;
 use serde_json::json;
 
 use super::{CREATE, Profiles, bounds, catch_up, on, pair, transact, until_shown, values, write};
+use crate::client_library::proxy::{Fault, Faults, Proxy};
 
 /// Waits until `target` has applied the retention to all its logs since the call.
 fn await_retention(target: &Broker) {
@@ -75,4 +76,27 @@ fn a_mirror_compacts_no_records_that_are_newer_than_its_configs() {
         !values(&target, "own").contains("first")
     });
     assert_eq!(values(&target, "table"), "a b c");
+}
+
+#[test]
+fn the_status_blames_no_silence_of_the_source_for_a_slow_line_or_the_rate_limit() {
+    const FETCH: i16 = 1;
+    let (profiles, line) = (Profiles::new(), Proxy::bind());
+    let source = profiles.broker(&["--set", &format!("advertised.listeners=PLAINTEXT://{}", line.address())]);
+    line.serve(source.bootstrap(), Faults::first(u32::MAX, FETCH, Fault::Slow));
+    profiles.add("old", source.bootstrap());
+    let targets =
+        [("large", "", 900_000, "responses arrive slowly"), ("small", " --rate 100", 9_000, "rate limit delays")];
+    let targets = targets.map(|(topic, option, bytes, cause)| {
+        let target = profiles.broker(&[]);
+        on(&source, &format!("topic create {topic}"));
+        on(&target, &format!("link create old --topics {topic} --checkpoint-interval 200ms{option}"));
+        catch_up(&target);
+        write(&source, &format!("{topic} --compression none"), &"x".repeat(bytes));
+        (target, cause)
+    });
+    for (target, cause) in targets {
+        let said = until_shown(&target, "is unknown").to_string();
+        assert!(said.contains(cause), "{said}");
+    }
 }

@@ -253,6 +253,12 @@ impl Connection {
         self.is_patient = true;
     }
 
+    /// Returns a function whose result grows whenever bytes arrive.
+    pub fn read_count(&self) -> impl Fn() -> u64 + use<> {
+        let reads = Arc::clone(&self.reads);
+        move || reads.load(Ordering::Relaxed)
+    }
+
     /// Returns whether further requests can be sent on the connection.
     pub fn is_open(&self) -> bool {
         !self.has_failed.load(Ordering::Relaxed) && !self.requests.is_closed()

@@ -108,6 +108,11 @@ impl LogFetcher {
         self.skips_lost_segments
     }
 
+    /// Returns a function whose result grows whenever bytes arrive, also during a fetch.
+    pub fn read_count(&self) -> impl Fn() -> u64 + use<> {
+        self.connection.read_count()
+    }
+
     /// Makes the next fetch begin a new session, so that its response has all partitions.
     pub fn end_session(&mut self) {
         self.session.failed();
