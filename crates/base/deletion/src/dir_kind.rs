@@ -94,7 +94,7 @@ impl DirKind {
             // A topic may have the name of these directories.
             DirKind::Staged => name == "staged" || DirKind::Log.has_file(name),
             DirKind::SetAside => {
-                matches!(name, "range" | "copy")
+                matches!(name, "range" | "results" | "copy")
                     || matches!(
                         extension,
                         Some("log" | "" | "truncated" | "missing" | "replaced" | "accepted" | "outdated" | "short")

@@ -105,8 +105,8 @@ pub use reader::page_cache_residency::PageCacheResidency;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;
 pub use scrub::{
-    AnnounceLoss, LogScrub, LostRecords, ReadReplica, RepairSourceRecords, SalvageReplicas, SealedSegment,
-    SegmentRepairError, SegmentRepairOptions, TransactionAudit,
+    AnnounceLoss, LogScrub, LostRecords, ReadReplica, RepairSourceRecords, SalvageReplicas, SalvagedBatches,
+    SealedSegment, SegmentRepairError, SegmentRepairOptions, TransactionAudit,
 };
 pub use segment::Damage;
 pub use segment::missing_batches::ReadPurpose;

@@ -7,6 +7,7 @@
 
 pub(crate) mod aborted_transactions;
 pub(crate) mod batch_listing;
+mod known_results;
 pub(crate) mod page_cache_residency;
 mod returned_transactions;
 mod tiering;

@@ -7,7 +7,7 @@
 //!          the batches of another replica --+--> 00.log.cleaned --> 00.log; the damaged file goes to quarantine/
 //! ```
 //!
-//! - Only sealed segments are repaired, and only if they are on disk. An [`idle_segment`] is sealed if it is damaged.
+//! - Only sealed segments are repaired, and only if they are on disk. An [`active_segment`] is sealed if it is damaged.
 //! - Nothing that can be read is given up, and no damaged file is deleted.
 //! - Only an [`unclean_repair`] continues without the records that no replica has.
 //! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own
@@ -19,11 +19,11 @@
 //!
 //! Everything here runs without the lock on the log. Appends, readers, retention and moves don't wait for it.
 
+mod active_segment;
 mod bad_sectors;
 mod clean_repair;
 mod damaged_ranges;
 mod error;
-mod idle_segment;
 mod intact_records;
 mod lost_markers;
 mod lost_tombstones;
@@ -35,8 +35,10 @@ mod repair_options;
 mod replica_reader;
 mod restore_records;
 mod salvage;
+mod salvaged_batches;
 mod salvaged_transactions;
 mod transaction_audit;
+mod transaction_evidence;
 mod unclean_repair;
 
 use std::collections::BTreeMap;
@@ -64,6 +66,7 @@ use repair::SegmentRepair;
 pub use damaged_ranges::LostRecords;
 pub use error::SegmentRepairError;
 pub use repair_options::{AnnounceLoss, ReadReplica, RepairSourceRecords, SalvageReplicas, SegmentRepairOptions};
+pub use salvaged_batches::SalvagedBatches;
 pub use transaction_audit::TransactionAudit;
 
 /// A log whose old segments are to be checked and repaired. [`crate::Log::scrub`] creates it.
@@ -76,6 +79,8 @@ pub struct LogScrub {
     pub(crate) epochs: LeaderEpochs,
     /// The first offset of each producer's open transaction.
     pub(crate) open_transactions: BTreeMap<ProducerId, Offset>,
+    /// The end of the log at the time of `open_transactions`.
+    pub(crate) end: Offset,
     /// `true` if any producer has an open transaction, or has ended one.
     pub(crate) has_transactions: bool,
 }
@@ -216,7 +221,13 @@ impl LogScrub {
         announce: AnnounceLoss<'_>,
     ) -> Result<(PathBuf, Vec<Range<Offset>>), SegmentRepairError> {
         self.with_repair(base_offset, run, true, |repair| {
-            let with_own_file = |offsets: &_| Ok(overwritten_file::earliest(salvage(offsets)?, self.salvage(offsets)?));
+            let with_own_file = |offsets: &_| {
+                let others = salvage(offsets)?;
+                Ok(SalvagedBatches {
+                    bytes: overwritten_file::earliest(others.bytes, self.salvage(offsets)?.bytes),
+                    ..others
+                })
+            };
             let salvage = if repair.segment.is_overwritten() { &with_own_file } else { salvage };
             unclean_repair::run(repair, (salvage, announce))
         })

@@ -271,6 +271,40 @@ fn an_unclean_repair_takes_the_records_that_stopped_followers_have_set_aside() {
 }
 
 #[test]
+fn a_compacted_leader_takes_a_committed_record_whose_marker_the_followers_have_set_aside() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let configs = ["--config", "segment.bytes=1048576", "--config", "cleanup.policy=compact"];
+    let topic = nodes.create("compacted", &[&["--partitions", "1"][..], &configs].concat());
+    let (leader, keyed) = (nodes.partitions(&topic)[0].leader, |key: &str| {
+        [Record { key: Some(key.to_owned().into()), ..Record::of(key) }]
+    });
+    let coordinator = Connection::open(nodes.node(coordinator_of(&mut nodes.connection(), "writer")));
+    let mut writer = Writer::with(coordinator, Connection::open(nodes.node(leader)), "writer", 600_000);
+    ["kept", "lost"].into_iter().for_each(|key| _ = writer.write(&topic, 0, &keyed(key)));
+    writer.commit();
+    write(&mut Connection::open(nodes.node(leader)), &topic);
+    until("all replicas are compacted", || {
+        (1..=3).all(|id| nodes.node(id).log_bytes(&topic, 0) < 12 * large(0).len() as u64)
+    });
+    let followers = nodes.others(leader);
+    followers.iter().for_each(|id| nodes.node_mut(*id).kill());
+    damage(nodes.node(leader), &topic, 0..2);
+    followers.iter().for_each(|id| damage(nodes.node(*id), &topic, 1..2));
+    followers.iter().for_each(|id| nodes.node_mut(*id).start_again());
+    for id in &followers {
+        until("the follower knows its damage", || has_logged(nodes.node(*id), &["the disk has damaged"]));
+        nodes.node_mut(*id).kill();
+        nodes.node_mut(*id).start_again();
+    }
+    let has_set_aside = |id: &i32| nodes.node(*id).partition_dir(&topic, 0).join("previous").exists();
+    until("the followers have set their records aside", || followers.iter().all(has_set_aside));
+    on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
+    until("records are given up", || has_logged(nodes.node(leader), &["were given up"]));
+    nodes.until_in_sync(&topic);
+    assert_eq!(on(nodes.running(), &format!("consume {topic} --read-committed"))[0]["value"], "kept");
+}
+
+#[test]
 fn last_markers_that_are_damaged_before_a_crash_need_no_operator() {
     let mut broker = Broker::own(&[]);
     on(&broker, "topic create t");

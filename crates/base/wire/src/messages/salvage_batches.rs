@@ -25,4 +25,15 @@ pub struct SalvageBatchesResponse<'a> {
     pub error_code: ErrorCode,
     /// Whole batches without damage between them; empty if the replica has none in the range.
     pub batches: &'a [u8],
+    /// The results that the replica knows for the transactions of such batches.
+    #[kafka(tag = 0)]
+    pub results: Vec<BatchResult>,
+}
+
+/// The result of the transaction that has written a batch.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct BatchResult {
+    pub base_offset: i64,
+    pub leader_epoch: i32,
+    pub is_committed: bool,
 }

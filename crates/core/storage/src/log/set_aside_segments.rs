@@ -3,6 +3,7 @@
 //! ```text
 //! <log>/previous/<first offset>.log      the old batches
 //! <log>/previous/range                   the offsets of the old records, and the leader epoch of the last one
+//! <log>/previous/results                 the results of the old log's transactions, if it was compacted
 //! ```
 //!
 //! The old segments go when the log has reached their end with the same leader epoch, because it has the same records
@@ -21,6 +22,7 @@ use crate::files;
 use crate::files::{checkpoint, offset_gaps};
 use crate::log_dir::{LossKind, LossNote};
 use crate::segment::removed_batches::{PREVIOUS, TruncatedBatchesDir, segments_in};
+use crate::transactions::TransactionResults;
 
 const RANGE: &str = "range";
 /// The noted leader epoch of old records that no copy replaces.
@@ -104,6 +106,7 @@ impl Log {
     ) -> Result<Vec<PathBuf>, AppendError> {
         let dir = self.path().join(PREVIOUS);
         let range = self.refusable(self.open_previous(&dir))?;
+        self.refusable(self.keep_results(&dir))?;
         let keep = TruncatedBatchesDir { dir, has_from: range.from };
         let retired = truncate(self, &keep)?;
         // Without this note the same records may be kept twice, so a full disk is no error.
@@ -111,6 +114,19 @@ impl Log {
             .dir
             .watch(OffsetRangeBeforeRecopy { from: from.min(range.from), ..range }.store(self.dir.disk(), &keep.dir));
         Ok(retired)
+    }
+
+    /// Stores the results of transactions, whose indexes are about to go. A leader that has compacted its log needs
+    /// them to use the old batches in an unclean repair.
+    fn keep_results(&self, dir: &Path) -> io::Result<()> {
+        let disk = self.dir.disk();
+        let is_first = segments_in(disk, dir)?.is_empty();
+        let earlier = if is_first { TransactionResults::default() } else { TransactionResults::load(disk, dir)? };
+        let (open, end) = (self.producers.transaction_starts().collect(), self.next_offset);
+        let known = || self.reader().known_results(&(self.shared.log_start_offset()..end), (&open, end)).ok();
+        let is_compacted = self.config.is_compacted || offset_gaps::are_allowed(disk, &self.path())?;
+        let own = is_compacted.then(known).flatten().unwrap_or_else(TransactionResults::all_unknown);
+        own.and(&earlier).store(disk, dir)
     }
 
     /// Creates the directory for old segments durably, and returns the records that it has.

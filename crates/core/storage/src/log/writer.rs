@@ -220,6 +220,7 @@ impl Log {
             config,
             has_transactions: !open_transactions.is_empty() || self.producers.had_transactions(),
             open_transactions,
+            end: self.next_offset,
             last_batches: self.producers.last_batches(),
             epochs: self.epochs.clone(),
         }

@@ -35,7 +35,7 @@ fn doubtful_from(segments: &[Arc<Segment>], index: usize, mode: ReadMode) -> io:
     if segment.missing().is_some() {
         let before = TransactionReplay::open_after(&segments[..=index], segment)?;
         let spanning: BTreeSet<_> = producers_from(segment.files(), next.base_offset)?.open_transactions().collect();
-        first = before.difference(&spanning).next().copied();
+        first = before.into_values().filter(|first| !spanning.contains(first)).min();
     } else if segment.may_lack_aborts(next.base_offset)? {
         first = Some(Offset(0));
     }

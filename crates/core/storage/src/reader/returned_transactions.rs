@@ -3,6 +3,7 @@
 //! The indexes of aborted transactions were made without these records. A repair corrects them only up to the next
 //! damage, and the repair of that goes on from there. Until then, no consumer of committed records may get the records.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::PoisonError;
 
@@ -35,9 +36,8 @@ fn search(list: &SegmentList, index: usize) -> io::Result<Option<Offset>> {
     if given_up.iter().all(|offsets| offsets.start >= damaged.base_offset) {
         return Ok(None);
     }
-    let mut open = TransactionReplay::open_after(&list.all()[..index], damaged)?;
-    open.retain(|first| given_up.iter().any(|offsets| offsets.contains(first)));
-    for first in open {
+    let open = TransactionReplay::open_after(&list.all()[..index], damaged)?.into_values();
+    for first in BTreeSet::from_iter(open.filter(|first| given_up.iter().any(|offsets| offsets.contains(first)))) {
         if has_records_at(&list.from(first)[0], first)? {
             return Ok(Some(first));
         }

@@ -1,10 +1,10 @@
 //! Finds the open and the aborted transactions in the batches of a log, from a snapshot of its producers on.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
-use record::{Batch, BatchHeader, Offset, TransactionMarker, TransactionResult};
+use record::{Batch, BatchHeader, Offset, ProducerId, TransactionMarker, TransactionResult};
 
 use crate::files;
 use crate::files::open_files::LogFiles;
@@ -42,13 +42,13 @@ impl TransactionReplay {
         TransactionReplay::new(producers).through(earlier, from)
     }
 
-    /// Returns the first offsets of the transactions that are open behind the sealed `segments`, the first ones of a
+    /// Returns the first offset of each transaction that is open behind the sealed `segments`, the first ones of a
     /// log. Begins with the last snapshot up to `segment`.
-    pub(super) fn open_after(segments: &[Arc<Segment>], segment: &Segment) -> io::Result<BTreeSet<Offset>> {
+    pub(super) fn open_after(segments: &[Arc<Segment>], segment: &Segment) -> io::Result<BTreeMap<ProducerId, Offset>> {
         let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
         let is_covered = from == segment.base_offset && segments.last().is_none_or(|last| last.base_offset < from);
         let unread = if is_covered { &[] } else { segments };
-        Ok(TransactionReplay::new(producers).through(unread, from)?.producers.open_transactions().collect())
+        Ok(TransactionReplay::new(producers).through(unread, from)?.producers.transaction_starts().collect())
     }
 
     /// Takes note of the remaining batches of the sealed `segments`, from the offset `from` on.

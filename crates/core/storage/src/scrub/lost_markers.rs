@@ -7,28 +7,23 @@
 //! If the index was removed with its segment, the result is unknown. Such a transaction is aborted, because it may have
 //! lost records, too, unless a snapshot or its epoch shows that it continues behind the gap.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
 
-use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, TransactionMarker, TransactionResult};
+use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, TransactionResult};
 
 use super::error::SegmentRepairError;
 use super::needed_markers::new_marker;
 use super::repair::SegmentRepair;
+use super::transaction_evidence::{END, TransactionEvidence, visit_batches};
 use crate::compaction::CompactionError;
 use crate::producers::ProducerStates;
-use crate::reader::batch_listing::is_aborted;
-use crate::reader::transaction_replay::{producers_from, producers_up_to};
-use crate::transactions::AbortedTransaction;
+use crate::reader::transaction_replay::producers_up_to;
 
 /// The transactions of a log at the offset up to which a repair has written its segment.
 pub(super) struct LostMarkers<'a> {
     repair: &'a SegmentRepair<'a>,
-    aborted: Vec<AbortedTransaction>,
-    /// The offset below which `aborted` has all markers.
-    known_end: Offset,
-    /// The producers behind the segment, if `aborted` may lack transactions that ended in it.
-    behind_lost_index: Option<ProducerStates>,
+    pub(super) evidence: TransactionEvidence<'a>,
     /// The latest batch of each transaction that has had no marker so far.
     unended: BTreeMap<ProducerId, BatchHeader>,
     /// The number of unused bytes in each marker that names a gap.
@@ -44,9 +39,6 @@ pub(super) type CopiedEnds = BTreeMap<(ProducerId, Offset), bool>;
 
 /// A producer whose transaction needs a marker, after the offset in front of which that must come.
 type Deadline = (Offset, ProducerId);
-
-/// The deadline of a transaction whose producer has no further marker.
-const END: Offset = Offset(i64::MAX);
 
 impl<'a> LostMarkers<'a> {
     /// Reads the batch headers in front of the damaged segment.
@@ -75,20 +67,8 @@ impl<'a> LostMarkers<'a> {
         repair: &'a SegmentRepair<'a>,
         unended: BTreeMap<ProducerId, BatchHeader>,
     ) -> Result<LostMarkers<'a>, CompactionError> {
-        let (reader, known_end) = (repair.reader, repair.reader.end().offset);
-        let aborted = reader.known_aborted(&(reader.log_start_offset()..known_end))?;
-        let behind = || producers_from(repair.segment.files(), repair.end);
-        let behind_lost_index = repair.segment.may_lack_aborts(repair.end)?.then(behind).transpose()?;
-        Ok(LostMarkers {
-            repair,
-            aborted,
-            known_end,
-            behind_lost_index,
-            unended,
-            padding: 0,
-            foreseen: None,
-            has_committed: false,
-        })
+        let evidence = TransactionEvidence::of(repair)?;
+        Ok(LostMarkers { repair, evidence, unended, padding: 0, foreseen: None, has_committed: false })
     }
 
     /// Forgets the transactions in front of the segment that a compaction has removed, with their results.
@@ -110,7 +90,8 @@ impl<'a> LostMarkers<'a> {
 
     /// Returns a marker for each transaction that is known to be committed, and gets no such marker from `from` on.
     pub(super) fn commits_before(&self, from: Offset) -> Result<Vec<(ProducerId, Vec<u8>)>, CompactionError> {
-        let lacking = if self.behind_lost_index.is_some() { Vec::new() } else { self.without_commit_marker(from)? };
+        let lacking =
+            if self.evidence.behind_lost_index.is_some() { Vec::new() } else { self.without_commit_marker(from)? };
         Ok(self
             .by_urgency(lacking, from)
             .into_iter()
@@ -120,52 +101,10 @@ impl<'a> LostMarkers<'a> {
 
     /// Returns the producers whose committed transaction provably gets no such marker from `from` on.
     pub(super) fn without_any_commit(&self, from: Offset) -> Result<Vec<ProducerId>, CompactionError> {
-        if self.has_damage_in(from..self.known_end) {
+        if self.evidence.has_damage_in(from..self.evidence.known_end) {
             return Ok(Vec::new());
         }
         Ok(self.by_urgency(self.without_commit_marker(from)?, from))
-    }
-
-    /// Returns those of the transactions with the first offsets `unended` that no later segment can have a marker for.
-    pub(super) fn without_later_marker(
-        &self,
-        mut unended: BTreeMap<ProducerId, Offset>,
-    ) -> Result<BTreeMap<ProducerId, Offset>, CompactionError> {
-        let SegmentRepair { reader, end, still_open, .. } = *self.repair;
-        unended.retain(|id, first| still_open.get(id).is_none_or(|open| open > first));
-        if unended.is_empty() || reader.segment_list().from(end).iter().any(|later| later.is_damaged()) {
-            return Ok(BTreeMap::new());
-        }
-        visit_batches(self.repair, end..self.known_end, |header, _| {
-            if header.attributes.is_control() {
-                unended.remove(&header.producer_id);
-            }
-            if unended.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        })?;
-        Ok(unended)
-    }
-
-    /// Removes the `open` transactions whose commit markers or committed records follow from `from` on, without a gap.
-    pub(super) fn forget_committed(
-        &self,
-        open: &mut BTreeMap<ProducerId, Offset>,
-        from: Offset,
-    ) -> Result<(), CompactionError> {
-        let (mut sought, mut next) = (BTreeSet::from_iter(open.keys().copied()), from);
-        visit_batches(self.repair, from..self.known_end, |header, may_hide_records| {
-            if sought.is_empty() || header.base_offset != next || may_hide_records {
-                return ControlFlow::Break(());
-            }
-            next = header.next_offset();
-            if header.attributes.is_transactional() && sought.remove(&header.producer_id) {
-                let commits = match header.attributes.is_control() {
-                    true => self.commits_at(header.base_offset),
-                    false => header.record_count > 0 && self.behind_lost_index.is_none() && self.is_committed(header),
-                };
-                open.retain(|id, _| !commits || *id != header.producer_id);
-            }
-            ControlFlow::Continue(())
-        })
     }
 
     /// Takes note of the next batch.
@@ -179,7 +118,7 @@ impl<'a> LostMarkers<'a> {
 
     /// Returns the abort markers that the index names in `gap`, by their offsets.
     pub(super) fn aborts_in(&self, gap: &Range<Offset>) -> BTreeMap<Offset, Vec<u8>> {
-        let later = &self.aborted[self.aborted.partition_point(|one| one.last_offset < gap.start)..];
+        let later = &self.evidence.aborted[self.evidence.aborted.partition_point(|one| one.last_offset < gap.start)..];
         let inside = later.iter().take_while(|one| one.last_offset < gap.end);
         inside.map(|one| (one.last_offset, self.marker(TransactionResult::Abort, one.producer_id))).collect()
     }
@@ -193,7 +132,7 @@ impl<'a> LostMarkers<'a> {
         in_doubt: &BTreeMap<ProducerId, Offset>,
     ) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
         let mut markers = self.aborts_in(gap);
-        let (result, ended) = match &self.behind_lost_index {
+        let (result, ended) = match &self.evidence.behind_lost_index {
             Some(behind) => (TransactionResult::Abort, self.without_result(behind, gap.end)?),
             None => (TransactionResult::Commit, self.without_commit_marker(gap.end)?),
         };
@@ -212,13 +151,8 @@ impl<'a> LostMarkers<'a> {
 
     /// Sorts producers by their next abort from `from` on, before which their markers must come.
     fn by_urgency(&self, mut deadlines: Vec<Deadline>, from: Offset) -> Vec<ProducerId> {
-        deadlines.sort_by_cached_key(|&(deadline, id)| self.next_abort(id, from).min(deadline));
+        deadlines.sort_by_cached_key(|&(deadline, id)| self.evidence.next_abort(id, from).min(deadline));
         deadlines.into_iter().map(|(_, id)| id).collect()
-    }
-
-    fn next_abort(&self, id: ProducerId, from: Offset) -> Offset {
-        let abort = self.aborted.iter().find(|one| one.producer_id == id && one.last_offset >= from);
-        abort.map_or(END, |abort| abort.last_offset)
     }
 
     /// Returns and logs the producers whose transaction is not known to be aborted, to be open `behind` the segment, or
@@ -226,9 +160,10 @@ impl<'a> LostMarkers<'a> {
     fn without_result(&self, behind: &ProducerStates, from: Offset) -> Result<Vec<Deadline>, CompactionError> {
         let mut unknown = self.unended.clone();
         unknown.retain(|id, latest| {
-            self.is_committed(latest) && behind.transaction_start(*id).is_none_or(|first| first > latest.base_offset)
+            self.evidence.is_committed(latest)
+                && behind.transaction_start(*id).is_none_or(|first| first > latest.base_offset)
         });
-        let committed = self.committed_in_epoch(unknown.clone(), from)?;
+        let committed = self.evidence.committed_in_epoch(unknown.clone(), from)?;
         unknown.retain(|id, _| !committed.contains(id));
         for (id, latest) in &unknown {
             tracing::error!(log = self.repair.reader.log_name(), producer_id = id.0,
@@ -237,46 +172,16 @@ impl<'a> LostMarkers<'a> {
         Ok(unknown.into_keys().map(|id| (END, id)).collect())
     }
 
-    /// Returns the `sought` producers that write more records in the same epoch from `from` on, and commit them with a
-    /// new one. Each of their transactions has its own epoch (KIP-890), so no marker lies in between.
-    fn committed_in_epoch(
-        &self,
-        mut sought: BTreeMap<ProducerId, BatchHeader>,
-        from: Offset,
-    ) -> Result<BTreeSet<ProducerId>, CompactionError> {
-        let (mut continued, mut committed) = (BTreeSet::new(), BTreeSet::new());
-        let mut next = from;
-        visit_batches(self.repair, from..self.known_end, |header, may_hide_records| {
-            let (id, is_marker) = (header.producer_id, header.attributes.is_control());
-            // Another loss, repaired or not, may hide a marker and a restart of the producer.
-            let is_unbroken = header.base_offset == next && !may_hide_records;
-            next = header.next_offset();
-            if !is_unbroken || next > self.known_end {
-                return ControlFlow::Break(());
-            }
-            if let Some(is_same_epoch) = sought.get(&id).map(|latest| latest.producer_epoch == header.producer_epoch) {
-                if is_same_epoch && !is_marker && self.is_committed(header) {
-                    continued.insert(id);
-                } else {
-                    committed.extend(continued.take(&id).filter(|_| is_marker && !is_same_epoch));
-                    sought.remove(&id);
-                }
-            }
-            if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        })?;
-        Ok(committed)
-    }
-
     /// Returns the producers whose transaction was committed, and whose next marker from `from` on doesn't say so.
     fn without_commit_marker(&self, from: Offset) -> Result<Vec<Deadline>, CompactionError> {
         let (mut sought, mut next_markers) = (self.unended.clone(), Vec::new());
-        sought.retain(|_, latest| self.is_committed(latest));
+        sought.retain(|_, latest| self.evidence.is_committed(latest));
         if !sought.is_empty() {
-            self.forget_ending_later(&mut sought)?;
+            self.evidence.forget_ending_later(&mut sought)?;
         }
-        visit_batches(self.repair, from..self.known_end, |header, _| {
+        visit_batches(self.repair, from..self.evidence.known_end, |header, _| {
             // A later marker may be an abort that `aborted` lacks.
-            if header.base_offset >= self.known_end {
+            if header.base_offset >= self.evidence.known_end {
                 return ControlFlow::Break(());
             }
             if header.attributes.is_control() && sought.remove(&header.producer_id).is_some() {
@@ -295,79 +200,17 @@ impl<'a> LostMarkers<'a> {
         let copied = self.foreseen.iter().flat_map(|ends| ends.range((id, offsets.start)..=(id, offsets.end))).next();
         let (next, commits) = match copied {
             Some(((_, offset), commits)) => (*offset, *commits),
-            None => (offsets.end, offsets.end != END && self.commits_at(offsets.end)),
+            None => (offsets.end, offsets.end != END && self.evidence.commits_at(offsets.end)),
         };
-        if !commits || self.aborts_before(latest, next + 1) {
+        if !commits || self.evidence.aborts_before(latest, next + 1) {
             return Some(next);
         }
         let unknown_from = if self.foreseen.is_some() { self.repair.end } else { offsets.start };
-        self.has_damage_in(unknown_from..next).then_some(END)
-    }
-
-    /// Removes the transactions that may end behind the segment, where damage may have taken their aborts.
-    fn forget_ending_later(&self, sought: &mut BTreeMap<ProducerId, BatchHeader>) -> Result<(), CompactionError> {
-        let SegmentRepair { reader, segment, end, .. } = *self.repair;
-        let (behind, at) = producers_up_to(segment.files(), end)?;
-        if at == end {
-            sought.retain(|id, latest| behind.transaction_start(*id).is_none_or(|first| first > latest.base_offset));
-        } else if reader.lacking_aborts()?.iter().any(|lacking| lacking.start >= end) {
-            sought.clear();
-        }
-        Ok(())
-    }
-
-    fn is_committed(&self, batch: &BatchHeader) -> bool {
-        !is_aborted(batch, &self.aborted)
-            && self.repair.still_open.get(&batch.producer_id).is_none_or(|first| *first > batch.base_offset)
-    }
-
-    /// Returns whether the marker at `offset` is a commit. The index lacks the aborts of transactions without records.
-    fn commits_at(&self, offset: Offset) -> bool {
-        let commits = |marker: TransactionMarker| marker.result == TransactionResult::Commit;
-        self.repair.first_batch_is(offset, |batch| TransactionMarker::read(batch).is_some_and(commits))
-    }
-
-    /// Returns whether records at `offsets` may be lost. Their repair may bring an abort that the index lacks.
-    fn has_damage_in(&self, offsets: Range<Offset>) -> bool {
-        let SegmentRepair { reader, lost, end, .. } = *self.repair;
-        let later = reader.segment_list();
-        lost.iter().any(|lost| lost.offsets.start.max(offsets.start) < lost.offsets.end.min(offsets.end))
-            || later.from(end).iter().any(|segment| segment.base_offset < offsets.end && segment.is_damaged())
-    }
-
-    /// Returns whether the producer of `batch` aborts a later transaction below `end`.
-    fn aborts_before(&self, batch: &BatchHeader, end: Offset) -> bool {
-        let offsets = batch.base_offset..end;
-        self.aborted.iter().any(|one| one.producer_id == batch.producer_id && offsets.contains(&one.last_offset))
+        self.evidence.has_damage_in(unknown_from..next).then_some(END)
     }
 
     fn marker(&self, result: TransactionResult, id: ProducerId) -> Vec<u8> {
         let epoch = self.unended.get(&id).map_or(ProducerEpoch(0), |latest| latest.producer_epoch);
         new_marker(result, (id, epoch), self.repair.run.now)
     }
-}
-
-/// Calls `visit` with the intact batches at `offsets`, until it breaks. It also gets whether the batch is a marker that
-/// may stand in for records.
-fn visit_batches(
-    repair: &SegmentRepair<'_>,
-    offsets: Range<Offset>,
-    mut visit: impl FnMut(&BatchHeader, bool) -> ControlFlow<()>,
-) -> Result<(), CompactionError> {
-    let (end, list) = (repair.reader.end(), repair.reader.segment_list());
-    for segment in list.from(offsets.start).iter().take_while(|segment| segment.base_offset < offsets.end) {
-        if segment.is_removed() {
-            continue;
-        }
-        let mut scan = segment.scan(0, segment.bytes_before(end));
-        while let Some(batch) = scan.next().map_err(|error| segment.scan_error(error))? {
-            (repair.run.pace)(record::HEADER_LEN as u64)?;
-            let is_placeholder = batch.header.attributes.is_control() && batch.header.producer_id.0 < 0;
-            let may_hide_records = is_placeholder && batch.announcement(segment)?.is_none();
-            if batch.header.next_offset() > offsets.start && visit(&batch.header, may_hide_records).is_break() {
-                return Ok(());
-            }
-        }
-    }
-    Ok(())
 }

@@ -6,6 +6,7 @@ use std::ops::Range;
 use record::{GivenUpAnnouncement, Offset, Timestamp};
 
 use super::error::SegmentRepairError;
+use super::salvaged_batches::SalvagedBatches;
 use super::transaction_audit::TransactionAudit;
 use crate::compaction::{CompactionMemory, IoThrottle};
 use crate::transactions::AbortedTransaction;
@@ -58,7 +59,7 @@ pub struct RepairSourceRecords {
 pub type ReadReplica<'a> = &'a dyn Fn(Offset) -> io::Result<RepairSourceRecords>;
 
 /// A function that returns the earliest result of [`crate::LogScrub::salvage`] among all other replicas.
-pub type SalvageReplicas<'a> = &'a dyn Fn(&Range<Offset>) -> io::Result<Vec<u8>>;
+pub type SalvageReplicas<'a> = &'a dyn Fn(&Range<Offset>) -> io::Result<SalvagedBatches>;
 
 /// A function that gets the announcements of the markers that a repair is about to write. Its error ends the repair.
 pub type AnnounceLoss<'a> = &'a dyn Fn(&[GivenUpAnnouncement]) -> Result<(), SegmentRepairError>;

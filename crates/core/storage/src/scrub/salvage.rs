@@ -4,26 +4,27 @@
 use std::cell::Cell;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use host::{FileSlice, OpenMode};
-use record::Offset;
+use host::{Disk, FileSlice, OpenMode};
+use record::{Batch, BatchHeader, Offset, TransactionResult};
 
 use super::LogScrub;
 use super::bad_sectors::BadSectorReader;
+use super::salvaged_batches::SalvagedBatches;
 use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
+use crate::reader::batch_listing::has_transactional_records;
 use crate::segment::Segment;
 use crate::segment::batch_scan::find_batches;
 use crate::segment::header_scan::LocatedBatch;
 use crate::segment::removed_batches::{PREVIOUS, segments_in};
+use crate::transactions::TransactionResults;
 
 /// The size in bytes from which on no further batch is added to the result.
 const RESULT_BYTES: u32 = 8 << 20;
-
-/// Adjacent intact batches, and the base offset of the first one.
-type IntactRun = (Offset, FileSlice);
 
 impl LogScrub {
     /// Returns the first intact batch with records at `offsets`, and those that follow it without damage in between.
@@ -31,18 +32,28 @@ impl LogScrub {
     ///
     /// # Errors
     /// A file can't be read, or has changed meanwhile.
-    pub fn salvage(&self, offsets: &Range<Offset>) -> io::Result<Vec<u8>> {
-        let has_gaps = offset_gaps::are_allowed(self.dir.disk(), &self.dir.path().join(self.reader.log_name()))?;
+    pub fn salvage(&self, offsets: &Range<Offset>) -> io::Result<SalvagedBatches> {
+        let (disk, log) = (self.dir.disk(), self.dir.path().join(self.reader.log_name()));
+        let has_gaps = offset_gaps::are_allowed(disk, &log)?;
+        // Before the batches, because a compaction removes an abort together with its records.
+        let own = self.reader.known_results(offsets, (&self.open_transactions, self.end))?;
         // In this order, because segments may move from the log to `previous` meanwhile.
-        let runs = [self.run_in_log(offsets, has_gaps)?, self.run_in_previous(offsets, has_gaps)?];
-        let mut bytes = Vec::new();
-        if let Some((_, slice)) = runs.into_iter().flatten().min_by_key(|(first, _)| *first) {
-            slice.read_into(&mut bytes)?;
+        let (in_log, in_previous) = (self.run_in_log(offsets, has_gaps)?, self.run_in_previous(offsets, has_gaps)?);
+        let (old, copied_from) = (TransactionResults::load(disk, &log.join(PREVIOUS))?, first_in_previous(disk, &log)?);
+        if self.reader.end().offset < self.end {
+            return Err(io::Error::other("the log was truncated meanwhile"));
         }
-        Ok(bytes)
+        let in_log = with_results(in_log, |header| {
+            // The marker may be among the old batches.
+            let or_old = || old.of(header).filter(|_| header.base_offset < copied_from);
+            own.of(header).filter(|_| header.base_offset < self.end).or_else(or_old)
+        })?;
+        let runs = vec![in_log, with_results(in_previous, |header| old.of(header))?];
+        let first = |bytes: &[u8]| Batch::parse(bytes).map_or(Offset(i64::MAX), |first| first.header().base_offset);
+        Ok(SalvagedBatches::best(runs, first))
     }
 
-    fn run_in_log(&self, offsets: &Range<Offset>, has_gaps: bool) -> io::Result<Option<IntactRun>> {
+    fn run_in_log(&self, offsets: &Range<Offset>, has_gaps: bool) -> io::Result<Option<FileSlice>> {
         let (end, list) = (self.reader.end(), self.reader.segment_list());
         let segments = list.from(offsets.start);
         for (index, segment) in segments.iter().enumerate().take_while(|(_, one)| one.base_offset < offsets.end) {
@@ -54,14 +65,14 @@ impl LogScrub {
             // An overwritten file may reach into the next segment.
             let own_end = segments.get(index + 1).map_or(offsets.end, |next| next.base_offset.min(offsets.end));
             if let Some(run) = first_run(&part, first, &(offsets.start..own_end), has_gaps)? {
-                segment.salvaged_at.store(run.1.position as u32, Relaxed);
+                segment.salvaged_at.store(run.position as u32, Relaxed);
                 return Ok(Some(run));
             }
         }
         Ok(None)
     }
 
-    fn run_in_previous(&self, offsets: &Range<Offset>, has_gaps: bool) -> io::Result<Option<IntactRun>> {
+    fn run_in_previous(&self, offsets: &Range<Offset>, has_gaps: bool) -> io::Result<Option<FileSlice>> {
         let (disk, dir) = (self.dir.disk(), self.dir.path().join(self.reader.log_name()).join(PREVIOUS));
         let segments = unless_missing(segments_in(disk, &dir))?.unwrap_or_default();
         let from = segments.iter().map(|(_, first)| *first).rfind(|first| *first <= offsets.start).unwrap_or_default();
@@ -74,6 +85,25 @@ impl LogScrub {
         }
         Ok(None)
     }
+}
+
+/// Returns the offset below which the log in the directory `log` has stayed as it was when `previous` was filled.
+fn first_in_previous(disk: &Disk, log: &Path) -> io::Result<Offset> {
+    let segments = unless_missing(segments_in(disk, &log.join(PREVIOUS)))?.unwrap_or_default();
+    Ok(segments.first().map_or(Offset(0), |(_, first)| *first))
+}
+
+/// Reads the batches of `run`, and adds the `result` of each that has records of a transaction.
+fn with_results(
+    run: Option<FileSlice>,
+    result: impl Fn(&BatchHeader) -> Option<TransactionResult>,
+) -> io::Result<SalvagedBatches> {
+    let mut bytes = Vec::new();
+    run.map(|run| run.read_into(&mut bytes)).transpose()?;
+    let headers = record::batches(&bytes).map_while(Result::ok).map(|batch| *batch.header());
+    let known = |header: BatchHeader| Some(((header.base_offset, header.partition_leader_epoch), result(&header)?));
+    let results = headers.filter(has_transactional_records).filter_map(known).collect();
+    Ok(SalvagedBatches { bytes, results })
 }
 
 /// Returns a batch in the first `size` bytes of `segment` at which a search for `offset` can begin.
@@ -92,8 +122,8 @@ fn first_run(
     first: Offset,
     offsets: &Range<Offset>,
     has_gaps: bool,
-) -> io::Result<Option<IntactRun>> {
-    let (mut run, is_done, start) = (None::<IntactRun>, Cell::new(false), part.position as u32);
+) -> io::Result<Option<FileSlice>> {
+    let (mut run, is_done, start) = (None::<FileSlice>, Cell::new(false), part.position as u32);
     let bytes = BadSectorReader {
         read: &|buffer, position| part.file.read_exact_at(buffer, position),
         pace: &|_| if is_done.get() { Err(ErrorKind::Interrupted.into()) } else { Ok(()) },
@@ -104,10 +134,8 @@ fn first_run(
             match &mut run {
                 _ if header.next_offset() <= offsets.start => {}
                 _ if header.base_offset >= offsets.end => is_done.set(true),
-                None => run = Some((header.base_offset, FileSlice { position, len, ..part.clone() })),
-                Some((_, run)) if run.position + u64::from(run.len) == position && run.len < RESULT_BYTES => {
-                    run.len += len
-                }
+                None => run = Some(FileSlice { position, len, ..part.clone() }),
+                Some(run) if run.position + u64::from(run.len) == position && run.len < RESULT_BYTES => run.len += len,
                 Some(_) => is_done.set(true),
             }
         });

@@ -1,7 +1,7 @@
-//! Decides which salvaged batches of transactions the compacted part of a log may take.
+//! Decides which salvaged batches of transactions the compacted part of a log may take without their results.
 //!
-//! Such a batch comes without its result, and a compaction may have removed an abort from this log. So its producer's
-//! next marker must be a commit, or its next batch in this log a committed one. A gap in between may have had an abort.
+//! A compaction may have removed an abort from this log. So the producer's next marker must be a commit, or its next
+//! batch in this log a committed one. A gap in between may have had an abort.
 
 use std::collections::BTreeMap;
 

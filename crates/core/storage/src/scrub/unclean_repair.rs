@@ -22,6 +22,7 @@ use super::overwritten_file;
 use super::repair::SegmentRepair;
 use super::repair_options::{AnnounceLoss, SalvageReplicas};
 use super::replica_reader::ReplicaBatchReader;
+use super::salvaged_batches::SalvagedBatches;
 use super::salvaged_transactions::{SalvagedTransactions, WithoutCommit};
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::files::inventory::Inventory;
@@ -69,7 +70,7 @@ pub(super) fn run(
             given_up = writer.write()?;
             let Writer { markers, copied, salvaged, .. } = writer;
             findings.without_commit = salvaged.without_commit;
-            findings.forgotten.extend(markers.without_later_marker(copied.starts)?);
+            findings.forgotten.extend(markers.evidence.without_later_marker(copied.starts)?);
             if markers.has_committed || known.foreseen.is_some() {
                 findings.foreseen = Some(copied.ends);
             }
@@ -131,7 +132,7 @@ impl Writer<'_, '_> {
         for lost in lost {
             self.copy_intact(position..lost.positions.start)?;
             given_up.extend(self.fill(lost.offsets.start.max(reader.log_start_offset())..lost.offsets.end)?);
-            self.markers.forget_committed(&mut self.salvaged.open, lost.offsets.end)?;
+            self.markers.evidence.forget_committed(&mut self.salvaged.open, lost.offsets.end)?;
             self.salvaged.end_at(lost.offsets.end);
             position = lost.positions.end;
         }
@@ -183,11 +184,11 @@ impl Writer<'_, '_> {
     /// Copies the next batches that any replica has intact. Takes their offsets out of `lost`, and also those in front
     /// of them, which it returns.
     fn copy_salvaged(&mut self, lost: &mut Range<Offset>) -> Result<Option<Range<Offset>>, SegmentRepairError> {
-        let bytes = (self.salvage)(lost).map_err(SegmentRepairError::of_replica)?;
-        let batches =
-            ReplicatedBatches::check(&bytes).map_err(|error| SegmentRepairError::Replica(error.to_string()))?;
+        let salvaged = (self.salvage)(lost).map_err(SegmentRepairError::of_replica)?;
+        let batches = ReplicatedBatches::check(&salvaged.bytes)
+            .map_err(|error| SegmentRepairError::Replica(error.to_string()))?;
         let first = batches.iter().next();
-        let refused_to = first.as_ref().and_then(|first| self.refused_to(first.header(), lost));
+        let refused_to = first.as_ref().and_then(|first| self.refused_to(first.header(), &salvaged, lost));
         let end = refused_to.or(batches.first().map(|first| first.base_offset));
         let gap = lost.start..end.map_or(lost.end, |end| end.clamp(lost.start, lost.end));
         let is_loss = refused_to.is_some() || self.is_loss(&gap);
@@ -204,22 +205,36 @@ impl Writer<'_, '_> {
             return Ok(given_up);
         }
         for batch in batches.iter() {
-            if self.refused_to(batch.header(), lost).is_some() {
+            if self.refused_to(batch.header(), &salvaged, lost).is_some() {
                 break;
             }
-            let header = batch.header();
-            if self.doubtful.get(&header.producer_id).is_some_and(|first| *first <= header.base_offset) {
-                tracing::error!(log = self.repair.reader.log_name(), offset = %header.base_offset,
-                    "a batch of an overwritten file is left out, because its transaction may be aborted");
-                lost.start = header.next_offset();
-            } else {
-                if self.may_be_forgotten(header) {
-                    self.salvaged.begin(header);
-                }
+            if self.accepts(batch.header(), salvaged.result_of(batch.header())) {
                 self.copy(&batch, lost)?;
+            } else {
+                self.place(self.markers.aborts_in(&(lost.start..batch.header().base_offset)))?;
+                lost.start = batch.header().next_offset().min(lost.end);
             }
         }
         Ok(given_up)
+    }
+
+    /// Returns whether the output takes the salvaged batch with `header`, whose replica knows this `result`.
+    fn accepts(&mut self, header: &BatchHeader, result: Option<TransactionResult>) -> bool {
+        match (result, self.known_aborts) {
+            (Some(TransactionResult::Commit), _) => true,
+            (Some(TransactionResult::Abort), Some(known)) => is_aborted(header, known),
+            _ if self.doubtful.get(&header.producer_id).is_some_and(|first| *first <= header.base_offset) => {
+                tracing::error!(log = self.repair.reader.log_name(), offset = %header.base_offset,
+                    "a batch of an overwritten file is left out, because its transaction may be aborted");
+                false
+            }
+            _ => {
+                if self.may_be_forgotten(header) {
+                    self.salvaged.begin(header);
+                }
+                true
+            }
+        }
     }
 
     /// Returns whether a compaction of this log may have removed the abort of the batch with `header`.
@@ -228,12 +243,16 @@ impl Writer<'_, '_> {
         is_compacted && has_transactional_records(header) && !is_aborted(header, self.known_aborts.unwrap_or_default())
     }
 
-    /// Returns the offset up to which the records stay given up, if the salvaged batch with `header` is of no use.
-    fn refused_to(&self, header: &BatchHeader, lost: &Range<Offset>) -> Option<Offset> {
-        let is_refused = self.overlaps_marker(header, lost) || self.salvaged.refuses(header);
+    /// Returns the offset up to which the records stay given up, if the batch of `salvaged` with `header` is of no use.
+    fn refused_to(&self, header: &BatchHeader, salvaged: &SalvagedBatches, lost: &Range<Offset>) -> Option<Offset> {
+        let result = salvaged.result_of(header);
+        let is_in_doubt = result != Some(TransactionResult::Commit) && self.salvaged.refuses(header);
+        let is_refused = self.overlaps_marker(header, lost) || is_in_doubt;
         // Behind a gap, a replica may serve the batch with its result. This log may have compacted that away.
-        let lacks_result =
-            self.repair.run.is_compacted && has_transactional_records(header) && header.base_offset <= lost.start;
+        let lacks_result = self.repair.run.is_compacted
+            && has_transactional_records(header)
+            && result.is_none()
+            && header.base_offset <= lost.start;
         self.repair
             .given_up_around(header)
             .filter(|_| lacks_result)

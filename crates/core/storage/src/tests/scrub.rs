@@ -178,7 +178,7 @@ fn an_unclean_repair_gives_up_only_the_damaged_batch_and_outlasts_a_crash() {
         let nobody = |_| Err(io::ErrorKind::NotFound.into());
         let (_, given_up) = log
             .scrub()
-            .repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Vec::new()), &|_| Ok(()))
+            .repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Default::default()), &|_| Ok(()))
             .unwrap();
         assert_eq!(given_up, Vec::from_iter(Some(Offset(lost.base)..Offset(lost.next))));
         for log in [log, open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash)] {
@@ -204,7 +204,7 @@ fn a_file_that_is_cut_in_an_open_log_keeps_its_whole_batches() {
         let nobody = |_| Err(io::ErrorKind::NotFound.into());
         let (_, given_up) = log
             .scrub()
-            .repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Vec::new()), &|_| Ok(()))
+            .repair_uncleanly(Offset(0), &repair_run(&log, &nobody, NOW), &|_| Ok(Default::default()), &|_| Ok(()))
             .unwrap();
         assert_eq!(given_up, Vec::from_iter(Some(Offset(batches[1].base)..second)));
         assert_eq!(read_all(&log.reader()).unwrap()[0], batches[0]);

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use api::call::{Call, HandlerResult};
 use net::{DeferredResponse, Outbox};
-use record::{Offset, PartitionIndex};
+use record::{LeaderEpoch, Offset, PartitionIndex, TransactionResult};
+use storage::SalvagedBatches;
 use wire::ErrorCode;
-use wire::messages::salvage_batches::{SalvageBatchesRequest, SalvageBatchesResponse};
+use wire::messages::salvage_batches::{BatchResult, SalvageBatchesRequest, SalvageBatchesResponse};
 
 /// Searches the replica on a pool thread.
 pub fn handle(call: &Call<'_>, request: SalvageBatchesRequest, _outbox: &mut Outbox) -> HandlerResult {
@@ -19,7 +20,7 @@ pub fn handle(call: &Call<'_>, request: SalvageBatchesRequest, _outbox: &mut Out
         let (replica, offsets) = (replica?, Offset(request.start_offset.max(0))..Offset(request.end_offset));
         replica.verify_from(offsets.start);
         if offsets.is_empty() {
-            return Ok(Vec::new());
+            return Ok(SalvagedBatches::default());
         }
         replica.scrub().ok_or(ErrorCode::REPLICA_NOT_AVAILABLE)?.salvage(&offsets).map_err(|error| {
             tracing::warn!(%error, "a replica could not be searched for records that its leader has lost");
@@ -27,13 +28,20 @@ pub fn handle(call: &Call<'_>, request: SalvageBatchesRequest, _outbox: &mut Out
         })
     });
     HandlerResult::Later(Box::pin(async move {
-        let (error_code, batches) = match searched.await {
-            Ok(Ok(batches)) => (ErrorCode::NONE, batches),
-            Ok(Err(code)) => (code, Vec::new()),
+        let (error_code, salvaged) = match searched.await {
+            Ok(Ok(salvaged)) => (ErrorCode::NONE, salvaged),
+            Ok(Err(code)) => (code, SalvagedBatches::default()),
             Err(unfinished) => return unfinished.close(),
         };
         DeferredResponse::write(move |outbox| {
-            responder.respond(outbox, &SalvageBatchesResponse { error_code, batches: &batches });
+            let results = salvaged.results.into_iter().map(to_wire).collect();
+            responder.respond(outbox, &SalvageBatchesResponse { error_code, batches: &salvaged.bytes, results });
         })
     }))
+}
+
+fn to_wire(
+    ((Offset(base_offset), LeaderEpoch(leader_epoch)), result): ((Offset, LeaderEpoch), TransactionResult),
+) -> BatchResult {
+    BatchResult { base_offset, leader_epoch, is_committed: result == TransactionResult::Commit }
 }

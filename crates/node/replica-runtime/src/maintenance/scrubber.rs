@@ -270,7 +270,7 @@ impl Scrubber {
             self.pace(bytes, throttle)
         };
         if base_offset == partition.reader().end().segment {
-            if scrub.has_damaged_idle_segment(Timestamp(self.clock.now_ms() - IDLE_MS), &pace)? {
+            if scrub.finds_damage_in_active_segment(Timestamp(self.clock.now_ms() - IDLE_MS), &pace)? {
                 partition.cleaning().suspect();
             }
         } else if let Some(lost) = scrub.check(base_offset, &pace)? {

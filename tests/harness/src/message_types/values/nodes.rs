@@ -214,7 +214,8 @@ structs! {
     balancer::BalancerMove<'static> { topic, partition_index, from_node, to_node, reason, bytes, copied_bytes }
 
     salvage_batches::SalvageBatchesRequest { topic_id, partition_index, start_offset, end_offset }
-    salvage_batches::SalvageBatchesResponse<'static> { error_code, batches }
+    salvage_batches::SalvageBatchesResponse<'static> { error_code, batches, results }
+    salvage_batches::BatchResult { base_offset, leader_epoch, is_committed }
     restore_batches::RestoreBatchesRequest<'static> {
         topic_id, partition_index, log_end_offset, batches, flush, timeout_ms,
     }

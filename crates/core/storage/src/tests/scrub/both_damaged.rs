@@ -1,5 +1,7 @@
 //! Tests unclean repairs of logs whose replicas are both damaged, and may have been compacted at different times.
 
+use std::collections::BTreeMap;
+
 use proptest::prelude::*;
 use record::TransactionResult::{Abort, Commit};
 use record::{Batch, ReplicatedBatches, TransactionMarker};
@@ -8,22 +10,45 @@ use super::compacted_logs::Action::{self, Compact, Damage, End, Plain, Write};
 use super::compacted_logs::{Replicas, action};
 use super::returned_records::{FORGET, config, copy_of, damage_in, run_sealed};
 use super::*;
-use crate::tests::compaction::header;
+use crate::SalvagedBatches;
+use crate::tests::compaction::{header, records_of};
 use crate::tests::transactions::committed;
 
-/// Repairs the first log uncleanly with the second one, and returns the announcements. Unless that `serves` records,
-/// they are only salvaged, as from a follower that has set them aside.
+/// The way in which the leader gets the follower's batches.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Source {
+    Served,
+    /// Salvage alone, as from a follower whose high watermark is behind.
+    Salvaged,
+    /// Salvage from a follower that has restarted, and has set them aside from its first damage on.
+    SetAside,
+    /// Salvage from a version before 0.40.
+    WithoutResults,
+}
+
+/// Repairs the first log uncleanly with the second one, and returns the announcements.
 fn repair_leader(
     Replicas { logs: [leader, follower], now, .. }: &mut Replicas,
     is_compacted: bool,
-    serves: bool,
+    how: Source,
 ) -> Vec<GivenUpAnnouncement> {
+    if how == Source::SetAside {
+        follower.truncate_damage().unwrap();
+    }
     let (served, other, announced) = (replica(follower.reader()), follower.scrub(), RefCell::new(Vec::new()));
     let source = |from| {
         let is_useful = |records: &RepairSourceRecords| {
             ReplicatedBatches::check(&records.batches).is_ok_and(|batches| batches.first().is_some())
         };
-        served(from).ok().filter(|records| serves && is_useful(records)).ok_or(io::ErrorKind::NotFound.into())
+        served(from)
+            .ok()
+            .filter(|records| how == Source::Served && is_useful(records))
+            .ok_or(io::ErrorKind::NotFound.into())
+    };
+    let salvage = |offsets: &_| {
+        other
+            .salvage(offsets)
+            .map(|all| if how == Source::WithoutResults { SalvagedBatches::of(all.bytes) } else { all })
     };
     let announce = |lost: &[GivenUpAnnouncement]| {
         announced.borrow_mut().extend_from_slice(lost);
@@ -32,7 +57,7 @@ fn repair_leader(
     for (base_offset, _) in check_all(leader) {
         let run = SegmentRepairOptions { is_compacted, ..repair_run(leader, &source, Timestamp(*now)) };
         repair_as_follower(leader, run, |scrub, run| {
-            scrub.repair_uncleanly(base_offset, run, &|offsets| other.salvage(offsets), &announce).unwrap()
+            scrub.repair_uncleanly(base_offset, run, &salvage, &announce).unwrap()
         });
     }
     announced.into_inner()
@@ -56,10 +81,12 @@ fn repair_follower(Replicas { logs: [leader, follower], now, .. }: &mut Replicas
 /// Checks that all records that are left have their results, after each log has lost the batches at its `damaged`
 /// offsets. The segments have `segment_len` of the `actions` each.
 fn assert_keeps_results(actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) {
-    [true, false].into_iter().for_each(|serves| assert_keeps_results_if(serves, actions, segment_len, damaged));
+    for how in [Source::Served, Source::Salvaged, Source::SetAside, Source::WithoutResults] {
+        assert_keeps_results_if(how, actions, segment_len, damaged);
+    }
 }
 
-fn assert_keeps_results_if(serves: bool, actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) {
+fn assert_keeps_results_if(how: Source, actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) {
     let (mut replicas, mut whole) = (Replicas::with(&config()), Replicas::with(&config()));
     let actions = [actions, &[End(1, Abort), End(2, Commit), End(3, Abort), Plain(8, 1)]].concat();
     for segment in actions.chunks(segment_len) {
@@ -72,7 +99,17 @@ fn assert_keeps_results_if(serves: bool, actions: &[Action], segment_len: usize,
         offsets.iter().for_each(|offset| damage_in(&replicas, number, Offset(*offset)));
     }
     let is_compacted = actions.iter().any(|one| matches!(one, Compact(..)));
-    let announced = repair_leader(&mut replicas, is_compacted, serves);
+    let needed = Vec::from_iter(last_values(&whole.logs[0]).filter(|at| replicas.logs.iter().any(|log| has(log, *at))));
+    let before = describe_intact(&replicas);
+    let announced = repair_leader(&mut replicas, is_compacted, how);
+    let (seen, _) = committed(&replicas.logs[0].reader());
+    let lost = Vec::from_iter(needed.iter().filter(|offset| !seen.contains(offset)));
+    assert!(lost.is_empty() || how == Source::WithoutResults, "{how:?} loses {lost:?}: {before}");
+    if how == Source::SetAside {
+        // The follower copies the rest again.
+        replicas.sims[1] = SimDisk::new();
+        replicas.logs[1] = copy_of(&replicas.sims[1], &replicas.logs[0]);
+    }
     repair_follower(&mut replicas, is_compacted);
     replicas.logs[1].follow_announcements(&announced, false).unwrap();
     repair_follower(&mut replicas, is_compacted);
@@ -85,12 +122,31 @@ fn assert_keeps_results_if(serves: bool, actions: &[Action], segment_len: usize,
         let present = Vec::from_iter(batches.iter().filter(has_records).map(|one| one.base));
         let among = |offsets: &[i64]| Vec::from_iter(present.iter().filter(|offset| offsets.contains(offset)));
         let (seen, stable) = committed(&log.reader());
-        assert_eq!((among(&seen), stable), (among(&visible), end), "{serves}, log {number}: {}", describe(&replicas));
+        assert_eq!((among(&seen), stable), (among(&visible), end), "{how:?}, log {number}: {}", describe(&replicas));
         // Otherwise each comparison with the leader would disown the segment again.
         let is_given_up = |one: &&ExpectedBatch| announced.iter().any(|note| note.offsets.contains(&Offset(one.base)));
         let is_marker = |one: &ExpectedBatch| record::given_up_offsets(&Batch::parse(&one.bytes).unwrap()).is_some();
-        assert!(batches.iter().filter(is_given_up).all(is_marker), "{serves}, log {number}: {}", describe(&replicas));
+        assert!(batches.iter().filter(is_given_up).all(is_marker), "{how:?}, log {number}: {}", describe(&replicas));
     }
+}
+
+/// Returns the offsets of the last committed records of all keys, unless they are tombstones, which may expire.
+fn last_values(log: &Log) -> impl Iterator<Item = i64> + use<> {
+    let (visible, batches) = (committed(&log.reader()).0, read_all(&log.reader()).unwrap());
+    let records = batches.iter().filter(|batch| visible.contains(&batch.base)).flat_map(records_of);
+    let by_key = BTreeMap::from_iter(records.map(|(offset, key, value)| (key, value.map(|_| offset))));
+    by_key.into_values().flatten()
+}
+
+/// Returns whether `log` has an intact batch at `offset`.
+fn has(log: &Log, offset: i64) -> bool {
+    let bytes = log.reader().read_bytes(Offset(offset), 1).unwrap_or_default();
+    Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok() && batch.header().base_offset.0 == offset)
+}
+
+fn describe_intact(replicas: &Replicas) -> String {
+    let intact = |log: &Log| Vec::from_iter((0..log.reader().end().offset.0).filter(|offset| has(log, *offset)));
+    format!("{:?}", replicas.logs.each_ref().map(intact))
 }
 
 /// Lists the offset, the producer and the kind of each batch. A star marks those for given-up offsets.
@@ -165,9 +221,19 @@ fn a_salvaged_batch_is_kept_if_the_log_has_the_rest_of_its_transaction() {
     run_sealed(&mut replicas, &actions);
     damage_in(&replicas, 0, Offset(0));
     assert_eq!(
-        (repair_leader(&mut replicas, true, false), committed(&replicas.logs[0].reader()).0),
+        (repair_leader(&mut replicas, true, Source::WithoutResults), committed(&replicas.logs[0].reader()).0),
         (vec![], vec![0, 1, 4])
     );
+}
+
+#[test]
+fn a_salvaged_batch_is_kept_if_only_its_replica_knows_that_it_is_committed() {
+    let (write, other) = ([Write(1, 0, 1), Plain(1, 1)], [Plain(2, 1), Compact(0, 0)]);
+    // The follower loses a batch in front of the transaction, one within it, or its marker.
+    for follower in [&[2][..], &[0, 2], &[3], &[0, 3]] {
+        let actions = [&[Plain(2, 2)][..], &write, &[End(1, Commit)], &other].concat();
+        assert_keeps_results(&actions, 4, [&[1, 2, 3], follower]);
+    }
 }
 
 #[test]

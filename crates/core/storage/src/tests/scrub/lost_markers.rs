@@ -32,7 +32,7 @@ fn shortened(segments: [&[Action]; 3], log_len: u64, index_len: u64) -> (SimDisk
 pub(super) fn give_up(log: &Log) -> Result<(), SegmentRepairError> {
     let run = repair_run(log, &|_| Err(io::ErrorKind::NotFound.into()), NOW);
     let Some(damage) = log.damage().pop() else { return Ok(()) };
-    log.scrub().repair_uncleanly(damage.segment, &run, &|_| Ok(Vec::new()), &|_| Ok(())).map(drop)
+    log.scrub().repair_uncleanly(damage.segment, &run, &|_| Ok(Default::default()), &|_| Ok(())).map(drop)
 }
 
 fn committed_after_restart(sim: &SimDisk) -> (Vec<i64>, i64) {

@@ -4,8 +4,11 @@ use std::cell::RefCell;
 
 use record::{LeaderEpoch, ReplicatedBatches};
 
+use super::compacted_logs::Action::Plain;
+use super::compacted_logs::Replicas;
 use super::lost_markers::give_up;
 use super::returned_files::assert_repairs;
+use super::returned_records::{config, run_sealed};
 use super::*;
 use crate::LogConfig;
 use crate::tests::compaction::{begin_segment, compact, header, keyed, try_compact};
@@ -24,7 +27,7 @@ fn repaired(sim: &SimDisk, config: LogConfig) -> (Log, SimDisk) {
     let (scrub, run) = (log.scrub(), repair_run(&log, &|_| Err(io::ErrorKind::NotFound.into()), NOW));
     let log = RefCell::new(log);
     let announce = |lost: &[_]| Ok(log.borrow_mut().announce_given_up(lost, EPOCH, NOW).map_err(io::Error::other)?);
-    scrub.repair_uncleanly(Offset(0), &run, &|_| Ok(Vec::new()), &announce).unwrap();
+    scrub.repair_uncleanly(Offset(0), &run, &|_| Ok(Default::default()), &announce).unwrap();
     (log.into_inner(), snapshot)
 }
 
@@ -229,7 +232,7 @@ fn give_up_as(is_compacted: bool, log: &mut Log, others: &[ExpectedBatch]) -> Ve
     check_all(log);
     let salvage = |lost: &Range<Offset>| {
         let is_wanted = |one: &&ExpectedBatch| header(one).next_offset() > lost.start && one.base < lost.end.0;
-        Ok(others.iter().filter(is_wanted).flat_map(|one| one.bytes.clone()).collect())
+        Ok(crate::SalvagedBatches::of(others.iter().filter(is_wanted).flat_map(|one| one.bytes.clone()).collect()))
     };
     let (scrub, run, log) =
         (log.scrub(), repair_run(log, &|_| Err(io::ErrorKind::NotFound.into()), NOW), RefCell::new(log));
@@ -372,4 +375,17 @@ fn compactions_keep_an_announcement() {
     let marker = read_all(&log.reader()).unwrap().into_iter().find(|batch| header(batch).base_offset == Offset(3));
     let announced = record::GivenUpAnnouncement::read(&record::Batch::parse(&marker.unwrap().bytes).unwrap());
     assert_eq!(announced.map(|one| one.offsets), Some(Offset(0)..Offset(1)));
+}
+
+#[test]
+fn a_segment_is_still_checked_when_a_truncation_has_made_it_the_active_one() {
+    let mut replicas = Replicas::with(&config());
+    (0..3).for_each(|key| replicas.run(Plain(key, 1)));
+    run_sealed(&mut replicas, &[Plain(3, 1)]);
+    let file = Disk::sim(replicas.sims[0].clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap();
+    file.write_all_at(b"bad", 30).unwrap();
+    for (log, is_damaged) in replicas.logs.iter_mut().zip([true, false]) {
+        log.truncate_to(Offset(2)).unwrap();
+        assert_eq!(log.scrub().finds_damage_in_active_segment(Timestamp(i64::MIN), &|_| Ok(())).unwrap(), is_damaged);
+    }
 }

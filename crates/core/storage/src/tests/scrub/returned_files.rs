@@ -357,7 +357,7 @@ fn a_shortened_file_of_a_log_with_gaps_stays_readable() {
 /// Repairs all segments of a compacted `log` uncleanly, and returns the offsets that are given up.
 fn accept(log: &Log, replica: ReadReplica<'_>) -> Vec<Range<Offset>> {
     let run = SegmentRepairOptions { is_compacted: true, ..repair_run(log, replica, NOW) };
-    let repair = |base| log.scrub().repair_uncleanly(base, &run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap().1;
+    let repair = |base| log.scrub().repair_uncleanly(base, &run, &|_| Ok(Default::default()), &|_| Ok(())).unwrap().1;
     log.damage().iter().flat_map(|damage| repair(damage.segment)).collect()
 }
 

@@ -80,7 +80,7 @@ impl Replicas {
 fn give_up_with(log: &mut Log, base_offset: Offset, run: SegmentRepairOptions<'_>, salvaged: &[ExpectedBatch]) {
     let salvage = |lost: &Range<Offset>| {
         let wanted = salvaged.iter().filter(|one| one.next > lost.start.0 && one.base < lost.end.0);
-        Ok(wanted.flat_map(|one| one.bytes.clone()).collect())
+        Ok(crate::SalvagedBatches::of(wanted.flat_map(|one| one.bytes.clone()).collect()))
     };
     repair_as_follower(log, SegmentRepairOptions { is_compacted: true, ..run }, |scrub, run| {
         scrub.repair_uncleanly(base_offset, run, &salvage, &|_| Ok(())).unwrap()

@@ -136,7 +136,7 @@ fn repair_without_source(log: &mut Log, is_compacted: bool) {
     let run = SegmentRepairOptions { is_compacted, ..repair_run(log, &nothing, NOW) };
     repair_as_follower(log, run, |scrub, run| match is_compacted {
         true => _ = scrub.repair(base_offset, run).unwrap(),
-        false => _ = scrub.repair_uncleanly(base_offset, run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap(),
+        false => _ = scrub.repair_uncleanly(base_offset, run, &|_| Ok(Default::default()), &|_| Ok(())).unwrap(),
     });
 }
 
@@ -166,7 +166,7 @@ fn a_transaction_stays_ended_if_its_records_are_deleted_and_its_marker_is_lost()
         log.advance_start(Offset(start)).unwrap();
         let run = repair_run(&log, &|_| Err(io::ErrorKind::NotFound.into()), NOW);
         repair_as_follower(&mut log, run, |scrub, run| {
-            scrub.repair_uncleanly(lost[0].0, run, &|_| Ok(Vec::new()), &|_| Ok(())).unwrap()
+            scrub.repair_uncleanly(lost[0].0, run, &|_| Ok(Default::default()), &|_| Ok(())).unwrap()
         });
         assert_eq!(committed(&log.reader()), (expected.to_vec(), 5), "{start}");
     }

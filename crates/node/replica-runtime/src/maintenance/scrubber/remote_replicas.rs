@@ -9,8 +9,8 @@ use std::ops::{Range, RangeInclusive};
 use std::time::Duration;
 
 use net::outgoing::ResponseFrame;
-use record::{BrokerId, Offset, ProducerId, ReplicatedBatches};
-use storage::{AbortedTransaction, RepairSourceRecords};
+use record::{BrokerId, LeaderEpoch, Offset, ProducerId, ReplicatedBatches, TransactionResult};
+use storage::{AbortedTransaction, RepairSourceRecords, SalvagedBatches};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::sleep;
 use wire::ErrorCode;
@@ -119,14 +119,14 @@ impl RepairReplicas<'_> {
         broker: BrokerId,
         (topic_id, index): PartitionKey,
         offsets: &Range<Offset>,
-    ) -> io::Result<Vec<u8>> {
+    ) -> io::Result<SalvagedBatches> {
         let (start_offset, end_offset) = (offsets.start.0, offsets.end.0);
         let request = SalvageBatchesRequest { topic_id, partition_index: index.0, start_offset, end_offset };
         let silence = "it doesn't respond, or runs Apache Kafka or a version of Ottla before 0.29";
         let frame = self.response(self.links.call_unlisted(broker, &request), silence)?;
         let response: SalvageBatchesResponse<'_> = frame.read().map_err(io::Error::other)?;
         match response.error_code {
-            ErrorCode::NONE => Ok(response.batches.to_vec()),
+            ErrorCode::NONE => Ok(salvaged(&response)),
             ErrorCode::KAFKA_STORAGE_ERROR => Err(io::Error::new(io::ErrorKind::InvalidData, "its replica is offline")),
             code => Err(io::Error::other(format!("it responds {code}"))),
         }
@@ -153,6 +153,14 @@ impl RepairReplicas<'_> {
             sleep(STOP_CHECK).await;
         }
     }
+}
+
+fn salvaged(response: &SalvageBatchesResponse<'_>) -> SalvagedBatches {
+    let results = response.results.iter().map(|one| {
+        let result = if one.is_committed { TransactionResult::Commit } else { TransactionResult::Abort };
+        ((Offset(one.base_offset), LeaderEpoch(one.leader_epoch)), result)
+    });
+    SalvagedBatches { bytes: response.batches.to_vec(), results: results.collect() }
 }
 
 /// Returns the records in the response to a fetch of one partition.

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use metadata::Image;
 use record::{Batch, BrokerId, Offset};
-use storage::RepairSourceRecords;
+use storage::{RepairSourceRecords, SalvagedBatches};
 
 use super::remote_replicas::{READ_BYTES, RepairReplicas};
 use crate::partition::Partition;
@@ -66,7 +66,7 @@ impl<'a> UncleanSource<'a> {
     /// # Errors
     /// This node doesn't lead the partition, the topic allows no unclean repair, or a replica that may have the records
     /// is down or has not answered.
-    pub fn salvage(&self, offsets: &Range<Offset>) -> io::Result<Vec<u8>> {
+    pub fn salvage(&self, offsets: &Range<Offset>) -> io::Result<SalvagedBatches> {
         let may_give_up = || self.partition.is_led_here() && self.partition.allows_unclean_repair();
         let mut found = Vec::new();
         for broker in self.brokers.iter().take_while(|_| may_give_up()) {
@@ -79,26 +79,27 @@ impl<'a> UncleanSource<'a> {
         if !may_give_up() {
             return Err(io::Error::other("the leader has not given up the records"));
         }
-        let first = |bytes: &Vec<u8>| Batch::parse(bytes).map_or(offsets.end, |batch| batch.header().base_offset);
+        let first = |bytes: &[u8]| Batch::parse(bytes).map_or(offsets.end, |batch| batch.header().base_offset);
         let end =
-            |bytes: &Vec<u8>| record::batches(bytes).map_while(Result::ok).last().map(|one| one.header().next_offset());
+            |bytes: &[u8]| record::batches(bytes).map_while(Result::ok).last().map(|one| one.header().next_offset());
         // The shortest ones, because their replica may serve the next offsets, and an overwritten file have others.
-        let earliest = found.into_iter().min_by_key(|bytes| (first(bytes), end(bytes))).unwrap_or_default();
-        let is_unclean = first(&earliest) > offsets.start || self.partition.reader().is_overwritten(offsets.start);
+        let earliest = SalvagedBatches::best(found, |bytes| (first(bytes), end(bytes)));
+        let is_unclean =
+            first(&earliest.bytes) > offsets.start || self.partition.reader().is_overwritten(offsets.start);
         match self.awaited.filter(|_| is_unclean) {
             Some(broker) => Err(io::Error::other(format!("broker {broker} is down; start it, or remove its replica"))),
             None => Ok(earliest),
         }
     }
 
-    fn salvage_from(&self, broker: BrokerId, mut offsets: Range<Offset>) -> io::Result<Vec<u8>> {
+    fn salvage_from(&self, broker: BrokerId, mut offsets: Range<Offset>) -> io::Result<SalvagedBatches> {
         loop {
-            let bytes = self.replicas.salvage(broker, self.key(), &offsets)?;
+            let SalvagedBatches { bytes, results } = self.replicas.salvage(broker, self.key(), &offsets)?;
             let batches = || record::batches(&bytes).map_while(Result::ok);
             let usable = self.usable(batches().skip_while(|batch| !self.partition.is_of_same_history(batch)));
             match batches().last().map(|last| last.header().next_offset()) {
                 Some(next) if usable.is_empty() && offsets.start < next && next < offsets.end => offsets.start = next,
-                _ => return Ok(usable),
+                _ => return Ok(SalvagedBatches { bytes: usable, results }),
             }
         }
     }
