@@ -43,7 +43,8 @@ def watch(path: str, handle: Callable[[Object, bool], None]) -> None:
     def follow() -> None:
         while True:
             try:
-                events = send("GET", f"{path}?watch=true&timeoutSeconds=86400", None)
+                # Without a version the server waits until its cache is current, which this etcd never tells it.
+                events = send("GET", f"{path}?watch=true&resourceVersion=0&timeoutSeconds=86400", None)
             except urllib.error.HTTPError as error:
                 # The server's cache of this kind is not filled yet.
                 if error.code != 429:
