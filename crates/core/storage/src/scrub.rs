@@ -24,6 +24,7 @@ mod bad_sectors;
 mod clean_repair;
 mod damaged_ranges;
 mod error;
+mod foreign_result;
 mod intact_records;
 mod lost_markers;
 mod lost_tombstones;

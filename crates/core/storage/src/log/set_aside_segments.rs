@@ -3,7 +3,7 @@
 //! ```text
 //! <log>/previous/<first offset>.log      the old batches
 //! <log>/previous/range                   the offsets of the old records, and the leader epoch of the last one
-//! <log>/previous/results                 the results of the old log's transactions, if it was compacted
+//! <log>/previous/results                 the results of the old log's transactions
 //! ```
 //!
 //! The old segments go when the log has reached their end with the same leader epoch, because it has the same records
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use deletion::{DirKind, Reason, delete_dir, delete_file};
 use host::{DirEntry, Disk};
-use record::{LeaderEpoch, Offset};
+use record::{LeaderEpoch, Offset, ProducerId};
 
 use super::{AppendError, Log};
 use crate::files;
@@ -106,7 +106,7 @@ impl Log {
     ) -> Result<Vec<PathBuf>, AppendError> {
         let dir = self.path().join(PREVIOUS);
         let range = self.refusable(self.open_previous(&dir))?;
-        self.refusable(self.keep_results(&dir))?;
+        self.refusable(self.keep_results(&dir, range.from))?;
         let keep = TruncatedBatchesDir { dir, has_from: range.from };
         let retired = truncate(self, &keep)?;
         // Without this note the same records may be kept twice, so a full disk is no error.
@@ -116,17 +116,26 @@ impl Log {
         Ok(retired)
     }
 
-    /// Stores the results of transactions, whose indexes are about to go. A leader that has compacted its log needs
-    /// them to use the old batches in an unclean repair.
-    fn keep_results(&self, dir: &Path) -> io::Result<()> {
-        let disk = self.dir.disk();
-        let is_first = segments_in(disk, dir)?.is_empty();
-        let earlier = if is_first { TransactionResults::default() } else { TransactionResults::load(disk, dir)? };
-        let (open, end) = (self.producers.transaction_starts().collect(), self.next_offset);
-        let known = || self.reader().known_results(&(self.shared.log_start_offset()..end), (&open, end)).ok();
-        let is_compacted = self.config.is_compacted || offset_gaps::are_allowed(disk, &self.path())?;
-        let own = is_compacted.then(known).flatten().unwrap_or_else(TransactionResults::all_unknown);
-        own.and(&earlier).store(disk, dir)
+    /// Stores the results of transactions, whose indexes are about to go. A leader may need them in an unclean repair.
+    /// The directory `dir` has all records from `kept_from` on already.
+    fn keep_results(&self, dir: &Path, kept_from: Offset) -> io::Result<()> {
+        let (disk, offsets) = (self.dir.disk(), self.shared.log_start_offset()..self.next_offset);
+        let known =
+            self.reader().known_results(&offsets, (&self.producers.transaction_starts().collect(), offsets.end));
+        let mut own = known.unwrap_or_else(|_| TransactionResults::all_unknown());
+        own.add_unknown(ProducerId::NONE, Offset(0)..offsets.start);
+        let earlier = match segments_in(disk, dir)?.first() {
+            None => TransactionResults::all_unknown(),
+            Some((_, first)) => {
+                // Both the log and an earlier one have batches here, and either may have forgotten aborts.
+                let twice = *first.max(&offsets.start)..kept_from;
+                let mut earlier = TransactionResults::load(disk, dir)?;
+                own.add_unknown(ProducerId::NONE, twice.clone());
+                earlier.add_unknown(ProducerId::NONE, twice);
+                earlier
+            }
+        };
+        own.below(kept_from, &earlier).store(disk, dir)
     }
 
     /// Creates the directory for old segments durably, and returns the records that it has.

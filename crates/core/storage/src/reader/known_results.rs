@@ -22,8 +22,13 @@ impl LogReader {
         (open, end): (&BTreeMap<ProducerId, Offset>, Offset),
     ) -> io::Result<TransactionResults> {
         let (mut results, list) = (TransactionResults::default(), self.segment_list());
+        let lacking = self.lacking_aborts()?;
         for one in self.known_aborted(offsets).map_err(io::Error::other)? {
-            results.add_aborted(one.producer_id, one.first_offset..one.last_offset);
+            // An entry from damaged batches may include an earlier transaction whose commit is lost.
+            match lacking.iter().any(|segment| segment.contains(&one.last_offset)) {
+                true => results.add_unknown(one.producer_id, one.first_offset..one.last_offset),
+                false => results.add_aborted(one.producer_id, one.first_offset..one.last_offset),
+            }
         }
         open.iter().for_each(|(producer, first)| results.add_unknown(*producer, *first..end));
         for index in list.all().len() - list.from(offsets.start).len()..list.all().len() {

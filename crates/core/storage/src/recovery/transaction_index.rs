@@ -6,16 +6,18 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use record::Offset;
+use record::{BatchHeader, Offset};
 
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::segment_verification::damage_in;
 use crate::files::last_abort;
 use crate::files::open_files::ReadMode;
+use crate::inventory_updates;
 use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::reader::transaction_replay::{self, TransactionReplay};
 use crate::segment::Segment;
+use crate::segment::batch_scan::find_batches;
 use crate::segment::header_replay::replay;
 use crate::transactions::{AbortedTransaction, TransactionIndex, is_loss};
 
@@ -111,7 +113,24 @@ fn replace(segment: &Segment, entries: &[AbortedTransaction]) -> io::Result<()> 
         entries = entries.len(),
         "the index of aborted transactions was missing or damaged, and has been rebuilt from the batches"
     );
+    if !entries.is_empty() && segment.sealed_size().is_some_and(|size| spans_damage(segment, size, entries)) {
+        inventory_updates::doubt_aborts(segment)?;
+    }
     segment.transactions.replace(entries)
+}
+
+/// Returns whether one of `entries` may include a transaction whose commit is among the damaged bytes of `segment`. Such
+/// an entry would also make up for a missing one, so that the index looks complete.
+fn spans_damage(segment: &Segment, size: u32, entries: &[AbortedTransaction]) -> bool {
+    let (mut end, mut spans) = (0, false);
+    let see = |header: &BatchHeader, position| {
+        let is_around =
+            |one: &AbortedTransaction| (one.first_offset + 1..=one.last_offset).contains(&header.base_offset);
+        spans |= position > end && entries.iter().any(is_around);
+        end = position + header.total_len() as u32;
+    };
+    let offsets = segment.base_offset..segment.offset_limit();
+    segment.log().and_then(|file| find_batches(&*file, 0, size, offsets, true, see)).is_err() || spans
 }
 
 /// Checks the index of the last one of `segments`, which has `size` bytes and ends at the offset `end`. Rebuilds the

@@ -4,20 +4,21 @@
 //! stay open, or get the result of its producer's next one. This log still knows the results: its index has the aborted
 //! transactions, its producer state has the open ones, and all others were committed.
 //!
-//! If the index was removed with its segment, the result is unknown. Such a transaction is aborted, because it may have
-//! lost records, too, unless a snapshot or its epoch shows that it continues behind the gap.
+//! If the index was removed with its segment, the result is unknown. Such a transaction is aborted, unless another
+//! replica knows its commit, or a snapshot or its epoch shows that it continues behind the gap.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
 
 use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, TransactionResult};
 
 use super::error::SegmentRepairError;
+use super::foreign_result::{self, ForeignResult};
 use super::needed_markers::new_marker;
 use super::repair::SegmentRepair;
+use super::repair_options::SalvageReplicas;
 use super::transaction_evidence::{END, TransactionEvidence, visit_batches};
 use crate::compaction::CompactionError;
-use crate::producers::ProducerStates;
 use crate::reader::transaction_replay::producers_up_to;
 
 /// The transactions of a log at the offset up to which a repair has written its segment.
@@ -25,17 +26,27 @@ pub(super) struct LostMarkers<'a> {
     repair: &'a SegmentRepair<'a>,
     pub(super) evidence: TransactionEvidence<'a>,
     /// The latest batch of each transaction that has had no marker so far.
-    unended: BTreeMap<ProducerId, BatchHeader>,
+    unended: LatestBatches,
+    /// The first offset of each of them, if its batch was seen.
+    starts: BTreeMap<ProducerId, Offset>,
+    /// The producers of those that another replica still has, so that its compaction has kept their markers.
+    pub(super) shared: BTreeSet<ProducerId>,
     /// The number of unused bytes in each marker that names a gap.
     pub(super) padding: usize,
     /// The markers that an earlier attempt has got from other replicas; `None` in the first one.
     pub(super) foreseen: Option<CopiedEnds>,
-    /// `true` once a commit marker was due, which those of other replicas may make needless.
-    pub(super) has_committed: bool,
+    /// `true` once a marker was due that the index doesn't name, which those of other replicas may make needless.
+    pub(super) has_ended_any: bool,
 }
 
 /// The markers of other replicas by their producers and offsets; `true` for a commit.
 pub(super) type CopiedEnds = BTreeMap<(ProducerId, Offset), bool>;
+
+/// The latest batches of transactions, by their producers.
+type LatestBatches = BTreeMap<ProducerId, BatchHeader>;
+
+/// The transactions that count as aborted for lack of an index, by their producers, each with the reason.
+type Aborts = BTreeMap<ProducerId, ForeignResult>;
 
 /// A producer whose transaction needs a marker, after the offset in front of which that must come.
 type Deadline = (Offset, ProducerId);
@@ -65,10 +76,11 @@ impl<'a> LostMarkers<'a> {
     /// Begins where the transactions with these latest batches are `unended`.
     pub(super) fn with_unended(
         repair: &'a SegmentRepair<'a>,
-        unended: BTreeMap<ProducerId, BatchHeader>,
+        unended: LatestBatches,
     ) -> Result<LostMarkers<'a>, CompactionError> {
         let evidence = TransactionEvidence::of(repair)?;
-        Ok(LostMarkers { repair, evidence, unended, padding: 0, foreseen: None, has_committed: false })
+        let (starts, shared) = Default::default();
+        Ok(LostMarkers { repair, evidence, unended, starts, shared, padding: 0, foreseen: None, has_ended_any: false })
     }
 
     /// Forgets the transactions in front of the segment that a compaction has removed, with their results.
@@ -90,8 +102,11 @@ impl<'a> LostMarkers<'a> {
 
     /// Returns a marker for each transaction that is known to be committed, and gets no such marker from `from` on.
     pub(super) fn commits_before(&self, from: Offset) -> Result<Vec<(ProducerId, Vec<u8>)>, CompactionError> {
-        let lacking =
-            if self.evidence.behind_lost_index.is_some() { Vec::new() } else { self.without_commit_marker(from)? };
+        let lacking = if self.evidence.behind_lost_index.is_some() {
+            Vec::new()
+        } else {
+            self.without_commit_marker(self.unended.clone(), from)?
+        };
         Ok(self
             .by_urgency(lacking, from)
             .into_iter()
@@ -104,23 +119,44 @@ impl<'a> LostMarkers<'a> {
         if self.evidence.has_damage_in(from..self.evidence.known_end) {
             return Ok(Vec::new());
         }
-        Ok(self.by_urgency(self.without_commit_marker(from)?, from))
+        Ok(self.by_urgency(self.without_commit_marker(self.unended.clone(), from)?, from))
     }
 
     /// Takes note of the next batch.
     pub(super) fn see(&mut self, header: &BatchHeader) {
         if header.attributes.is_control() {
             self.unended.remove(&header.producer_id);
+            self.starts.remove(&header.producer_id);
+            self.shared.remove(&header.producer_id);
         } else if header.attributes.is_transactional() {
+            self.starts.entry(header.producer_id).or_insert(header.base_offset);
             self.unended.insert(header.producer_id, *header);
         }
     }
 
     /// Returns the abort markers that the index names in `gap`, by their offsets.
-    pub(super) fn aborts_in(&self, gap: &Range<Offset>) -> BTreeMap<Offset, Vec<u8>> {
+    fn aborts_in(&self, gap: &Range<Offset>) -> BTreeMap<Offset, Vec<u8>> {
         let later = &self.evidence.aborted[self.evidence.aborted.partition_point(|one| one.last_offset < gap.start)..];
         let inside = later.iter().take_while(|one| one.last_offset < gap.end);
         inside.map(|one| (one.last_offset, self.marker(TransactionResult::Abort, one.producer_id))).collect()
+    }
+
+    /// Returns the abort markers for `gap`, in which another replica has compacted the batches away, by their offsets.
+    pub(super) fn in_compacted(
+        &mut self,
+        gap: &Range<Offset>,
+        salvage: SalvageReplicas<'_>,
+    ) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
+        let mut markers = self.aborts_in(gap);
+        if self.repair.run.is_compacted && !gap.is_empty() && self.evidence.behind_lost_index.is_some() {
+            let mut sought = self.unended.clone();
+            sought.retain(|id, _| self.shared.insert(*id));
+            let (aborted, _) = self.without_index(sought, gap.end, salvage)?;
+            // One that finds no free offset here gets the next one.
+            aborted.keys().for_each(|id| _ = self.shared.remove(id));
+            self.add(Vec::new(), &aborted, gap, &mut markers)?;
+        }
+        Ok(markers)
     }
 
     /// Returns all markers for `gap` by their offsets. One takes its last offset, so that readers reach the end of a
@@ -130,23 +166,53 @@ impl<'a> LostMarkers<'a> {
         &mut self,
         gap: &Range<Offset>,
         in_doubt: &BTreeMap<ProducerId, Offset>,
+        salvage: SalvageReplicas<'_>,
     ) -> Result<BTreeMap<Offset, Vec<u8>>, SegmentRepairError> {
-        let mut markers = self.aborts_in(gap);
-        let (result, ended) = match &self.evidence.behind_lost_index {
-            Some(behind) => (TransactionResult::Abort, self.without_result(behind, gap.end)?),
-            None => (TransactionResult::Commit, self.without_commit_marker(gap.end)?),
+        let (mut markers, mut sought) = (self.aborts_in(gap), self.unended.clone());
+        sought.retain(|id, _| !in_doubt.contains_key(id));
+        let (aborted, committed) = match self.evidence.behind_lost_index {
+            Some(_) => self.without_index(sought, gap.end, salvage)?,
+            None => (BTreeMap::new(), sought),
         };
-        let free = (gap.start.0..gap.end.0).map(Offset).filter(|offset| !markers.contains_key(offset));
-        let mut ended = self.by_urgency(ended, gap.start);
-        ended.retain(|id| !in_doubt.contains_key(id));
-        let ends: Vec<_> = ended.iter().zip(free).map(|(id, at)| (at, self.marker(result, *id))).collect();
-        self.has_committed |= result == TransactionResult::Commit && !ended.is_empty();
-        markers.extend(ends);
+        self.add(self.without_commit_marker(committed, gap.end)?, &aborted, gap, &mut markers)?;
         let log = self.repair.reader.log_name();
         markers.entry(gap.end + -1).or_insert_with_key(|last| record::placeholder_in(&log, *last));
         let announcement = self.repair.announcement(gap);
         markers.values_mut().for_each(|marker| *marker = record::with_given_up(marker, &announcement, self.padding));
         Ok(markers)
+    }
+
+    /// Adds the markers for `commits` and `aborted` at the offsets of `gap` that `markers` leaves free. If those are too
+    /// few, the transactions go without whose real markers may follow.
+    fn add(
+        &mut self,
+        commits: Vec<Deadline>,
+        aborted: &Aborts,
+        gap: &Range<Offset>,
+        markers: &mut BTreeMap<Offset, Vec<u8>>,
+    ) -> Result<(), CompactionError> {
+        let (mut needed, mut optional) = (Vec::new(), Vec::new());
+        for (id, own) in self.evidence.next_markers(aborted.keys().copied().collect(), gap.end)? {
+            match self.next_marker(id, gap.end..own) {
+                // The segment gets a new index, in which that abort takes the transaction along.
+                (next, false) if next < self.repair.end => optional.push(id),
+                (next, _) if next != END && aborted[&id] == ForeignResult::Unknown => optional.insert(0, id),
+                (next, _) => needed.push((next, id)),
+            }
+        }
+        let ended = [self.by_urgency([needed, commits].concat(), gap.start), optional].concat();
+        self.has_ended_any |= !ended.is_empty();
+        let free = (gap.start.0..gap.end.0).map(Offset).filter(|offset| !markers.contains_key(offset));
+        for (id, offset) in Vec::from_iter(ended.into_iter().zip(free)) {
+            if aborted.get(&id) == Some(&ForeignResult::Unknown) && self.foreseen.is_some() {
+                tracing::error!(log = self.repair.reader.log_name(), producer_id = id.0,
+                    last_offset = %self.unended[&id].last_offset(),
+                    "the result of a transaction is lost; it counts as aborted");
+            }
+            let result = if aborted.contains_key(&id) { TransactionResult::Abort } else { TransactionResult::Commit };
+            markers.insert(offset, self.marker(result, id));
+        }
+        Ok(())
     }
 
     /// Sorts producers by their next abort from `from` on, before which their markers must come.
@@ -155,57 +221,60 @@ impl<'a> LostMarkers<'a> {
         deadlines.into_iter().map(|(_, id)| id).collect()
     }
 
-    /// Returns and logs the producers whose transaction is not known to be aborted, to be open `behind` the segment, or
-    /// to continue from the offset `from` on.
-    fn without_result(&self, behind: &ProducerStates, from: Offset) -> Result<Vec<Deadline>, CompactionError> {
-        let mut unknown = self.unended.clone();
-        unknown.retain(|id, latest| {
-            self.evidence.is_committed(latest)
-                && behind.transaction_start(*id).is_none_or(|first| first > latest.base_offset)
+    /// Returns those of the `sought` transactions that count as aborted because the index is lost, and the committed
+    /// ones. Leaves out those that are known to be aborted, or to continue from the offset `from` on.
+    fn without_index(
+        &self,
+        mut sought: LatestBatches,
+        from: Offset,
+        salvage: SalvageReplicas<'_>,
+    ) -> Result<(Aborts, LatestBatches), SegmentRepairError> {
+        let open_from = |id| self.evidence.behind_lost_index.as_ref()?.transaction_start(id);
+        sought.retain(|id, latest| {
+            self.evidence.is_committed(latest) && open_from(*id).is_none_or(|first| first > latest.base_offset)
         });
-        let committed = self.evidence.committed_in_epoch(unknown.clone(), from)?;
-        unknown.retain(|id, _| !committed.contains(id));
-        for (id, latest) in &unknown {
-            tracing::error!(log = self.repair.reader.log_name(), producer_id = id.0,
-                last_offset = %latest.last_offset(), "the result of a transaction is lost; it counts as aborted");
+        let continuing = self.evidence.committed_in_epoch(sought.clone(), from)?;
+        let (mut aborted, mut committed) = (BTreeMap::new(), BTreeMap::new());
+        for (id, latest) in sought.into_iter().filter(|(id, _)| !continuing.contains(id)) {
+            let first = self.starts.get(&id).copied().unwrap_or(latest.base_offset);
+            let offsets = first.max(self.repair.reader.log_start_offset())..latest.next_offset();
+            match foreign_result::ask((self.repair, salvage), id, offsets)? {
+                ForeignResult::Committed => _ = committed.insert(id, latest),
+                result => _ = aborted.insert(id, result),
+            }
         }
-        Ok(unknown.into_keys().map(|id| (END, id)).collect())
+        Ok((aborted, committed))
     }
 
-    /// Returns the producers whose transaction was committed, and whose next marker from `from` on doesn't say so.
-    fn without_commit_marker(&self, from: Offset) -> Result<Vec<Deadline>, CompactionError> {
-        let (mut sought, mut next_markers) = (self.unended.clone(), Vec::new());
+    /// Returns the `sought` transactions that were committed, and whose next marker from `from` on doesn't say so.
+    fn without_commit_marker(&self, mut sought: LatestBatches, from: Offset) -> Result<Vec<Deadline>, CompactionError> {
         sought.retain(|_, latest| self.evidence.is_committed(latest));
         if !sought.is_empty() {
             self.evidence.forget_ending_later(&mut sought)?;
         }
-        visit_batches(self.repair, from..self.evidence.known_end, |header, _| {
-            // A later marker may be an abort that `aborted` lacks.
-            if header.base_offset >= self.evidence.known_end {
-                return ControlFlow::Break(());
-            }
-            if header.attributes.is_control() && sought.remove(&header.producer_id).is_some() {
-                next_markers.push((header.producer_id, header.base_offset));
-            }
-            if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        })?;
-        next_markers.extend(sought.into_keys().map(|id| (id, END)));
-        Ok(next_markers.into_iter().filter_map(|(id, own)| Some((self.deadline(id, from..own)?, id))).collect())
+        let next_markers = self.evidence.next_markers(sought.into_keys().collect(), from)?.into_iter();
+        Ok(next_markers.filter_map(|(id, own)| Some((self.deadline(id, from..own)?, id))).collect())
     }
 
-    /// Returns the offset in front of which the producer `id` needs a commit marker; `None` if it gets one anyway. The
-    /// log has no intact marker of that producer at `offsets`, but has one at their end.
-    fn deadline(&self, id: ProducerId, offsets: Range<Offset>) -> Option<Offset> {
-        let latest = &self.unended[&id];
+    /// Returns the offset of the next marker of the producer `id`, and whether it is a commit. The log has no intact
+    /// marker of that producer at `offsets`, but has one at their end.
+    fn next_marker(&self, id: ProducerId, offsets: Range<Offset>) -> (Offset, bool) {
         let copied = self.foreseen.iter().flat_map(|ends| ends.range((id, offsets.start)..=(id, offsets.end))).next();
-        let (next, commits) = match copied {
+        match copied {
             Some(((_, offset), commits)) => (*offset, *commits),
             None => (offsets.end, offsets.end != END && self.evidence.commits_at(offsets.end)),
-        };
+        }
+    }
+
+    /// Returns the offset in front of which the producer `id` needs a commit marker; `None` if it gets one anyway.
+    /// `offsets` are those of [`LostMarkers::next_marker`].
+    fn deadline(&self, id: ProducerId, offsets: Range<Offset>) -> Option<Offset> {
+        let (latest, (next, commits)) = (&self.unended[&id], self.next_marker(id, offsets.clone()));
         if !commits || self.evidence.aborts_before(latest, next + 1) {
             return Some(next);
         }
-        let unknown_from = if self.foreseen.is_some() { self.repair.end } else { offsets.start };
+        let knows_segment = self.foreseen.is_some() && self.evidence.behind_lost_index.is_none();
+        let unknown_from = if knows_segment { self.repair.end } else { offsets.start };
         self.evidence.has_damage_in(unknown_from..next).then_some(END)
     }
 

@@ -4,11 +4,10 @@
 use std::cell::Cell;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use host::{Disk, FileSlice, OpenMode};
+use host::{FileSlice, OpenMode};
 use record::{Batch, BatchHeader, Offset, TransactionResult};
 
 use super::LogScrub;
@@ -38,8 +37,11 @@ impl LogScrub {
         // Before the batches, because a compaction removes an abort together with its records.
         let own = self.reader.known_results(offsets, (&self.open_transactions, self.end))?;
         // In this order, because segments may move from the log to `previous` meanwhile.
-        let (in_log, in_previous) = (self.run_in_log(offsets, has_gaps)?, self.run_in_previous(offsets, has_gaps)?);
-        let (old, copied_from) = (TransactionResults::load(disk, &log.join(PREVIOUS))?, first_in_previous(disk, &log)?);
+        let in_log = self.run_in_log(offsets, has_gaps)?;
+        let segments = unless_missing(segments_in(disk, &log.join(PREVIOUS)))?.unwrap_or_default();
+        let (in_previous, own_end) = self.run_in_previous(&segments, offsets, has_gaps)?.unzip();
+        let copied_from = segments.first().map_or(Offset(0), |(_, first)| *first);
+        let old = TransactionResults::load(disk, &log.join(PREVIOUS))?;
         if self.reader.end().offset < self.end {
             return Err(io::Error::other("the log was truncated meanwhile"));
         }
@@ -48,9 +50,11 @@ impl LogScrub {
             let or_old = || old.of(header).filter(|_| header.base_offset < copied_from);
             own.of(header).filter(|_| header.base_offset < self.end).or_else(or_old)
         })?;
-        let runs = vec![in_log, with_results(in_previous, |header| old.of(header))?];
+        // A file that was added later may reach into an older one, whose log may have forgotten aborts.
+        let in_previous =
+            with_results(in_previous, |header| old.of(header).filter(|_| Some(header.base_offset) < own_end))?;
         let first = |bytes: &[u8]| Batch::parse(bytes).map_or(Offset(i64::MAX), |first| first.header().base_offset);
-        Ok(SalvagedBatches::best(runs, first))
+        Ok(SalvagedBatches::best(vec![in_log, in_previous], first))
     }
 
     fn run_in_log(&self, offsets: &Range<Offset>, has_gaps: bool) -> io::Result<Option<FileSlice>> {
@@ -72,25 +76,25 @@ impl LogScrub {
         Ok(None)
     }
 
-    fn run_in_previous(&self, offsets: &Range<Offset>, has_gaps: bool) -> io::Result<Option<FileSlice>> {
+    /// Also returns the first offset of the file that follows the run's among the old `segments`.
+    fn run_in_previous(
+        &self,
+        segments: &[(String, Offset)],
+        offsets: &Range<Offset>,
+        has_gaps: bool,
+    ) -> io::Result<Option<(FileSlice, Offset)>> {
         let (disk, dir) = (self.dir.disk(), self.dir.path().join(self.reader.log_name()).join(PREVIOUS));
-        let segments = unless_missing(segments_in(disk, &dir))?.unwrap_or_default();
         let from = segments.iter().map(|(_, first)| *first).rfind(|first| *first <= offsets.start).unwrap_or_default();
         for (name, first) in segments.iter().filter(|(_, first)| (from..offsets.end).contains(first)) {
             let file = Arc::new(disk.open(&dir.join(name), OpenMode::Read)?);
             let whole = FileSlice { position: 0, len: file.len()? as u32, file };
             if let Some(run) = first_run(&whole, *first, offsets, has_gaps)? {
-                return Ok(Some(run));
+                let next = segments.iter().map(|(_, next)| *next).find(|next| next > first);
+                return Ok(Some((run, next.unwrap_or(Offset(i64::MAX)))));
             }
         }
         Ok(None)
     }
-}
-
-/// Returns the offset below which the log in the directory `log` has stayed as it was when `previous` was filled.
-fn first_in_previous(disk: &Disk, log: &Path) -> io::Result<Offset> {
-    let segments = unless_missing(segments_in(disk, &log.join(PREVIOUS)))?.unwrap_or_default();
-    Ok(segments.first().map_or(Offset(0), |(_, first)| *first))
 }
 
 /// Reads the batches of `run`, and adds the `result` of each that has records of a transaction.

@@ -29,10 +29,40 @@ impl<'a> TransactionEvidence<'a> {
     /// Reads the indexes of the log.
     pub(super) fn of(repair: &'a SegmentRepair<'a>) -> Result<TransactionEvidence<'a>, CompactionError> {
         let (reader, known_end) = (repair.reader, repair.reader.end().offset);
-        let aborted = reader.known_aborted(&(reader.log_start_offset()..known_end))?;
+        let mut aborted = reader.known_aborted(&(reader.log_start_offset()..known_end))?;
         let behind = || producers_from(repair.segment.files(), repair.end);
         let behind_lost_index = repair.segment.may_lack_aborts(repair.end)?.then(behind).transpose()?;
+        if behind_lost_index.is_some() {
+            // An entry may come from the batches, and so include an earlier transaction whose commit is lost.
+            let is_lost = |offset| repair.lost.iter().any(|lost| lost.offsets.contains(&offset));
+            let own = repair.segment.base_offset..repair.end;
+            aborted.retain(|one| !own.contains(&one.last_offset) || is_lost(one.last_offset));
+        }
         Ok(TransactionEvidence { repair, aborted, known_end, behind_lost_index })
+    }
+
+    /// Returns the offset of the next intact marker of each `sought` producer from `from` on, or [`END`].
+    pub(super) fn next_markers(
+        &self,
+        mut sought: BTreeSet<ProducerId>,
+        from: Offset,
+    ) -> Result<Vec<(ProducerId, Offset)>, CompactionError> {
+        let mut found = Vec::new();
+        if sought.is_empty() {
+            return Ok(found);
+        }
+        visit_batches(self.repair, from..self.known_end, |header, _| {
+            // A later marker may be an abort that `aborted` lacks.
+            if header.base_offset >= self.known_end {
+                return ControlFlow::Break(());
+            }
+            if header.attributes.is_control() && sought.remove(&header.producer_id) {
+                found.push((header.producer_id, header.base_offset));
+            }
+            if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        found.extend(sought.into_iter().map(|id| (id, END)));
+        Ok(found)
     }
 
     /// Returns those of the transactions with the first offsets `unended` that no later segment can have a marker for.
@@ -45,12 +75,8 @@ impl<'a> TransactionEvidence<'a> {
         if unended.is_empty() || self.has_damage_in(end..END) {
             return Ok(BTreeMap::new());
         }
-        visit_batches(self.repair, end..self.known_end, |header, _| {
-            if header.attributes.is_control() {
-                unended.remove(&header.producer_id);
-            }
-            if unended.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        })?;
+        let later = self.next_markers(unended.keys().copied().collect(), end)?;
+        later.iter().filter(|(_, offset)| *offset != END).for_each(|(id, _)| _ = unended.remove(id));
         Ok(unended)
     }
 
@@ -86,6 +112,9 @@ impl<'a> TransactionEvidence<'a> {
     ) -> Result<BTreeSet<ProducerId>, CompactionError> {
         let (mut continued, mut committed) = (BTreeSet::new(), BTreeSet::new());
         let mut next = from;
+        if sought.is_empty() {
+            return Ok(committed);
+        }
         visit_batches(self.repair, from..self.known_end, |header, may_hide_records| {
             let (id, is_marker) = (header.producer_id, header.attributes.is_control());
             // Another loss, repaired or not, may hide a marker and a restart of the producer.

@@ -71,7 +71,7 @@ pub(super) fn run(
             let Writer { markers, copied, salvaged, .. } = writer;
             findings.without_commit = salvaged.without_commit;
             findings.forgotten.extend(markers.evidence.without_later_marker(copied.starts)?);
-            if markers.has_committed || known.foreseen.is_some() {
+            if markers.has_ended_any || known.foreseen.is_some() {
                 findings.foreseen = Some(copied.ends);
             }
             let keeps_size = [segment.sealed_size(), listed_size].contains(&Some(output.size()));
@@ -175,7 +175,7 @@ impl Writer<'_, '_> {
             }
             // Aborted batches that were left out must not be salvaged.
             let read_to = source.next_offset().min(lost.end);
-            self.place(self.markers.aborts_in(&(lost.start..read_to)))?;
+            self.pass(lost.start..read_to)?;
             lost.start = lost.start.max(read_to);
         }
         Ok(())
@@ -211,7 +211,7 @@ impl Writer<'_, '_> {
             if self.accepts(batch.header(), salvaged.result_of(batch.header())) {
                 self.copy(&batch, lost)?;
             } else {
-                self.place(self.markers.aborts_in(&(lost.start..batch.header().base_offset)))?;
+                self.pass(lost.start..batch.header().next_offset().min(lost.end))?;
                 lost.start = batch.header().next_offset().min(lost.end);
             }
         }
@@ -291,7 +291,7 @@ impl Writer<'_, '_> {
         {
             return Err(SegmentRepairError::Replica(format!("its batch at offset {from} belongs elsewhere")));
         }
-        self.place(self.markers.aborts_in(&(lost.start..from)))?;
+        self.pass(lost.start..from)?;
         lost.start = to;
         self.salvaged.see(batch);
         let (header, producer_id) = (batch.header(), batch.header().producer_id);
@@ -305,7 +305,14 @@ impl Writer<'_, '_> {
         self.copied.announcements.extend(GivenUpAnnouncement::of_marker(batch));
         let commits = TransactionMarker::read(batch).map(|marker| marker.result == TransactionResult::Commit);
         self.copied.ends.extend(commits.map(|commits| ((producer_id, from), commits)));
+        self.markers.shared.extend(has_transactional_records(header).then_some(producer_id));
         self.keep(batch)
+    }
+
+    /// Writes the markers that only this log needs in `gap`, whose batches are compacted away or left out.
+    fn pass(&mut self, gap: Range<Offset>) -> Result<(), SegmentRepairError> {
+        let markers = self.markers.in_compacted(&gap, self.salvage)?;
+        self.place(markers)
     }
 
     fn skip(&mut self, gap: Range<Offset>) -> Result<(), SegmentRepairError> {
@@ -313,7 +320,7 @@ impl Writer<'_, '_> {
     }
 
     fn give_up(&mut self, gap: &Range<Offset>) -> Result<(), SegmentRepairError> {
-        let markers = self.markers.all_in(gap, &self.salvaged.open)?;
+        let markers = self.markers.all_in(gap, &self.salvaged.open, self.salvage)?;
         self.place(markers)
     }
 

@@ -46,11 +46,20 @@ impl TransactionResults {
         self.unknown.add(producer, offsets);
     }
 
-    /// Returns results that hold for the batches of both logs.
-    pub(crate) fn and(mut self, other: &TransactionResults) -> TransactionResults {
-        other.aborted.iter().for_each(|(producer, offsets)| self.aborted.add(producer, offsets));
-        other.unknown.iter().for_each(|(producer, offsets)| self.unknown.add(producer, offsets));
-        self
+    /// Returns these results for the batches below `end`, and the `earlier` ones of the same log for the others. Below
+    /// `end` a result is unknown only if both lack it.
+    pub(crate) fn below(self, end: Offset, earlier: &TransactionResults) -> TransactionResults {
+        let mut both = TransactionResults { aborted: self.aborted, ..TransactionResults::default() };
+        earlier.aborted.iter().for_each(|(producer, offsets)| both.add_aborted(producer, offsets));
+        for (id, old) in earlier.unknown.iter() {
+            both.add_unknown(id, old.start.max(end)..old.end);
+            for (own_id, own) in self.unknown.iter() {
+                if id == own_id || [id, own_id].contains(&ProducerId::NONE) {
+                    both.add_unknown(id.max(own_id), old.start.max(own.start)..old.end.min(own.end).min(end));
+                }
+            }
+        }
+        both
     }
 
     /// Returns the result of a batch with records of a transaction; `None` if it is unknown.
@@ -94,13 +103,14 @@ impl TransactionResults {
 
 impl OffsetsByProducer {
     fn add(&mut self, producer: ProducerId, mut offsets: Range<Offset>) {
+        if offsets.is_empty() {
+            return;
+        }
         while let Some(other) = self.last_below(producer, offsets.end).filter(|other| other.end > offsets.start) {
             self.0.remove(&(producer, other.start));
             offsets = offsets.start.min(other.start)..offsets.end.max(other.end);
         }
-        if !offsets.is_empty() {
-            self.0.insert((producer, offsets.start), offsets.end);
-        }
+        self.0.insert((producer, offsets.start), offsets.end);
     }
 
     fn has(&self, producer: ProducerId, offset: Offset) -> bool {

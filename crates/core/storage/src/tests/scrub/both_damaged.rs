@@ -64,9 +64,16 @@ fn repair_leader(
 }
 
 /// Repairs the second log with the first one; uncleanly if it must, as while that is allowed.
-fn repair_follower(Replicas { logs: [leader, follower], now, .. }: &mut Replicas, is_compacted: bool) {
+fn repair_follower(replicas: &mut Replicas, is_compacted: bool) {
+    try_repair_follower(replicas, is_compacted).for_each(Result::unwrap);
+}
+
+fn try_repair_follower(
+    Replicas { logs: [leader, follower], now, .. }: &mut Replicas,
+    is_compacted: bool,
+) -> impl Iterator<Item = Result<(), SegmentRepairError>> {
     let source = replica(leader.reader());
-    for (base_offset, _) in check_all(follower) {
+    check_all(follower).into_iter().map(move |(base_offset, _)| {
         let run = SegmentRepairOptions { is_compacted, ..repair_run(follower, &source, Timestamp(*now)) };
         repair_as_follower(follower, run, |scrub, run| match scrub.repair(base_offset, run) {
             Err(SegmentRepairError::Replica(_)) => {
@@ -74,8 +81,7 @@ fn repair_follower(Replicas { logs: [leader, follower], now, .. }: &mut Replicas
             }
             repaired => repaired.map(drop),
         })
-        .unwrap();
-    }
+    })
 }
 
 /// Checks that all records that are left have their results, after each log has lost the batches at its `damaged`
@@ -87,6 +93,13 @@ fn assert_keeps_results(actions: &[Action], segment_len: usize, damaged: [&[i64]
 }
 
 fn assert_keeps_results_if(how: Source, actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) {
+    let (mut replicas, whole, is_compacted) = with_damage(actions, segment_len, damaged);
+    let needed = needed_records(&whole, &replicas.logs);
+    assert_repairs_keep(how, &mut replicas, is_compacted, &whole, &needed);
+}
+
+/// Returns both damaged logs, one that was neither damaged nor compacted, and whether there was a compaction.
+fn with_damage(actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) -> (Replicas, Log, bool) {
     let (mut replicas, mut whole) = (Replicas::with(&config()), Replicas::with(&config()));
     let actions = [actions, &[End(1, Abort), End(2, Commit), End(3, Abort), Plain(8, 1)]].concat();
     for segment in actions.chunks(segment_len) {
@@ -96,12 +109,17 @@ fn assert_keeps_results_if(how: Source, actions: &[Action], segment_len: usize, 
     }
     actions.iter().filter(|one| !matches!(one, Compact(..))).for_each(|action| whole.run(*action));
     for (number, offsets) in damaged.into_iter().enumerate() {
+        let reader = replicas.logs[number].reader();
+        reader.shared().update_inventory(&mut reader.shared().sealed()).unwrap();
         offsets.iter().for_each(|offset| damage_in(&replicas, number, Offset(*offset)));
     }
-    let is_compacted = actions.iter().any(|one| matches!(one, Compact(..)));
-    let needed = Vec::from_iter(last_values(&whole.logs[0]).filter(|at| replicas.logs.iter().any(|log| has(log, *at))));
-    let before = describe_intact(&replicas);
-    let announced = repair_leader(&mut replicas, is_compacted, how);
+    let [whole, _] = whole.logs;
+    (replicas, whole, actions.iter().any(|one| matches!(one, Compact(..))))
+}
+
+fn assert_repairs_keep(how: Source, replicas: &mut Replicas, is_compacted: bool, whole: &Log, needed: &[i64]) {
+    let before = describe_intact(replicas);
+    let announced = repair_leader(replicas, is_compacted, how);
     let (seen, _) = committed(&replicas.logs[0].reader());
     let lost = Vec::from_iter(needed.iter().filter(|offset| !seen.contains(offset)));
     assert!(lost.is_empty() || how == Source::WithoutResults, "{how:?} loses {lost:?}: {before}");
@@ -110,11 +128,11 @@ fn assert_keeps_results_if(how: Source, actions: &[Action], segment_len: usize, 
         replicas.sims[1] = SimDisk::new();
         replicas.logs[1] = copy_of(&replicas.sims[1], &replicas.logs[0]);
     }
-    repair_follower(&mut replicas, is_compacted);
+    repair_follower(replicas, is_compacted);
     replicas.logs[1].follow_announcements(&announced, false).unwrap();
-    repair_follower(&mut replicas, is_compacted);
+    repair_follower(replicas, is_compacted);
 
-    let (visible, end) = committed(&whole.logs[0].reader());
+    let (visible, end) = committed(&whole.reader());
     let copies = replicas.logs.each_ref().map(|log| copy_of(&SimDisk::new(), log));
     for (number, log) in replicas.logs.iter().chain(&copies).enumerate() {
         let batches = read_all(&log.reader()).unwrap();
@@ -122,20 +140,59 @@ fn assert_keeps_results_if(how: Source, actions: &[Action], segment_len: usize, 
         let present = Vec::from_iter(batches.iter().filter(has_records).map(|one| one.base));
         let among = |offsets: &[i64]| Vec::from_iter(present.iter().filter(|offset| offsets.contains(offset)));
         let (seen, stable) = committed(&log.reader());
-        assert_eq!((among(&seen), stable), (among(&visible), end), "{how:?}, log {number}: {}", describe(&replicas));
+        assert_eq!((among(&seen), stable), (among(&visible), end), "{how:?}, log {number}: {}", describe(replicas));
         // Otherwise each comparison with the leader would disown the segment again.
         let is_given_up = |one: &&ExpectedBatch| announced.iter().any(|note| note.offsets.contains(&Offset(one.base)));
         let is_marker = |one: &ExpectedBatch| record::given_up_offsets(&Batch::parse(&one.bytes).unwrap()).is_some();
-        assert!(batches.iter().filter(is_given_up).all(is_marker), "{how:?}, log {number}: {}", describe(&replicas));
+        assert!(batches.iter().filter(is_given_up).all(is_marker), "{how:?}, log {number}: {}", describe(replicas));
     }
 }
 
-/// Returns the offsets of the last committed records of all keys, unless they are tombstones, which may expire.
-fn last_values(log: &Log) -> impl Iterator<Item = i64> + use<> {
+/// Checks the repairs if the log with the number `forgetful` has also lost the indexes of its damaged segments. They
+/// must keep the committed records of the other log, and show no aborted one.
+fn assert_needs_no_index(forgetful: usize, actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) {
+    for how in [Source::Served, Source::Salvaged, Source::SetAside] {
+        let (mut replicas, whole, is_compacted) = with_damage(actions, segment_len, damaged);
+        lose_indexes(&mut replicas, forgetful);
+        let needed = needed_records(&whole, &replicas.logs[1 - forgetful..][..1]);
+        let (before, (visible, end)) = (describe_intact(&replicas), committed(&whole.reader()));
+        if forgetful == 1 && how == Source::Served {
+            try_repair_follower(&mut replicas, is_compacted).for_each(drop);
+        }
+        repair_leader(&mut replicas, is_compacted, how);
+        let (seen, stable) = committed(&copy_of(&SimDisk::new(), &replicas.logs[0]).reader());
+        let has_records = |at: &&i64| {
+            replicas.logs[0]
+                .reader()
+                .read_bytes(Offset(**at), 1)
+                .is_ok_and(|bytes| Batch::parse(&bytes).unwrap().header().record_count > 0)
+        };
+        let lost = Vec::from_iter(needed.iter().filter(|offset| !seen.contains(offset)));
+        let aborted = Vec::from_iter(seen.iter().filter(has_records).filter(|offset| !visible.contains(offset)));
+        let batches = describe_log(&replicas.logs[0]);
+        assert_eq!((lost, aborted, stable), (vec![], vec![], end), "{how:?}: {before} give {batches}");
+    }
+}
+
+fn lose_indexes(replicas: &mut Replicas, number: usize) {
+    let (log, sim) = (&mut replicas.logs[number], &mut replicas.sims[number]);
+    let damaged = log.reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged);
+    log.dir().write_checkpoints().unwrap();
+    std::mem::replace(log, create(&SimDisk::new(), config())).close().unwrap();
+    for path in damaged.map(|segment| first_segment().with_file_name(format!("{:020}.txnindex", segment.base_offset.0)))
+    {
+        let _ = Disk::sim(sim.clone()).open(&path, OpenMode::ReadWrite).map(|file| file.set_len(0));
+    }
+    *sim = sim.fork_after_process_crash();
+    *log = open(sim, config(), LastShutdown::Clean);
+}
+
+/// Returns the offsets of the last committed values in the whole `log` that one of the `replicas` has intact.
+fn needed_records(log: &Log, replicas: &[Log]) -> Vec<i64> {
     let (visible, batches) = (committed(&log.reader()).0, read_all(&log.reader()).unwrap());
     let records = batches.iter().filter(|batch| visible.contains(&batch.base)).flat_map(records_of);
     let by_key = BTreeMap::from_iter(records.map(|(offset, key, value)| (key, value.map(|_| offset))));
-    by_key.into_values().flatten()
+    by_key.into_values().flatten().filter(|offset| replicas.iter().any(|log| has(log, *offset))).collect()
 }
 
 /// Returns whether `log` has an intact batch at `offset`.
@@ -149,8 +206,12 @@ fn describe_intact(replicas: &Replicas) -> String {
     format!("{:?}", replicas.logs.each_ref().map(intact))
 }
 
-/// Lists the offset, the producer and the kind of each batch. A star marks those for given-up offsets.
 fn describe(replicas: &Replicas) -> String {
+    replicas.logs.each_ref().map(describe_log).join("\n")
+}
+
+/// Lists the offset, the producer and the kind of each batch. A star marks those for given-up offsets.
+fn describe_log(log: &Log) -> String {
     let describe = |one: &ExpectedBatch| {
         let batch = Batch::parse(&one.bytes).unwrap();
         let kind = TransactionMarker::read(&batch)
@@ -162,11 +223,7 @@ fn describe(replicas: &Replicas) -> String {
             record::given_up_offsets(&batch).map_or("", |_| "*")
         )
     };
-    let lines = replicas
-        .logs
-        .iter()
-        .map(|log| Vec::from_iter(read_all(&log.reader()).unwrap().iter().map(describe)).join(", "));
-    lines.collect::<Vec<_>>().join("\n")
+    Vec::from_iter(read_all(&log.reader()).unwrap().iter().map(describe)).join(", ")
 }
 
 #[test]
@@ -237,6 +294,55 @@ fn a_salvaged_batch_is_kept_if_only_its_replica_knows_that_it_is_committed() {
 }
 
 #[test]
+fn a_leader_without_its_index_gets_the_results_from_the_follower() {
+    let actions = [Write(1, 0, 1), Write(2, 1, 1), Plain(2, 1), End(1, Commit), End(2, Abort), Plain(3, 1)];
+    for follower in [2, 3] {
+        assert_needs_no_index(0, &actions, 6, [&[0, 2, 3, 4], &[follower]]);
+    }
+}
+
+#[test]
+fn the_only_offset_of_a_gap_goes_to_the_abort_that_the_segment_lacks() {
+    let actions = [Write(2, 0, 1), Write(1, 1, 1), End(2, Abort), End(1, Abort), Write(2, 2, 1), End(2, Commit)];
+    assert_needs_no_index(0, &actions, 6, [&[1, 2], &[2]]);
+    // Nobody knows the result of the first one, but its marker may be the one behind the gap.
+    let actions = [Write(1, 0, 1), Write(3, 1, 1), End(3, Abort), End(1, Commit), Write(3, 2, 1), End(3, Commit)];
+    assert_needs_no_index(0, &actions, 6, [&[2], &[0, 2]]);
+}
+
+#[test]
+fn an_index_that_is_made_from_damaged_batches_aborts_nothing_that_the_other_replica_knows_as_committed() {
+    let actions = [Write(1, 0, 1), Write(2, 1, 1), End(1, Commit), End(2, Abort), Write(1, 2, 1), End(1, Abort)];
+    assert_needs_no_index(0, &actions, 6, [&[2], &[2]]);
+    assert_needs_no_index(1, &actions, 6, [&[0, 2], &[2]]);
+}
+
+#[test]
+fn a_log_without_its_index_aborts_a_transaction_that_the_other_one_has_compacted_away() {
+    let actions = [
+        Plain(0, 1),
+        Write(1, 0, 2),
+        Plain(1, 1),
+        End(1, Abort),
+        Plain(2, 1),
+        Plain(3, 1),
+        Write(1, 4, 1),
+        End(1, Commit),
+    ];
+    let forget = |number| FORGET.map(|one| if let Compact(_, ms) = one { Compact(number, ms) } else { one });
+    assert_needs_no_index(0, &[&actions[..], &forget(1), &forget(1), &forget(1)].concat(), 8, [&[0, 3], &[0]]);
+}
+
+#[test]
+fn a_follower_that_sets_its_records_aside_twice_keeps_their_results() {
+    let actions = [Plain(0, 1), Plain(1, 1), Write(1, 2, 1), Plain(3, 1), End(1, Commit), Plain(0, 2), Compact(0, 0)];
+    let (mut replicas, whole, _) = with_damage(&actions, 2, [&[2, 3], &[3]]);
+    replicas.logs[1].truncate_damage().unwrap();
+    damage_in(&replicas, 1, Offset(1));
+    assert_repairs_keep(Source::SetAside, &mut replicas, true, &whole, &[2]);
+}
+
+#[test]
 fn a_followers_marker_names_a_gap_that_ends_in_its_next_segment() {
     let actions = [Write(1, 0, 1), End(1, Abort), Plain(0, 1), Write(1, 2, 1), End(1, Commit), Plain(1, 1)];
     assert_keeps_results(&[&actions[..], &FORGET].concat(), 2, [&[0], &[1, 2]]);
@@ -260,5 +366,6 @@ proptest! {
     ) {
         actions.retain(|one| !matches!(one, Damage(_)) && (compacts || !matches!(one, Compact(..))));
         assert_keeps_results(&actions, segment_len, [&leader, &follower]);
+        (0..2).for_each(|forgetful| assert_needs_no_index(forgetful, &actions, segment_len, [&leader, &follower]));
     }
 }
