@@ -27,6 +27,8 @@ pub use topics::refresh_configs;
 
 /// The time between two checks whether the mirrors have reached a cut, and between two cuts of a link that hurries.
 const STEP: Duration = Duration::from_millis(200);
+/// The time in which mirrors without lag confirm a cut, and sync it.
+const APPLY_WITHIN: Duration = Duration::from_secs(2);
 /// The number of checkpoint intervals between two reads of all configs and ACLs, which are large.
 const INTERVALS_PER_REFRESH: u32 = 6;
 /// The time between two such reads while an operator waits to promote the link.
@@ -75,10 +77,13 @@ async fn follow(source: &Source, selection: &Selection, interval: Duration) {
         };
         let read = read.await;
         let (due, image) = (began + if is_hurried { STEP } else { interval }, cx.image());
+        // If reading takes longer than the interval, the cut would otherwise be applied only after the next one.
+        let patient_until = Instant::now() + (began.elapsed() / 2).min(APPLY_WITHIN);
         // Also without the source: the mirrors may have reached a cut just before it has failed.
         loop {
             note(source, read.clone().and(checkpoints.advance().await));
-            let next = if checkpoints.is_waiting() { Instant::now() + STEP } else { due };
+            let (next, due) =
+                if checkpoints.is_waiting() { (Instant::now() + STEP, due.max(patient_until)) } else { (due, due) };
             tokio::select! {
                 biased;
                 () = sleep_until(due) => break,

@@ -69,6 +69,16 @@ pub struct SourceEnds {
     pub high_watermark: Offset,
 }
 
+impl Delay {
+    fn text(self) -> &'static str {
+        match self {
+            Delay::SlowResponse => "the source's responses arrive slowly",
+            Delay::RateLimit => "the link's rate limit delays the next fetch",
+            Delay::Quota => "a quota of the source delays the next fetch",
+        }
+    }
+}
+
 impl AllProgress {
     /// Returns the progress of a link.
     pub fn of(&self, link: Uuid) -> Arc<LinkProgress> {
@@ -141,17 +151,15 @@ impl PartitionProgress {
 
     /// Notes that `cause` delays the next fetch until `end`.
     pub fn delay(&mut self, cause: Delay, end: Instant) {
+        // The source responds again, and the next fetch will show whether the partition still has a problem.
+        self.problem = self.problem.take().map(|_| cause.text().into());
         self.delay = Some((cause, end));
     }
 
     /// Returns why no fetch has succeeded lately; `None` before the first one, unless that is delayed.
     fn silence(&self) -> Option<&'static str> {
-        match self.delay.filter(|(_, end)| end.elapsed() < CURRENT_FOR).map(|(cause, _)| cause) {
-            Some(Delay::SlowResponse) => Some("the source's responses arrive slowly"),
-            Some(Delay::RateLimit) => Some("the link's rate limit delays the next fetch"),
-            Some(Delay::Quota) => Some("a quota of the source delays the next fetch"),
-            None => self.confirmed_at.map(|_| "no recent response of the source"),
-        }
+        let delay = self.delay.filter(|(_, end)| end.elapsed() < CURRENT_FOR).map(|(cause, _)| cause.text());
+        delay.or(self.confirmed_at.map(|_| "no recent response of the source"))
     }
 
     /// Returns the fields of the status that concern the source. `is_running` is `false` after a pause or stop.

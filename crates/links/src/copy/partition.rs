@@ -212,9 +212,11 @@ impl PartitionCopy {
         }
     }
 
-    /// Notes for the status that `cause` delays the next fetch until `end`.
+    /// Notes for the status that `cause` delays the next fetch until `end`, unless the partition has failed.
     pub fn delay(&self, cause: Delay, end: Instant) {
-        lock(&self.progress).delay(cause, end);
+        if self.cursor.is_some() {
+            lock(&self.progress).delay(cause, end);
+        }
     }
 
     /// Drops the cursor until after a pause. Returns what the mirror's record must say about `error`.

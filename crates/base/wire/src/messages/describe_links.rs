@@ -169,6 +169,12 @@ impl MirrorPartition {
 
     /// Returns the longest time in milliseconds for which a record may have waited for its copy; `None` if unknown.
     pub fn lag_ms(&self) -> Option<u64> {
-        if self.lag_records()? == 0 { Some(0) } else { self.complete_age_ms.try_into().ok() }
+        // Two fetches without records take less. After that, the source may have got some.
+        const JUST_NOW_MS: i64 = 2_000;
+        if self.lag_records()? == 0 && self.confirmed_age_ms < JUST_NOW_MS {
+            Some(0)
+        } else {
+            self.complete_age_ms.try_into().ok()
+        }
     }
 }

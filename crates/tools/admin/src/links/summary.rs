@@ -41,7 +41,7 @@ pub struct LinkSummary {
     pub checkpoint_age_ms: Option<u64>,
     /// The time since the last moment of which all mirrors have all records; null if no such moment is known.
     pub complete_age_ms: Option<u64>,
-    /// The number of offsets that the mirrors lacked at their last contact with the source; null if unknown.
+    /// The number of offsets that the mirrors lacked at their last complete fetch; null if unknown.
     pub missing_records: Option<u64>,
     /// The number of offsets that the source has beyond the ends of a link that has ended; null if unknown.
     pub uncopied_records: Option<u64>,
@@ -140,7 +140,7 @@ impl MirrorSummary {
 }
 
 /// Returns the time since `of` had all records. A leader that has restarted doesn't know it, but a checkpoint shows it.
-fn complete_age_ms(status: &LinkStatus, of: &MirrorStatus) -> Option<u64> {
+pub fn complete_age_ms(status: &LinkStatus, of: &MirrorStatus) -> Option<u64> {
     if is_unchecked(of) || is_damaged(of) {
         return None;
     }

@@ -11,6 +11,7 @@ mod streams;
 
 use std::collections::BTreeMap;
 
+use futures_util::future::try_join_all;
 use record::Timestamp;
 use tokio::time::Instant;
 use wire::messages::delete_groups::{DeleteGroupsRequest, DeleteGroupsResponse};
@@ -86,12 +87,15 @@ impl Admin {
         brokers: &[Broker],
         request: &ListGroupsRequest<'_>,
     ) -> Result<Vec<GroupListing>, RequestError> {
-        let mut groups = Vec::new();
+        let mut calls = Vec::new();
         for broker in brokers {
             // Each broker knows only the groups that it coordinates.
-            let connection = self.client.broker_connection(broker.id).await?;
-            groups.extend(listing::listed_at(broker, &connection, request).await?);
+            calls.push(async move {
+                let connection = self.client.broker_connection(broker.id).await?;
+                listing::listed_at(broker, &connection, request).await
+            });
         }
+        let mut groups = try_join_all(calls).await?.concat();
         groups.sort_unstable();
         groups.dedup();
         Ok(groups)

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use tokio::time::Instant;
 use wire::ErrorCode;
@@ -110,9 +111,13 @@ impl Admin {
             let mut found: Vec<Option<Result<OffsetFound, Refusal>>> = wanted.iter().map(|_| None).collect();
             loop {
                 let missing: Vec<usize> = (0..wanted.len()).filter(|&index| found[index].is_none()).collect();
-                for ((leader, _), indices) in self.by_leader(wanted, &missing).await? {
+                let (requests, mut calls) = (self.by_leader(wanted, &missing).await?, Vec::new());
+                for (&(leader, _), indices) in &requests {
                     let asked: Vec<_> = indices.iter().map(|&index| &wanted[index]).collect();
-                    match self.ask_leader(leader, &asked, isolation).await {
+                    calls.push(async move { self.ask_leader(leader, &asked, isolation).await });
+                }
+                for (indices, response) in requests.values().zip(join_all(calls).await) {
+                    match response {
                         Ok(mut outcomes) => {
                             indices.iter().for_each(|&index| found[index] = outcomes.remove(&wanted[index].0));
                         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use admin::escape::on_one_line;
 use admin::formatting::{plural, time};
 use admin::links::problems::{is_damaged, listed, mirror_names};
-use admin::links::summary::{LinkSummary, is_unchecked, lacking_records, uncopied_parts};
+use admin::links::summary::{LinkSummary, complete_age_ms, is_unchecked, lacking_records, uncopied_parts};
 use client::Timestamp;
 use client::links::{LinkStatus, MirrorStatus, stop_kind};
 
@@ -18,8 +18,9 @@ pub fn losses(status: &LinkStatus) -> String {
         format!("{} ({} ago)", time(Timestamp(status.now_ms.saturating_sub_unsigned(age_ms))), time_span(age_ms))
     };
     let records = of.complete_age_ms.map(|ms| format!("complete up to {}; later ones may be lost", moment(ms)));
-    let missing =
-        of.missing_records.map(|count| format!("{} at the last contact with the source", plural(count, "offset")));
+    let missing = of
+        .missing_records
+        .map(|count| format!("{} at the last complete fetch; later records are not counted", plural(count, "offset")));
     let groups = of.checkpoint_age_ms.map(|ms| format!("offsets of {}; groups repeat their work since", moment(ms)));
     let mut lines = vec![
         format!("records: {}", records.as_deref().unwrap_or("not known to be complete at any time; any may be lost")),
@@ -29,6 +30,16 @@ pub fn losses(status: &LinkStatus) -> String {
             groups.as_deref().unwrap_or("no complete checkpoint; check the offsets with `ottla group lag`")
         ),
     ];
+    let ages = status.mirrors.iter().map(|one| (Arc::clone(&one.mirror.name), complete_age_ms(status, one)));
+    let (timed, untimed): (Vec<_>, Vec<_>) = ages.partition(|(_, age_ms)| age_ms.is_some());
+    let oldest = timed.into_iter().map(|(_, age_ms)| age_ms).max().flatten().zip(of.checkpoint_age_ms);
+    if let Some((age_ms, checkpoint_ms)) = oldest.filter(|_| !untimed.is_empty()) {
+        let names = on_one_line(&listed(&Vec::from_iter(untimed.into_iter().map(|(name, _)| name)))).to_string();
+        lines.push(format!(
+            "without a time: {names}; the others are complete up to {}",
+            moment(age_ms.max(checkpoint_ms))
+        ));
+    }
     lines.extend(warnings(status));
     lines.extend(lacking_records(status).iter().map(|note| format!("note: {}", on_one_line(note))));
     lines.push(format!("note: {}", uncopied_parts(status)));
