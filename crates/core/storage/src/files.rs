@@ -13,6 +13,7 @@ pub(crate) mod open_files;
 pub(crate) mod partition_metadata;
 pub(crate) mod repair_list;
 pub(crate) mod segment_byte_source;
+pub(crate) mod set_aside_range;
 pub(crate) mod shared_files;
 
 use std::io;

@@ -14,30 +14,19 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use deletion::{DirKind, Reason, delete_dir, delete_file};
-use host::{DirEntry, Disk};
+use host::DirEntry;
 use record::{LeaderEpoch, Offset, ProducerId};
 
 use super::{AppendError, Log};
 use crate::files;
-use crate::files::{checkpoint, offset_gaps};
+use crate::files::offset_gaps;
+use crate::files::set_aside_range::OffsetRangeBeforeRecopy;
 use crate::log_dir::{LossKind, LossNote};
 use crate::segment::removed_batches::{PREVIOUS, TruncatedBatchesDir, segments_in};
 use crate::transactions::TransactionResults;
 
-const RANGE: &str = "range";
 /// The noted leader epoch of old records that no copy replaces.
 const IRREPLACEABLE: LeaderEpoch = LeaderEpoch(i32::MAX);
-
-/// The old records in the directory `previous`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct OffsetRangeBeforeRecopy {
-    /// The offset from which the directory has all records that the log had. A crash may have left some more.
-    from: Offset,
-    /// The end of the old log.
-    end: Offset,
-    /// The leader epoch of the last record of the old log.
-    epoch: LeaderEpoch,
-}
 
 /// The state of the old segments of a log that is copied again.
 #[derive(Debug, PartialEq, Eq)]
@@ -106,7 +95,7 @@ impl Log {
     ) -> Result<Vec<PathBuf>, AppendError> {
         let dir = self.path().join(PREVIOUS);
         let range = self.refusable(self.open_previous(&dir))?;
-        self.refusable(self.keep_results(&dir, range.from))?;
+        let range = self.refusable(self.keep_results(&dir, range))?;
         let keep = TruncatedBatchesDir { dir, has_from: range.from };
         let retired = truncate(self, &keep)?;
         // Without this note the same records may be kept twice, so a full disk is no error.
@@ -117,8 +106,8 @@ impl Log {
     }
 
     /// Stores the results of transactions, whose indexes are about to go. A leader may need them in an unclean repair.
-    /// The directory `dir` has all records from `kept_from` on already.
-    fn keep_results(&self, dir: &Path, kept_from: Offset) -> io::Result<()> {
+    /// The directory `dir` has the records of `kept` already.
+    fn keep_results(&self, dir: &Path, kept: OffsetRangeBeforeRecopy) -> io::Result<OffsetRangeBeforeRecopy> {
         let (disk, offsets) = (self.dir.disk(), self.shared.log_start_offset()..self.next_offset);
         let known =
             self.reader().known_results(&offsets, (&self.producers.transaction_starts().collect(), offsets.end));
@@ -128,24 +117,28 @@ impl Log {
             None => TransactionResults::all_unknown(),
             Some((_, first)) => {
                 // Both the log and an earlier one have batches here, and either may have forgotten aborts.
-                let twice = *first.max(&offsets.start)..kept_from;
+                let twice = *first.max(&offsets.start)..kept.from;
                 let mut earlier = TransactionResults::load(disk, dir)?;
                 own.add_unknown(ProducerId::NONE, twice.clone());
                 earlier.add_unknown(ProducerId::NONE, twice);
                 earlier
             }
         };
-        own.below(kept_from, &earlier).store(disk, dir)
+        own.below(kept.from, &earlier).store(disk, dir)?;
+        let range = OffsetRangeBeforeRecopy { has_results: true, ..kept };
+        if kept.has_results { Ok(range) } else { range.store(disk, dir).map(|()| range) }
     }
 
     /// Creates the directory for old segments durably, and returns the records that it has.
     fn open_previous(&self, dir: &Path) -> io::Result<OffsetRangeBeforeRecopy> {
         let (disk, end) = (self.dir.disk(), self.next_offset);
+        let earlier = OffsetRangeBeforeRecopy::load(disk, dir)?;
         // An earlier copy was interrupted, and its old records reach further than those in the log.
-        if let Some(range) = OffsetRangeBeforeRecopy::load(disk, dir)?.filter(|range| range.end > end) {
+        if let Some(range) = earlier.filter(|range| range.end > end) {
             return Ok(range);
         }
-        let range = OffsetRangeBeforeRecopy { from: end, end, epoch: self.epochs.at(end + -1) };
+        let has_results = earlier.is_some_and(|range| range.has_results);
+        let range = OffsetRangeBeforeRecopy { from: end, end, epoch: self.epochs.at(end + -1), has_results };
         disk.create_dir_all(dir)?;
         // Segments are about to move into the directory, so its name must survive a power failure.
         disk.sync_dir(&self.path())?;
@@ -206,26 +199,5 @@ impl Log {
         }
         delete_dir(disk, DirKind::SetAside, dir, &Reason::Retired)?;
         Ok(keep.dir)
-    }
-}
-
-impl OffsetRangeBeforeRecopy {
-    /// Reads the file in `dir`. Returns `None` if it is missing or damaged.
-    fn load(disk: &Disk, dir: &Path) -> io::Result<Option<OffsetRangeBeforeRecopy>> {
-        let bytes = files::read_if_there(disk, &dir.join(RANGE))?;
-        let text = bytes.as_deref().and_then(checkpoint::without_checksum);
-        Ok(match text.and_then(|text| checkpoint::decode(text, checkpoint::number::<i64>)).as_deref() {
-            Some(&[from, end, epoch]) => {
-                let range =
-                    |epoch| OffsetRangeBeforeRecopy { from: Offset(from), end: Offset(end), epoch: LeaderEpoch(epoch) };
-                i32::try_from(epoch).ok().map(range)
-            }
-            _ => None,
-        })
-    }
-
-    fn store(self, disk: &Disk, dir: &Path) -> io::Result<()> {
-        let numbers = [self.from.0, self.end.0, self.epoch.0.into()];
-        disk.write_atomic(&dir.join(RANGE), &checkpoint::with_checksum(&checkpoint::encode(numbers.iter())))
     }
 }

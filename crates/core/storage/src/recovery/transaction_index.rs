@@ -119,8 +119,8 @@ fn replace(segment: &Segment, entries: &[AbortedTransaction]) -> io::Result<()> 
     segment.transactions.replace(entries)
 }
 
-/// Returns whether one of `entries` may include a transaction whose commit is among the damaged bytes of `segment`. Such
-/// an entry would also make up for a missing one, so that the index looks complete.
+/// Returns whether one of `entries` may include a transaction whose commit is among the damaged bytes of `segment`.
+/// Such an entry would also make up for a missing one, so that the index looks complete.
 fn spans_damage(segment: &Segment, size: u32, entries: &[AbortedTransaction]) -> bool {
     let (mut end, mut spans) = (0, false);
     let see = |header: &BatchHeader, position| {

@@ -182,8 +182,8 @@ impl<'a> LostMarkers<'a> {
         Ok(markers)
     }
 
-    /// Adds the markers for `commits` and `aborted` at the offsets of `gap` that `markers` leaves free. If those are too
-    /// few, the transactions go without whose real markers may follow.
+    /// Adds the markers for `commits` and `aborted` at the offsets of `gap` that `markers` leaves free. If those are
+    /// too few, the transactions go without whose real markers may follow.
     fn add(
         &mut self,
         commits: Vec<Deadline>,

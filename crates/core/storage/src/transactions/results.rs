@@ -13,6 +13,7 @@ use record::{BatchHeader, Offset, ProducerId, TransactionResult};
 
 use crate::files;
 use crate::files::checkpoint::{self, number};
+use crate::files::set_aside_range::OffsetRangeBeforeRecopy;
 
 const FILE: &str = "results";
 
@@ -82,9 +83,10 @@ impl TransactionResults {
         )
     }
 
-    /// Reads the file in `dir`. All results are unknown if it is missing or damaged.
+    /// Reads the file in `dir`. All results are unknown if it is missing, damaged or outdated.
     pub(crate) fn load(disk: &Disk, dir: &Path) -> io::Result<TransactionResults> {
-        let bytes = files::read_if_there(disk, &dir.join(FILE))?;
+        let is_current = OffsetRangeBeforeRecopy::load(disk, dir)?.is_some_and(|range| range.has_results);
+        let bytes = files::read_if_there(disk, &dir.join(FILE))?.filter(|_| is_current);
         Ok(bytes.as_deref().and_then(TransactionResults::decode).unwrap_or_else(TransactionResults::all_unknown))
     }
 

@@ -11,6 +11,7 @@ use super::compacted_logs::{Replicas, action};
 use super::returned_records::{FORGET, config, copy_of, damage_in, run_sealed};
 use super::*;
 use crate::SalvagedBatches;
+use crate::files::checkpoint;
 use crate::tests::compaction::{header, records_of};
 use crate::tests::transactions::committed;
 
@@ -291,6 +292,21 @@ fn a_salvaged_batch_is_kept_if_only_its_replica_knows_that_it_is_committed() {
         let actions = [&[Plain(2, 2)][..], &write, &[End(1, Commit)], &other].concat();
         assert_keeps_results(&actions, 4, [&[1, 2, 3], follower]);
     }
+}
+
+#[test]
+fn no_results_are_trusted_after_an_older_version_has_set_segments_aside() {
+    let (mut replicas, ..) = with_damage(&[Plain(0, 1), Write(1, 1, 1), End(1, Commit)], 3, [&[], &[0]]);
+    let (follower, disk) = (&mut replicas.logs[1], Disk::sim(replicas.sims[1].clone()));
+    follower.truncate_damage().unwrap();
+    let known = || follower.scrub().salvage(&(Offset(1)..Offset(2))).unwrap().results.len();
+    assert_eq!(known(), 1);
+
+    let path = follower.previous_dir().unwrap().join("range");
+    let bytes = crate::files::read_if_there(&disk, &path).unwrap().unwrap();
+    let numbers = checkpoint::decode(checkpoint::without_checksum(&bytes).unwrap(), checkpoint::number::<i64>).unwrap();
+    disk.write_atomic(&path, &checkpoint::with_checksum(&checkpoint::encode(numbers.iter()))).unwrap();
+    assert_eq!(known(), 0);
 }
 
 #[test]
