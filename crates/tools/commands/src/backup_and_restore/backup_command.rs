@@ -290,7 +290,11 @@ fn prune(dir: &Path, target: &PruneTarget, execute: bool, output: OutputFormat) 
 }
 
 fn summary(manifest: &Manifest) -> String {
-    let counts = counts(manifest).map(|(noun, _, number)| plural(number as u64, noun));
+    let names = BTreeSet::from_iter(manifest.topics.iter().map(|copy| &copy.name)).len();
+    let counts = counts(manifest).map(|(noun, part, number)| match part {
+        Part::Topics if names < number => format!("{number} copies of {}", plural(names as u64, noun)),
+        _ => plural(number as u64, noun),
+    });
     format!("{} in {}", size(manifest.topics.iter().map(TopicCopy::bytes).sum()), counts.join(", "))
 }
 

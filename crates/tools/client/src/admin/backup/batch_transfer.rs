@@ -292,7 +292,8 @@ fn read_fetched(
         code @ ErrorCode::CORRUPT_MESSAGE => {
             let text = format!(
                 "the broker can't read offset {}; `ottla cluster` reports a damaged segment or a lost object there or \
-                 behind it. If the oldest files were removed, `ottla topic delete-records` gives them up",
+                 behind it, and the remedy. If only the oldest files were removed, `ottla topic delete-records` gives \
+                 them up",
                 range.from
             );
             return Err(refusal(code, Some(text)));
