@@ -188,3 +188,34 @@ pub fn age_ms(at: Option<Instant>) -> i64 {
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const END: Offset = Offset(7);
+
+    /// Returns a partition that had all records at its last fetch, which was sent `age` ago.
+    fn confirmed(age: Duration) -> PartitionProgress {
+        let mut progress = PartitionProgress::default();
+        progress.confirm(Instant::now() - age, END, SourceEnds { last_stable: END, high_watermark: END });
+        progress
+    }
+
+    #[test]
+    fn records_may_have_waited_since_the_last_fetch() {
+        let status = confirmed(Duration::from_secs(3)).status(true);
+        let status = MirrorPartition { end: END, is_current: true, ..status };
+        assert!(status.lag_records() == Some(0) && status.lag_ms() >= Some(3_000), "{status:?}");
+        assert_eq!(MirrorPartition { confirmed_age_ms: 500, ..status }.lag_ms(), Some(0));
+    }
+
+    #[test]
+    fn a_delay_replaces_an_earlier_error_and_leaves_the_lag_unknown() {
+        let mut progress = confirmed(Duration::ZERO);
+        progress.fail(&LinkError::new("connection refused"));
+        progress.delay(Delay::SlowResponse, Instant::now());
+        let status = progress.status(true);
+        assert_eq!((status.problem.as_deref(), status.lag_records()), (Some(Delay::SlowResponse.text()), None));
+    }
+}

@@ -229,7 +229,7 @@ fn answers(mut broker: &TcpStream, mut client: &TcpStream, awaited: mpsc::Receiv
             Some(Fault::Unanswered) => return Ok(()),
             Some(Fault::Silent) => continue,
             Some(Fault::Slow) => {
-                harness::slow_line::write(client, &frame)?;
+                testkit::slow_line::write(client, &frame)?;
                 continue;
             }
             Some(Fault::ErrorCodeAt { from_end, code }) => {

@@ -32,7 +32,6 @@ pub mod loop_filesystem;
 pub mod revision;
 pub mod seaweed;
 pub mod share_calls;
-pub mod slow_line;
 pub mod tools;
 
 #[cfg(feature = "suites")]

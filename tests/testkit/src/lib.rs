@@ -37,6 +37,7 @@ mod registry;
 mod runner;
 #[cfg(feature = "sasl")]
 pub mod sasl_messages;
+pub mod slow_line;
 mod test_process;
 mod wait;
 

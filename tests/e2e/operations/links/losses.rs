@@ -138,6 +138,22 @@ fn a_deleted_mirror_is_reported_until_a_checkpoint_has_its_new_copy() {
 }
 
 #[test]
+fn a_failover_names_a_new_mirror_that_was_never_complete() {
+    let (mut source, target, _profiles) = with_checkpoint(BrokerPlacement::default());
+    on(&target, "link pause old");
+    on(&source, "topic create late");
+    let mut writer = Writer::start(&source, "holds-the-copy", 600_000);
+    writer.write("late", 0, &[Record::of("open")]);
+    on(&target, "link resume old");
+    until_shown(&target, "a transaction is open");
+    source.kill();
+    let said = output_of(&mut ottla(&target, &["link", "failover", "old", "--dry-run"]), b"");
+    let said = String::from_utf8(said).unwrap();
+    assert!(said.contains("any may be lost"), "{said}");
+    assert!(said.contains("without a time: `late`; the others are complete up to"), "{said}");
+}
+
+#[test]
 fn a_damaged_last_batch_is_copied_again() {
     assert_copies_damaged_end(|target| target.kill());
     assert_copies_damaged_end(|target| _ = target.stop());

@@ -30,20 +30,23 @@ pub fn losses(status: &LinkStatus) -> String {
             groups.as_deref().unwrap_or("no complete checkpoint; check the offsets with `ottla group lag`")
         ),
     ];
-    let ages = status.mirrors.iter().map(|one| (Arc::clone(&one.mirror.name), complete_age_ms(status, one)));
-    let (timed, untimed): (Vec<_>, Vec<_>) = ages.partition(|(_, age_ms)| age_ms.is_some());
-    let oldest = timed.into_iter().map(|(_, age_ms)| age_ms).max().flatten().zip(of.checkpoint_age_ms);
-    if let Some((age_ms, checkpoint_ms)) = oldest.filter(|_| !untimed.is_empty()) {
-        let names = on_one_line(&listed(&Vec::from_iter(untimed.into_iter().map(|(name, _)| name)))).to_string();
-        lines.push(format!(
-            "without a time: {names}; the others are complete up to {}",
-            moment(age_ms.max(checkpoint_ms))
-        ));
-    }
+    lines.extend(untimed_mirrors(status, &of).map(|(names, age_ms)| {
+        format!("without a time: {}; the others are complete up to {}", on_one_line(&listed(&names)), moment(age_ms))
+    }));
     lines.extend(warnings(status));
     lines.extend(lacking_records(status).iter().map(|note| format!("note: {}", on_one_line(note))));
     lines.push(format!("note: {}", uncopied_parts(status)));
     lines.join("\n")
+}
+
+/// Returns the mirrors that aren't known to have been complete, and the time since the others were. Returns `None` if
+/// either group is empty, or if records may be lost in this cluster.
+fn untimed_mirrors(status: &LinkStatus, of: &LinkSummary) -> Option<(Vec<Arc<str>>, u64)> {
+    let untimed = status.mirrors.iter().filter(|one| complete_age_ms(status, one).is_none());
+    let names = Vec::from_iter(untimed.map(|one| Arc::clone(&one.mirror.name)));
+    let age_ms = status.mirrors.iter().filter_map(|one| complete_age_ms(status, one)).max()?.max(of.checkpoint_age_ms?);
+    let is_in_doubt = status.mirrors.iter().any(|one| is_unchecked(one) || is_damaged(one));
+    (!names.is_empty() && !is_in_doubt).then_some((names, age_ms))
 }
 
 /// Returns a line for each reason why groups may skip work after a failover, or work differently.
