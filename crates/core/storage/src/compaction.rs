@@ -256,6 +256,7 @@ impl Compaction {
             if segment.transactions.has_exactly(entries.len()) {
                 continue;
             }
+            segment.judge_aborts(&entries, segment.sealed_size().unwrap_or_default())?;
             if segment.transactions.note_loss() {
                 aborted_transactions::report(segment);
             }

@@ -97,20 +97,11 @@ impl SharedLog {
 
 /// Durably lets the damaged `segment` get `size` bytes. Its entry stays, because it tells what the segment had.
 pub(crate) fn allow_size(segment: &Segment, size: u32) -> io::Result<()> {
-    change_entry(segment, |entry| InventoryEntry { size, ..entry })
-}
-
-/// Notes durably that no index of aborted transactions is complete for `segment` until it is written again.
-pub(crate) fn doubt_aborts(segment: &Segment) -> io::Result<()> {
-    change_entry(segment, |entry| InventoryEntry { aborted_bytes: u64::MAX, ..entry })
-}
-
-fn change_entry(segment: &Segment, change: impl Fn(InventoryEntry) -> InventoryEntry) -> io::Result<()> {
     let (disk, dir) = (segment.files().disk(), segment.files().dir());
     let mut inventory = Inventory::load(disk, dir)?;
-    let differs = |entry: &&mut InventoryEntry| entry.base == segment.base_offset && change(**entry) != **entry;
+    let differs = |entry: &&mut InventoryEntry| entry.base == segment.base_offset && entry.size != size;
     let Some(entry) = inventory.entries.iter_mut().find(differs) else { return Ok(()) };
-    *entry = change(*entry);
+    entry.size = size;
     inventory.store(disk, dir, Durable::Yes).map(drop)
 }
 

@@ -95,6 +95,8 @@ pub struct SealedSegment {
     pub bytes: u32,
     /// `true` if the segment is known to be damaged.
     pub is_damaged: bool,
+    /// `true` if a search for aborted transactions has met damage in the segment, which no check has located yet.
+    pub needs_check: bool,
 }
 
 impl LogReader {
@@ -107,6 +109,7 @@ impl LogReader {
             base_offset: segment.base_offset,
             bytes: segment.sealed_size().unwrap_or_default(),
             is_damaged: segment.is_damaged(),
+            needs_check: segment.is_suspect() && !segment.is_damaged(),
         };
         durable.map(describe).collect()
     }
@@ -119,6 +122,11 @@ impl LogReader {
     /// Returns whether the segment that takes the appends is known to be damaged.
     pub fn has_damaged_active_segment(&self) -> bool {
         self.segment_list().all().last().is_some_and(|active| !active.damage().is_empty())
+    }
+
+    /// Returns whether the active segment must be sealed, because it is like one that [`SealedSegment::needs_check`].
+    pub fn active_segment_needs_check(&self) -> bool {
+        self.segment_list().all().last().is_some_and(|active| active.is_suspect() && !active.is_damaged())
     }
 
     /// Returns whether the segment with `offset` is known to be damaged.
@@ -148,7 +156,7 @@ impl LogReader {
     /// Returns the number of segments that are known to be damaged, or whose files readers refuse.
     pub fn damaged_segments(&self) -> usize {
         let list = self.shared().segments.load();
-        list.all().iter().filter(|segment| segment.is_damaged() || segment.is_refused()).count()
+        list.all().iter().filter(|segment| segment.is_suspect() || segment.is_refused()).count()
     }
 }
 
@@ -184,7 +192,8 @@ impl LogScrub {
         }
         let start = self.reader.log_start_offset();
         on_disk.retain(|records| records.offsets.end > start);
-        Ok(((!on_disk.is_empty() || wrong_epoch.is_some()) && self.mark(&segment, &lost)).then_some(lost))
+        let needs_repair = !on_disk.is_empty() || wrong_epoch.is_some() || segment.transactions.is_doubtful();
+        Ok((needs_repair && self.mark(&segment, &lost)).then_some(lost))
     }
 
     /// Writes the segment at `base_offset` again: with all batches that can still be read, and those of another replica

@@ -188,7 +188,7 @@ impl Log {
     fn rebuild_aborted(&self) -> io::Result<()> {
         self.note_last_abort()?;
         let (list, end) = (self.shared.segments.load(), self.active.end(self.next_offset));
-        self.active.segment().transactions.replace(&transaction_replay::in_last(list.all(), end.position)?)
+        self.active.segment().replace_aborts(&transaction_replay::in_last(list.all(), end.position)?, end.position)
     }
 
     /// Writes a note about the index of the active segment's aborted transactions, by which a start sees whether

@@ -484,7 +484,7 @@ fn shorten_indexes(segments: &[Arc<Segment>], segment: &Segment, end: LogPositio
     segment.time_index.truncate(|entry| is_below(entry.relative_offset))?;
     match segment.transactions.truncate(end.offset) {
         Err(error) if is_loss(&error) => {
-            segment.transactions.replace(&transaction_replay::in_last(segments, end.position)?)
+            segment.replace_aborts(&transaction_replay::in_last(segments, end.position)?, end.position)
         }
         truncated => truncated,
     }

@@ -63,6 +63,9 @@ impl LogReader {
                 Ok(_) => Err(ReadError::Corrupt { segment: segment.base_offset, position: 0 }),
                 Err(error) => Err(segment.read_error(error)),
             };
+            if segment.transactions.is_doubtful() {
+                return refuse_from(Ok(Some(Offset(0))));
+            }
             if segment.is_damaged() && segment.base_offset > records.start {
                 refuse_from(returned_from(list, index, mode))?;
             }
@@ -79,14 +82,17 @@ impl LogReader {
         self.search_aborted(&self.segment_list(), records.start, records, ReadMode::MayBlock, |_, _| Ok(()))
     }
 
-    /// Returns the offsets of the damaged segments whose aborted transactions the log may not know.
+    /// Returns the offsets of the damaged segments whose aborted transactions the log may not know. Call
+    /// [`LogReader::known_aborted`] first, which finds the doubtful indexes.
     pub(crate) fn lacking_aborts(&self) -> io::Result<Vec<Range<Offset>>> {
         let (list, mut lacking) = (self.segment_list(), Vec::new());
         for pair in list.from(self.log_start_offset()).windows(2) {
-            if pair[0].is_damaged() && pair[0].may_lack_aborts(pair[1].base_offset)? {
+            if pair[0].is_suspect() && pair[0].may_lack_aborts(pair[1].base_offset)? {
                 lacking.push(pair[0].base_offset..pair[1].base_offset);
             }
         }
+        let active = list.all().last().filter(|active| active.transactions.is_doubtful());
+        lacking.extend(active.map(|active| active.base_offset..Offset(i64::MAX)));
         Ok(lacking)
     }
 
@@ -135,11 +141,13 @@ impl LogReader {
             return Err(io::ErrorKind::WouldBlock.into());
         }
         let segment = segments.last().expect("the index belongs to a segment");
-        if segment.transactions.note_loss() {
-            report(segment);
-        }
         let sealed_size = segment.sealed_size();
-        let entries = match in_last(segments, sealed_size.unwrap_or_else(|| segment.bytes_before(self.end()))) {
+        let size = sealed_size.unwrap_or_else(|| segment.bytes_before(self.end()));
+        let judge = |entries: Vec<_>| match segment.transactions.has_lost() {
+            true => Ok(entries),
+            false => segment.judge_aborts(&entries, size).map(|()| entries),
+        };
+        let entries = match in_last(segments, size).and_then(judge) {
             // Somebody has removed the batches as well.
             Err(error) if error.kind() == io::ErrorKind::NotFound && !segment.is_given_up() => {
                 segment.look_for_file();
@@ -147,6 +155,9 @@ impl LogReader {
             }
             entries => entries?,
         };
+        if segment.transactions.note_loss() {
+            report(segment);
+        }
         let is_last = pick(&entries, records, found);
         // The active segment may get more markers, so only the entries of a sealed one are final.
         if sealed_size.is_some() {

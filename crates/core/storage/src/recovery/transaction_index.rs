@@ -6,18 +6,16 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use record::{BatchHeader, Offset};
+use record::Offset;
 
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::segment_verification::damage_in;
 use crate::files::last_abort;
 use crate::files::open_files::ReadMode;
-use crate::inventory_updates;
 use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::reader::transaction_replay::{self, TransactionReplay};
 use crate::segment::Segment;
-use crate::segment::batch_scan::find_batches;
 use crate::segment::header_replay::replay;
 use crate::transactions::{AbortedTransaction, TransactionIndex, is_loss};
 
@@ -32,7 +30,7 @@ pub(super) fn check_all(
     last_size: u32,
     end: Offset,
 ) -> io::Result<()> {
-    rebuild_doubtful(opening, listing, segments, last_size)?;
+    rebuild_unvouched(opening, listing, segments, last_size)?;
     for (index, segment) in
         segments.iter().enumerate().filter(|(_, one)| listing.has_transaction_index(one.base_offset))
     {
@@ -61,27 +59,29 @@ fn note_last_abort(opening: RecoveryContext<'_>, segments: &[Arc<Segment>], note
 }
 
 /// Rebuilds the indexes that their notes don't vouch for, because somebody has put back or removed files.
-fn rebuild_doubtful(
+fn rebuild_unvouched(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
     segments: &[Arc<Segment>],
     last_size: u32,
 ) -> io::Result<()> {
-    let mut doubtful = Vec::new();
+    let mut unvouched = Vec::new();
     for (index, segment) in segments.iter().enumerate() {
         let is_read = segments.get(index + 1).map_or(last_size > 0, |next| next.base_offset > opening.start);
-        if is_read && !segment.is_damaged() && is_doubtful(listing, segment)? {
-            doubtful.push(index);
+        if is_read && !segment.is_damaged() && may_be_wrong(listing, segment)? {
+            unvouched.push(index);
         }
     }
     // Neighbours share one pass, because their snapshots may be gone too.
-    for run in doubtful.chunk_by(|one, next| one + 1 == *next) {
+    for run in unvouched.chunk_by(|one, next| one + 1 == *next) {
         let (first, end) = (run[0], run[0] + run.len());
         let mut found = transaction_replay::in_batches(&segments[..end], first, last_size)?;
         for segment in &segments[first..end] {
             let entries = found.remove(&segment.base_offset).unwrap_or_default();
-            if !entries.is_empty() || listing.has_transaction_index(segment.base_offset) {
-                replace(segment, &entries)?;
+            let base = segment.base_offset;
+            let was_listed = listing.inventory.within(&(base..base + 1)).iter().any(|had| had.aborted_bytes > 0);
+            if !entries.is_empty() || was_listed || listing.has_transaction_index(base) {
+                replace(segment, &entries, segment.sealed_size().unwrap_or(last_size))?;
             }
         }
     }
@@ -89,7 +89,7 @@ fn rebuild_doubtful(
 }
 
 /// Returns whether the index of `segment` may belong to another version of it, or be gone together with its note.
-fn is_doubtful(listing: &LogFileListing, segment: &Segment) -> io::Result<bool> {
+fn may_be_wrong(listing: &LogFileListing, segment: &Segment) -> io::Result<bool> {
     let base = segment.base_offset;
     // As in Kafka, a missing offset index stands for all indexes.
     if listing.indexes.binary_search(&base).is_err() && !listing.has_transaction_index(base) {
@@ -106,31 +106,14 @@ fn is_doubtful(listing: &LogFileListing, segment: &Segment) -> io::Result<bool> 
     }
 }
 
-fn replace(segment: &Segment, entries: &[AbortedTransaction]) -> io::Result<()> {
+fn replace(segment: &Segment, entries: &[AbortedTransaction], size: u32) -> io::Result<()> {
     tracing::warn!(
         log = segment.files().name(),
         segment = segment.base_offset.0,
         entries = entries.len(),
         "the index of aborted transactions was missing or damaged, and has been rebuilt from the batches"
     );
-    if !entries.is_empty() && segment.sealed_size().is_some_and(|size| spans_damage(segment, size, entries)) {
-        inventory_updates::doubt_aborts(segment)?;
-    }
-    segment.transactions.replace(entries)
-}
-
-/// Returns whether one of `entries` may include a transaction whose commit is among the damaged bytes of `segment`.
-/// Such an entry would also make up for a missing one, so that the index looks complete.
-fn spans_damage(segment: &Segment, size: u32, entries: &[AbortedTransaction]) -> bool {
-    let (mut end, mut spans) = (0, false);
-    let see = |header: &BatchHeader, position| {
-        let is_around =
-            |one: &AbortedTransaction| (one.first_offset + 1..=one.last_offset).contains(&header.base_offset);
-        spans |= position > end && entries.iter().any(is_around);
-        end = position + header.total_len() as u32;
-    };
-    let offsets = segment.base_offset..segment.offset_limit();
-    segment.log().and_then(|file| find_batches(&*file, 0, size, offsets, true, see)).is_err() || spans
+    segment.replace_aborts(entries, size)
 }
 
 /// Checks the index of the last one of `segments`, which has `size` bytes and ends at the offset `end`. Rebuilds the
@@ -138,7 +121,7 @@ fn spans_damage(segment: &Segment, size: u32, entries: &[AbortedTransaction]) ->
 pub(super) fn check_last(segments: &[Arc<Segment>], size: u32, end: Offset) -> io::Result<()> {
     let segment = segments.last().expect("a log has a segment");
     match segment.transactions.check(end) {
-        Err(error) if is_loss(&error) => replace(segment, &transaction_replay::in_last(segments, size)?)?,
+        Err(error) if is_loss(&error) => replace(segment, &transaction_replay::in_last(segments, size)?, size)?,
         checked => checked?,
     }
     segment.transactions.close();

@@ -167,7 +167,7 @@ impl<'a> TransactionEvidence<'a> {
         let SegmentRepair { reader, lost, end, .. } = *self.repair;
         let later = reader.segment_list();
         lost.iter().any(|lost| lost.offsets.start.max(offsets.start) < lost.offsets.end.min(offsets.end))
-            || later.from(end).iter().any(|segment| segment.base_offset < offsets.end && segment.is_damaged())
+            || later.from(end).iter().any(|segment| segment.base_offset < offsets.end && segment.is_suspect())
     }
 
     /// Returns whether the producer of `batch` aborts a later transaction below `end`.

@@ -41,6 +41,11 @@ impl Segment {
         !self.damage.is_empty() || self.missing().is_some()
     }
 
+    /// Returns whether the segment is damaged, or its index of aborted transactions has been made from damaged batches.
+    pub(crate) fn is_suspect(&self) -> bool {
+        self.is_damaged() || self.transactions.is_doubtful()
+    }
+
     /// Returns the damaged bytes, and then a damage without bytes if batches are missing at the end.
     pub(crate) fn losses(&self) -> impl Iterator<Item = Damage> {
         let end = self.sealed_size().filter(|_| self.missing() == Some(MissingBatches::AtEnd));
@@ -81,10 +86,11 @@ impl Segment {
             return Ok(true);
         }
         let inventory = Inventory::load(self.files.disk(), self.files.dir())?;
-        let Some(entries) = inventory.covering(&(self.base_offset..end)) else { return Ok(self.missing().is_some()) };
-        match entries.iter().try_for_each(|entry| self.check_index(entry)) {
+        let listed = inventory.covering(&(self.base_offset..end));
+        let checked = listed.into_iter().flatten().try_for_each(|entry| self.check_index(entry));
+        match checked.and_then(|()| self.transactions.has_any()) {
             Err(error) if is_loss(&error) || is_unreadable(&error) => Ok(true),
-            checked => checked.map(|()| false),
+            checked => checked.map(|_| self.transactions.is_doubtful() || listed.is_none() && self.missing().is_some()),
         }
     }
 

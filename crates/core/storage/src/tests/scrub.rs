@@ -7,6 +7,7 @@ mod deleted_keys;
 mod lost_markers;
 mod missed_repairs;
 mod missing_batches;
+mod rebuilt_indexes;
 mod returned_files;
 mod returned_records;
 mod unseen_batches;

@@ -122,6 +122,8 @@ pub(crate) struct TransactionIndex {
     is_unsynced: AtomicBool,
     /// `true` once somebody has noticed that the file has lost entries.
     has_lost: AtomicBool,
+    /// `true` if the entries come from damaged batches. Only a new version of the segment ends that.
+    is_doubtful: AtomicBool,
     /// The entries of a sealed segment, if the file has lost some. They count instead of the file.
     found: OnceLock<Box<[AbortedTransaction]>>,
     /// `true` if the file was written anew after `found` was set.
@@ -143,6 +145,7 @@ impl TransactionIndex {
             noted: AtomicU32::new(0),
             is_unsynced: AtomicBool::new(false),
             has_lost: AtomicBool::new(false),
+            is_doubtful: AtomicBool::new(false),
             found: OnceLock::new(),
             is_found_outdated: AtomicBool::new(false),
         }
@@ -150,7 +153,17 @@ impl TransactionIndex {
 
     /// Returns whether somebody has looked at the file and found no entries, and none was added since.
     pub(crate) fn is_known_to_be_empty(&self) -> bool {
-        self.count.load(Ordering::Relaxed) == 0
+        self.count.load(Ordering::Acquire) == 0 && !self.is_doubtful()
+    }
+
+    /// Returns whether the entries are known to come from damaged batches. The first look at the file finds that out.
+    pub(crate) fn is_doubtful(&self) -> bool {
+        self.is_doubtful.load(Ordering::Relaxed)
+    }
+
+    /// Notes that the next entries come from damaged batches.
+    pub(crate) fn doubt(&self) {
+        self.is_doubtful.store(true, Ordering::Relaxed);
     }
 
     /// Returns whether nobody has looked at the file yet.
@@ -222,7 +235,7 @@ impl TransactionIndex {
     pub(crate) fn replace(&self, entries: &[AbortedTransaction]) -> io::Result<()> {
         let bytes = encode(entries);
         // If a crash or a full disk interrupts this, the note tells that the file is not complete.
-        let note = TxnIndexChecksum::of(entries.len(), &bytes);
+        let note = TxnIndexChecksum { is_doubtful: self.is_doubtful(), ..TxnIndexChecksum::of(entries.len(), &bytes) };
         self.file.disk().write_atomic(&self.file.beside(files::TXN_NOTE), &note.encode())?;
         self.noted.store(note.entries, Ordering::Relaxed);
         let file = self.file.create()?;
@@ -287,7 +300,10 @@ impl TransactionIndex {
     /// Makes `entries` count instead of the file, like [`TransactionIndex::remember`], and notes them beside the file,
     /// so that the next start rebuilds it.
     pub(crate) fn remember_and_note(&self, entries: Vec<AbortedTransaction>) -> io::Result<()> {
-        let note = TxnIndexChecksum::of(entries.len(), &encode(&entries));
+        let note = TxnIndexChecksum {
+            is_doubtful: self.is_doubtful(),
+            ..TxnIndexChecksum::of(entries.len(), &encode(&entries))
+        };
         self.remember(entries);
         files::replace(self.file.disk(), &self.file.beside(files::TXN_NOTE), &note.encode(), Durable::No)
     }
@@ -321,7 +337,7 @@ impl TransactionIndex {
 
     /// Writes a note about the first `entries` entries of the file.
     fn write_note(&self, entries: u32) -> io::Result<()> {
-        let note = TxnIndexChecksum { entries, checksum: self.checksum(entries)? };
+        let note = TxnIndexChecksum { entries, checksum: self.checksum(entries)?, is_doubtful: self.is_doubtful() };
         let (disk, path) = (self.file.disk(), self.file.beside(files::TXN_NOTE));
         match files::replace(disk, &path, &note.encode(), Durable::No) {
             // No note is better than a wrong one.
@@ -372,7 +388,8 @@ impl TransactionIndex {
 
     /// Returns whether the index has entries, or has lost some.
     pub(crate) fn has_had_any(&self) -> io::Result<bool> {
-        self.has_any().or_else(|error| if is_loss(&error) { Ok(true) } else { Err(error) })
+        let has_any = self.has_any().or_else(|error| if is_loss(&error) { Ok(true) } else { Err(error) })?;
+        Ok(has_any || self.is_doubtful())
     }
 
     /// Returns the size of the file in bytes; 0 if there is none.
@@ -417,6 +434,7 @@ impl TransactionIndex {
         }
         let note = files::read_if_there(self.file.disk(), &self.file.beside(files::TXN_NOTE))?;
         if let Some(note) = note.as_deref().and_then(TxnIndexChecksum::decode) {
+            self.is_doubtful.fetch_or(note.is_doubtful, Ordering::Relaxed);
             // Entries are appended between two notes, so the file may have more than the note says, but never fewer.
             if count < note.entries || self.checksum(note.entries)? != note.checksum {
                 return Err(damaged());

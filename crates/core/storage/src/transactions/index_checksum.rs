@@ -8,6 +8,9 @@
 //!                         2 2774127263     a number of entries at the start of the index, and their checksum
 //! ```
 //!
+//! A second line `0 0` says that the index is *doubtful*: it was rebuilt from damaged batches, so it may lack aborts or
+//! include committed transactions. Versions before 0.40 ignore that line.
+//!
 //! A note is written when its segment is sealed, with each snapshot of the producers, and when the log is closed. It is
 //! not synced. If it contradicts the index, the batches decide, so a wrong note costs only time. Without a note the
 //! index counts as whole: Apache Kafka and earlier versions write none.
@@ -22,6 +25,7 @@ pub(crate) struct TxnIndexChecksum {
     pub(crate) entries: u32,
     /// The CRC-32C of the CRC-32Cs of the entries' pieces, each of [`PIECE_BYTES`].
     pub(crate) checksum: u32,
+    pub(crate) is_doubtful: bool,
 }
 
 /// The number of bytes of an index whose checksum is computed at a time, so that a long index is never in memory as a
@@ -32,22 +36,27 @@ impl TxnIndexChecksum {
     /// Returns the note for an index with `entries` entries, which are encoded in `bytes`.
     pub(crate) fn of(entries: usize, bytes: &[u8]) -> TxnIndexChecksum {
         let sums: Vec<u8> = bytes.chunks(PIECE_BYTES).flat_map(|piece| crc32c(piece).to_be_bytes()).collect();
-        TxnIndexChecksum { entries: u32::try_from(entries).unwrap_or(u32::MAX), checksum: crc32c(&sums) }
+        TxnIndexChecksum {
+            entries: u32::try_from(entries).unwrap_or(u32::MAX),
+            checksum: crc32c(&sums),
+            is_doubtful: false,
+        }
     }
 
     /// Returns the content of the file with this note.
     pub(crate) fn encode(self) -> Vec<u8> {
-        let line = format!("{} {}", self.entries, self.checksum);
-        checkpoint::with_checksum(&checkpoint::encode([line].iter()))
+        let mut lines = vec![format!("{} {}", self.entries, self.checksum)];
+        lines.extend(self.is_doubtful.then(|| "0 0".to_owned()));
+        checkpoint::with_checksum(&checkpoint::encode(lines.iter()))
     }
 
     /// Returns the note in a file, or `None` if the file is damaged.
     pub(crate) fn decode(bytes: &[u8]) -> Option<TxnIndexChecksum> {
-        let notes = checkpoint::decode(checkpoint::without_checksum(bytes)?, |line| {
+        let lines = checkpoint::decode(checkpoint::without_checksum(bytes)?, |line| {
             let (entries, checksum) = line.split_once(' ')?;
-            Some(TxnIndexChecksum { entries: checkpoint::number(entries)?, checksum: checkpoint::number(checksum)? })
+            checkpoint::number(entries).zip(checkpoint::number(checksum))
         })?;
-        notes.first().copied()
+        lines.first().map(|&(entries, checksum)| TxnIndexChecksum { entries, checksum, is_doubtful: lines.len() > 1 })
     }
 }
 

@@ -191,7 +191,8 @@ impl Scrubber {
             let log = partition.reader().log_name();
             // Somebody has met damage, and could not locate all of it.
             let is_suspect = partition.cleaning().take_suspicion();
-            if is_suspect && partition.cleaning().take_active_suspicion() {
+            let is_active_suspect = is_suspect && partition.cleaning().take_active_suspicion();
+            if is_active_suspect || partition.reader().active_segment_needs_check() {
                 partition.seal_for_scrub();
             }
             suspects.extend(partition.cleaning().awaits_check().then(|| Arc::clone(&partition)));
@@ -202,7 +203,8 @@ impl Scrubber {
             due.extend(active_at.map(|at| (at, Arc::clone(&partition), end.segment)));
             for segment in partition.reader().sealed_segments() {
                 bytes += u64::from(segment.bytes);
-                let is_due = is_suspect || unchecked.contains(&key(&partition, segment.base_offset));
+                let is_due =
+                    is_suspect || segment.needs_check || unchecked.contains(&key(&partition, segment.base_offset));
                 let at = window.due_at(&log, segment.base_offset).or(is_due.then_some(now));
                 if let Some(at) = at.filter(|_| !segment.is_damaged) {
                     due.push((at, Arc::clone(&partition), segment.base_offset));

@@ -8,6 +8,7 @@ use record::{Batch, ReplicatedBatches, TransactionMarker};
 
 use super::compacted_logs::Action::{self, Compact, Damage, End, Plain, Write};
 use super::compacted_logs::{Replicas, action};
+use super::rebuilt_indexes::{LOSSES, lose_indexes};
 use super::returned_records::{FORGET, config, copy_of, damage_in, run_sealed};
 use super::*;
 use crate::SalvagedBatches;
@@ -17,7 +18,7 @@ use crate::tests::transactions::committed;
 
 /// The way in which the leader gets the follower's batches.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Source {
+pub(super) enum Source {
     Served,
     /// Salvage alone, as from a follower whose high watermark is behind.
     Salvaged,
@@ -28,7 +29,7 @@ enum Source {
 }
 
 /// Repairs the first log uncleanly with the second one, and returns the announcements.
-fn repair_leader(
+pub(super) fn repair_leader(
     Replicas { logs: [leader, follower], now, .. }: &mut Replicas,
     is_compacted: bool,
     how: Source,
@@ -100,7 +101,7 @@ fn assert_keeps_results_if(how: Source, actions: &[Action], segment_len: usize, 
 }
 
 /// Returns both damaged logs, one that was neither damaged nor compacted, and whether there was a compaction.
-fn with_damage(actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) -> (Replicas, Log, bool) {
+pub(super) fn with_damage(actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) -> (Replicas, Log, bool) {
     let (mut replicas, mut whole) = (Replicas::with(&config()), Replicas::with(&config()));
     let actions = [actions, &[End(1, Abort), End(2, Commit), End(3, Abort), Plain(8, 1)]].concat();
     for segment in actions.chunks(segment_len) {
@@ -152,9 +153,10 @@ fn assert_repairs_keep(how: Source, replicas: &mut Replicas, is_compacted: bool,
 /// Checks the repairs if the log with the number `forgetful` has also lost the indexes of its damaged segments. They
 /// must keep the committed records of the other log, and show no aborted one.
 fn assert_needs_no_index(forgetful: usize, actions: &[Action], segment_len: usize, damaged: [&[i64]; 2]) {
-    for how in [Source::Served, Source::Salvaged, Source::SetAside] {
+    let sources = [Source::Served, Source::Salvaged, Source::SetAside];
+    for (how, loss) in sources.into_iter().flat_map(|how| LOSSES.map(|loss| (how, loss))) {
         let (mut replicas, whole, is_compacted) = with_damage(actions, segment_len, damaged);
-        lose_indexes(&mut replicas, forgetful);
+        lose_indexes(&mut replicas, forgetful, loss);
         let needed = needed_records(&whole, &replicas.logs[1 - forgetful..][..1]);
         let (before, (visible, end)) = (describe_intact(&replicas), committed(&whole.reader()));
         if forgetful == 1 && how == Source::Served {
@@ -171,21 +173,8 @@ fn assert_needs_no_index(forgetful: usize, actions: &[Action], segment_len: usiz
         let lost = Vec::from_iter(needed.iter().filter(|offset| !seen.contains(offset)));
         let aborted = Vec::from_iter(seen.iter().filter(has_records).filter(|offset| !visible.contains(offset)));
         let batches = describe_log(&replicas.logs[0]);
-        assert_eq!((lost, aborted, stable), (vec![], vec![], end), "{how:?}: {before} give {batches}");
+        assert_eq!((lost, aborted, stable), (vec![], vec![], end), "{how:?}, {loss:?}: {before} give {batches}");
     }
-}
-
-fn lose_indexes(replicas: &mut Replicas, number: usize) {
-    let (log, sim) = (&mut replicas.logs[number], &mut replicas.sims[number]);
-    let damaged = log.reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged);
-    log.dir().write_checkpoints().unwrap();
-    std::mem::replace(log, create(&SimDisk::new(), config())).close().unwrap();
-    for path in damaged.map(|segment| first_segment().with_file_name(format!("{:020}.txnindex", segment.base_offset.0)))
-    {
-        let _ = Disk::sim(sim.clone()).open(&path, OpenMode::ReadWrite).map(|file| file.set_len(0));
-    }
-    *sim = sim.fork_after_process_crash();
-    *log = open(sim, config(), LastShutdown::Clean);
 }
 
 /// Returns the offsets of the last committed values in the whole `log` that one of the `replicas` has intact.

@@ -1,0 +1,158 @@
+//! Tests indexes of aborted transactions that are lost, and made again from damaged batches.
+
+use record::ReplicatedBatches;
+use record::TransactionResult::{Abort, Commit};
+
+use super::both_damaged::{Source, repair_leader, with_damage};
+use super::compacted_logs::Action::{self, Compact, End, Plain, Write};
+use super::compacted_logs::Replicas;
+use super::returned_records::config;
+use super::*;
+use crate::files;
+use crate::tests::transactions::committed;
+
+/// The files that are gone with the indexes of the damaged segments.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Loss {
+    OnlyIndexes,
+    /// The lists of damaged bytes, as before any check.
+    AlsoDamage,
+    /// The same and the inventory, as after a run of Kafka.
+    AlsoInventory,
+}
+
+pub(super) const LOSSES: [Loss; 3] = [Loss::OnlyIndexes, Loss::AlsoDamage, Loss::AlsoInventory];
+
+/// The abort at offset 2 is the marker that the tests damage.
+const ABORTED: [Action; 6] = [Plain(0, 1), Write(1, 1, 1), End(1, Abort), Write(1, 2, 1), End(1, Commit), Plain(3, 1)];
+
+/// Restarts the log with this `number` without the indexes of its damaged segments.
+pub(super) fn lose_indexes(replicas: &mut Replicas, number: usize, loss: Loss) {
+    let damaged = replicas.logs[number].reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged);
+    let dir = first_segment().with_file_name("");
+    let mut paths = Vec::from_iter((loss == Loss::AlsoInventory).then(|| dir.join(files::INVENTORY)));
+    for segment in damaged {
+        paths.push(files::path(&dir, segment.base_offset, files::TXN_INDEX));
+        paths.extend((loss != Loss::OnlyIndexes).then(|| files::path(&dir, segment.base_offset, files::DAMAGE)));
+    }
+    restart_without(replicas, number, &paths);
+}
+
+fn restart_without(replicas: &mut Replicas, number: usize, paths: &[PathBuf]) {
+    let (log, sim) = (&mut replicas.logs[number], &mut replicas.sims[number]);
+    log.dir().write_checkpoints().unwrap();
+    std::mem::replace(log, create(&SimDisk::new(), config())).close().unwrap();
+    for path in paths {
+        let _ = Disk::sim(sim.clone()).remove_file(path);
+    }
+    *sim = sim.fork_after_process_crash();
+    *log = open(sim, config(), LastShutdown::Clean);
+}
+
+/// Checks that no consumer of committed records gets those at offset 1, and that the damage is reported.
+#[track_caller]
+fn assert_holds_back(log: &Log) {
+    let reader = log.reader();
+    let read = reader.read_committed(Offset(1), ReadOptions::up_to(reader.last_stable(reader.end())));
+    let aborted = read.map(|read| read.map(|(_, aborted)| aborted));
+    assert!(matches!(aborted, Err(ReadError::Corrupt { .. })), "{aborted:?}");
+    let first = reader.sealed_segments().first().is_some_and(|first| first.is_damaged || first.needs_check);
+    assert!(reader.damaged_segments() == 1 && (first || reader.active_segment_needs_check()));
+}
+
+/// Returns two logs with [`ABORTED`] in their active segments. The first one has damage in the abort marker.
+fn with_unnoticed_damage() -> Replicas {
+    let mut replicas = Replicas::with(&config());
+    ABORTED[..4].iter().for_each(|action| replicas.run(*action));
+    let reader = replicas.logs[0].reader();
+    let (_, marker) = reader.read_at(Offset(2), ReadOptions::up_to(reader.end())).unwrap().unwrap();
+    let file = Disk::sim(replicas.sims[0].clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap();
+    file.write_all_at(b"bad", marker.position + 65).unwrap();
+    replicas
+}
+
+#[test]
+fn no_abort_becomes_a_commit_if_all_replicas_have_lost_it() {
+    for loss in LOSSES {
+        let (mut replicas, ..) = with_damage(&ABORTED, 6, [&[2], &[2]]);
+        for number in 0..2 {
+            lose_indexes(&mut replicas, number, loss);
+            assert_holds_back(&replicas.logs[number]);
+            restart_without(&mut replicas, number, &[]);
+        }
+        repair_leader(&mut replicas, false, Source::Salvaged);
+        assert_eq!(committed(&replicas.logs[0].reader()).0[..3], [0, 3, 5], "{loss:?}");
+    }
+}
+
+#[test]
+fn consumers_wait_for_the_repair_of_a_segment_that_has_lost_an_abort_twice() {
+    for (is_sealed, restarts) in [(false, false), (false, true), (true, false), (true, true)] {
+        let mut replicas = with_unnoticed_damage();
+        let seal = |log: &mut Log| (log.seal().unwrap(), log.flush().unwrap());
+        replicas.logs.iter_mut().filter(|_| is_sealed).for_each(|log| _ = seal(log));
+        let index = first_segment().with_extension(files::TXN_INDEX);
+        if restarts {
+            restart_without(&mut replicas, 0, &[index]);
+        } else {
+            Disk::sim(replicas.sims[0].clone()).open(&index, OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
+        }
+        assert_holds_back(&replicas.logs[0]);
+
+        replicas.run(End(1, Commit));
+        replicas.logs.iter_mut().for_each(|log| _ = seal(log));
+        assert_eq!(check_all(&replicas.logs[0]).len(), 1);
+        let source = replica(replicas.logs[1].reader());
+        let run = repair_run(&replicas.logs[0], &source, NOW);
+        repair_as_follower(&mut replicas.logs[0], run, |scrub, run| scrub.repair(Offset(0), run)).unwrap();
+        assert_eq!(committed(&replicas.logs[0].reader()).0, [0, 3], "{is_sealed}, {restarts}");
+        restart_without(&mut replicas, 0, &[]);
+        assert_eq!(
+            (committed(&replicas.logs[0].reader()).0, replicas.logs[0].reader().damaged_segments()),
+            (vec![0, 3], 0)
+        );
+    }
+}
+
+#[test]
+fn a_doubtful_index_is_made_again_when_the_damage_is_gone() {
+    let mut replicas = with_unnoticed_damage();
+    replicas.logs[0].seal().unwrap();
+    restart_without(&mut replicas, 0, &[first_segment().with_extension(files::TXN_INDEX)]);
+    let intact = replicas.logs[1].reader().read_bytes(Offset(0), u32::MAX).unwrap();
+    let file = Disk::sim(replicas.sims[0].clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap();
+    file.write_all_at(&intact, 0).unwrap();
+
+    assert_eq!(check_all(&replicas.logs[0]), [(Offset(0), vec![])]);
+    let run = repair_run(&replicas.logs[0], &|_| Err(io::ErrorKind::NotFound.into()), NOW);
+    repair_as_follower(&mut replicas.logs[0], run, |scrub, run| scrub.repair(Offset(0), run)).unwrap();
+    assert_eq!((committed(&replicas.logs[0].reader()).0, replicas.logs[0].reader().damaged_segments()), (vec![0], 0));
+}
+
+#[test]
+fn a_replica_without_its_index_knows_the_commit_behind_a_gap_of_its_compaction() {
+    let rest = [End(2, Abort), Write(1, 1, 1), Plain(2, 1), Plain(3, 1), Plain(4, 1), End(1, Commit), Plain(4, 2)];
+    let actions = [&[Write(2, 5, 1)][..], &rest, &[Compact(0, 0), Compact(1, 0)]].concat();
+    // The commit is in the same segment, or in the next one.
+    for segment_len in [8, 6] {
+        let (mut replicas, ..) = with_damage(&actions, segment_len, [&[1, 2], &[1]]);
+        (0..2).for_each(|number| lose_indexes(&mut replicas, number, Loss::OnlyIndexes));
+        repair_leader(&mut replicas, true, Source::Salvaged);
+        assert!(committed(&replicas.logs[0].reader()).0.contains(&2), "{segment_len}");
+    }
+}
+
+#[test]
+fn a_follower_that_copies_its_log_again_tells_the_results_behind_its_old_damage() {
+    let writes = [Plain(0, 1), Write(1, 1, 1), Plain(2, 1), Write(1, 3, 1), End(1, Commit), End(2, Abort)];
+    let actions = [&[Write(2, 4, 1)][..], &writes].concat();
+    let (mut replicas, ..) = with_damage(&actions, 7, [&[5], &[1, 3, 5]]);
+    lose_indexes(&mut replicas, 0, Loss::AlsoInventory);
+    let [leader, follower] = &mut replicas.logs;
+    check_all(leader);
+    follower.truncate_damage().unwrap();
+    let copied = leader.scrub().salvage(&(Offset(1)..Offset(5))).unwrap().bytes;
+    follower.append_as_follower(&ReplicatedBatches::check(&copied).unwrap(), NOW).unwrap();
+    repair_leader(&mut replicas, false, Source::Salvaged);
+    assert_eq!(committed(&replicas.logs[0].reader()).0[..4], [1, 2, 3, 4]);
+}
