@@ -78,7 +78,7 @@ async fn follow(source: &Source, selection: &Selection, interval: Duration) {
         let read = read.await;
         let (due, image) = (began + if is_hurried { STEP } else { interval }, cx.image());
         // If reading takes longer than the interval, the cut would otherwise be applied only after the next one.
-        let patient_until = Instant::now() + (began.elapsed() / 2).min(APPLY_WITHIN);
+        let patient_until = Instant::now() + began.elapsed().min(APPLY_WITHIN);
         // Also without the source: the mirrors may have reached a cut just before it has failed.
         loop {
             note(source, read.clone().and(checkpoints.advance().await));

@@ -143,6 +143,9 @@ impl Stream {
             }
             self.append(&places, fetched).await?;
             places.iter().for_each(|at| self.partitions[*at].confirm(sent, bytes == 0));
+        } else if !fetched.throttle.is_zero() {
+            // Kafka refuses each fetch that would exceed the quota, perhaps with many short pauses.
+            self.partitions.iter().for_each(|one| one.delay(Delay::Quota, Instant::now()));
         }
         self.pause(Delay::Quota, pause).await;
         Ok(())

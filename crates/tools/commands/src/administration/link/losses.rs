@@ -21,7 +21,9 @@ pub fn losses(status: &LinkStatus) -> String {
     let missing = of
         .missing_records
         .map(|count| format!("{} at the last complete fetch; later records are not counted", plural(count, "offset")));
-    let groups = of.checkpoint_age_ms.map(|ms| format!("offsets of {}; groups repeat their work since", moment(ms)));
+    let groups = of
+        .checkpoint_age_ms
+        .map(|ms| format!("offsets of {}; groups repeat their work since, and newer ones have none", moment(ms)));
     let mut lines = vec![
         format!("records: {}", records.as_deref().unwrap_or("not known to be complete at any time; any may be lost")),
         format!("missing: {}", missing.as_deref().unwrap_or("unknown")),
