@@ -272,6 +272,7 @@ impl LogScrub {
         } else {
             (vec![LostRecords::all_of(&segment, end)], None)
         };
+        let segment = if uses_file { self.with_all_marked(segment, &lost)? } else { segment };
         let LogScrub { reader, dir, config, last_batches, epochs, .. } = self;
         let compacted_to = dir.compacted_to(&reader.log_name())?.unwrap_or_default();
         let given_up = &repair_list::offsets(dir.disk(), segment.files().dir())?;
@@ -293,6 +294,23 @@ impl LogScrub {
             has_transactions: self.has_transactions,
             still_open: &self.open_transactions,
         })
+    }
+
+    /// Returns `segment`, or its new value if some of the `lost` records were not marked yet. No check reads a segment
+    /// that is known to be damaged, and a repair would stop at such bytes.
+    fn with_all_marked(&self, segment: Arc<Segment>, lost: &[LostRecords]) -> Result<Arc<Segment>, SegmentRepairError> {
+        let is_marked = |LostRecords { positions, .. }: &LostRecords| {
+            positions.is_empty()
+                || segment
+                    .damage()
+                    .iter()
+                    .any(|known| known.position <= positions.start && positions.end <= known.end())
+        };
+        if segment.is_overwritten() || segment.is_removed() || lost.iter().all(is_marked) {
+            return Ok(segment);
+        }
+        let marked = self.mark(&segment, lost).then(|| self.find(segment.base_offset)).flatten();
+        marked.map(|(marked, _)| marked).ok_or(SegmentRepairError::GivenUp)
     }
 
     /// Returns the sealed segment at `base_offset` with the base offset of the next one, if all its records are on

@@ -284,6 +284,29 @@ fn a_salvaged_batch_is_kept_if_only_its_replica_knows_that_it_is_committed() {
 }
 
 #[test]
+fn a_repair_finds_further_damage_in_its_own_segment() {
+    let actions = [Write(1, 0, 1), Plain(1, 1), End(1, Commit), Plain(2, 1), Plain(3, 1)];
+    for is_unclean in [false, true] {
+        let (mut replicas, whole, _) = with_damage(&actions, 5, [&[3], if is_unclean { &[3] } else { &[] }]);
+        let file = Disk::sim(replicas.sims[0].clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap();
+        file.write_all_at(&[0; 30], 0).unwrap();
+        let [log, other] = &mut replicas.logs;
+        let (source, scrub) = (replica(other.reader()), other.scrub());
+        let run = SegmentRepairOptions { is_compacted: true, ..repair_run(log, &source, NOW) };
+        repair_as_follower(log, run, |own, run| match is_unclean {
+            true => {
+                let run = SegmentRepairOptions { replica: &|_| Err(io::ErrorKind::NotFound.into()), ..*run };
+                own.repair_uncleanly(Offset(0), &run, &|offsets| scrub.salvage(offsets), &|_| Ok(())).map(drop)
+            }
+            false => own.repair(Offset(0), run).map(drop),
+        })
+        .unwrap();
+        let expected = committed(&whole.reader()).0.into_iter().filter(|offset| !is_unclean || *offset != 3);
+        assert_eq!(committed(&log.reader()).0, Vec::from_iter(expected));
+    }
+}
+
+#[test]
 fn no_results_are_trusted_after_an_older_version_has_set_segments_aside() {
     let (mut replicas, ..) = with_damage(&[Plain(0, 1), Write(1, 1, 1), End(1, Commit)], 3, [&[], &[0]]);
     let (follower, disk) = (&mut replicas.logs[1], Disk::sim(replicas.sims[1].clone()));

@@ -17,7 +17,7 @@ pub(super) enum Loss {
     OnlyIndexes,
     /// The lists of damaged bytes, as before any check.
     AlsoDamage,
-    /// The same and the inventory, as after a run of Kafka.
+    /// The lists of damaged bytes and the inventory, as after a run of Kafka.
     AlsoInventory,
 }
 
