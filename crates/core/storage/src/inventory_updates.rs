@@ -52,12 +52,17 @@ impl SharedLog {
         for pair in list.all().windows(2).filter(|pair| !leaving.contains(&pair[0].base_offset)) {
             let (segment, end) = (&pair[0], pair[1].base_offset);
             let listed = old.within(&(segment.base_offset..end));
+            let first_own = entries.len();
             if segment.is_overwritten() {
                 entries.extend(overwritten_entries(segment.base_offset..end, listed));
             } else if segment.is_damaged() {
                 entries.extend(damaged_entries(segment, listed));
             } else if !segment.is_removed() && (end <= durable_end || !listed.is_empty()) {
                 entries.push(entry(segment, end, listed.first())?);
+            }
+            // The doubt must outlast the note beside the index.
+            if let Some(own) = entries.get_mut(first_own).filter(|_| segment.transactions.is_doubtful()) {
+                own.aborted_bytes = u64::MAX;
             }
         }
         if entries.is_empty() && old.entries.is_empty() {

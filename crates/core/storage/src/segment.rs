@@ -24,6 +24,7 @@ pub(crate) mod removed_batches;
 pub(crate) mod rename_for_deletion;
 pub(crate) mod roll;
 mod unwritten_entries;
+pub(crate) mod verified_parts;
 
 use std::io;
 use std::sync::atomic::AtomicU32;
@@ -57,6 +58,8 @@ pub(crate) struct Segment {
     missing: OnceLock<Option<MissingBatches>>,
     /// The first offset of the oldest transaction whose result may be lost with batches of this segment.
     pub(crate) doubtful_from: OnceLock<Option<Offset>>,
+    /// The first offset of the oldest transaction that is open at damaged bytes of this segment.
+    pub(crate) open_at_damage: OnceLock<Option<Offset>>,
     /// The position of the batches that were salvaged last. It stands in for the index of an overwritten file.
     pub(crate) salvaged_at: AtomicU32,
     examined: ExaminedLengths,
@@ -162,6 +165,7 @@ impl Segment {
             damage: Box::default(),
             missing: OnceLock::new(),
             doubtful_from: OnceLock::new(),
+            open_at_damage: OnceLock::new(),
             salvaged_at: AtomicU32::new(0),
             examined: ExaminedLengths::default(),
             size: OnceLock::new(),
@@ -184,6 +188,7 @@ impl Segment {
             damage: Box::default(),
             missing: OnceLock::new(),
             doubtful_from: OnceLock::new(),
+            open_at_damage: OnceLock::new(),
             salvaged_at: AtomicU32::new(0),
             examined: ExaminedLengths::default(),
             size: OnceLock::new(),

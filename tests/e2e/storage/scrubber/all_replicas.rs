@@ -305,6 +305,34 @@ fn a_compacted_leader_takes_a_committed_record_whose_marker_the_followers_have_s
 }
 
 #[test]
+fn replicas_without_their_indexes_repair_each_others_abort_markers() {
+    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let topic = nodes.create("aborted", &["--partitions", "1"]);
+    let leader = Connection::open(nodes.node(nodes.partitions(&topic)[0].leader));
+    let coordinator = Connection::open(nodes.node(coordinator_of(&mut nodes.connection(), "writer")));
+    let mut writer = Writer::with(coordinator, leader, "writer", 600_000);
+    for _ in 1..=3 {
+        writer.write(&topic, 0, &[Record::of("aborted")]);
+        writer.abort();
+    }
+    links::write(nodes.running(), &topic, "plain");
+    nodes.until_in_sync(&topic);
+    (1..=3).for_each(|id| nodes.node_mut(id).kill());
+    for (id, marker) in [(1, 1), (2, 3), (3, 5)] {
+        damage(nodes.node(id), &topic, marker..marker + 1);
+        fs::remove_file(first_segment(nodes.node(id), &topic).with_extension("txnindex")).unwrap();
+    }
+    nodes.start_together(None);
+    nodes.until_in_sync(&topic);
+    let is_repaired = |id| {
+        record::ReplicatedBatches::check(&fs::read(first_segment(nodes.node(id), &topic)).unwrap_or_default()).is_ok()
+    };
+    until("all replicas are repaired", || (1..=3).all(is_repaired));
+    let records = on(nodes.running(), &format!("consume {topic} --read-committed"));
+    assert_eq!(Vec::from_iter(records.iter().map(|one| &one["value"])), ["plain"]);
+}
+
+#[test]
 fn last_markers_that_are_damaged_before_a_crash_need_no_operator() {
     let mut broker = Broker::own(&[]);
     on(&broker, "topic create t");

@@ -16,7 +16,9 @@ use super::transaction_replay::{TransactionReplay, in_last, producers_from};
 use crate::files::open_files::ReadMode;
 use crate::read_error::ReadError;
 use crate::segment::Segment;
+use crate::segment::header_scan::LocatedBatch;
 use crate::segment::missing_batches::ReadPurpose;
+use crate::segment::verified_parts::SegmentPart;
 use crate::shared_log::SegmentList;
 use crate::transactions::{AbortedTransaction, is_loss, pick};
 
@@ -37,9 +39,31 @@ fn doubtful_from(segments: &[Arc<Segment>], index: usize, mode: ReadMode) -> io:
         let spanning: BTreeSet<_> = producers_from(segment.files(), next.base_offset)?.open_transactions().collect();
         first = before.into_values().filter(|first| !spanning.contains(first)).min();
     } else if segment.may_lack_aborts(next.base_offset)? {
-        first = Some(Offset(0));
+        first = open_at_damage(&segments[..=index], 0, mode)?;
     }
     Ok(*segment.doubtful_from.get_or_init(|| first))
+}
+
+/// Returns the first offset of the oldest transaction that is open at damaged bytes of the last one of `segments`. If
+/// that is the active one, it has `active_size` bytes.
+fn open_at_damage(segments: &[Arc<Segment>], active_size: u32, mode: ReadMode) -> io::Result<Option<Offset>> {
+    let (segment, earlier) = segments.split_last().expect("a log has a segment");
+    if let Some(known) = segment.open_at_damage.get().or(segment.is_removed().then_some(&None)) {
+        return Ok(*known);
+    }
+    if mode == ReadMode::CachedOnly {
+        return Err(io::ErrorKind::WouldBlock.into());
+    }
+    let (mut open, mut first, size) = (TransactionReplay::open_after(earlier, segment)?, None, segment.sealed_size());
+    segment.verify_parts(size.unwrap_or(active_size), |part| match part {
+        SegmentPart::Damage(_) => first = first.or(open.values().min().copied()),
+        SegmentPart::Batch(batch) if batch.header.attributes.is_control() => _ = open.remove(&batch.header.producer_id),
+        SegmentPart::Batch(LocatedBatch { header, .. }) if header.attributes.is_transactional() => {
+            open.entry(header.producer_id).or_insert(header.base_offset);
+        }
+        SegmentPart::Batch(_) => {}
+    })?;
+    Ok(if size.is_some() { *segment.open_at_damage.get_or_init(|| first) } else { first })
 }
 
 impl LogReader {
@@ -64,7 +88,7 @@ impl LogReader {
                 Err(error) => Err(segment.read_error(error)),
             };
             if segment.transactions.is_doubtful() {
-                return refuse_from(Ok(Some(Offset(0))));
+                refuse_from(open_at_damage(&list.all()[..=index], segment.bytes_before(self.end()), mode))?;
             }
             if segment.is_damaged() && segment.base_offset > records.start {
                 refuse_from(returned_from(list, index, mode))?;
@@ -143,10 +167,7 @@ impl LogReader {
         let segment = segments.last().expect("the index belongs to a segment");
         let sealed_size = segment.sealed_size();
         let size = sealed_size.unwrap_or_else(|| segment.bytes_before(self.end()));
-        let judge = |entries: Vec<_>| match segment.transactions.has_lost() {
-            true => Ok(entries),
-            false => segment.judge_aborts(&entries, size).map(|()| entries),
-        };
+        let judge = |entries: Vec<_>| segment.judge_aborts(&entries, size).map(|()| entries);
         let entries = match in_last(segments, size).and_then(judge) {
             // Somebody has removed the batches as well.
             Err(error) if error.kind() == io::ErrorKind::NotFound && !segment.is_given_up() => {

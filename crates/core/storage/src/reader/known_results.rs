@@ -10,11 +10,10 @@ use super::LogReader;
 use super::batch_listing::has_transactional_records;
 use super::returned_transactions::returned_from;
 use super::transaction_replay::{TransactionReplay, producers_from};
-use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
 use crate::segment::Segment;
-use crate::segment::batch_scan::find_batches;
 use crate::segment::header_scan::LocatedBatch;
+use crate::segment::verified_parts::SegmentPart;
 use crate::shared_log::SegmentList;
 use crate::transactions::TransactionResults;
 
@@ -78,29 +77,28 @@ fn add_doubts(
 /// Adds the results of the batches in `segment`, which has `size` bytes and ends at the offset `end`. A marker gives
 /// its result to the batches of its producer back to the last damage. No compaction removes it before them.
 fn add_by_markers(segment: &Segment, (size, end): (u32, Offset), results: &mut TransactionResults) -> io::Result<()> {
-    let (mut open, mut intact_to) = (BTreeMap::new(), 0);
-    let has_gaps = offset_gaps::are_allowed(segment.files().disk(), segment.files().dir())?;
-    find_batches(&*segment.log()?, 0, size, segment.base_offset..end, has_gaps, |&header, position| {
-        let BatchHeader { producer_id, base_offset, attributes, .. } = header;
-        if position > intact_to {
-            std::mem::take(&mut open).into_iter().for_each(|(id, first)| results.add_unknown(id, first..base_offset));
+    let mut open = BTreeMap::new();
+    segment.verify_parts(size, |part| match part {
+        SegmentPart::Damage(lost) => {
+            std::mem::take(&mut open).into_iter().for_each(|(id, first)| results.add_unknown(id, first..lost.start));
+            results.add_unknown(ProducerId::NONE, lost.start..lost.end.min(end));
         }
-        intact_to = position + header.total_len() as u32;
-        if has_transactional_records(&header) {
-            open.entry(producer_id).or_insert(base_offset);
-        } else if attributes.is_control()
-            && let Some(first) = open.remove(&producer_id)
-        {
-            let marker = LocatedBatch { position, header, after_damage: false }.marker(segment);
-            match marker.ok().flatten().map(|marker| marker.result) {
+        SegmentPart::Batch(LocatedBatch { header, .. }) if has_transactional_records(&header) => {
+            open.entry(header.producer_id).or_insert(header.base_offset);
+        }
+        SegmentPart::Batch(batch) if batch.header.attributes.is_control() => {
+            let BatchHeader { producer_id, base_offset, .. } = batch.header;
+            let Some(first) = open.remove(&producer_id) else { return };
+            match batch.marker(segment).ok().flatten().map(|marker| marker.result) {
                 Some(TransactionResult::Commit) => {}
                 Some(TransactionResult::Abort) => results.add_aborted(producer_id, first..base_offset),
                 None => results.add_unknown(producer_id, first..base_offset),
             }
         }
+        SegmentPart::Batch(_) => {}
     })?;
     // Otherwise the markers are in later segments.
-    if intact_to < size || segment.missing().is_some() {
+    if segment.missing().is_some() {
         open.into_iter().for_each(|(id, first)| results.add_unknown(id, first..end));
     }
     Ok(())

@@ -68,7 +68,10 @@ fn rebuild_unvouched(
     let mut unvouched = Vec::new();
     for (index, segment) in segments.iter().enumerate() {
         let is_read = segments.get(index + 1).map_or(last_size > 0, |next| next.base_offset > opening.start);
-        if is_read && !segment.is_damaged() && may_be_wrong(listing, segment)? {
+        // Any index knows more than damaged batches.
+        let has_index = || listing.has_transaction_index(segment.base_offset);
+        let is_usable = !segment.is_damaged() || segment.missing().is_none() && !has_index();
+        if is_read && is_usable && may_be_wrong(listing, segment)? {
             unvouched.push(index);
         }
     }
@@ -76,13 +79,16 @@ fn rebuild_unvouched(
     for run in unvouched.chunk_by(|one, next| one + 1 == *next) {
         let (first, end) = (run[0], run[0] + run.len());
         let mut found = transaction_replay::in_batches(&segments[..end], first, last_size)?;
-        for segment in &segments[first..end] {
+        for (index, segment) in segments.iter().enumerate().take(end).skip(first) {
             let entries = found.remove(&segment.base_offset).unwrap_or_default();
-            let base = segment.base_offset;
-            let was_listed = listing.inventory.within(&(base..base + 1)).iter().any(|had| had.aborted_bytes > 0);
-            if !entries.is_empty() || was_listed || listing.has_transaction_index(base) {
-                replace(segment, &entries, segment.sealed_size().unwrap_or(last_size))?;
+            let size = segment.sealed_size().unwrap_or(last_size);
+            if entries.is_empty() && !listing.has_transaction_index(segment.base_offset) {
+                segment.judge_aborts(&[], size)?;
+                if !segment.transactions.is_doubtful() {
+                    continue;
+                }
             }
+            replace(&segments[..=index], &entries, size)?;
         }
     }
     Ok(())
@@ -106,7 +112,20 @@ fn may_be_wrong(listing: &LogFileListing, segment: &Segment) -> io::Result<bool>
     }
 }
 
-fn replace(segment: &Segment, entries: &[AbortedTransaction], size: u32) -> io::Result<()> {
+/// Gives the last one of `segments`, which has `size` bytes, the `entries` that were found in the batches.
+fn replace(segments: &[Arc<Segment>], entries: &[AbortedTransaction], size: u32) -> io::Result<()> {
+    let (segment, earlier) = segments.split_last().expect("a log has a segment");
+    // Without a snapshot, an entry may have passed a damaged commit marker in an earlier segment.
+    if let Some(first) = entries.iter().map(|one| one.first_offset).min().filter(|first| *first < segment.base_offset) {
+        let from = first.max(transaction_replay::producers_up_to(segment.files(), segment.base_offset)?.1);
+        let passed =
+            earlier.iter().zip(&segments[1..]).filter(|(one, next)| next.base_offset > from && !one.is_removed());
+        for (one, _) in passed {
+            if !one.damaged_offsets(one.sealed_size().unwrap_or_default())?.is_empty() {
+                one.transactions.doubt_and_note()?;
+            }
+        }
+    }
     tracing::warn!(
         log = segment.files().name(),
         segment = segment.base_offset.0,
@@ -121,7 +140,7 @@ fn replace(segment: &Segment, entries: &[AbortedTransaction], size: u32) -> io::
 pub(super) fn check_last(segments: &[Arc<Segment>], size: u32, end: Offset) -> io::Result<()> {
     let segment = segments.last().expect("a log has a segment");
     match segment.transactions.check(end) {
-        Err(error) if is_loss(&error) => replace(segment, &transaction_replay::in_last(segments, size)?, size)?,
+        Err(error) if is_loss(&error) => replace(segments, &transaction_replay::in_last(segments, size)?, size)?,
         checked => checked?,
     }
     segment.transactions.close();

@@ -149,7 +149,9 @@ impl SegmentRepair<'_> {
         let SegmentRepair { reader, segment, run, .. } = *self;
         let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
         let is_compacted = run.is_compacted || self.compacted_to > Offset(0);
-        let begin = |from, open| TransactionTrace::new(from, open, self.given_up.to_vec(), is_compacted);
+        let begin = |from, open| {
+            TransactionTrace::new(from, open, self.given_up.to_vec(), is_compacted).checking(self.still_open)
+        };
         if from < segment.base_offset && !self.has_transactions {
             return Ok(Some(begin(Offset(0), BTreeMap::new())));
         }

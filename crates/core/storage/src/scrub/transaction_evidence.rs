@@ -33,8 +33,10 @@ impl<'a> TransactionEvidence<'a> {
         let behind = || producers_from(repair.segment.files(), repair.end);
         let behind_lost_index = repair.segment.may_lack_aborts(repair.end)?.then(behind).transpose()?;
         if behind_lost_index.is_some() {
-            // An entry may come from the batches, and so include an earlier transaction whose commit is lost.
-            let is_lost = |offset| repair.lost.iter().any(|lost| lost.offsets.contains(&offset));
+            // An entry may come from the batches, and so include an earlier transaction whose commit is lost. In a
+            // doubtful index it may even come from a damaged commit marker.
+            let is_doubtful = repair.segment.transactions.is_doubtful();
+            let is_lost = |offset| !is_doubtful && repair.lost.iter().any(|lost| lost.offsets.contains(&offset));
             let own = repair.segment.base_offset..repair.end;
             aborted.retain(|one| !own.contains(&one.last_offset) || is_lost(one.last_offset));
         }

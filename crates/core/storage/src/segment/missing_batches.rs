@@ -86,11 +86,11 @@ impl Segment {
             return Ok(true);
         }
         let inventory = Inventory::load(self.files.disk(), self.files.dir())?;
-        let listed = inventory.covering(&(self.base_offset..end));
-        let checked = listed.into_iter().flatten().try_for_each(|entry| self.check_index(entry));
+        let is_listed = inventory.covering(&(self.base_offset..end)).is_some();
+        let checked = inventory.within(&(self.base_offset..end)).iter().try_for_each(|entry| self.check_index(entry));
         match checked.and_then(|()| self.transactions.has_any()) {
             Err(error) if is_loss(&error) || is_unreadable(&error) => Ok(true),
-            checked => checked.map(|_| self.transactions.is_doubtful() || listed.is_none() && self.missing().is_some()),
+            checked => checked.map(|_| self.transactions.is_doubtful() || !is_listed && self.missing().is_some()),
         }
     }
 

@@ -1,7 +1,8 @@
 //! Decides whether aborted transactions that were found in the batches of a segment can be trusted.
 //!
 //! A damaged abort marker leaves no entry, and a damaged commit marker adds its transaction to the producer's next one.
-//! Consumers of committed records stop at such a *doubtful* index, until a repair writes the segment again.
+//! Such an index is *doubtful* until a repair writes the segment again. Consumers of committed records then stop at the
+//! transactions that are open at the damage.
 
 use std::io;
 use std::ops::Range;
@@ -9,9 +10,8 @@ use std::ops::Range;
 use record::Offset;
 
 use super::Segment;
-use super::batch_scan::find_batches;
+use super::verified_parts::SegmentPart;
 use crate::files::inventory::Inventory;
-use crate::files::offset_gaps;
 use crate::transactions::{AbortedTransaction, encode_aborted};
 
 impl Segment {
@@ -23,7 +23,7 @@ impl Segment {
 
     /// Verifies the first `size` bytes, and makes the index doubtful if damage may have changed these `entries`.
     pub(crate) fn judge_aborts(&self, entries: &[AbortedTransaction], size: u32) -> io::Result<()> {
-        let damaged = self.damaged_offsets(size)?;
+        let damaged = if self.transactions.is_doubtful() { Vec::new() } else { self.damaged_offsets(size)? };
         let touches = |one: &AbortedTransaction| {
             damaged.iter().any(|offsets| one.first_offset < offsets.end && offsets.start <= one.last_offset)
         };
@@ -35,14 +35,13 @@ impl Segment {
     }
 
     /// Returns the offsets that the invalid ones among the first `size` bytes may have had.
-    fn damaged_offsets(&self, size: u32) -> io::Result<Vec<Range<Offset>>> {
-        let (mut damaged, mut end, mut next) = (Vec::new(), 0, self.base_offset);
-        let has_gaps = offset_gaps::are_allowed(self.files.disk(), self.files.dir())?;
-        find_batches(&*self.log()?, 0, size, self.base_offset..self.offset_limit(), has_gaps, |header, position| {
-            damaged.extend((position > end).then_some(next..header.base_offset));
-            (end, next) = (position + header.total_len() as u32, header.next_offset());
+    pub(crate) fn damaged_offsets(&self, size: u32) -> io::Result<Vec<Range<Offset>>> {
+        let mut damaged = Vec::new();
+        self.verify_parts(size, |part| {
+            if let SegmentPart::Damage(offsets) = part {
+                damaged.push(offsets);
+            }
         })?;
-        damaged.extend((size > end).then_some(next..self.offset_limit()));
         Ok(damaged)
     }
 

@@ -166,6 +166,16 @@ impl TransactionIndex {
         self.is_doubtful.store(true, Ordering::Relaxed);
     }
 
+    /// Notes durably that entries of this index or of later ones come from damaged batches of this segment.
+    pub(crate) fn doubt_and_note(&self) -> io::Result<()> {
+        self.doubt();
+        let mut entries = Vec::new();
+        match self.collect(&(Offset(0)..Offset(i64::MAX)), ReadMode::MayBlock, &mut entries) {
+            Err(error) if !is_loss(&error) => Err(error),
+            _ => self.replace(&entries),
+        }
+    }
+
     /// Returns whether nobody has looked at the file yet.
     pub(crate) fn is_unread(&self) -> bool {
         self.count.load(Ordering::Relaxed) == UNKNOWN

@@ -27,6 +27,8 @@ pub(crate) struct TransactionTrace {
     is_compacted: bool,
     /// The markers since the last correction of an index that may be aborts.
     ends: Vec<SeenEnd>,
+    /// The producers of the transactions that the log has noted as open, by their first offsets.
+    noted: BTreeMap<Offset, ProducerId>,
 }
 
 /// A transaction whose marker has not come yet.
@@ -73,7 +75,14 @@ impl TransactionTrace {
         let ended_below = open.iter().map(|(id, first)| (*id, first.base_offset)).collect();
         let begun = |latest: BatchHeader| Unended { first: Some(latest.base_offset), first_returned: None, latest };
         let unended = open.into_iter().map(|(id, first)| (id, begun(first))).collect();
-        TransactionTrace { unended, ended_below, from, next: from, given_up, is_compacted, ends: Vec::new() }
+        let (ends, noted) = Default::default();
+        TransactionTrace { unended, ended_below, from, next: from, given_up, is_compacted, ends, noted }
+    }
+
+    /// Also ends those of the log's `open` transactions whose first offset has a record of another producer. A start
+    /// without a snapshot takes such a transaction from a damaged header.
+    pub(crate) fn checking(self, open: &BTreeMap<ProducerId, Offset>) -> TransactionTrace {
+        TransactionTrace { noted: open.iter().map(|(id, first)| (*first, *id)).collect(), ..self }
     }
 
     /// Returns whether the trace has met any transaction.
@@ -106,6 +115,9 @@ impl TransactionTrace {
         let (header, producer_id, offset) = (batch.header(), batch.header().producer_id, batch.header().base_offset);
         self.reach(offset);
         self.next = header.next_offset();
+        let has_records = !header.attributes.is_control() && header.record_count > 0;
+        let is_other = |id: &&ProducerId| has_records && (**id != producer_id || !header.attributes.is_transactional());
+        self.ended_below.extend(self.noted.get(&offset).filter(is_other).map(|id| (*id, offset + 1)));
         if producer_id < ProducerId(0) {
             return;
         }

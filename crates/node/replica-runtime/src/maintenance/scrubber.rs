@@ -295,7 +295,7 @@ impl Scrubber {
             (false, false) => "the records are fetched again from another broker or from tiered storage",
             (false, true) => {
                 "no other broker has the partition in sync, so consumers get CORRUPT_MESSAGE at damaged bytes; all \
-                 other records are served"
+                 other records are served, unless their transaction's result is lost too"
             }
         };
         tracing::error!(file = %file.display(), offsets, "the disk has damaged a segment: {what_now}");

@@ -23,6 +23,10 @@ pub(super) enum Loss {
 
 pub(super) const LOSSES: [Loss; 3] = [Loss::OnlyIndexes, Loss::AlsoDamage, Loss::AlsoInventory];
 
+/// The positions of the last bytes of a producer id, and of the type of a marker, in their batch.
+const PRODUCER_ID: u64 = 50;
+const MARKER_TYPE: u64 = 69;
+
 /// The abort at offset 2 is the marker that the tests damage.
 const ABORTED: [Action; 6] = [Plain(0, 1), Write(1, 1, 1), End(1, Abort), Write(1, 2, 1), End(1, Commit), Plain(3, 1)];
 
@@ -57,18 +61,43 @@ fn assert_holds_back(log: &Log) {
     let aborted = read.map(|read| read.map(|(_, aborted)| aborted));
     assert!(matches!(aborted, Err(ReadError::Corrupt { .. })), "{aborted:?}");
     let first = reader.sealed_segments().first().is_some_and(|first| first.is_damaged || first.needs_check);
-    assert!(reader.damaged_segments() == 1 && (first || reader.active_segment_needs_check()));
+    let active = reader.has_damaged_active_segment() || reader.active_segment_needs_check();
+    assert!(reader.damaged_segments() == 1 && (first || active));
 }
 
 /// Returns two logs with [`ABORTED`] in their active segments. The first one has damage in the abort marker.
 fn with_unnoticed_damage() -> Replicas {
     let mut replicas = Replicas::with(&config());
     ABORTED[..4].iter().for_each(|action| replicas.run(*action));
-    let reader = replicas.logs[0].reader();
-    let (_, marker) = reader.read_at(Offset(2), ReadOptions::up_to(reader.end())).unwrap().unwrap();
-    let file = Disk::sim(replicas.sims[0].clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap();
-    file.write_all_at(b"bad", marker.position + 65).unwrap();
+    flip(&replicas, 0, 2, MARKER_TYPE);
     replicas
+}
+
+/// Flips the lowest bit of the byte `at` in the batch at `offset` of the first segment. No check follows.
+fn flip(replicas: &Replicas, number: usize, offset: i64, at: u64) {
+    let reader = replicas.logs[number].reader();
+    let (_, batch) = reader.read_at(Offset(offset), ReadOptions::up_to(reader.end())).unwrap().unwrap();
+    let file = Disk::sim(replicas.sims[number].clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap();
+    let mut byte = [0];
+    file.read_exact_at(&mut byte, batch.position + at).unwrap();
+    file.write_all_at(&[byte[0] ^ 1], batch.position + at).unwrap();
+}
+
+/// Returns the paths of the first log's files with these `extensions`.
+fn files_with(replicas: &Replicas, extensions: &[&str]) -> Vec<PathBuf> {
+    let (disk, dir) = (Disk::sim(replicas.sims[0].clone()), first_segment().with_file_name(""));
+    let paths =
+        |extension| files::offsets(&disk, &dir, extension).unwrap().into_iter().map(move |base| (base, extension));
+    extensions.iter().flat_map(|one| paths(*one)).map(|(base, extension)| files::path(&dir, base, extension)).collect()
+}
+
+/// Checks the first log, and repairs its first segment with the second one.
+fn repair_first(replicas: &mut Replicas) {
+    replicas.logs.iter_mut().for_each(|log| _ = (log.seal().unwrap(), log.flush().unwrap()));
+    assert_eq!(check_all(&replicas.logs[0]).len(), 1);
+    let source = replica(replicas.logs[1].reader());
+    let run = repair_run(&replicas.logs[0], &source, NOW);
+    repair_as_follower(&mut replicas.logs[0], run, |scrub, run| scrub.repair(Offset(0), run)).unwrap();
 }
 
 #[test]
@@ -78,7 +107,7 @@ fn no_abort_becomes_a_commit_if_all_replicas_have_lost_it() {
         for number in 0..2 {
             lose_indexes(&mut replicas, number, loss);
             assert_holds_back(&replicas.logs[number]);
-            restart_without(&mut replicas, number, &[]);
+            restart_without(&mut replicas, number, &[first_segment().with_extension(files::TXN_NOTE)]);
         }
         repair_leader(&mut replicas, false, Source::Salvaged);
         assert_eq!(committed(&replicas.logs[0].reader()).0[..3], [0, 3, 5], "{loss:?}");
@@ -100,11 +129,7 @@ fn consumers_wait_for_the_repair_of_a_segment_that_has_lost_an_abort_twice() {
         assert_holds_back(&replicas.logs[0]);
 
         replicas.run(End(1, Commit));
-        replicas.logs.iter_mut().for_each(|log| _ = seal(log));
-        assert_eq!(check_all(&replicas.logs[0]).len(), 1);
-        let source = replica(replicas.logs[1].reader());
-        let run = repair_run(&replicas.logs[0], &source, NOW);
-        repair_as_follower(&mut replicas.logs[0], run, |scrub, run| scrub.repair(Offset(0), run)).unwrap();
+        repair_first(&mut replicas);
         assert_eq!(committed(&replicas.logs[0].reader()).0, [0, 3], "{is_sealed}, {restarts}");
         restart_without(&mut replicas, 0, &[]);
         assert_eq!(
@@ -155,4 +180,67 @@ fn a_follower_that_copies_its_log_again_tells_the_results_behind_its_old_damage(
     follower.append_as_follower(&ReplicatedBatches::check(&copied).unwrap(), NOW).unwrap();
     repair_leader(&mut replicas, false, Source::Salvaged);
     assert_eq!(committed(&replicas.logs[0].reader()).0[..4], [1, 2, 3, 4]);
+}
+
+#[test]
+fn a_segment_without_any_index_is_doubtful_if_its_only_abort_is_damaged() {
+    for is_sealed in [false, true] {
+        let mut replicas = with_unnoticed_damage();
+        replicas.logs.iter_mut().filter(|_| is_sealed).for_each(|log| log.seal().unwrap());
+        let mut paths =
+            files_with(&replicas, &[files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_INDEX, files::TXN_NOTE]);
+        paths.push(first_segment().with_file_name(files::INVENTORY));
+        restart_without(&mut replicas, 0, &paths);
+        assert_holds_back(&replicas.logs[0]);
+    }
+}
+
+#[test]
+fn damage_behind_the_loss_of_the_active_index_is_noticed() {
+    let replicas = with_unnoticed_damage();
+    flip(&replicas, 0, 2, MARKER_TYPE);
+    let index = first_segment().with_extension(files::TXN_INDEX);
+    Disk::sim(replicas.sims[0].clone()).open(&index, OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
+    assert_eq!(committed(&replicas.logs[0].reader()).0, [0]);
+    flip(&replicas, 0, 2, MARKER_TYPE);
+    assert_holds_back(&replicas.logs[0]);
+}
+
+#[test]
+fn damage_outside_of_all_transactions_holds_back_no_other_record() {
+    let (mut replicas, ..) = with_damage(&ABORTED, 6, [&[0], &[]]);
+    lose_indexes(&mut replicas, 0, Loss::AlsoInventory);
+    let reader = replicas.logs[0].reader();
+    let (_, aborted) = reader.read_committed(Offset(1), ReadOptions::up_to(reader.end())).unwrap().unwrap();
+    assert_eq!(Vec::from_iter(aborted.iter().map(|one| one.first_offset.0)), [1]);
+}
+
+#[test]
+fn a_commit_that_damage_has_turned_into_an_abort_counts_if_a_replica_knows_it() {
+    let (mut replicas, ..) = with_damage(&ABORTED, 6, [&[], &[]]);
+    (0..2).for_each(|number| flip(&replicas, number, 4, MARKER_TYPE));
+    replicas.logs.iter().for_each(|log| _ = check_all(log));
+    lose_indexes(&mut replicas, 0, Loss::OnlyIndexes);
+    repair_leader(&mut replicas, false, Source::Salvaged);
+    assert_eq!(committed(&replicas.logs[0].reader()).0[..3], [0, 3, 5]);
+}
+
+#[test]
+fn a_start_without_snapshots_takes_no_lasting_transaction_from_a_damaged_header() {
+    let actions = [Plain(0, 1), Write(2, 1, 1), End(2, Commit), Write(2, 2, 1), End(2, Abort), Plain(3, 1)];
+    for damaged in [1, 2] {
+        let mut replicas = Replicas::with(&config());
+        for segment in actions.chunks(3) {
+            segment.iter().for_each(|action| replicas.run(*action));
+            replicas.logs.iter_mut().for_each(|log| log.seal().unwrap());
+        }
+        flip(&replicas, 0, damaged, PRODUCER_ID);
+        let paths = files_with(&replicas, &[files::SNAPSHOT, files::TXN_INDEX]);
+        restart_without(&mut replicas, 0, &paths);
+        if damaged == 2 {
+            assert_holds_back(&replicas.logs[0]);
+        }
+        repair_first(&mut replicas);
+        assert_eq!(committed(&replicas.logs[0].reader()), (vec![0, 1, 5], 6), "{damaged}");
+    }
 }

@@ -150,9 +150,15 @@ impl Scrubber {
         for broker in self.others(partition) {
             let replica = |from| {
                 // Only the repair of what is compacted needs the results of transactions.
+                let uncommitted = || replicas.read_uncommitted(broker, partition_key, from, READ_BYTES);
                 let records = match run.is_compacted || from < first_open {
                     true => replicas.read(broker, partition_key, from),
-                    false => replicas.read_uncommitted(broker, partition_key, from, READ_BYTES),
+                    false => uncommitted(),
+                };
+                // The replica may have the records, and have lost their results with other ones.
+                let records = match records {
+                    Err(error) if error.kind() == io::ErrorKind::InvalidData && !run.is_compacted => uncommitted(),
+                    records => records,
                 };
                 let records = records.inspect_err(|error| is_silent.set(error.kind() != io::ErrorKind::InvalidData))?;
                 self.pace(records.batches.len() as u64, &self.repairs).map(|()| records)
