@@ -306,7 +306,7 @@ fn a_compacted_leader_takes_a_committed_record_whose_marker_the_followers_have_s
 
 #[test]
 fn replicas_without_their_indexes_repair_each_others_abort_markers() {
-    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
+    let nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let topic = nodes.create("aborted", &["--partitions", "1"]);
     let leader = Connection::open(nodes.node(nodes.partitions(&topic)[0].leader));
     let coordinator = Connection::open(nodes.node(coordinator_of(&mut nodes.connection(), "writer")));
@@ -317,13 +317,12 @@ fn replicas_without_their_indexes_repair_each_others_abort_markers() {
     }
     links::write(nodes.running(), &topic, "plain");
     nodes.until_in_sync(&topic);
-    (1..=3).for_each(|id| nodes.node_mut(id).kill());
     for (id, marker) in [(1, 1), (2, 3), (3, 5)] {
         damage(nodes.node(id), &topic, marker..marker + 1);
-        fs::remove_file(first_segment(nodes.node(id), &topic).with_extension("txnindex")).unwrap();
+        fs::write(first_segment(nodes.node(id), &topic).with_extension("txnindex"), "").unwrap();
     }
-    nodes.start_together(None);
-    nodes.until_in_sync(&topic);
+    let request = fetch_request(&topic, 0, 0, 1 << 20).with_isolation_level(1);
+    (1..=3).for_each(|id| _ = Connection::open(nodes.node(id)).call(12, &request));
     let is_repaired = |id| {
         record::ReplicatedBatches::check(&fs::read(first_segment(nodes.node(id), &topic)).unwrap_or_default()).is_ok()
     };
