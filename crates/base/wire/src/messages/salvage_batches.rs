@@ -3,7 +3,7 @@
 
 use record::Uuid;
 
-use crate::{ErrorCode, Message};
+use crate::{Array, ErrorCode, Message};
 
 /// A request for the batches at a range of offsets, whether they are committed, set aside or neither.
 #[derive(Clone, Debug, PartialEq, Message)]
@@ -27,7 +27,7 @@ pub struct SalvageBatchesResponse<'a> {
     pub batches: &'a [u8],
     /// The results that the replica knows for the transactions of such batches.
     #[kafka(tag = 0)]
-    pub results: Vec<BatchResult>,
+    pub results: Array<'a, BatchResult>,
 }
 
 /// The result of the transaction that has written a batch.

@@ -220,7 +220,7 @@ fn a_commit_that_damage_has_turned_into_an_abort_counts_if_a_replica_knows_it() 
     let (mut replicas, ..) = with_damage(&ABORTED, 6, [&[], &[]]);
     (0..2).for_each(|number| flip(&replicas, number, 4, MARKER_TYPE));
     replicas.logs.iter().for_each(|log| _ = check_all(log));
-    lose_indexes(&mut replicas, 0, Loss::OnlyIndexes);
+    lose_indexes(&mut replicas, 0, Loss::AlsoDamage);
     repair_leader(&mut replicas, false, Source::Salvaged);
     assert_eq!(committed(&replicas.logs[0].reader()).0[..3], [0, 3, 5]);
 }
