@@ -6,7 +6,7 @@ use harness::{Broker, unused_address};
 
 use super::accidents::assert_follows_no_deletion;
 use super::gaps::assert_names_gaps;
-use super::{PROMOTE, Profiles, SMALL, assert_migrates, assert_refused, catch_up, on, write};
+use super::{PROMOTE, Profiles, SMALL, assert_migrates, assert_refused, catch_up, on, until_shown, values, write};
 use crate::cluster::ended;
 use crate::mixed_cluster::kafka_node::KafkaNode;
 
@@ -20,6 +20,20 @@ fn assert_is_a_source(kafka: &KafkaNode) {
     let target = profiles.broker(&[]);
     assert_migrates(&source, &target);
     assert_follows_no_deletion(&source, &target);
+    assert_names_quota(&source, &profiles);
+}
+
+/// Kafka refuses each fetch that exceeds a quota over its window of ten seconds, here with pauses of about a second.
+fn assert_names_quota(source: &Broker, profiles: &Profiles) {
+    let (target, value) = (profiles.broker(&[]), "x".repeat(11_500));
+    on(source, "quota set --client-id ottla-link-old consumer_byte_rate=1000");
+    on(source, "topic create limited");
+    write(source, "limited --compression none", &value);
+    on(&target, "link create old --topics limited --checkpoint-interval 200ms");
+    assert!(until_shown(&target, "a quota of the source")["lag_records"].is_null());
+    on(source, "quota remove --client-id ottla-link-old consumer_byte_rate");
+    catch_up(&target);
+    assert_eq!(values(&target, "limited"), value);
 }
 
 #[test(needs_tools)]
