@@ -248,6 +248,12 @@ impl Compaction {
         let start = self.first_offset(&list);
         let (all, first) = (list.all(), list.all().len() - list.from(start).len());
         let last_size = all[all.len() - 1].bytes_before(self.reader.end());
+        // A damaged commit marker would add its records to the next abort, which removes them.
+        for segment in &all[first..] {
+            if segment.has_damage_from(start, segment.sealed_size().unwrap_or(last_size))? {
+                return Err(CompactionError::Damaged { segment: segment.base_offset, position: 0 });
+            }
+        }
         let mut found = transaction_replay::in_batches(all, first, last_size)?;
         let aborted = found.values().flatten().filter(|one| one.first_offset < end && one.last_offset >= start);
         let aborted = aborted.copied().collect();
@@ -256,7 +262,6 @@ impl Compaction {
             if segment.transactions.has_exactly(entries.len()) {
                 continue;
             }
-            segment.judge_aborts(&entries, segment.sealed_size().unwrap_or_default())?;
             if segment.transactions.note_loss() {
                 aborted_transactions::report(segment);
             }

@@ -161,6 +161,11 @@ impl LogReader {
 }
 
 impl LogScrub {
+    /// Returns the offset below which this value knows the transactions of the log.
+    pub fn end(&self) -> Offset {
+        self.end
+    }
+
     /// Marks the segments as overwritten whose files readers have refused, unless the right ones are back. Also notes
     /// the new sizes of those that were overwritten again. Blocks.
     pub fn mark_changed_files(&self) {

@@ -19,7 +19,7 @@ pub(crate) mod missing_batches;
 mod offset_lookup;
 pub(crate) mod overwritten;
 pub(crate) mod pending_batches;
-mod rebuilt_aborts;
+pub(crate) mod rebuilt_aborts;
 pub(crate) mod removed_batches;
 pub(crate) mod rename_for_deletion;
 pub(crate) mod roll;

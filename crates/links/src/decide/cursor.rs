@@ -7,7 +7,7 @@
 
 use std::ops::Range;
 
-use record::{Batch, BatchError, BatchHeader, Offset, detach_from_cluster, given_up_offsets, placeholder_marker};
+use record::{Batch, BatchHeader, Offset, detach_from_cluster, given_up_offsets, is_old_message, placeholder_marker};
 use wire::messages::commit_link::{GivenUpOffsets, MirrorStop, stop_kind};
 
 use super::topics::stop;
@@ -15,8 +15,6 @@ use crate::error::LinkError;
 
 /// The size of one append in bytes. A portion stays in the CPU's cache from its first checksum until it is written.
 const PORTION_BYTES: usize = 256 << 10;
-/// The position of the magic byte in all of Kafka's formats.
-const MAGIC_AT: usize = 16;
 
 /// The position of a mirror partition in the log of its source.
 #[derive(Clone, Copy, Debug)]
@@ -141,7 +139,8 @@ impl Cursor {
                 *fetched = rest;
                 break;
             }
-            let batch = self.checked(batch)?;
+            // The copy gets a new checksum, which would hide the damage.
+            let batch = batch.ok().filter(Batch::crc_ok).ok_or_else(|| self.unreadable(rest))?;
             rest = &rest[batch.bytes().len()..];
             let header = batch.header();
             let has_records = !is_aborted(&batch) && !header.attributes.is_control() && header.record_count > 0;
@@ -156,8 +155,8 @@ impl Cursor {
             self.next = header.next_offset();
         }
         // An old message may be shorter than the header of a batch, and then looks like a batch that is cut off.
-        if let Some(magic @ (0 | 1)) = rest.get(MAGIC_AT).map(|byte| byte.cast_signed()).filter(|_| self.next == from) {
-            self.checked(Err(BatchError::Magic { magic }))?;
+        if self.next == from && is_old_message(rest) {
+            return Err(self.unreadable(rest));
         }
         if let Some(lost) = self.expected.take_if(|batch| batch.base_offset < self.next && from < self.next)
             && compaction == Compaction::None
@@ -182,16 +181,13 @@ impl Cursor {
         }
     }
 
-    fn checked<'b>(&self, batch: Result<Batch<'b>, BatchError>) -> Result<Batch<'b>, CopyError> {
-        match batch {
-            // The copy gets a new checksum, which would hide the damage.
-            Ok(batch) if batch.crc_ok() => Ok(batch),
-            Err(BatchError::Magic { magic: 0 | 1 }) => {
-                let reason = format!("the source has messages from before Kafka 0.11 at offset {}", self.next);
-                Err(CopyError::Accident(stop(stop_kind::OLD_FORMAT, reason)))
-            }
-            _ => Err(LinkError::at_source(format_args!("the batch at offset {} is damaged", self.next)).into()),
+    /// Returns the error for the `bytes` at the next offset, which begin with no valid batch.
+    fn unreadable(&self, bytes: &[u8]) -> CopyError {
+        if is_old_message(bytes) {
+            let reason = format!("the source has messages from before Kafka 0.11 at offset {}", self.next);
+            return CopyError::Accident(stop(stop_kind::OLD_FORMAT, reason));
         }
+        LinkError::at_source(format_args!("the batch at offset {} is damaged", self.next)).into()
     }
 
     /// Checks a batch of the source whose offsets the mirror has already.

@@ -1,5 +1,6 @@
 //! Apache Kafka as the source of a link.
 
+use harness::batch::{self, Identity, Record};
 use harness::connection::Connection;
 use harness::share_calls::{LAST_EPOCH, SHARE, ShareMember, start_offset};
 use harness::{Broker, unused_address};
@@ -40,6 +41,15 @@ fn assert_names_quota(source: &Broker, profiles: &Profiles) {
 fn kafka_2_8_with_zookeeper_is_a_source() {
     let [kafka, _zookeeper] = KafkaNode::with_zookeeper(&[&SMALL[..], &[ONE_REPLICA]].concat());
     assert_is_a_source(&kafka);
+
+    let source = kafka.as_broker();
+    on(&source, "topic create ancient --config message.format.version=0.10.2");
+    let batch = batch::encode(Identity::NONE, &[Record::of("a")]);
+    assert_eventually!(Connection::open(&source).produce("ancient", 0, batch.clone()).is_ok(), "Kafka takes no record");
+    let profiles = Profiles::with_old(source.bootstrap());
+    let target = profiles.broker(&[]);
+    on(&target, "link create old --topics ancient");
+    until_shown(&target, "messages from before Kafka 0.11 at offset 0");
 }
 
 #[test(needs_tools)]

@@ -139,12 +139,23 @@ fn no_repair_waits_for_a_transaction_that_is_open_in_front_of_the_damage() {
 
 #[test]
 fn a_repair_ends_a_transaction_whose_marker_a_start_could_not_read() {
+    assert_repair_ends_transaction("cleanup.policy=delete", 12);
+}
+
+#[test]
+fn a_repair_of_a_compacted_log_ends_a_transaction_whose_marker_names_a_wrong_producer() {
+    assert_repair_ends_transaction("cleanup.policy=compact", 45);
+}
+
+/// Damages a follower's commit marker from the byte `at` on, and starts the follower without its producer snapshots.
+fn assert_repair_ends_transaction(policy: &str, at: usize) {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
-    let topic = nodes.create("damaged", &["--partitions", "1", "--config", "segment.bytes=1048576"]);
+    let configs = ["segment.bytes=1048576", "min.compaction.lag.ms=3600000", policy].map(|one| ["--config", one]);
+    let topic = nodes.create("damaged", &[&["--partitions", "1"], configs.as_flattened()].concat());
     let leader = nodes.partitions(&topic)[0].leader;
     let coordinator = Connection::open(nodes.node(coordinator_of(&mut nodes.connection(), "writer")));
     let mut writer = Writer::with(coordinator, Connection::open(nodes.node(leader)), "writer", 600_000);
-    writer.write(&topic, 0, &[Record::of("committed")]);
+    writer.write(&topic, 0, &[Record { key: Some("key".to_owned().into()), ..Record::of("committed") }]);
     writer.commit();
     let stable_at = |node: &Broker| {
         let request = fetch_request(&topic, 0, 0, 1).with_isolation_level(1);
@@ -158,7 +169,7 @@ fn a_repair_ends_a_transaction_whose_marker_a_start_could_not_read() {
     let path = first_segment(nodes.node(id), &topic);
     let mut bytes = fs::read(&path).unwrap();
     let marker = record::batches(&bytes).next().unwrap().unwrap().bytes().len();
-    bytes[marker + 12..][..6].copy_from_slice(b"damage");
+    bytes[marker + at..][..6].copy_from_slice(b"damage");
     fs::write(&path, bytes).unwrap();
     let files = fs::read_dir(path.parent().unwrap()).unwrap().map(|entry| entry.unwrap().path());
     files

@@ -17,6 +17,7 @@ use crate::producers::{SequenceCheckResult, SequenceError, TransactionChange};
 use crate::read_error::ReadError;
 use crate::reader::transaction_replay;
 use crate::reader::{LogReader, ReadOptions};
+use crate::segment::rebuilt_aborts::replace_aborts;
 use crate::transactions::{
     AbortedTransaction, JournalEntry, StaleMarkerError, TransactionEnd, TransactionJournal, TxnVerificationGuard,
     is_loss,
@@ -188,7 +189,7 @@ impl Log {
     fn rebuild_aborted(&self) -> io::Result<()> {
         self.note_last_abort()?;
         let (list, end) = (self.shared.segments.load(), self.active.end(self.next_offset));
-        self.active.segment().replace_aborts(&transaction_replay::in_last(list.all(), end.position)?, end.position)
+        replace_aborts(list.all(), &transaction_replay::in_last(list.all(), end.position)?, end.position)
     }
 
     /// Writes a note about the index of the active segment's aborted transactions, by which a start sees whether

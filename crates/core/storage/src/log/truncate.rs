@@ -26,6 +26,7 @@ use crate::segment::header_replay::replay;
 use crate::segment::header_scan::{BatchHeaderScan, LocatedBatch};
 use crate::segment::index::TimeIndexEntry;
 use crate::segment::indexer::SegmentIndexer;
+use crate::segment::rebuilt_aborts::replace_aborts;
 use crate::segment::removed_batches::TruncatedBatchesDir;
 use crate::segment::rename_for_deletion::{RetiredSegmentRange, retire_keeping};
 use crate::segment::{Damage, Segment};
@@ -484,7 +485,7 @@ fn shorten_indexes(segments: &[Arc<Segment>], segment: &Segment, end: LogPositio
     segment.time_index.truncate(|entry| is_below(entry.relative_offset))?;
     match segment.transactions.truncate(end.offset) {
         Err(error) if is_loss(&error) => {
-            segment.replace_aborts(&transaction_replay::in_last(segments, end.position)?, end.position)
+            replace_aborts(segments, &transaction_replay::in_last(segments, end.position)?, end.position)
         }
         truncated => truncated,
     }

@@ -18,6 +18,7 @@ use crate::read_error::ReadError;
 use crate::segment::Segment;
 use crate::segment::header_scan::LocatedBatch;
 use crate::segment::missing_batches::ReadPurpose;
+use crate::segment::rebuilt_aborts::judge_aborts;
 use crate::segment::verified_parts::SegmentPart;
 use crate::shared_log::SegmentList;
 use crate::transactions::{AbortedTransaction, is_loss, pick};
@@ -130,7 +131,8 @@ impl LogReader {
         check: impl Fn(usize, bool) -> Result<(), ReadError>,
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
         let (all, mut found) = (list.all(), Vec::new());
-        for index in all.len() - list.from(first).len()..all.len() {
+        let begin = all.len() - list.from(first).len();
+        for index in begin..all.len() {
             let (segment, before) = (&all[index], found.len());
             // An index that was removed with its segment looks like an empty one.
             if mode == ReadMode::MayBlock && segment.transactions.is_unread() {
@@ -146,6 +148,11 @@ impl LogReader {
             };
             let is_last = collected.map_err(|error| segment.read_error(error))?;
             check(index, is_last)?;
+            // If the entries come from the batches, they may have cast doubt on earlier segments.
+            if let Some(oldest) = found[before..].iter().map(|one| one.first_offset).min() {
+                let mut passed = (begin..index).rev().take_while(|earlier| all[earlier + 1].base_offset > oldest);
+                passed.try_for_each(|earlier| check(earlier, false))?;
+            }
             if is_last {
                 break;
             }
@@ -167,7 +174,7 @@ impl LogReader {
         let segment = segments.last().expect("the index belongs to a segment");
         let sealed_size = segment.sealed_size();
         let size = sealed_size.unwrap_or_else(|| segment.bytes_before(self.end()));
-        let judge = |entries: Vec<_>| segment.judge_aborts(&entries, size).map(|()| entries);
+        let judge = |entries: Vec<_>| judge_aborts(segments, &entries, size).map(|_| entries);
         let entries = match in_last(segments, size).and_then(judge) {
             // Somebody has removed the batches as well.
             Err(error) if error.kind() == io::ErrorKind::NotFound && !segment.is_given_up() => {

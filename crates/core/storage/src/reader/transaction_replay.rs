@@ -111,16 +111,22 @@ pub(crate) fn in_batches(
     first: usize,
     last_size: u32,
 ) -> io::Result<BTreeMap<Offset, Vec<AbortedTransaction>>> {
-    let begin = segments[first].base_offset;
-    let (producers, from) = producers_up_to(segments[first].files(), begin)?;
+    let (log, begin) = (segments[first].files(), segments[first].base_offset);
+    let (producers, from) = producers_up_to(log, begin)?;
     let (mut transactions, mut found) = (TransactionReplay::new(producers), BTreeMap::new());
-    replay(segments, last_size, from, |segment, batch| {
-        let aborted = transactions.see(segment, batch)?;
-        if let Some(aborted) = aborted.filter(|_| segment.base_offset >= begin) {
-            found.entry(segment.base_offset).or_insert_with(Vec::new).push(aborted);
+    if from < begin {
+        replay(&segments[..first], 0, from, |segment, batch| transactions.see(segment, batch).map(drop))?;
+    }
+    for segment in &segments[first..] {
+        // A snapshot also knows the markers that damage has taken since.
+        if let Some(snapshot) = snapshot::load(log.disk(), log.dir(), segment.base_offset)? {
+            transactions = TransactionReplay::new(snapshot.producers);
         }
-        Ok(())
-    })?;
+        let entries: &mut Vec<_> = found.entry(segment.base_offset).or_default();
+        replay(std::slice::from_ref(segment), last_size, segment.base_offset, |segment, batch| {
+            transactions.see(segment, batch).map(|aborted| entries.extend(aborted))
+        })?;
+    }
     Ok(found)
 }
 

@@ -22,6 +22,7 @@ use crate::read_error::BatchHeaderScanError;
 use crate::segment::Segment;
 use crate::segment::header_replay::{replay, start_of};
 use crate::segment::header_scan::LocatedBatch;
+use crate::segment::rebuilt_aborts::judge_open;
 
 /// The state of a log besides its batches: its producers and leader epochs.
 pub(super) struct ProducersAndLeaderEpochs {
@@ -89,6 +90,7 @@ fn closed_without(
     }
     replay(segments, last_size, from, |segment, batch| batch.replay_into(&mut producers, segment))?;
     producers.adopt(without_windows);
+    producers.open_transactions().min().map_or(Ok(()), |first| judge_open(segments, last_size, first, from))?;
     Ok(Some(ProducersAndLeaderEpochs { producers, epochs, overruled_epoch: None, snapshot_position }))
 }
 
@@ -158,6 +160,10 @@ pub(super) fn rebuild(
         transaction_index::restore(opening, listing, segments, last_size, ends.clone(), opening.durable_below)?;
     }
     producers.adopt(without_windows);
+    producers
+        .open_transactions()
+        .min()
+        .map_or(Ok(()), |first| judge_open(segments, last_size, first, producers_from))?;
     let mut snapshot_position = position_in_last(segments, last_size, producers_from)?;
     if producers_from < ends.end && (is_worth_a_snapshot(last_size, snapshot_position) || !listing.journals.is_empty())
     {

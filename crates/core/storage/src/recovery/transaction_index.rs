@@ -17,6 +17,7 @@ use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::reader::transaction_replay::{self, TransactionReplay};
 use crate::segment::Segment;
 use crate::segment::header_replay::replay;
+use crate::segment::rebuilt_aborts::{judge_aborts, replace_aborts};
 use crate::transactions::{AbortedTransaction, TransactionIndex, is_loss};
 
 /// Checks the indexes of all segments that have an index or a note about one, and rebuilds those that have lost
@@ -83,7 +84,7 @@ fn rebuild_unvouched(
             let entries = found.remove(&segment.base_offset).unwrap_or_default();
             let size = segment.sealed_size().unwrap_or(last_size);
             if entries.is_empty() && !listing.has_transaction_index(segment.base_offset) {
-                segment.judge_aborts(&[], size)?;
+                judge_aborts(&segments[..=index], &[], size)?;
                 if !segment.transactions.is_doubtful() {
                     continue;
                 }
@@ -114,25 +115,14 @@ fn may_be_wrong(listing: &LogFileListing, segment: &Segment) -> io::Result<bool>
 
 /// Gives the last one of `segments`, which has `size` bytes, the `entries` that were found in the batches.
 fn replace(segments: &[Arc<Segment>], entries: &[AbortedTransaction], size: u32) -> io::Result<()> {
-    let (segment, earlier) = segments.split_last().expect("a log has a segment");
-    // Without a snapshot, an entry may have passed a damaged commit marker in an earlier segment.
-    if let Some(first) = entries.iter().map(|one| one.first_offset).min().filter(|first| *first < segment.base_offset) {
-        let from = first.max(transaction_replay::producers_up_to(segment.files(), segment.base_offset)?.1);
-        let passed =
-            earlier.iter().zip(&segments[1..]).filter(|(one, next)| next.base_offset > from && !one.is_removed());
-        for (one, _) in passed {
-            if !one.damaged_offsets(one.sealed_size().unwrap_or_default())?.is_empty() {
-                one.transactions.doubt_and_note()?;
-            }
-        }
-    }
+    let segment = segments.last().expect("a log has a segment");
     tracing::warn!(
         log = segment.files().name(),
         segment = segment.base_offset.0,
         entries = entries.len(),
         "the index of aborted transactions was missing or damaged, and has been rebuilt from the batches"
     );
-    segment.replace_aborts(entries, size)
+    replace_aborts(segments, entries, size)
 }
 
 /// Checks the index of the last one of `segments`, which has `size` bytes and ends at the offset `end`. Rebuilds the

@@ -191,26 +191,32 @@ impl<'a> LostMarkers<'a> {
         gap: &Range<Offset>,
         markers: &mut BTreeMap<Offset, Vec<u8>>,
     ) -> Result<(), CompactionError> {
-        let (mut needed, mut optional) = (Vec::new(), Vec::new());
+        let (mut needed, mut undecided, mut optional) = (Vec::new(), Vec::new(), Vec::new());
+        let unknown = |id: &ProducerId| aborted.get(id) == Some(&ForeignResult::Unknown);
         for (id, own) in self.evidence.next_markers(aborted.keys().copied().collect(), gap.end)? {
             match self.next_marker(id, gap.end..own) {
                 // The segment gets a new index, in which that abort takes the transaction along.
                 (next, false) if next < self.repair.end => optional.push(id),
-                (next, _) if next != END && aborted[&id] == ForeignResult::Unknown => optional.insert(0, id),
+                (next, _) if next != END && unknown(&id) => undecided.insert(0, id),
                 (next, _) => needed.push((next, id)),
             }
         }
-        let ended = [self.by_urgency([needed, commits].concat(), gap.start), optional].concat();
+        // A marker that follows without further records is hardly that of another transaction.
+        let ending = self.evidence.ending_next(undecided.iter().copied().collect(), gap.end)?;
+        undecided.sort_by_key(|id| ending.contains(id));
+        let ended = [self.by_urgency([needed, commits].concat(), gap.start), undecided, optional].concat();
         self.has_ended_any |= !ended.is_empty();
-        let free = (gap.start.0..gap.end.0).map(Offset).filter(|offset| !markers.contains_key(offset));
-        for (id, offset) in Vec::from_iter(ended.into_iter().zip(free)) {
-            if aborted.get(&id) == Some(&ForeignResult::Unknown) && self.foreseen.is_some() {
+        let mut free = (gap.start.0..gap.end.0).map(Offset);
+        for id in ended {
+            let offset = free.find(|offset| !markers.contains_key(offset));
+            if unknown(&id) && self.foreseen.is_some() {
+                let remedy =
+                    if offset.is_some() { "counts as aborted" } else { "gets that of its producer's next marker" };
                 tracing::error!(log = self.repair.reader.log_name(), producer_id = id.0,
-                    last_offset = %self.unended[&id].last_offset(),
-                    "the result of a transaction is lost; it counts as aborted");
+                    last_offset = %self.unended[&id].last_offset(), "the result of a transaction is lost; it {remedy}");
             }
             let result = if aborted.contains_key(&id) { TransactionResult::Abort } else { TransactionResult::Commit };
-            markers.insert(offset, self.marker(result, id));
+            markers.extend(offset.map(|offset| (offset, self.marker(result, id))));
         }
         Ok(())
     }

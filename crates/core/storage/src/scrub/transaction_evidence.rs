@@ -67,6 +67,20 @@ impl<'a> TransactionEvidence<'a> {
         Ok(found)
     }
 
+    /// Returns the `sought` producers whose next batch from `from` on is a marker.
+    pub(super) fn ending_next(
+        &self,
+        mut sought: BTreeSet<ProducerId>,
+        from: Offset,
+    ) -> Result<BTreeSet<ProducerId>, CompactionError> {
+        let mut ending = BTreeSet::new();
+        visit_batches(self.repair, from..self.known_end, |header, _| {
+            ending.extend(sought.take(&header.producer_id).filter(|_| header.attributes.is_control()));
+            if sought.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        Ok(ending)
+    }
+
     /// Returns those of the transactions with the first offsets `unended` that no later segment can have a marker for.
     pub(super) fn without_later_marker(
         &self,
@@ -154,8 +168,11 @@ impl<'a> TransactionEvidence<'a> {
     }
 
     pub(super) fn is_committed(&self, batch: &BatchHeader) -> bool {
+        let SegmentRepair { run, still_open, .. } = *self.repair;
+        // Only a lost marker lets a transaction seem open there.
+        let has_ended = run.is_compacted && batch.base_offset < run.stable;
         !is_aborted(batch, &self.aborted)
-            && self.repair.still_open.get(&batch.producer_id).is_none_or(|first| *first > batch.base_offset)
+            && (has_ended || still_open.get(&batch.producer_id).is_none_or(|first| *first > batch.base_offset))
     }
 
     /// Returns whether the marker at `offset` is a commit. The index lacks the aborts of transactions without records.

@@ -9,7 +9,7 @@ use super::Segment;
 use super::batch_scan::find_batches;
 use super::header_scan::LocatedBatch;
 use crate::files::io_errors::is_unreadable;
-use crate::files::offset_gaps;
+use crate::files::{self, offset_gaps};
 
 /// A part of a segment.
 pub(crate) enum SegmentPart {
@@ -23,8 +23,16 @@ impl Segment {
     /// Calls `see` with the parts of the first `size` bytes, in order. All behind a bad sector counts as damage.
     pub(crate) fn verify_parts(&self, size: u32, mut see: impl FnMut(SegmentPart)) -> io::Result<()> {
         let (mut end, mut next, limit) = (0, self.base_offset, self.offset_limit());
-        let has_gaps = offset_gaps::are_allowed(self.files.disk(), self.files.dir())?;
-        let found = find_batches(&*self.log()?, 0, size, next..limit, has_gaps, |&header, position| {
+        let (disk, dir) = (self.files.disk(), self.files.dir());
+        let has_gaps = offset_gaps::are_allowed(disk, dir)?;
+        let found = find_batches(&*self.log()?, 0, size, next..limit, true, |&header, position| {
+            // No checksum covers the offset of a batch. For the last one, only the next segment can confirm it.
+            let is_last_behind_gap =
+                position == end && header.base_offset > next && position + header.total_len() as u32 == size;
+            let next_segment = || disk.exists(&files::path(dir, header.next_offset(), files::LOG)).unwrap_or(false);
+            if is_last_behind_gap && !has_gaps && !next_segment() {
+                return;
+            }
             if position > end {
                 see(SegmentPart::Damage(next..header.base_offset));
             }

@@ -166,14 +166,17 @@ impl TransactionIndex {
         self.is_doubtful.store(true, Ordering::Relaxed);
     }
 
-    /// Notes durably that entries of this index or of later ones come from damaged batches of this segment.
+    /// Notes durably that the transactions of the log come from damaged batches of this segment. Only the owner of the
+    /// log may call this.
     pub(crate) fn doubt_and_note(&self) -> io::Result<()> {
         self.doubt();
-        let mut entries = Vec::new();
-        match self.collect(&(Offset(0)..Offset(i64::MAX)), ReadMode::MayBlock, &mut entries) {
-            Err(error) if !is_loss(&error) => Err(error),
-            _ => self.replace(&entries),
-        }
+        let (entries, checksum) = match self.count(ReadMode::MayBlock).and_then(|all| Ok((all, self.checksum(all)?))) {
+            // No file agrees with this note, so an index that is lost is still rebuilt.
+            Err(error) if is_loss(&error) => (u32::MAX, 0),
+            known => known?,
+        };
+        let note = TxnIndexChecksum { entries, checksum, is_doubtful: true };
+        self.file.disk().write_atomic(&self.file.beside(files::TXN_NOTE), &note.encode())
     }
 
     /// Returns whether nobody has looked at the file yet.

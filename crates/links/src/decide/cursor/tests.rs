@@ -79,11 +79,15 @@ fn a_mirror_continues_only_the_log_that_it_has_copied() {
 
 #[test]
 fn damaged_and_old_batches_are_not_copied() {
-    for (position, cut, expected) in [(16, 0, "old-format"), (16, 35, "old-format"), (30, 0, "retry")] {
+    let error = |source: &[u8]| kind(continued("", source, Compaction::None).unwrap_err());
+    // A message of format 0 without a key and a value. It is shorter than the header of a batch.
+    let old = [&[0; 11][..], &[14], &0xa7ec_6803_u32.to_be_bytes(), &[0, 0], &[255; 8]].concat();
+    assert_eq!([error(&old), error(&old.repeat(3))], ["old-format"; 2]);
+    // Damage may make the magic byte look old.
+    for (positions, byte) in [(30..31, 1), (16..17, 1), (12..40, 0), (0..40, 0)] {
         let mut source = log("a");
-        source[position] = 1;
-        source.truncate(source.len() - cut);
-        assert_eq!(kind(continued("", &source, Compaction::None).unwrap_err()), expected);
+        source[positions].fill(byte);
+        assert_eq!(error(&source), "retry");
     }
 }
 

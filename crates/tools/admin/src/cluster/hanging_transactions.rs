@@ -30,8 +30,11 @@ pub async fn search(survey: &ClusterStatus, topics: &[Topic]) -> (Vec<Finding>, 
         return (Vec::new(), unknown("their results may wait for strays, or for nodes that are down"));
     }
     let has_hidden = survey.answers.statuses().any(|status| status.has_hidden_transactions);
+    let has_damage = survey.answers.statuses().any(|status| status.damaged_segments > 0);
     match timeout(TIMEOUT, hanging(survey, &topics)).await {
-        Ok(Ok(Some(hanging))) => (findings(&hanging), unknown("you may not read their topics").filter(|_| has_hidden)),
+        Ok(Ok(Some(hanging))) => {
+            (findings(&hanging, has_damage), unknown("you may not read their topics").filter(|_| has_hidden))
+        }
         Ok(Ok(None)) => (Vec::new(), unknown("you may not describe all transactional ids")),
         Ok(Err(error)) => (Vec::new(), unknown(&error.to_string())),
         Err(_) => (Vec::new(), unknown("a node doesn't answer")),
@@ -53,8 +56,11 @@ async fn hanging(survey: &ClusterStatus, topics: &[&Topic]) -> Result<Option<Vec
     Ok((ownerless.is_empty() || sees_all_ids(&survey.admin).await?).then_some(ownerless))
 }
 
-fn findings(hanging: &[OpenTransaction]) -> Vec<Finding> {
+fn findings(hanging: &[OpenTransaction], has_damage: bool) -> Vec<Finding> {
     let mut found: Vec<_> = hanging.iter().take(LISTED_MAX).map(finding).collect();
+    for one in found.iter_mut().filter(|_| has_damage) {
+        one.remedy.insert_str(0, "a damaged segment may have its marker, so wait for the repairs. If it still hangs, ");
+    }
     if let Some(last) = found.last_mut().filter(|_| hanging.len() > LISTED_MAX) {
         last.remedy += &format!(". The same holds for {}", plural((hanging.len() - LISTED_MAX) as u64, "further one"));
     }

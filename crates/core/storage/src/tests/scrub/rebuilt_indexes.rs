@@ -8,8 +8,8 @@ use super::compacted_logs::Action::{self, Compact, End, Plain, Write};
 use super::compacted_logs::Replicas;
 use super::returned_records::config;
 use super::*;
-use crate::files;
 use crate::tests::transactions::committed;
+use crate::{AbortedTransaction, files};
 
 /// The files that are gone with the indexes of the damaged segments.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -242,5 +242,79 @@ fn a_start_without_snapshots_takes_no_lasting_transaction_from_a_damaged_header(
         }
         repair_first(&mut replicas);
         assert_eq!(committed(&replicas.logs[0].reader()), (vec![0, 1, 5], 6), "{damaged}");
+    }
+}
+
+/// Checks that a consumer of committed records that begins at `offset` gets the right result, or has to wait.
+#[track_caller]
+fn assert_result_or_waits(log: &Log, offset: i64, producer: i64, is_aborted: bool, case: &str) {
+    let reader = log.reader();
+    let options = ReadOptions { max_bytes: 1, ..ReadOptions::up_to(reader.last_stable(reader.end())) };
+    match reader.read_committed(Offset(offset), options) {
+        Ok(Some((_, aborted))) => {
+            let covers = |one: &AbortedTransaction| one.producer_id.0 == producer && one.first_offset.0 <= offset;
+            assert_eq!(aborted.iter().any(covers), is_aborted, "offset {offset} {case}");
+        }
+        Ok(None) | Err(ReadError::Corrupt { .. }) => {}
+        Err(error) => panic!("{error} at offset {offset} {case}"),
+    }
+}
+
+#[test]
+fn a_damaged_marker_changes_no_result_whichever_files_are_lost() {
+    let first = [Write(1, 1, 1), End(1, Abort), Write(2, 2, 1), End(2, Commit), Plain(0, 1)];
+    let second = [Write(2, 3, 1), End(2, Abort), Write(1, 4, 1), End(1, Commit)];
+    let kinds = [files::OFFSET_INDEX, files::TXN_INDEX, files::TXN_NOTE, files::SNAPSHOT];
+    let damages = [(1, PRODUCER_ID), (1, MARKER_TYPE), (3, PRODUCER_ID), (3, MARKER_TYPE)];
+    for (case, (marker, at)) in (0..1 << 6).flat_map(|case| damages.map(|damage| (case, damage))) {
+        let has = |bit: usize| case >> bit & 1 == 1;
+        let mut replicas = Replicas::with(&config());
+        for (actions, is_sealed) in [(&first[..], true), (&second, has(4))] {
+            actions.iter().for_each(|action| replicas.run(*action));
+            replicas.logs.iter_mut().filter(|_| is_sealed).for_each(|log| log.seal().unwrap());
+        }
+        flip(&replicas, 0, marker, at);
+        let mut paths = files_with(&replicas, &Vec::from_iter((0..4).filter(|bit| has(*bit)).map(|bit| kinds[bit])));
+        paths.extend(has(5).then(|| first_segment().with_file_name(files::INVENTORY)));
+        let case = format!("with damage at byte {at} of offset {marker}, sealed: {}, without {paths:?}", has(4));
+        for lost in [&paths[..], &[]] {
+            restart_without(&mut replicas, 0, lost);
+            for (offset, producer, is_aborted) in [(0, 1, true), (2, 2, false), (5, 2, true), (7, 1, false)] {
+                assert_result_or_waits(&replicas.logs[0], offset, producer, is_aborted, &case);
+            }
+        }
+        repair_first(&mut replicas);
+        assert_eq!(committed(&replicas.logs[0].reader()), (vec![2, 4, 7], 9), "{case}");
+    }
+}
+
+#[test]
+fn a_gap_in_front_of_the_last_batch_is_no_damage_without_the_note_about_compactions() {
+    let mut replicas = Replicas::with(&config());
+    [Write(1, 1, 1), Write(1, 2, 1), End(1, Commit), Plain(3, 1), Plain(3, 2)]
+        .into_iter()
+        .for_each(|one| replicas.run(one));
+    replicas.logs[0].seal().unwrap();
+    replicas.run(Compact(0, 0));
+    let mut paths = files_with(&replicas, &[files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_INDEX]);
+    paths.extend([files::OFFSET_GAPS, files::INVENTORY].map(|name| first_segment().with_file_name(name)));
+    restart_without(&mut replicas, 0, &paths);
+    assert_eq!(
+        (committed(&replicas.logs[0].reader()).0, replicas.logs[0].reader().damaged_segments()),
+        (vec![0, 1, 4], 0)
+    );
+}
+
+#[test]
+fn the_only_offset_of_a_gap_ends_the_transaction_that_no_marker_follows() {
+    for (lost, other) in [(1, 2), (2, 1)] {
+        let ends = [End(lost, Abort), Write(lost, 3, 1), End(lost, Commit), End(other, Commit)];
+        let actions = [&[Write(lost, 1, 1), Write(other, 2, 1)][..], &ends].concat();
+        let (mut replicas, ..) = with_damage(&actions, 6, [&[], &[]]);
+        (0..2).for_each(|number| flip(&replicas, number, 2, MARKER_TYPE));
+        replicas.logs.iter().for_each(|log| _ = check_all(log));
+        (0..2).for_each(|number| lose_indexes(&mut replicas, number, Loss::AlsoInventory));
+        repair_leader(&mut replicas, false, Source::WithoutResults);
+        assert_eq!(committed(&replicas.logs[0].reader()).0[..2], [1, 3], "{lost}");
     }
 }

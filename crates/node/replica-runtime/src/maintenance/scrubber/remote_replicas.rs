@@ -66,6 +66,12 @@ impl RepairReplicas<'_> {
         self.read_at_level(broker, key, from, (READ_UNCOMMITTED, max_bytes))
     }
 
+    /// Returns the offsets from the last stable one of `broker` to its high watermark. `from` lies within its log.
+    pub fn unstable(&self, broker: BrokerId, key: PartitionKey, from: Offset) -> io::Result<Range<Offset>> {
+        let end = |isolation_level| self.fetch(broker, key, from, isolation_level, 0..=1).map(|records| records.end);
+        Ok(end(READ_COMMITTED)?..end(READ_UNCOMMITTED)?)
+    }
+
     fn read_at_level(
         &self,
         broker: BrokerId,

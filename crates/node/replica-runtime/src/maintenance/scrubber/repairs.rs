@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::io;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -91,8 +92,14 @@ impl Scrubber {
 
     /// Repairs a segment, uncleanly if that is needed and allowed. Returns the path of the damaged file.
     fn repair_from_others(&self, partition: &Partition, base_offset: Offset) -> Result<PathBuf, SegmentRepairError> {
-        let scrub = partition.scrub().ok_or(SegmentRepairError::GivenUp)?;
         let replicas = RepairReplicas::new(&self.route, &self.stop)?;
+        let is_compacted = partition.cleanup().compacts;
+        let elsewhere = is_compacted.then(|| self.unstable_elsewhere(partition, &replicas)).flatten();
+        let scrub = partition.scrub().ok_or(SegmentRepairError::GivenUp)?;
+        let committed = partition.high_watermark().offset;
+        // A transaction that has ended there, but not in a log that is as long, has lost its marker here.
+        let ended = elsewhere.filter(|unstable| unstable.end <= scrub.end()).map(|unstable| unstable.start);
+        let stable = partition.last_stable().offset.max(ended.unwrap_or_default().min(committed));
         let settings =
             effective_settings::cleaner_settings(&self.cleaner, self.published.load().image().as_ref(), self.broker);
         let mut secret = [0; 16];
@@ -102,10 +109,9 @@ impl Scrubber {
             load_factor: settings.load_factor,
             buffer_bytes: BUFFER_BYTES,
         };
-        let is_compacted = partition.cleanup().compacts;
         let run = SegmentRepairOptions {
             replica: &|_| Err(io::Error::other(NO_REPLICA)),
-            stable: if is_compacted { partition.last_stable() } else { partition.high_watermark() }.offset,
+            stable: if is_compacted { stable } else { committed },
             is_compacted,
             delete_retention_ms: partition.compaction_rules().delete_retention_ms,
             memory,
@@ -135,6 +141,19 @@ impl Scrubber {
             );
         }
         Ok(kept)
+    }
+
+    /// Returns the offsets from the last stable one to the high watermark of another replica, if a transaction is open
+    /// here in a sealed segment, and this replica is in sync.
+    fn unstable_elsewhere(&self, partition: &Partition, replicas: &RepairReplicas<'_>) -> Option<Range<Offset>> {
+        let (key, active) = ((partition.topic_id(), partition.index()), partition.reader().end().segment);
+        let mut is_in_sync = false;
+        self.assignment(partition, |assigned| is_in_sync = assigned.isr.contains(&self.broker));
+        if !is_in_sync || partition.last_stable().offset >= active {
+            return None;
+        }
+        let all = self.others(partition).into_iter().filter_map(|broker| replicas.unstable(broker, key, active).ok());
+        all.max_by_key(|unstable| unstable.start)
     }
 
     /// Repairs a segment with the records of the first broker that has them all.
