@@ -1,6 +1,7 @@
 //! Apache Kafka as the source of a link.
 
 use harness::batch::{self, Identity, Record};
+use harness::calls::{base_offset, produce_request};
 use harness::connection::Connection;
 use harness::share_calls::{LAST_EPOCH, SHARE, ShareMember, start_offset};
 use harness::{Broker, unused_address};
@@ -44,8 +45,8 @@ fn kafka_2_8_with_zookeeper_is_a_source() {
 
     let source = kafka.as_broker();
     on(&source, "topic create ancient --config message.format.version=0.10.2");
-    let batch = batch::encode(Identity::NONE, &[Record::of("a")]);
-    assert_eventually!(Connection::open(&source).produce("ancient", 0, batch.clone()).is_ok(), "Kafka takes no record");
+    let request = produce_request("ancient", 0, batch::encode(Identity::NONE, &[Record::of("a")]));
+    assert_eventually!(base_offset(&Connection::open(&source).call(9, &request)).is_ok(), "Kafka takes no record");
     let profiles = Profiles::with_old(source.bootstrap());
     let target = profiles.broker(&[]);
     on(&target, "link create old --topics ancient");
