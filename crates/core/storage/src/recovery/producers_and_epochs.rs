@@ -90,7 +90,7 @@ fn closed_without(
     }
     replay(segments, last_size, from, |segment, batch| batch.replay_into(&mut producers, segment))?;
     producers.adopt(without_windows);
-    producers.open_transactions().min().map_or(Ok(()), |first| judge_open(segments, last_size, first, from))?;
+    judge_open(segments, last_size, &producers, from)?;
     Ok(Some(ProducersAndLeaderEpochs { producers, epochs, overruled_epoch: None, snapshot_position }))
 }
 
@@ -160,10 +160,7 @@ pub(super) fn rebuild(
         transaction_index::restore(opening, listing, segments, last_size, ends.clone(), opening.durable_below)?;
     }
     producers.adopt(without_windows);
-    producers
-        .open_transactions()
-        .min()
-        .map_or(Ok(()), |first| judge_open(segments, last_size, first, producers_from))?;
+    judge_open(segments, last_size, &producers, producers_from)?;
     let mut snapshot_position = position_in_last(segments, last_size, producers_from)?;
     if producers_from < ends.end && (is_worth_a_snapshot(last_size, snapshot_position) || !listing.journals.is_empty())
     {

@@ -15,7 +15,7 @@ use record::Offset;
 use super::Segment;
 use super::verified_parts::SegmentPart;
 use crate::files::inventory::Inventory;
-use crate::producers::snapshot;
+use crate::producers::{ProducerStates, snapshot};
 use crate::transactions::{AbortedTransaction, encode_aborted};
 
 /// Replaces the index of the last segment by the `entries` that were found in the batches, and notes all doubts.
@@ -45,9 +45,15 @@ pub(crate) fn judge_aborts<'a>(
     Ok(earlier)
 }
 
-/// Doubts the segments whose damage may hide the end of the transaction that seems open since the offset `first`. The
-/// producers come from the batches from the offset `from` on.
-pub(crate) fn judge_open(segments: &[Arc<Segment>], size: u32, first: Offset, from: Offset) -> io::Result<()> {
+/// Doubts the segments whose damage may hide the end of a transaction that seems open. The `producers` come from the
+/// batches from the offset `from` on.
+pub(crate) fn judge_open(
+    segments: &[Arc<Segment>],
+    size: u32,
+    producers: &ProducerStates,
+    from: Offset,
+) -> io::Result<()> {
+    let Some(first) = producers.open_transactions().min() else { return Ok(()) };
     let (mut damaged, active) = (passed_damage(segments, first.max(from))?, last(segments));
     // Otherwise a recovery has verified these batches, and knows the results from its journal.
     if from == Offset(0) && !active.is_damaged() && active.has_damage_from(first, size)? {
@@ -56,7 +62,7 @@ pub(crate) fn judge_open(segments: &[Arc<Segment>], size: u32, first: Offset, fr
     damaged.into_iter().try_for_each(|segment| segment.transactions.doubt_and_note())
 }
 
-/// Returns the segments in front of the last one that have damage from the offset `first` on, and no snapshot behind it.
+/// Returns the segments before the last one that have damage from the offset `first` on, and no snapshot behind it.
 fn passed_damage(segments: &[Arc<Segment>], first: Offset) -> io::Result<Vec<&Segment>> {
     let mut damaged = Vec::new();
     for pair in segments.windows(2).rev() {
