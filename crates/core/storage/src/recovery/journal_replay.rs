@@ -65,6 +65,11 @@ impl JournalReplay {
         self.entries.retain(|entry| offsets.contains(&entry.header.base_offset));
     }
 
+    /// Returns the offset of the next entry. The journal knows the end of each transaction that begins from there on.
+    pub(super) fn first_offset(&self) -> Option<Offset> {
+        self.entries.front().map(|entry| entry.header.base_offset)
+    }
+
     /// Applies the entries up to `batch` to `producers`. Returns whether the caller must apply the batch itself.
     pub(super) fn advance(
         &mut self,

@@ -90,7 +90,7 @@ fn closed_without(
     }
     replay(segments, last_size, from, |segment, batch| batch.replay_into(&mut producers, segment))?;
     producers.adopt(without_windows);
-    judge_open(segments, last_size, &producers, from)?;
+    judge_open(segments, last_size, &producers, from..end)?;
     Ok(Some(ProducersAndLeaderEpochs { producers, epochs, overruled_epoch: None, snapshot_position }))
 }
 
@@ -141,6 +141,7 @@ pub(super) fn rebuild(
     // An epoch is noted before its first batch, which may never have reached the disk.
     epochs.truncate_from(ends.end);
     journal.limit_to(&(producers_from..ends.end));
+    let only_in_batches = producers_from..journal.first_offset().unwrap_or(ends.end);
     let (mut has_markers, mut replayed) = (false, EpochReplay::new(opening, epochs));
     replay(segments, last_size, producers_from.min(epochs_from), |segment, batch| {
         let header = &batch.header;
@@ -160,7 +161,7 @@ pub(super) fn rebuild(
         transaction_index::restore(opening, listing, segments, last_size, ends.clone(), opening.durable_below)?;
     }
     producers.adopt(without_windows);
-    judge_open(segments, last_size, &producers, producers_from)?;
+    judge_open(segments, last_size, &producers, only_in_batches)?;
     let mut snapshot_position = position_in_last(segments, last_size, producers_from)?;
     if producers_from < ends.end && (is_worth_a_snapshot(last_size, snapshot_position) || !listing.journals.is_empty())
     {

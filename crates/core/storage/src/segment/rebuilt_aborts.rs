@@ -45,18 +45,18 @@ pub(crate) fn judge_aborts<'a>(
     Ok(earlier)
 }
 
-/// Doubts the segments whose damage may hide the end of a transaction that seems open. The `producers` come from the
-/// batches from the offset `from` on.
+/// Doubts the segments whose damage may hide the end of a transaction that seems open in `producers`. Neither a
+/// snapshot nor a journal has the transactions at the offsets `replayed`.
 pub(crate) fn judge_open(
     segments: &[Arc<Segment>],
     size: u32,
     producers: &ProducerStates,
-    from: Offset,
+    replayed: Range<Offset>,
 ) -> io::Result<()> {
-    let Some(first) = producers.open_transactions().min() else { return Ok(()) };
-    let (mut damaged, active) = (passed_damage(segments, first.max(from))?, last(segments));
-    // Otherwise a recovery has verified these batches, and knows the results from its journal.
-    if from == Offset(0) && !active.is_damaged() && active.has_damage_from(first, size)? {
+    let Some(first) = producers.open_transactions().min().filter(|first| *first < replayed.end) else { return Ok(()) };
+    let (mut damaged, active) = (passed_damage(segments, first.max(replayed.start))?, last(segments));
+    // Only a start without any snapshot takes the time to verify the whole active segment.
+    if replayed.start == Offset(0) && !active.is_damaged() && active.has_damage_from(first, size)? {
         damaged.push(active);
     }
     damaged.into_iter().try_for_each(|segment| segment.transactions.doubt_and_note())
