@@ -8,7 +8,6 @@ use record::Offset;
 
 use super::Log;
 use crate::files::{self, Durable};
-use crate::log_position::LogPosition;
 use crate::producers::snapshot;
 use crate::scrub::{SegmentRepairError, TransactionAudit};
 
@@ -74,11 +73,8 @@ impl Log {
     fn correct_open_transactions(&mut self, audit: &TransactionAudit) {
         let before: BTreeSet<Offset> = self.producers.open_transactions().collect();
         self.producers.correct_transactions(&audit.trace);
-        let (after, list) = (self.producers.open_transactions().collect(), self.shared.segments.load());
-        for &offset in BTreeSet::difference(&after, &before) {
-            // The position is unknown until the repair has ended.
-            self.shared.unstable.begin(LogPosition { offset, segment: list.from(offset)[0].base_offset, position: 0 });
-        }
+        let after: BTreeSet<Offset> = self.producers.open_transactions().collect();
+        after.difference(&before).for_each(|start| self.shared.unstable.begin(self.transaction_position(*start)));
         before.difference(&after).for_each(|start| _ = self.shared.unstable.end(*start, *start));
     }
 }

@@ -211,14 +211,16 @@ impl Log {
     /// Replaces the transactions that hold back the last stable offset by those that are open according to the
     /// producers.
     pub(super) fn restore_transactions(&self) {
+        self.shared.unstable.replace(self.producers.open_transactions().map(|start| self.transaction_position(start)));
+    }
+
+    /// Returns the position of the transaction that begins at the offset `start`.
+    pub(super) fn transaction_position(&self, start: Offset) -> LogPosition {
         let reader = self.reader();
-        let position = |start: Offset| {
-            // Without the position nothing of the transaction's segment counts as stable, which is always right.
-            let segment = reader.segment_list().from(start)[0].base_offset;
-            let found = reader.position_of(start, ReadMode::MayBlock).ok().filter(|found| found.offset == start);
-            found.unwrap_or(LogPosition { offset: start, segment, position: 0 })
-        };
-        self.shared.unstable.replace(self.producers.open_transactions().map(position));
+        // Without the position nothing of the transaction's segment counts as stable, which is always right.
+        let segment = reader.segment_list().from(start)[0].base_offset;
+        let found = reader.position_of(start, ReadMode::MayBlock).ok().filter(|found| found.offset == start);
+        found.unwrap_or(LogPosition { offset: start, segment, position: 0 })
     }
 }
 

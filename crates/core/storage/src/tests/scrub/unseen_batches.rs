@@ -79,6 +79,11 @@ fn records_and_markers_that_come_back_have_their_effect_on_later_segments() {
 }
 
 #[test]
+fn records_in_front_of_a_transaction_are_served_if_a_repair_shows_that_it_begins_later() {
+    assert_gets_results(&[&[Write(1), End(1, Commit)][..], &[Plain; 15], &[Write(1)]].concat(), &(1..2));
+}
+
+#[test]
 fn a_compacted_log_hides_aborted_records_that_come_back_but_waits_for_no_marker_that_is_gone() {
     let (mut leader, mut model) = (create(&SimDisk::new(), small()), TransactionModel::default());
     let actions = [&[Plain, Write(1), Write(2), Plain][..], &[Plain; 12], &[End(1, Abort)]].concat();
