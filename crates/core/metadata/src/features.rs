@@ -67,6 +67,9 @@ pub const CHECKPOINT_ENDS: i16 = 8;
 /// The level of [`OTTLA_FEATURE`] from which a node keeps and checks the offsets that a mirror's source has given up.
 pub const GIVEN_UP_OFFSETS: i16 = 9;
 
+/// The level of [`OTTLA_FEATURE`] from which a node knows the messages and the metadata that 0.41.0 has added.
+pub const SAFE_DEFAULTS: i16 = 10;
+
 /// The feature by which a broker announces that its settings have `ottla.tier.url`. It is never finalized.
 pub const HAS_STORE: &str = "ottla.has.store";
 
