@@ -88,6 +88,7 @@ pub use settings::topic::{MirrorPhase, TopicConfig};
 pub use settings::transaction_coordinator::TransactionCoordinatorConfig;
 pub use settings::{Config, LogTaskIntervals};
 pub use sources::StartupConfigSources;
+pub use sources::config_providers::ConfigProviders;
 pub use sources::file_reader::ConfigFileReader;
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ mod node_links;
 mod response_frame;
 mod sasl_login;
 mod tls_client;
+mod token_source;
 
 pub use address::{Address, AddressError};
 pub use backoff::Backoff;
@@ -39,3 +40,4 @@ pub use node_links::Links;
 pub use response_frame::ResponseFrame;
 pub use sasl_login::{ClientSecurity, Sasl, SaslError};
 pub use tls_client::{Tls, TlsError};
+pub use token_source::TokenSettingsError;

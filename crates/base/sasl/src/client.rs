@@ -34,7 +34,11 @@ pub enum Login {
         is_delegated: bool,
     },
     /// A token that an identity provider has signed.
-    Token(Password),
+    Token {
+        token: Password,
+        /// The names and values that the server gets beside the token (KIP-342).
+        extensions: Vec<(String, String)>,
+    },
 }
 
 /// The client's side of one authentication.
@@ -71,7 +75,7 @@ impl Login {
         match self {
             Login::Plain { .. } => Mechanism::Plain,
             Login::Scram { hash, .. } => Mechanism::Scram(*hash),
-            Login::Token(_) => Mechanism::OauthBearer,
+            Login::Token { .. } => Mechanism::OauthBearer,
         }
     }
 }
@@ -89,7 +93,7 @@ impl Client {
             Login::Scram { user, is_delegated, .. } => {
                 scram::first(&scram::first_bare(user, &self.nonce, *is_delegated))
             }
-            Login::Token(token) => with_token(token),
+            Login::Token { token, extensions } => with_token(token, extensions),
         }
     }
 
@@ -106,8 +110,10 @@ impl Client {
                 self.state = ClientState::Signature(expected);
                 Ok(ClientStep::Send(last))
             }
-            (ClientState::First, Login::Plain { .. } | Login::Token(_)) if message.is_empty() => Ok(ClientStep::Done),
-            (ClientState::First, Login::Token(_)) => {
+            (ClientState::First, Login::Plain { .. } | Login::Token { .. }) if message.is_empty() => {
+                Ok(ClientStep::Done)
+            }
+            (ClientState::First, Login::Token { .. }) => {
                 self.state = ClientState::Refused(String::from_utf8_lossy(message).into_owned());
                 Ok(ClientStep::Send(SEPARATOR.to_string().into_bytes()))
             }

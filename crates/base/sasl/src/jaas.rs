@@ -111,6 +111,13 @@ impl LoginModule {
         self.options.iter().rev().find(|(other, _)| other == name).map(|(_, value)| value.as_str())
     }
 
+    /// Returns the names and values of the SASL extensions, which the options `extension_NAME` have (KIP-342).
+    pub fn extensions(&self) -> Vec<(String, String)> {
+        let extension =
+            |(name, value): &(String, String)| Some((name.strip_prefix("extension_")?.into(), value.into()));
+        self.options.iter().filter_map(extension).collect()
+    }
+
     /// Returns the users of PLAIN: each option `user_NAME` has the password of NAME.
     pub fn plain_users(&self) -> PlainUsers {
         let users = self.options.iter().filter_map(|(name, value)| Some((name.strip_prefix(USER_PREFIX)?, &**value)));

@@ -45,6 +45,7 @@ pub use client_error::ClientError;
 pub use delegation_token::{DelegationTokenDigest, DelegationTokenSecret};
 pub use jwt_error::JwtError;
 pub use mechanism::{Mechanism, ScramHash};
+pub use oauthbearer::client_credentials::{ClientCredentials, IssuedToken, NoTokenIssued};
 pub use oauthbearer::jwks::{Jwks, JwksError};
 pub use oauthbearer::jwt::JwtValidator;
 pub use password::Password;

@@ -5,6 +5,7 @@
 //! server   nothing, or {"status":"invalid_token"}, to which the client answers ^A before the server refuses it
 //! ```
 
+pub mod client_credentials;
 pub mod jwks;
 pub mod jwt;
 pub(crate) mod message;

@@ -1,4 +1,5 @@
-//! Fills placeholders such as `${env:PASSWORD}` in the settings of the start, as Kafka's config providers do (KIP-421).
+//! Fills placeholders such as `${env:PASSWORD}` in the settings of a node or a client, as Kafka's config providers do
+//! (KIP-421).
 //!
 //! ```text
 //! config.providers=env,file,dir
@@ -21,12 +22,16 @@ use crate::sources::StartupConfigSources;
 
 const KEY: &str = "config.providers";
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
+/// The names of the providers that need no class.
+const USUAL_NAMES: [&str; 3] = ["env", "file", "dir"];
 
 /// The config providers that the settings declare.
 pub struct ConfigProviders<'s> {
     /// The values of `config.providers` and of the keys below it.
     declared: BTreeMap<String, String>,
     sources: &'s StartupConfigSources,
+    /// `true` if `${NAME:...}` is plain text unless NAME is declared or among [`USUAL_NAMES`].
+    keeps_other_names: bool,
 }
 
 /// A value whose placeholders are filled.
@@ -46,7 +51,14 @@ impl<'s> ConfigProviders<'s> {
     /// Returns the providers that `values` declare. They read the variables and files of `sources`.
     pub fn new(values: &BTreeMap<String, String>, sources: &'s StartupConfigSources) -> ConfigProviders<'s> {
         let declared = values.iter().filter(|(key, _)| is_key(key));
-        ConfigProviders { declared: declared.map(|(key, value)| (key.clone(), value.clone())).collect(), sources }
+        let declared = declared.map(|(key, value)| (key.clone(), value.clone())).collect();
+        ConfigProviders { declared, sources, keeps_other_names: false }
+    }
+
+    /// Returns the providers that the properties `values` of a client declare. A client's password was chosen
+    /// elsewhere, so it may have text that only resembles a placeholder.
+    pub fn of_client(values: &BTreeMap<String, String>, sources: &'s StartupConfigSources) -> ConfigProviders<'s> {
+        ConfigProviders { keeps_other_names: true, ..ConfigProviders::new(values, sources) }
     }
 
     /// Fills all placeholders in `value`. What a provider returns is not searched for further ones.
@@ -58,7 +70,7 @@ impl<'s> ConfigProviders<'s> {
         while let Some((before, after)) = rest.split_once("${") {
             let Some((inside, after)) = after.split_once('}') else { break };
             filled.value.push_str(before);
-            match inside.split_once(':') {
+            match inside.split_once(':').filter(|(name, _)| self.is_placeholder(name)) {
                 Some((provider, wanted)) => {
                     let (path, name) = wanted.split_once(':').unwrap_or(("", wanted));
                     let provided = self.look_up(provider, path, name)?;
@@ -73,8 +85,16 @@ impl<'s> ConfigProviders<'s> {
         Ok(filled)
     }
 
+    fn is_placeholder(&self, provider: &str) -> bool {
+        !self.keeps_other_names || USUAL_NAMES.contains(&provider) || self.declares(provider)
+    }
+
+    fn declares(&self, provider: &str) -> bool {
+        self.declared.get(KEY).is_some_and(|names| entries(names).any(|other| other == provider))
+    }
+
     fn look_up(&self, provider: &str, path: &str, name: &str) -> Result<String, InvalidConfigValue> {
-        if !self.declared.get(KEY).is_some_and(|names| entries(names).any(|other| other == provider)) {
+        if !self.declares(provider) {
             return Err(InvalidConfigValue::new(format!(
                 "the value has a placeholder ${{{provider}:...}}, but {KEY} lacks `{provider}`: add it there"
             )));

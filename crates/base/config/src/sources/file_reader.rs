@@ -1,11 +1,16 @@
 //! [`ConfigFileReader`]: access to the files that settings name, such as those with passwords.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+use host::{Disk, OpenMode};
 
 use crate::error::ConfigFileError;
 use crate::file_format::text_encoding;
+
+/// The size of the largest file that a setting may name, in bytes.
+const FILE_BYTES_MAX: usize = 16 << 20;
 
 type ReadFileFn = dyn Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync;
 
@@ -17,6 +22,11 @@ impl ConfigFileReader {
     /// Returns the files whose content `read` returns.
     pub fn new(read: impl Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync + 'static) -> ConfigFileReader {
         ConfigFileReader(Some(Arc::new(read)))
+    }
+
+    /// Returns the files on `disk`. `locate` returns the path of a file that a setting names.
+    pub fn on_disk(disk: Disk, locate: impl Fn(&Path) -> PathBuf + Send + Sync + 'static) -> ConfigFileReader {
+        ConfigFileReader::new(move |path| read_to_end(&disk, &locate(path)))
     }
 
     /// Returns whether there is a file at `path`. One that can't be read counts, so that its error is reported.
@@ -42,4 +52,17 @@ impl ConfigFileReader {
     fn read(&self, path: &str) -> io::Result<Vec<u8>> {
         self.0.as_ref().map_or_else(|| Err(io::ErrorKind::NotFound.into()), |read| read(Path::new(path)))
     }
+}
+
+/// Reads a file up to its end. The files in `/proc` report a length of 0.
+fn read_to_end(disk: &Disk, path: &Path) -> io::Result<Vec<u8>> {
+    let file = disk.open(path, OpenMode::Read)?;
+    let (mut bytes, mut part) = (Vec::new(), [0; 8192]);
+    while bytes.len() <= FILE_BYTES_MAX {
+        match file.read_at(&mut part, bytes.len() as u64)? {
+            0 => return Ok(bytes),
+            len => bytes.extend_from_slice(&part[..len]),
+        }
+    }
+    Err(io::ErrorKind::FileTooLarge.into())
 }

@@ -181,7 +181,7 @@ impl Connection {
         let refused = |reason| refused_login(&self.address, reason);
         let known = self.versions.iter().find(|api| api.api_key == ApiKey::SASL_AUTHENTICATE.0);
         let max_version = known.map(|api| api.max_version);
-        let mut login = LoginExchange::new(sasl, &self.client_id, max_version).map_err(refused)?;
+        let mut login = LoginExchange::new(sasl, &self.client_id, max_version).await.map_err(refused)?;
         loop {
             let EncodedRequest { api, version, correlation_id, frame } = login.request();
             let response = self.call_encoded(api, version, (correlation_id, frame), Duration::ZERO).await;
@@ -592,7 +592,7 @@ impl Reauthentication {
         awaiting: &mpsc::Sender<AwaitedResponse>,
     ) -> Result<(), LoginError> {
         let closed = || LoginError::new("the connection was closed");
-        let mut login = LoginExchange::new(&self.sasl, &self.client_id, self.max_version)?;
+        let mut login = LoginExchange::new(&self.sasl, &self.client_id, self.max_version).await?;
         loop {
             let EncodedRequest { api, version, correlation_id, frame } = login.request();
             let (answer, answered) = oneshot::channel();

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use host::{Disk, Rng};
+use host::Rng;
 use sasl::jaas::{JaasError, LoginModule};
 use sasl::{Client, ClientStep, Login, Mechanism, NONCE_LEN, Password};
 use wire::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
@@ -14,6 +14,7 @@ use wire::{Api, ApiKey, ErrorCode};
 
 use super::response_frame::ResponseFrame;
 use super::tls_client::Tls;
+use super::token_source::{TokenSettingsError, TokenSource};
 
 /// The correlation id of all requests with which a client logs in. Only one of them is under way at a time.
 const CORRELATION_ID: i32 = i32::MAX;
@@ -39,8 +40,8 @@ pub struct Sasl(LoginSource);
 enum LoginSource {
     /// A login that doesn't change.
     Fixed(Arc<Login>),
-    /// A file with a token, which somebody else replaces before the token expires.
-    TokenFile(Arc<PathBuf>),
+    /// Tokens, which expire, and the SASL extensions that go with each.
+    Tokens { source: Arc<TokenSource>, extensions: Arc<[(String, String)]> },
 }
 
 /// The error for SASL settings that cannot be used. Its text names the key.
@@ -55,11 +56,9 @@ pub enum SaslError {
     /// The login configuration has no name or no password.
     #[error("sasl.jaas.config has no {0}")]
     Missing(&'static str),
-    /// There is no token.
-    #[error(
-        "OAUTHBEARER needs a token: name a file that has one with sasl.oauthbearer.token.endpoint.url=file:///PATH"
-    )]
-    NoToken,
+    /// The settings name no usable source of tokens.
+    #[error(transparent)]
+    Token(#[from] TokenSettingsError),
     /// The login configuration has a delegation token for a mechanism other than SCRAM.
     #[error(
         "sasl.jaas.config has a delegation token (tokenauth), which needs sasl.mechanism=SCRAM-SHA-256 or SCRAM-SHA-512"
@@ -86,7 +85,7 @@ impl Sasl {
 
     /// Creates a login by the token in a file (OAUTHBEARER). Each new connection reads the file.
     pub fn token_file(path: PathBuf) -> Sasl {
-        Sasl(LoginSource::TokenFile(Arc::new(path)))
+        Sasl(LoginSource::Tokens { source: Arc::new(TokenSource::File(path)), extensions: Arc::default() })
     }
 
     /// Reads Kafka's settings for the login of a client. `value_of` returns the value of a key such as
@@ -95,15 +94,24 @@ impl Sasl {
     /// # Errors
     /// A value is missing or invalid.
     pub fn read(value_of: impl Fn(&str) -> Option<String>, default: Mechanism) -> Result<Sasl, SaslError> {
+        Sasl::read_with_files(value_of, |path| path.into(), default)
+    }
+
+    /// Reads the settings like [`Sasl::read`]. `locate` returns the path of a file that they name.
+    pub fn read_with_files(
+        value_of: impl Fn(&str) -> Option<String>,
+        locate: impl Fn(&str) -> PathBuf,
+        default: Mechanism,
+    ) -> Result<Sasl, SaslError> {
         let name = value_of("sasl.mechanism").unwrap_or_else(|| default.name().to_owned());
         let mechanism = Mechanism::parse(name.trim()).ok_or(SaslError::Mechanism(name))?;
+        let module = value_of("sasl.jaas.config").map(|text| LoginModule::parse(&text)).transpose()?;
         if mechanism == Mechanism::OauthBearer {
-            let url = value_of("sasl.oauthbearer.token.endpoint.url").ok_or(SaslError::NoToken)?;
-            let path = url.strip_prefix("file:").ok_or(SaslError::NoToken)?;
-            let path = path.strip_prefix("//").unwrap_or(path);
-            return Ok(Sasl::token_file(PathBuf::from(path)));
+            let source = Arc::new(TokenSource::read(value_of, module.as_ref(), locate)?);
+            let extensions = module.iter().flat_map(LoginModule::extensions).collect();
+            return Ok(Sasl(LoginSource::Tokens { source, extensions }));
         }
-        let module = LoginModule::parse(&value_of("sasl.jaas.config").ok_or(JaasError::Empty)?)?;
+        let module = module.ok_or(JaasError::Empty)?;
         let option = |name: &'static str| module.option(name).map(str::to_owned).ok_or(SaslError::Missing(name));
         let (user, password) = (option("username")?, Password::new(option("password")?));
         let is_delegated = module.option("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true"));
@@ -120,7 +128,7 @@ impl Sasl {
         Sasl::new(match mechanism {
             Mechanism::Plain => Login::Plain { user, password },
             Mechanism::Scram(hash) => Login::Scram { hash, user, password, is_delegated: false },
-            Mechanism::OauthBearer => Login::Token(password),
+            Mechanism::OauthBearer => Login::Token { token: password, extensions: Vec::new() },
         })
     }
 
@@ -129,19 +137,17 @@ impl Sasl {
         let LoginSource::Fixed(login) = &self.0 else { return None };
         match &**login {
             Login::Plain { user, .. } | Login::Scram { user, is_delegated: false, .. } => Some(user),
-            Login::Scram { .. } | Login::Token(_) => None,
+            Login::Scram { .. } | Login::Token { .. } => None,
         }
     }
 
-    fn login(&self) -> Result<Arc<Login>, LoginError> {
+    async fn login(&self) -> Result<Arc<Login>, LoginError> {
         match &self.0 {
             LoginSource::Fixed(login) => Ok(Arc::clone(login)),
-            LoginSource::TokenFile(path) => {
-                let failed =
-                    |reason: String| LoginError(format!("cannot read the token in {}: {reason}", path.display()));
-                let bytes = Disk::real().read(path).map_err(|error| failed(error.to_string()))?;
-                let token = String::from_utf8(bytes).map_err(|_| failed("it is not text".to_owned()))?;
-                Ok(Arc::new(Login::Token(Password::new(token.trim()))))
+            LoginSource::Tokens { source, extensions } => {
+                let source = Arc::clone(source);
+                let token = tokio::task::spawn_blocking(move || source.token()).await.map_err(LoginError::new)?;
+                Ok(Arc::new(Login::Token { token: token.map_err(LoginError::new)?, extensions: extensions.to_vec() }))
             }
         }
     }
@@ -151,7 +157,7 @@ impl fmt::Debug for Sasl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             LoginSource::Fixed(login) => fmt::Debug::fmt(login, f),
-            LoginSource::TokenFile(path) => f.debug_tuple("TokenFile").field(path).finish(),
+            LoginSource::Tokens { .. } => f.debug_struct("Tokens").finish_non_exhaustive(),
         }
     }
 }
@@ -191,11 +197,11 @@ pub(super) enum LoginProgress {
 impl LoginExchange {
     /// Begins to log in. `max_version` is the highest version of SaslAuthenticate that the broker supports, if it says
     /// so.
-    pub fn new(sasl: &Sasl, client_id: &str, max_version: Option<i16>) -> Result<LoginExchange, LoginError> {
+    pub async fn new(sasl: &Sasl, client_id: &str, max_version: Option<i16>) -> Result<LoginExchange, LoginError> {
         let mut nonce = [0; NONCE_LEN];
         Rng::os().fill(&mut nonce);
         let version = max_version.unwrap_or(0).clamp(0, SaslAuthenticateRequest::VERSIONS.max);
-        let (login, client_id) = (sasl.login()?, client_id.to_owned());
+        let (login, client_id) = (sasl.login().await?, client_id.to_owned());
         let client = Client::new(Arc::clone(&login), nonce);
         Ok(LoginExchange { login, client, client_id, version, next: SaslRequest::Handshake })
     }
@@ -273,7 +279,7 @@ impl LoginExchange {
             Login::Plain { user, .. } | Login::Scram { user, .. } => {
                 format!("the login of `{user}` by {}", self.login.mechanism())
             }
-            Login::Token(_) => "the login by a token".to_owned(),
+            Login::Token { .. } => "the login by a token".to_owned(),
         }
     }
 }
@@ -287,19 +293,27 @@ mod tests {
         Sasl::read(value, Mechanism::Plain)
     }
 
+    fn login(sasl: &Sasl) -> Result<Arc<Login>, LoginError> {
+        tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(sasl.login())
+    }
+
     #[test]
     fn the_settings_of_kafkas_clients_are_read() {
         let jaas = ("sasl.jaas.config", "x.ScramLoginModule required username=\"alice\" password=\"hunter2\";");
         let scram = read(&[("sasl.mechanism", "SCRAM-SHA-512"), jaas]).unwrap();
-        assert_eq!(scram.login().unwrap().mechanism().name(), "SCRAM-SHA-512");
+        assert_eq!(login(&scram).unwrap().mechanism().name(), "SCRAM-SHA-512");
         assert!(format!("{scram:?}").contains("alice") && !format!("{scram:?}").contains("hunter2"));
-        assert_eq!(read(&[jaas]).unwrap().login().unwrap().mechanism(), Mechanism::Plain);
+        assert_eq!(login(&read(&[jaas]).unwrap()).unwrap().mechanism(), Mechanism::Plain);
         let token = [("sasl.mechanism", "OAUTHBEARER"), ("sasl.oauthbearer.token.endpoint.url", "file:///no/token")];
-        assert!(read(&token).unwrap().login().unwrap_err().0.starts_with("cannot read the token in /no/token"));
+        assert!(login(&read(&token).unwrap()).unwrap_err().0.starts_with("cannot read the token in /no/token"));
         for (pairs, error) in [
             (vec![], SaslError::Jaas(JaasError::Empty)),
             (vec![("sasl.mechanism", "GSSAPI")], SaslError::Mechanism("GSSAPI".to_owned())),
-            (vec![("sasl.mechanism", "OAUTHBEARER")], SaslError::NoToken),
+            (vec![("sasl.mechanism", "OAUTHBEARER")], TokenSettingsError::NoUrl.into()),
+            (
+                vec![("sasl.mechanism", "OAUTHBEARER"), ("sasl.oauthbearer.token.endpoint.url", "http://localhost/")],
+                TokenSettingsError::NoCredentials.into(),
+            ),
             (vec![("sasl.jaas.config", "x required username=a;")], SaslError::Missing("password")),
             (
                 vec![("sasl.jaas.config", "x required username=a password=b tokenauth=true;")],

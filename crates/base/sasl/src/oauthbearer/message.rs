@@ -44,7 +44,8 @@ impl<'m> BearerMessage<'m> {
     }
 }
 
-/// Returns the client's message with `token`.
-pub fn with_token(token: &Password) -> Vec<u8> {
-    format!("n,,{SEPARATOR}auth=Bearer {}{SEPARATOR}{SEPARATOR}", token.reveal()).into_bytes()
+/// Returns the client's message with `token`, and with the names and values of `extensions` (KIP-342).
+pub fn with_token(token: &Password, extensions: &[(String, String)]) -> Vec<u8> {
+    let extensions = String::from_iter(extensions.iter().map(|(name, value)| format!("{name}={value}{SEPARATOR}")));
+    format!("n,,{SEPARATOR}auth=Bearer {}{SEPARATOR}{extensions}{SEPARATOR}", token.reveal()).into_bytes()
 }

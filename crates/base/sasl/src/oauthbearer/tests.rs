@@ -174,7 +174,9 @@ fn a_set_without_keys_for_signatures_accepts_no_token() {
 
 #[test]
 fn the_message_has_one_token() {
-    let message = with_token(&Password::new("a.b-c_d"));
+    let extended = with_token(&Password::new("t"), &[("logicalCluster".to_owned(), "lkc-1".to_owned())]);
+    assert_eq!(extended, b"n,,\x01auth=Bearer t\x01logicalCluster=lkc-1\x01\x01");
+    let message = with_token(&Password::new("a.b-c_d"), &[]);
     let parsed = BearerMessage::parse(&message).unwrap();
     assert_eq!((parsed.token, parsed.acts_as), ("a.b-c_d", None));
     let message = b"n,a=bob,\x01host=h\x01auth=bearer  t \x01x=y\x01\x01";

@@ -21,7 +21,7 @@ pub fn client(dir: &Path, name: &str, config: ClientConfig) -> Result<Client, Co
         has_properties.map_err(|error| CommandError::failed(format!("{}: {error}", properties.display())))?;
     let wrong = |files: String| Err(CommandError::failed(format!("{} has {files}", dir.display())));
     let profile = match (has_properties, store.has(name)?) {
-        (true, false) => of_properties(&properties)?,
+        (true, false) => of_properties(&properties, dir)?,
         (false, true) => store.read(name)?,
         (true, true) => return wrong(format!("both {name}.properties and {name}.json: remove one")),
         (false, false) => return wrong(format!("neither {name}.properties nor {name}.json")),
@@ -32,13 +32,9 @@ pub fn client(dir: &Path, name: &str, config: ClientConfig) -> Result<Client, Co
     ConnectionArgs::client_of_profile(name, profile, config)
 }
 
-fn of_properties(file: &Path) -> Result<Profile, CommandError> {
+fn of_properties(file: &Path, dir: &Path) -> Result<Profile, CommandError> {
     let missing = || CommandError::failed(format!("{} lacks bootstrap.servers", file.display()));
-    let properties = ClientProperties::read(file)?;
-    let servers = properties.get("bootstrap.servers").ok_or_else(missing)?.split(',');
-    // Kafka's clients ignore a protocol before an address, and managed services print one.
-    let bootstrap =
-        Vec::from_iter(servers.map(|one| one.split_once("://").map_or(one, |(_, address)| address))).join(",");
+    let bootstrap = ClientProperties::read(file, dir)?.bootstrap()?.ok_or_else(missing)?;
     let login = ProfileLogin { command_config: Some(file.to_owned()), ..ProfileLogin::default() };
     Ok(Profile { bootstrap, login, ..Profile::default() })
 }

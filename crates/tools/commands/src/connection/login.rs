@@ -66,7 +66,8 @@ impl LoginArgs {
             ("sasl.mechanism", Some(mechanism)) => Some(mechanism.name().to_owned()),
             _ => properties.get(key).map(str::to_owned),
         };
-        let read = Sasl::read(value, DEFAULT);
+        properties.require_filled(|key| key.starts_with("sasl."))?;
+        let read = Sasl::read_with_files(value, |path| properties.locate(path), DEFAULT);
         read.map(Some).map_err(|error| CommandError::usage(format!("{}: {error}", properties.file())))
     }
 

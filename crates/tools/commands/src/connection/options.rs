@@ -43,6 +43,9 @@ pub struct ConnectionArgs {
     /// File with properties of Kafka's clients, such as security.protocol=SSL; other options take precedence
     #[arg(long, global = true, value_name = "FILE")]
     command_config: Option<PathBuf>,
+    /// The directory from which the relative paths in a profile's `command_config` count.
+    #[arg(skip)]
+    dir_of_profile: Option<PathBuf>,
     #[command(flatten)]
     pub login: LoginArgs,
     #[command(flatten)]
@@ -134,6 +137,7 @@ impl ConnectionArgs {
             login: self.login.with_profile(name, &stored),
             cert_password: self.cert_password.clone().or_else(|| Some(stored_cert_password?.reveal().to_owned())),
             cert: self.cert.clone().or(stored.cert),
+            dir_of_profile: stored.working_dir.or_else(|| Some(stored.command_config.as_ref()?.parent()?.to_owned())),
             command_config: stored.command_config,
             registry,
         }
@@ -143,17 +147,20 @@ impl ConnectionArgs {
     pub fn to_profile(&self) -> Result<Profile, CommandError> {
         let properties = self.properties()?;
         let missing = || CommandError::usage("a profile needs the address of its cluster: add --bootstrap HOST:PORT");
-        let bootstrap = self.named_bootstrap(&properties).ok_or_else(missing)?;
-        Address::parse_list(bootstrap).map_err(CommandError::usage)?;
+        let bootstrap = self.named_bootstrap(&properties)?.ok_or_else(missing)?;
+        Address::parse_list(&bootstrap).map_err(CommandError::usage)?;
         let absolute = |file: &Option<PathBuf>| file.as_deref().map(|file| PathBuf::from(host::absolute(file)));
+        let command_config = absolute(&self.command_config);
+        let is_elsewhere = |dir: &PathBuf| command_config.as_ref().is_some_and(|file| file.parent() != Some(dir));
         Ok(Profile {
-            bootstrap: bootstrap.to_owned(),
+            bootstrap,
             tls: self.is_encrypted(&properties)?,
             ca: absolute(&self.ca),
             login: ProfileLogin {
                 cert: absolute(&self.cert),
                 cert_password: self.cert_password.as_ref().filter(|_| self.cert.is_some()).map(Password::new),
-                command_config: absolute(&self.command_config),
+                working_dir: std::env::current_dir().ok().filter(is_elsewhere),
+                command_config,
                 ..self.login.to_profile()?
             },
             registry: self.registry.to_profile()?,
@@ -161,8 +168,9 @@ impl ConnectionArgs {
     }
 
     fn client_of_options(&self, properties: &ClientProperties) -> Result<Client, CommandError> {
-        let config = ClientConfig { client_id: "ottla-cli".to_owned(), ..ClientConfig::default() };
-        self.client_with(properties, config)
+        properties.require_filled(|key| key == "client.id")?;
+        let client_id = properties.get("client.id").filter(|id| !id.is_empty()).unwrap_or("ottla-cli").to_owned();
+        self.client_with(properties, ClientConfig { client_id, ..ClientConfig::default() })
     }
 
     /// Returns an unconnected client with nothing but the options in `profile`.
@@ -176,19 +184,20 @@ impl ConnectionArgs {
     }
 
     fn client_with(&self, properties: &ClientProperties, config: ClientConfig) -> Result<Client, CommandError> {
-        let bootstrap = self.named_bootstrap(properties).unwrap_or(DEFAULT_BOOTSTRAP);
+        let bootstrap = self.named_bootstrap(properties)?.unwrap_or_else(|| DEFAULT_BOOTSTRAP.to_owned());
         let login = self.login.sasl(properties, properties.protocol()?.has_sasl)?;
         let tls = if self.is_encrypted(properties)? { Some(self.encryption(properties)?) } else { None };
-        Client::unconnected(bootstrap, config, login, tls).map_err(CommandError::usage)
+        Client::unconnected(&bootstrap, config, login, tls).map_err(CommandError::usage)
     }
 
     fn properties(&self) -> Result<ClientProperties, CommandError> {
-        self.command_config.as_deref().map_or_else(|| Ok(ClientProperties::default()), ClientProperties::read)
+        let Some(file) = &self.command_config else { return Ok(ClientProperties::default()) };
+        ClientProperties::read(file, self.dir_of_profile.as_deref().unwrap_or(Path::new("")))
     }
 
     /// Returns the addresses of `--bootstrap`, or else those in the file of `--command-config`.
-    fn named_bootstrap<'a>(&'a self, properties: &'a ClientProperties) -> Option<&'a str> {
-        self.bootstrap.as_ref().map(|bootstrap| bootstrap.text.as_str()).or(properties.get("bootstrap.servers"))
+    fn named_bootstrap(&self, properties: &ClientProperties) -> Result<Option<String>, CommandError> {
+        self.bootstrap.as_ref().map_or_else(|| properties.bootstrap(), |bootstrap| Ok(Some(bootstrap.text.clone())))
     }
 
     fn is_encrypted(&self, properties: &ClientProperties) -> Result<bool, CommandError> {
@@ -197,6 +206,8 @@ impl ConnectionArgs {
 
     /// Reads the TLS settings of the options and of the file of `--command-config`.
     fn encryption(&self, properties: &ClientProperties) -> Result<Tls, CommandError> {
+        let is_of_file = |key: &str| self.tls_setting(key, properties).as_deref() == properties.get(key);
+        properties.require_filled(|key| key.starts_with("ssl.") && is_of_file(key))?;
         Tls::read(|key| self.tls_setting(key, properties)).map_err(|error| {
             let hint = "the variable OTTLA_CERT_PASSWORD sets the password of the --cert file";
             let has_hint = error.is_missing_password() && self.cert.is_some();

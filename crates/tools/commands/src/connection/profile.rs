@@ -49,6 +49,8 @@ pub struct ProfileLogin {
     pub cert_password: Option<Password>,
     /// The file with properties of Kafka's clients (`--command-config`), which may have a login.
     pub command_config: Option<PathBuf>,
+    /// The directory from which the relative paths in `command_config` count; `None` for the one of that file.
+    pub working_dir: Option<PathBuf>,
 }
 
 impl Profile {
@@ -68,6 +70,9 @@ impl Profile {
             "token_file": path(&login.token_file), "cert": path(&login.cert),
             "command_config": path(&login.command_config),
         });
+        if login.working_dir.is_some() {
+            fields["working_dir"] = path(&login.working_dir).into();
+        }
         // Earlier versions refuse unknown fields, and can still read a profile without a registry.
         if let Some(registry) = &self.registry {
             fields["schema_registry"] = registry.url.as_str().into();
@@ -116,6 +121,7 @@ impl Profile {
                 cert: text("cert")?.map(PathBuf::from),
                 cert_password: text("cert_password")?.map(Password::new),
                 command_config: text("command_config")?.map(PathBuf::from),
+                working_dir: text("working_dir")?.map(PathBuf::from),
             },
         };
         match fields.keys().next() {
@@ -157,6 +163,7 @@ mod tests {
         let fields = json!({
             "bootstrap": "a:1", "tls": true, "ca": "/ca", "user": "u", "password": " hunter2\"", "mechanism": "PLAIN",
             "token_file": "/t", "cert": "/c", "cert_password": "hunter2", "command_config": "/p",
+            "working_dir": "/w",
             "schema_registry": "https://r", "schema_registry_ca": "/r", "schema_registry_user_info": "u:hunter2",
         });
         let profile = Profile::decode(&fields.to_string()).unwrap();

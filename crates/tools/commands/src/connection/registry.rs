@@ -78,6 +78,9 @@ impl RegistryArgs {
             return self.open(&address, if is_of_file { properties } else { &nothing }).map(Some);
         }
         // Other clients use the file too, so a mistake in it fails only the work that needs a schema.
+        if let Err(error) = properties.require_filled(|key| key == "schema.registry.url") {
+            return Ok(Some(Remote::unusable("schema.registry.url", error.to_string())));
+        }
         Ok(in_file.map(|url| match url.parse::<RemoteAddress>() {
             Ok(address) => self
                 .open(&address, properties)
@@ -104,6 +107,8 @@ impl RegistryArgs {
     }
 
     fn open(&self, address: &RemoteAddress, properties: &ClientProperties) -> Result<Remote, CommandError> {
+        properties
+            .require_filled(|key| [PREFIX, "basic.auth.", "bearer.auth."].iter().any(|one| key.starts_with(one)))?;
         let login = match self.own_login(address)? {
             Some(login) => Some(login),
             None => login_in(properties)?,

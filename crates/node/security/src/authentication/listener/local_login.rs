@@ -51,7 +51,7 @@ impl LoginSecret {
             (LoginSecret::Password { user, password }, Mechanism::Scram(hash)) => {
                 Some(Login::Scram { hash, user, password, is_delegated: false })
             }
-            (LoginSecret::Token(token), Mechanism::OauthBearer) => Some(Login::Token(token)),
+            (LoginSecret::Token(token), Mechanism::OauthBearer) => Some(Login::Token { token, extensions: Vec::new() }),
             _ => None,
         }
     }
