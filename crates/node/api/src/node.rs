@@ -101,7 +101,7 @@ impl Node {
     /// Returns the rules for configs that are set at run time.
     pub fn config_rules(&self) -> Arc<DynamicConfigValidator> {
         let (bounds, log_dirs) = (config::GroupBounds::new(&self.config), self.config.log_dirs.clone());
-        Arc::new(DynamicConfigValidator { bounds, log_dirs })
+        Arc::new(DynamicConfigValidator { bounds, log_dirs, topic_defaults: self.topic_defaults(self.view().image()) })
     }
 
     /// Returns a topic to be created, with this name, a new id, and defaults for everything else.

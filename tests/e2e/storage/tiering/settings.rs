@@ -84,3 +84,19 @@ fn only_delete_on_disable_gives_up_the_uploaded_records() {
     store.await_empty();
     assert_reads(&broker, "t", 6..9);
 }
+
+/// Kafka's `LogConfig.validate` puts the broker's defaults below the configs of a topic.
+#[test]
+fn a_local_retention_beyond_the_default_retention_is_refused() {
+    let store = DirectoryStore::new();
+    let broker = store.broker(&["log.retention.ms=604800000", "log.retention.bytes=1000000"]);
+    let tiered = "--config remote.storage.enable=true";
+    succeed(&broker, &format!("topic create t {tiered} --config local.retention.ms=604800000"));
+    for config in ["local.retention.ms=604800001", "local.retention.ms=-1", "local.retention.bytes=1000001"] {
+        for line in [format!("topic create u {tiered} --config {config}"), format!("topic alter t --set {config}")] {
+            assert_refused(&broker, &line, 1, "for configuration local.retention.");
+        }
+    }
+    succeed(&broker, "topic alter t --set local.retention.ms=2592000000 --set retention.ms=-1");
+    assert_refused(&broker, "topic alter t --unset retention.ms", 1, "must not be more than retention.ms");
+}

@@ -20,6 +20,7 @@ use crate::keys::{client_metrics, topic};
 use crate::listeners::tls::CLIENT_AUTH;
 use crate::listeners::unused_security_settings::{self, UnusedSecurityKeyReason};
 use crate::settings::Config;
+use crate::settings::topic::TopicConfig;
 use crate::settings::{connection_limits, cordoned_log_dirs};
 
 /// The rules by which the controller accepts or refuses configs that clients set at run time.
@@ -29,12 +30,20 @@ pub struct DynamicConfigValidator {
     pub bounds: GroupBounds,
     /// The log directories of this broker, the only ones that can be cordoned.
     pub log_dirs: Vec<PathBuf>,
+    /// The settings of topics without own values.
+    pub topic_defaults: TopicConfig,
 }
 
 impl ConfigRules for DynamicConfigValidator {
     fn check(&self, resource: &ConfigResource, configs: &BTreeMap<&str, &str>) -> Result<(), ConfigRefusal> {
         match resource {
-            ConfigResource::Topic(_) => topic::check(configs)?,
+            ConfigResource::Topic(_) => {
+                topic::check(configs)?;
+                topic::check_with_defaults(
+                    &self.topic_defaults,
+                    configs.iter().map(|(key, value)| (*key, Some(*value))),
+                )?;
+            }
             ConfigResource::Broker(_) => check_broker(configs, false)?,
             ConfigResource::DefaultBroker => check_broker(configs, true)?,
             ConfigResource::ClientMetrics(_) => client_metrics::check(configs)?,

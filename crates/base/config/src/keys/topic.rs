@@ -137,7 +137,7 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .scope(ConfigUpdateMode::RunTime)
         .synonym("log.cleaner.max.compaction.lag.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.compaction.max_lag_ms, number(v)))
-        .doc("The age of a record that forces a compaction. The active segment waits for the next write."),
+        .doc("The age of a record that forces a compaction. That holds for an idle partition too."),
     int("max.decompressed.message.bytes")
         .default("2147483639")
         .between(1, 2_147_483_639)
@@ -336,6 +336,21 @@ pub fn check(configs: &BTreeMap<&str, &str>) -> Result<(), ConfigRefusal> {
             "conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})"
         ))),
     }
+}
+
+/// Checks the configs that are set for a tiered topic together with the broker's `defaults` for all others, as Kafka
+/// does. Otherwise the default retention could delete records that `local.retention.ms` promises to keep.
+///
+/// # Errors
+/// [`ConfigRefusal::InvalidConfig`] with Kafka's message. A value that is invalid by itself is left to [`check`].
+pub fn check_with_defaults<'p>(
+    defaults: &TopicConfig,
+    configs: impl IntoIterator<Item = (&'p str, Option<&'p str>)>,
+) -> Result<(), ConfigRefusal> {
+    let tiered = defaults.with(configs).ok().filter(|config| config.tiering.is_enabled);
+    tiered
+        .map_or(Ok(()), |config| check_tiered(&config))
+        .map_err(|reason| ConfigRefusal::InvalidConfig(reason.to_string()))
 }
 
 /// Checks the settings of a tiered topic against each other, with the texts of Kafka's `LogConfig`.

@@ -33,10 +33,13 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
     let topics = request.topics.iter().map(|topic| new_topic(call.node, &topic));
     let mutations = mutations(call, &request);
     let is_of_node = is_of_node(call);
+    let defaults = call.node.topic_defaults(call.view.image());
     let check = |topic: &NewTopic| {
         if !is_of_node && authorization.check_topic_or_cluster(Operation::Create, &topic.name).is_err() {
             return Err(KafkaError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Authorization failed."));
         }
+        let configs = topic.configs.iter().map(|(key, value)| (key.as_str(), value.as_deref()));
+        config::topic::check_with_defaults(&defaults, configs).map_err(|refusal| refusal_error(&refusal.into()))?;
         // After the authorization, so that only partitions that may be created use up the quota (KIP-599).
         if request.validate_only { Ok(()) } else { mutations.spend(partitions(topic, call.node)) }
     };

@@ -18,7 +18,11 @@ fn rules() -> DynamicConfigValidator {
     ] {
         config.originals.insert(key.to_owned(), value.to_owned());
     }
-    DynamicConfigValidator { bounds: GroupBounds::new(&config), log_dirs: Vec::new() }
+    DynamicConfigValidator {
+        bounds: GroupBounds::new(&config),
+        log_dirs: Vec::new(),
+        topic_defaults: config.topic_defaults,
+    }
 }
 
 /// Checks one config as if a client had set it at run time. An error is a text with the name of Kafka's error code and
