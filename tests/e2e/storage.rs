@@ -3,6 +3,7 @@
 mod compaction;
 mod delete_records;
 mod deletion_lines;
+mod erasure;
 mod indexes;
 pub mod kafka_dump_log;
 pub mod kafka_logs;

@@ -1,6 +1,7 @@
 //! Opens a log for each partition of which the cluster metadata assigns a replica to this node, applies changes of
 //! leaders, and takes the logs of deleted topics and of replicas that have moved to other brokers out of service.
 
+mod erased_topics;
 mod kept_topics;
 mod log_dir_move;
 mod log_dir_shutdown;
@@ -548,6 +549,7 @@ impl HostedLogs {
             let moved = hosted.open_partitions().filter(has_moved);
             retired.extend(moved.map(|partition| (&**hosted, partition, partition.retire_replica())));
         }
+        erased_topics::after_change(&self.opener.dirs, view.image(), image, self.opener.clock.expiry_ms());
         if !Arc::ptr_eq(view.image().deleted_topics(), image.deleted_topics()) {
             self.retire_kept(image, now);
         }

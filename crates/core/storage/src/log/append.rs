@@ -258,6 +258,11 @@ impl Log {
         Ok(())
     }
 
+    /// Seals the active segment like [`Log::seal`] if its first batch is older than `age_ms` at the time `now`.
+    pub fn seal_if_older_than(&mut self, age_ms: i64, now: Timestamp) -> Result<(), AppendError> {
+        if self.active.is_older_than(age_ms, now) { self.seal() } else { Ok(()) }
+    }
+
     /// Seals the log's active segment and begins a new one.
     ///
     /// The directory is synced first if the name of the active segment is not durable yet: a power failure must not

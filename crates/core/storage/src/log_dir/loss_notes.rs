@@ -6,7 +6,7 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use deletion::{DirKind, Reason, delete_file};
+use deletion::{DirKind, Reason, delete_dir, delete_file, is_log_name};
 use host::{Disk, OpenMode};
 use record::Offset;
 
@@ -109,6 +109,21 @@ impl LogDir {
             lock(&self.losses).extend(notes);
         }
         Ok(())
+    }
+
+    /// Removes all files that the directory `quarantine` has of the topics for which `is_erased` holds, durably. Their
+    /// notes about lost records go with them.
+    pub fn empty_quarantine(&self, is_erased: impl Fn(&str) -> bool) -> io::Result<()> {
+        let quarantine = self.path.join(QUARANTINE);
+        let is_of_erased =
+            |log: &str| is_log_name(log) && log.rsplit_once('-').is_some_and(|(topic, _)| is_erased(topic));
+        let mut logs = entries(&self.disk, &quarantine)?;
+        logs.retain(|log| log.is_dir && is_of_erased(&log.name));
+        for log in &logs {
+            delete_dir(&self.disk, DirKind::SetAside, &quarantine.join(&log.name), &Reason::TopicDeleted)?;
+        }
+        lock(&self.losses).retain(|note| !is_of_erased(&note.log));
+        if logs.is_empty() { Ok(()) } else { self.disk.sync_dir(&quarantine) }
     }
 
     /// Forgets the notes that an operator has dealt with. Does no I/O without notes.

@@ -1,5 +1,5 @@
 //! Keeps bytes of segments that readers no longer get, in the directory `quarantine`. Only operators read or remove
-//! them.
+//! them, or erase them with their topic.
 //!
 //! ```text
 //! <log dir>/quarantine/<log>/<base offset>-<position>-<len>     a part of a segment

@@ -68,6 +68,11 @@ impl ActiveSegment {
         self.birth.first_timestamp
     }
 
+    /// Returns whether the segment's first batch is older than `age_ms` at the time `now`.
+    pub(crate) fn is_older_than(&self, age_ms: i64, now: Timestamp) -> bool {
+        self.birth.is_older_than(age_ms, now)
+    }
+
     /// Returns the number of bytes since the last entry of the segment's offset index, and the segment's largest
     /// timestamp. Both are stored when the log is closed. Returns `None` if the time index lacks that timestamp.
     pub(crate) fn state_when_indexed(&self) -> Option<(u32, TimeIndexEntry)> {

@@ -35,6 +35,11 @@ impl SegmentStartTime {
         }
     }
 
+    /// Returns whether the segment's first batch is older than `age_ms` at the time `now`.
+    pub(crate) fn is_older_than(self, age_ms: i64, now: Timestamp) -> bool {
+        self.age_ms(now, now) > age_ms
+    }
+
     /// Returns whether the segment is older than `segment.ms`, shortened by the jitter that follows from `seed`. If so,
     /// the batch goes to a new segment.
     pub(crate) fn is_past_segment_ms(self, config: &LogConfig, seed: u64, batch: Timestamp, now: Timestamp) -> bool {

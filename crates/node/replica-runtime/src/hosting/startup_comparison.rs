@@ -9,11 +9,11 @@ use deletion::Reason;
 use record::Uuid;
 use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir, StagedLog};
 
-use super::HostedLogs;
 use super::kept_topics::KeptTopics;
 use super::lost_deletions::LostDeletions;
 use super::stray_logs::{self, KnownTopics, LogMetadataMatch};
 use super::unknown_entries::{is_unknown_leftover, is_unknown_log};
+use super::{HostedLogs, erased_topics};
 use crate::log_dirs::{DuplicateLogError, LogsFoundAtStartup, Stray, store_clock_note};
 
 impl HostedLogs {
@@ -62,6 +62,7 @@ impl HostedLogs {
         // Renaming the older logs has made the list outdated.
         self.listed = if older.is_empty() { listed } else { LogsFoundAtStartup::default() };
         leftovers.extend(older);
+        erased_topics::at_start(&dirs, known, &leftovers);
         let (removed, strays) = stray_logs::handle_leftovers(&dirs, known, &kept, leftovers);
         self.strays.extend(strays);
         self.strays.iter_mut().for_each(|stray| stray.is_deleted |= known.is_deleted(stray.topic_id));

@@ -115,6 +115,7 @@ impl Cleaner {
         let mut pause = Duration::ZERO;
         // The logs that could not be compacted just now, because they are copied for example. The others come first.
         let mut postponed = Vec::new();
+        let mut next_sealing = Duration::ZERO;
         while !self.stop.wait(pause) {
             let settings = effective_settings::cleaner_settings(
                 &self.settings,
@@ -127,6 +128,11 @@ impl Cleaner {
             {
                 tracing::warn!(%error, "the log cleaner has fewer threads than log.cleaner.threads demands");
             }
+            // Not after each compaction: a log that is filled with old records would be compacted without a pause.
+            if index == 0 && self.clock.monotonic() >= next_sealing {
+                next_sealing = self.clock.monotonic().saturating_add(settings.backoff);
+                self.seal_overdue();
+            }
             pause = Duration::ZERO;
             if self.is_rolled_back() || !self.freshness.allows_deletion(self.clock.monotonic()) {
                 pause = METADATA_WAIT;
@@ -135,6 +141,13 @@ impl Cleaner {
                 pause = settings.backoff.max(BACKOFF_MIN);
             }
         }
+    }
+
+    /// Seals the active segments that `max.compaction.lag.ms` demands to be compacted.
+    fn seal_overdue(&self) {
+        let (view, now) = (self.published.load_full(), Timestamp(self.clock.expiry_ms()));
+        let partitions = view.topics().flat_map(|topic| topic.open_partitions());
+        partitions.filter(|one| one.cleanup().compacts).for_each(|one| one.seal_overdue(now));
     }
 
     /// Returns whether the metadata may have lost a change of `cleanup.policy`.

@@ -45,6 +45,16 @@ impl Partition {
         self.reader.dirty_part(compacted_to, end, &self.compaction_rules(), now)
     }
 
+    /// Seals the active segment if it has a record that is older than `max.compaction.lag.ms` at the time `now`. No
+    /// compaction reads that segment, and in an idle log no append ends it.
+    pub fn seal_overdue(&self, now: Timestamp) {
+        let lag_ms = self.compaction_rules().max_lag_ms;
+        if lag_ms < i64::MAX {
+            // On a full disk the next round tries again, and a failed directory is reported elsewhere.
+            let _ = self.log.with(|log| log.seal_if_older_than(lag_ms, now));
+        }
+    }
+
     /// Returns the topic's settings for compactions.
     pub fn compaction_rules(&self) -> CompactionSettings {
         self.settings.load().topic.compaction

@@ -34,7 +34,7 @@ pub struct TopicDeleteArgs {
     /// Topics to delete
     #[arg(required = true)]
     names: Vec<String>,
-    /// Keep nothing for an undelete; if no topic has the name, discard all deleted topics that had it
+    /// Keep nothing for an undelete or in quarantine; if no topic has the name, discard all deleted topics that had it
     #[arg(long)]
     now: bool,
     /// Delete without confirmation; implied if stdin is not a terminal
