@@ -19,6 +19,7 @@ pub mod prometheus_format;
 mod readiness;
 mod startup;
 mod temporary;
+mod wildcard_listeners;
 
 use harness::batch::{self, Identity, Record};
 

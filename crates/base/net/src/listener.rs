@@ -8,7 +8,7 @@ pub(crate) mod event_loop_choice;
 
 use std::cell::RefCell;
 use std::io::{self, ErrorKind};
-use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,6 +33,9 @@ const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 
 /// Opens a non-blocking socket that listens on `addr`. After a restart the address can be used again at once.
 ///
+/// As in Java, and so in Kafka, both `0.0.0.0` and `::` stand for all addresses of IPv4 and IPv6. The socket's own
+/// address is then `::`, unless the machine lacks IPv6.
+///
 /// # Errors
 /// The address cannot be listened on. The message says what to do about it.
 pub fn bind(addr: SocketAddr) -> io::Result<TcpListener> {
@@ -48,7 +51,22 @@ pub fn is_listening(addr: SocketAddr, deadline: Duration) -> io::Result<()> {
 }
 
 fn open(addr: SocketAddr) -> io::Result<TcpListener> {
+    if addr.ip() == Ipv4Addr::UNSPECIFIED {
+        match open_exactly((Ipv6Addr::UNSPECIFIED, addr.port()).into()) {
+            // A port that is taken stays an error: another program would get the clients that come by IPv6.
+            Err(error) if error.kind() != ErrorKind::AddrInUse => tracing::debug!(%addr, %error, "no IPv6"),
+            opened => return opened,
+        }
+    }
+    open_exactly(addr)
+}
+
+fn open_exactly(addr: SocketAddr) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::for_address(addr), Type::STREAM, Some(Protocol::TCP))?;
+    if addr.is_ipv6() {
+        // Otherwise `net.ipv6.bindv6only` would decide whether clients can come by IPv4.
+        socket.set_only_v6(false)?;
+    }
     // Otherwise connections of the last process in TIME_WAIT would block the port.
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
@@ -239,6 +257,8 @@ impl Acceptor {
 
 fn accept_one(listener: &TcpListener) -> io::Result<(TcpStream, SocketAddr)> {
     let (fd, peer) = acceptfrom_with(listener, SocketFlags::NONBLOCK | SocketFlags::CLOEXEC)?;
-    let peer = peer.and_then(|peer| SocketAddr::try_from(peer).ok()).ok_or(ErrorKind::ConnectionAborted)?;
+    let mut peer = peer.and_then(|peer| SocketAddr::try_from(peer).ok()).ok_or(ErrorKind::ConnectionAborted)?;
+    // A socket of IPv6 gives the peer 10.0.0.7 as ::ffff:10.0.0.7, which no ACL, limit or reader of the log expects.
+    peer.set_ip(peer.ip().to_canonical());
     Ok((fd.into(), peer))
 }

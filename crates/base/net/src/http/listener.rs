@@ -1,7 +1,7 @@
 //! [`HttpListener`]: the socket on which an HTTP server accepts connections.
 
 use std::io;
-use std::net::{SocketAddr, TcpListener, ToSocketAddrs as _};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, ToSocketAddrs as _};
 
 /// A socket that listens for HTTP connections. Peers wait in the kernel's backlog until a server starts on it.
 #[derive(Debug)]
@@ -22,10 +22,15 @@ impl HttpListener {
 
     pub(super) fn of(socket: TcpListener) -> io::Result<HttpListener> {
         socket.set_nonblocking(true)?;
-        Ok(HttpListener { address: socket.local_addr()?, socket })
+        let mut address = socket.local_addr()?;
+        if address.ip().is_unspecified() {
+            // Programs connect to the address that they are told, and `::` leads nowhere if IPv6 is switched off.
+            address.set_ip(Ipv4Addr::UNSPECIFIED.into());
+        }
+        Ok(HttpListener { socket, address })
     }
 
-    /// Returns the address that the socket listens on.
+    /// Returns the address that the socket listens on; `0.0.0.0` for all addresses of IPv4 and IPv6.
     pub fn address(&self) -> SocketAddr {
         self.address
     }

@@ -52,9 +52,11 @@ impl ListeningSockets {
         self.listeners.iter().map(|listener| listener.socket.try_clone().map(net::Listener::from)).collect()
     }
 
-    fn bind(&mut self, address: SocketAddr) -> Result<(), StartError> {
+    fn bind(&mut self, mut address: SocketAddr) -> Result<(), StartError> {
         let socket = net::bind(address).map_err(StartError::Listen)?;
-        self.addresses.push(socket.local_addr().map_err(StartError::Listen)?);
+        // Only the port: the socket for 0.0.0.0 has the address `::`, and programs parse the ready line.
+        address.set_port(socket.local_addr().map_err(StartError::Listen)?.port());
+        self.addresses.push(address);
         self.listeners.push(socket.into());
         Ok(())
     }
