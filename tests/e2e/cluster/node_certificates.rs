@@ -66,6 +66,20 @@ fn clients_trust_invited_nodes_like_the_first_one() {
     assert_eq!(broker_ids(&cluster(&second)), [1, 2, 3]);
 }
 
+#[test]
+fn cert_show_has_the_ca_and_the_own_certificate_on_each_node() {
+    let first = Broker::own(&ENCRYPTED);
+    let second = invited(&first, &made(&first, &["node"], "node.pem"));
+    let [of_first, of_second] = [&first, &second].map(|node| {
+        let mut show = Command::new(ottla_binary());
+        json_lines(&output_of(show.args(["cert", "show", "--json", "--data"]).arg(node.data_dir()), b""))
+    });
+    assert_eq!(of_second.iter().map(|line| &line["certificate"]).collect::<Vec<_>>(), ["authority", "server"]);
+    assert_eq!(of_second[0]["fingerprint"], of_first[0]["fingerprint"]);
+    assert_ne!(of_second[1]["fingerprint"], of_first[1]["fingerprint"]);
+    assert!(!second.data_dir().join("tls/ca-key.pem").exists(), "the command has made a CA");
+}
+
 /// Asks `asked` to renew the certificate in the directory of `node`, as that node would. Returns the response as text.
 fn renew(node: &Broker, asked: &Broker) -> String {
     let own = IssuedNodeCertificate::find(&Disk::real(), &node.data_dir().join("tls")).unwrap().unwrap();

@@ -9,7 +9,7 @@ use commands::connection::options::ConnectionArgs;
 use commands::output::OutputFormat;
 use host::{Clock, Disk};
 use serde_json::json;
-use tls::{Authority, Certificate, ClientCertificate, Server, SubjectAltName};
+use tls::{Authority, Certificate, ClientCertificate, IssuedNodeCertificate, Server, SubjectAltName};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -102,10 +102,14 @@ struct DataDirArg {
 }
 
 impl DataDirArg {
+    fn tls_dir(&self) -> Result<PathBuf, CommandError> {
+        Ok(std::path::absolute(&self.dir)?.join("tls"))
+    }
+
     /// Opens the certificate authority in the broker's data directory. Refuses to make one, because a wrong directory
     /// would give useless certificates.
     fn authority(&self, disk: &Disk, now_ms: i64) -> Result<Authority, CommandError> {
-        let dir = std::path::absolute(&self.dir)?.join("tls");
+        let dir = self.tls_dir()?;
         if !disk.exists(&dir.join("ca-key.pem"))? {
             return Err(CommandError::failed(format!(
                 "{} has no certificate authority: `ottla serve --tls` makes one, and --data names its data directory. In a cluster, the \
@@ -214,9 +218,19 @@ librdkafka:
 }
 
 fn show(args: &CertShowArgs, disk: &Disk, now_ms: i64, output: OutputFormat) -> Result<(), CommandError> {
-    let authority = args.data.authority(disk, now_ms)?;
-    print("authority", authority.certificate(), now_ms, output)?;
-    let settings = authority.server_settings();
+    let dir = args.data.tls_dir()?;
+    // A node that has joined has the certificate of the CA, but not its key.
+    let (authority, settings) = match IssuedNodeCertificate::find(disk, &dir).map_err(CommandError::failed)? {
+        Some(issued) => {
+            let damaged = || CommandError::failed(format!("{} has no certificate", dir.join("ca.pem").display()));
+            (issued.authority().map_err(CommandError::failed)?.ok_or_else(damaged)?, issued.server_settings())
+        }
+        None => {
+            let authority = args.data.authority(disk, now_ms)?;
+            (authority.certificate().clone(), authority.server_settings())
+        }
+    };
+    print("authority", &authority, now_ms, output)?;
     // `ottla serve --tls` makes the certificate of the server after the CA.
     if settings.keystore_location.as_deref().is_some_and(|file| !disk.exists(file).unwrap_or(true)) {
         return Ok(());

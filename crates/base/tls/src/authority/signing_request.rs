@@ -208,6 +208,11 @@ impl IssuedNodeCertificate {
         Settings { keystore_location: Some(self.dir.join(NODE)), ..Authority::server_settings_in(&self.dir) }
     }
 
+    /// Returns the certificate of the CA; `None` if its file is damaged.
+    pub fn authority(&self) -> Result<Option<Certificate>, AuthorityError> {
+        Ok(first_certificate(&self.read(CA)?))
+    }
+
     /// Returns whether other nodes still accept the certificate, so that the node can renew it by itself.
     pub fn is_valid(&self, now_ms: i64) -> Result<bool, AuthorityError> {
         Ok(read_identity(&self.read(NODE)?).is_ok_and(|(own, _)| now_ms < own.not_after_ms))
@@ -215,7 +220,7 @@ impl IssuedNodeCertificate {
 
     /// Returns whether the certificate has exactly `names`, and doesn't end within 30 days.
     pub fn is_current(&self, names: &[String], now_ms: i64) -> Result<bool, AuthorityError> {
-        let authority = first_certificate(&self.read(CA)?);
+        let authority = self.authority()?;
         let own = read_identity(&self.read(NODE)?).ok().map(|(own, _)| own);
         Ok(own.zip(authority).is_some_and(|(own, authority)| is_current(&own, names, &authority, now_ms)))
     }
