@@ -114,7 +114,7 @@ enum ConnectionEndReason {
     /// Other connections waited for the memory that the peer held. Logged as a warning, because the peer may be an
     /// honest one.
     TooSlow(SlowPeerReport),
-    /// The TLS handshake with the peer of an encrypted listener failed. Logged as a warning.
+    /// The TLS handshake with the peer of an encrypted listener failed. Logged as a warning, if it had begun.
     Handshake(TlsError),
     /// The connection ended as expected, or by an I/O error. Logged only for debugging, unless this happened during the
     /// TLS handshake.
@@ -225,6 +225,9 @@ impl ConnectionRegistryEntry {
 
     fn log(&self, peer: SocketAddr, end: &ConnectionEndReason) {
         match end {
+            ConnectionEndReason::Handshake(reason @ TlsError::Unused) => {
+                tracing::debug!(%peer, %reason, "connection closed");
+            }
             ConnectionEndReason::Handshake(error) => {
                 self.context.stats.handshakes_failed.add(HandshakeFailure::from(error));
                 self.warn(peer, error, "connection closed: the TLS handshake failed");
@@ -248,9 +251,10 @@ impl ConnectionRegistryEntry {
         }
     }
 
-    /// Returns the reason for which the TLS handshake failed; `None` if the connection ended after it.
+    /// Returns the reason for which the TLS handshake failed; `None` if the connection ended before or after it.
     fn handshake_failure(&self, end: &ConnectionEndReason) -> Option<String> {
         match end {
+            ConnectionEndReason::Handshake(TlsError::Unused) => None,
             ConnectionEndReason::Handshake(error) => Some(error.to_string()),
             ConnectionEndReason::Closed(reason) if self.monitor.phase() == ConnectionPhase::Handshake => {
                 Some(reason.to_string())

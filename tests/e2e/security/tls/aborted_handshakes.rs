@@ -95,8 +95,8 @@ fn handshakes_that_end_after_any_byte_leave_nothing_behind() {
             let flight = client.second_flight(version == "TLSv1.3");
             client.stream.write_all(&flight[..len.min(flight.len() - 1)]).unwrap();
         }
-        // The two clients that measured the flights are gone, too.
-        ended += 2 + first_len + 1 + second_len;
+        // The client that measured the second flight is gone, too. Those that sent no byte don't count.
+        ended += 1 + first_len + second_len;
     }
 
     assert!(neighbour.finish() > 2);

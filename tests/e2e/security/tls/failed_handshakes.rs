@@ -1,16 +1,21 @@
 //! Tests of refused TLS connections, such as those with an expired certificate. The client must get the right alert,
 //! and the messages of `ottla` and of the broker's log must name the cause.
 
+use std::net::TcpStream;
 use std::process::Command;
+use std::time::Duration;
 
 use ::tls::rustls::AlertDescription;
 use harness::connection::{Connection, framed};
-use harness::tools::run;
+use harness::tools::{output_of, run};
 use harness::{Broker, PATIENCE, ottla_binary};
 use kafka_protocol::messages::ApiVersionsRequest;
+use rustix::net::sockopt::set_socket_linger;
 
 use super::certificates::{Certificates, ClientPemFiles, DAY_MS, now_ms};
 use super::handshake::alert_of;
+use crate::cli::ottla;
+use crate::operations::http::{observed, scrape};
 
 const LIST: [&str; 2] = ["topic", "list"];
 
@@ -91,6 +96,22 @@ fn a_plaintext_port_refuses_encrypted_connections() {
     let certificates = Certificates::new();
     let command = certificates.anonymous().ottla(broker.bootstrap(), &LIST);
     assert_refused(broker, command, "port is not encrypted", "TLS");
+}
+
+/// Some load balancers close the connection of a health check, and others reset it.
+#[test]
+fn a_tcp_health_check_is_no_failed_handshake() {
+    let (mut broker, metrics) = observed(&["--tls"]);
+    for linger in [None, Some(Duration::ZERO)] {
+        set_socket_linger(TcpStream::connect(broker.bootstrap()).unwrap(), linger).unwrap();
+    }
+    assert_eventually!(scrape(&metrics).sum("ottla_loop_connections_closed_total") >= 2.0, "the checks stay open");
+    assert_eq!(scrape(&metrics).sum("ottla_tls_handshakes_failed_total"), 0.0);
+    let mut refused = ottla(&broker, &["clients", "--refused", "--json"]);
+    let refusals = output_of(refused.arg("--ca").arg(broker.data_dir().join("tls/ca.pem")), b"");
+    assert_eq!(String::from_utf8(refusals).unwrap(), "");
+    assert!(broker.stop().success());
+    assert!(!broker.stderr().contains("WARN"), "{}", broker.stderr());
 }
 
 /// Runs `command`, which must fail with a message that contains `for_client`. Then stops the broker, whose log must

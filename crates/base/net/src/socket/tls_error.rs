@@ -15,6 +15,10 @@ pub(crate) enum TlsError {
         "the peer closed the connection during the TLS handshake; it may not trust the certificate of this listener"
     )]
     Closed,
+    /// The peer closed or reset the connection before its first byte, as the TCP health check of a load balancer does.
+    /// No handshake has begun, so none has failed.
+    #[error("the peer closed the connection without sending a byte")]
+    Unused,
     /// The listener refuses the peer, or the peer the listener, for example because of a certificate.
     #[error("{text}: {0}", text = HandshakeFailure::from(.0).text())]
     Refused(Error),
@@ -176,7 +180,7 @@ impl From<&TlsError> for HandshakeFailure {
         match error {
             TlsError::NotTls => HandshakeFailure::NotTls,
             TlsError::Refused(error) => error.into(),
-            TlsError::Closed | TlsError::Io(_) => HandshakeFailure::Closed,
+            TlsError::Closed | TlsError::Unused | TlsError::Io(_) => HandshakeFailure::Closed,
         }
     }
 }

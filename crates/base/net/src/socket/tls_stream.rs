@@ -83,10 +83,11 @@ impl TlsStream {
             ready!(self.tcp.poll_readable(cx))?;
             // A request that arrives with the end of the handshake is kept in `decrypted`.
             match self.read_records(&mut [], &mut []) {
+                Err(TlsError::Io(error)) if error.kind() == ErrorKind::WouldBlock => self.tcp.clear_readable(),
+                _ if self.is_new => return Poll::Ready(Err(TlsError::Unused)),
                 Ok(read) if read.is_end => return Poll::Ready(Err(TlsError::Closed)),
                 Ok(read) if read.is_drained => self.tcp.clear_readable(),
                 Ok(_) => {}
-                Err(TlsError::Io(error)) if error.kind() == ErrorKind::WouldBlock => self.tcp.clear_readable(),
                 Err(error) => return Poll::Ready(Err(error)),
             }
         }
