@@ -2,6 +2,7 @@
 
 mod alerts;
 mod lag;
+mod names;
 mod prometheus;
 
 use harness::calls::topic_name;

@@ -109,6 +109,8 @@ pub struct Config {
     pub gathering_time: Duration,
     /// The largest number of pairs of a group and a topic with lag metrics (`ottla.metrics.lag.max.series`).
     pub lag_series_max: usize,
+    /// `true` if the metrics name topics and groups even on a node with logins or ACLs (`ottla.metrics.show.names`).
+    pub metrics_show_names: bool,
     /// The settings of replication between brokers.
     pub replication: ReplicationConfig,
     /// The settings of the group coordinator and of its topic `__consumer_offsets`.
@@ -189,6 +191,7 @@ impl Default for Config {
             slow_disk: Duration::from_millis(20),
             gathering_time: Duration::ZERO,
             lag_series_max: 2000,
+            metrics_show_names: false,
             replication: ReplicationConfig::default(),
             groups: GroupCoordinatorConfig::default(),
             transactions: TransactionCoordinatorConfig::default(),

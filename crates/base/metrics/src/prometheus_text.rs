@@ -1,8 +1,16 @@
 //! Writes metrics in the text format of Prometheus, version 0.0.4.
 
+mod sums;
+
 use std::fmt::{Display, Write as _};
+use std::sync::Arc;
 
 use crate::histogram::{BOUNDS_US, HistogramSnapshot};
+pub use sums::CounterSums;
+use sums::{Combination, Sums};
+
+/// The labels whose values are names that ACLs protect.
+const NAMES: [&str; 3] = ["topic", "group", "user"];
 
 /// The type of a Prometheus metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,14 +29,35 @@ pub struct PrometheusText {
     out: String,
     /// The name of the metric that was added last, which each of its values repeats.
     name: &'static str,
+    /// The sums that replace the series with names; `None` if the text shows names.
+    sums: Option<Sums>,
 }
 
 /// The labels of one series of a metric, as pairs of name and value.
 pub type Labels<'a> = &'a [(&'a str, &'a dyn Display)];
 
 impl PrometheusText {
+    /// Creates a text without the names of topics, groups and users. Series that differ only in these and in their
+    /// partition become one: their sum, or the largest value of a gauge in seconds. All scrapes share `counters`.
+    pub fn without_names(counters: Arc<CounterSums>) -> PrometheusText {
+        PrometheusText { sums: Some(Sums::new(counters)), ..PrometheusText::default() }
+    }
+
+    /// Returns whether the text names topics, groups and users.
+    pub fn shows_names(&self) -> bool {
+        self.sums.is_none()
+    }
+
     /// Adds the name, type and help text of a metric. The caller adds the values next.
     pub fn metric(&mut self, name: &'static str, kind: MetricType, help: &str) -> &mut PrometheusText {
+        if let Some(sums) = &mut self.sums {
+            sums.write(&mut self.out);
+            sums.combination = match kind {
+                MetricType::Counter => Combination::RisingSum,
+                _ if name.ends_with("_seconds") => Combination::Largest,
+                _ => Combination::Sum,
+            };
+        }
         let kind = match kind {
             MetricType::Counter => "counter",
             MetricType::Gauge => "gauge",
@@ -46,8 +75,18 @@ impl PrometheusText {
 
     /// Adds a value with these labels to the metric that was added last.
     pub fn series(&mut self, labels: Labels<'_>, value: impl Display) {
+        let is_name = |label: &str| NAMES.contains(&label);
+        if let Some(sums) = &mut self.sums
+            && labels.iter().any(|(label, _)| is_name(label))
+        {
+            let kept: Vec<_> =
+                labels.iter().copied().filter(|(label, _)| !is_name(label) && *label != "partition").collect();
+            let mut series = self.name.to_owned();
+            write_labels(&mut series, &kept, None);
+            return sums.add(series, value.to_string().parse().expect("the value of a series is a number"));
+        }
         self.out.push_str(self.name);
-        self.labels(labels, None);
+        write_labels(&mut self.out, labels, None);
         let _ = writeln!(self.out, " {value}");
     }
 
@@ -58,33 +97,36 @@ impl PrometheusText {
         for (bound, count) in bounds.zip(snapshot.buckets) {
             cumulative += count;
             let _ = write!(self.out, "{}_bucket", self.name);
-            self.labels(labels, Some(&bound));
+            write_labels(&mut self.out, labels, Some(&bound));
             let _ = writeln!(self.out, " {cumulative}");
         }
         let _ = write!(self.out, "{}_sum", self.name);
-        self.labels(labels, None);
+        write_labels(&mut self.out, labels, None);
         let _ = writeln!(self.out, " {}", snapshot.sum_ns as f64 / 1e9);
         let _ = write!(self.out, "{}_count", self.name);
-        self.labels(labels, None);
+        write_labels(&mut self.out, labels, None);
         let _ = writeln!(self.out, " {}", snapshot.count());
     }
 
     /// Returns the text with all metrics that were added.
-    pub fn finish(self) -> String {
+    pub fn finish(mut self) -> String {
+        if let Some(sums) = &mut self.sums {
+            sums.write(&mut self.out);
+        }
         self.out
     }
+}
 
-    fn labels(&mut self, labels: Labels<'_>, le: Option<&String>) {
-        let le = le.map(|bound| ("le", bound as &dyn Display));
-        let mut separator = '{';
-        for (name, value) in labels.iter().copied().chain(le) {
-            let value = value.to_string().replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-            let _ = write!(self.out, "{separator}{name}=\"{value}\"");
-            separator = ',';
-        }
-        if separator == ',' {
-            self.out.push('}');
-        }
+fn write_labels(out: &mut String, labels: Labels<'_>, le: Option<&String>) {
+    let le = le.map(|bound| ("le", bound as &dyn Display));
+    let mut separator = '{';
+    for (name, value) in labels.iter().copied().chain(le) {
+        let value = value.to_string().replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+        let _ = write!(out, "{separator}{name}=\"{value}\"");
+        separator = ',';
+    }
+    if separator == ',' {
+        out.push('}');
     }
 }
 

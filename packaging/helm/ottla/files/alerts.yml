@@ -3,6 +3,9 @@
 #
 # Two alerts compare a counter with its value an hour ago, because increase() misses what happens before the first
 # scrape of a node.
+#
+# A node with logins serves no labels `group` and `topic`, unless it has ottla.metrics.show.names=true. The alerts on
+# consumers then fire for the group that is furthest behind, without its name.
 groups:
   - name: ottla-cluster
     rules:
@@ -358,9 +361,10 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }}.
+            {{ with $labels.group }}Group {{ . }}{{ else }}A group of {{ $labels.job }}{{ end }} is
+            {{ $value | humanizeDuration }} behind{{ with $labels.topic }} in topic {{ . }}{{ end }}.
           description: >-
-            `ottla group lag GROUP` shows the partitions, their readers, and whether the group catches up. Start or add
+            `ottla group lag` shows the groups, their partitions and readers, and whether they catch up. Start or add
             consumers. Delete a group that is no longer used with `ottla group delete`.
 
       - alert: OttlaGroupLagUnknown
@@ -372,9 +376,8 @@ groups:
           summary: >-
             {{ $labels.instance }} cannot measure the lag of some groups, so OttlaGroupLagHigh cannot fire for them.
           description: >-
-            ottla_group_lag_unknown_partitions names the groups. Look for partitions without a leader with
-            `ottla cluster`, and for offsets beyond the end with `ottla group lag`. With ACLs, the brokers need Describe
-            on all topics.
+            Look for partitions without a leader with `ottla cluster`, and for offsets beyond the end with
+            `ottla group lag`. With ACLs, the brokers need Describe on all topics.
 
       - alert: OttlaGroupLagOmitted
         expr: |-
@@ -385,7 +388,7 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            {{ $labels.instance }} has more groups that are far behind than series for their lag.
+            {{ $labels.instance }} leaves out the lag of some groups, which may be far behind too.
           description: >-
             Delete the groups that are no longer used, or raise ottla.metrics.lag.max.series.
 
@@ -396,7 +399,7 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            A record of topic {{ $labels.topic }} has waited {{ $value | humanizeDuration }} for share group
-            {{ $labels.group }}.
+            A record{{ with $labels.topic }} of topic {{ . }}{{ end }} has waited {{ $value | humanizeDuration }} for
+            {{ with $labels.group }}share group {{ . }}{{ else }}a share group of {{ $labels.job }}{{ end }}.
           description: >-
-            `ottla group lag GROUP` shows the waiting records and the members. Start or add workers.
+            `ottla group lag` shows the waiting records and the members. Start or add workers.

@@ -16,10 +16,11 @@ use rustix::fs::{FallocateFlags, fallocate};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::Value;
 
+use super::names::WITH_ACLS;
 use super::prometheus::{Prometheus, RANGE, packaged, program};
 use super::{HOUR_MS, commit, create_on, metrics_address, now_ms, produce_aged};
 use crate::client_library::{block_on, connect};
-use crate::operations::http::{get, scrape};
+use crate::operations::http::{get, observed, scrape};
 use crate::operations::links::{self, Profiles, on};
 use crate::operations::small_batch;
 use crate::replication::Nodes;
@@ -66,7 +67,7 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
         scope.spawn(|| {
             consumers_fall_behind(&prometheus, &nodes);
             backups_stop(&prometheus, &nodes);
-            assert_panels_have_data(&prometheus, &nodes);
+            assert_panels_have_data(&prometheus, nodes.node(1));
             addresses[..3].iter().for_each(|address| assert_promtool_accepts(address));
             nodes_fail(&prometheus, &mut nodes);
             a_drain_cannot_end(&prometheus, &nodes);
@@ -80,6 +81,27 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
         });
     });
     assert_eq!(prometheus.alerts_without_fault(), Vec::<String>::new(), "each alert needs a fault in this test");
+}
+
+/// The other alerts use no series of topics or groups.
+#[test(needs_tools)]
+fn metrics_without_names_fire_the_alerts_on_consumers_and_fill_each_panel() {
+    let (node, address) = observed(&[&WITH_ACLS[..], &["--set", "ottla.metrics.lag.max.series=1"]].concat());
+    let prometheus = Prometheus::start(&[(CLUSTER, vec![address.clone()])]);
+    prometheus.await_targets(1);
+    let alerts = ["OttlaGroupLagHigh", "OttlaGroupLagOmitted", "OttlaGroupLagUnknown", "OttlaQueueBehind"];
+    prometheus.assert_fired_by(CLUSTER, &alerts, || {
+        create_on(&node, "jobs", &[1]);
+        (0..3).for_each(|_| produce_aged(&node, "jobs", HOUR_MS));
+        commit(&[&node], "readers", "jobs", 0);
+        commit(&[&node], "beyond-the-end", "jobs", 1 << 40);
+        on(&node, "config alter --group workers --set share.auto.offset.reset=earliest");
+        on(&node, "consume jobs --queue workers --max 1");
+    });
+    on(&node, &format!("config alter --group ottla-backup --set ottla.last.complete.backup.ms={}", now_ms()));
+    assert_panels_have_data(&prometheus, &node);
+    assert_promtool_accepts(&address);
+    assert_eq!(prometheus.query(r#"{topic!=""} or {group!=""}"#), Vec::<Value>::new());
 }
 
 fn assert_promtool_accepts(address: &str) {
@@ -130,14 +152,14 @@ fn a_link_fails(prometheus: &Prometheus, mut standby: Broker, profiles: &Profile
     prometheus.assert_fired_by(STANDBY, &["OttlaLinkSourceHasMore"], || links::write(&source, "orders", "late"));
 }
 
-fn assert_panels_have_data(prometheus: &Prometheus, nodes: &Nodes) {
+fn assert_panels_have_data(prometheus: &Prometheus, node: &Broker) {
     let dashboard: Value = serde_json::from_slice(&fs::read(packaged("dashboard.json")).unwrap()).unwrap();
     let panels = dashboard["panels"].as_array().unwrap().iter().filter(|panel| panel["type"] != "row");
     let targets = panels.flat_map(|panel| panel["targets"].as_array().unwrap());
     let mut queries: Vec<&str> = targets.map(|target| target["expr"].as_str().unwrap()).collect();
     let variable = dashboard["templating"]["list"][1]["query"].as_str().unwrap();
     queries.push(variable.strip_prefix("label_values(").and_then(|rest| rest.strip_suffix(", job)")).unwrap());
-    let mut connection = Connection::open(nodes.node(1));
+    let mut connection = Connection::open(node);
     for query in queries {
         let query = query.replace("$job", CLUSTER).replace("$__rate_interval", RANGE);
         testkit::wait_until(&format!("`{query}` returns a number"), || {

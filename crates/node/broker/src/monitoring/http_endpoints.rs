@@ -11,12 +11,14 @@ use std::time::Duration;
 use api::links::LinkService;
 use api::node::SchemaRegistry;
 use arc_swap::ArcSwap;
+use config::{AuthorizerMode, Config};
 use controller_runtime::control::MetadataControlHandle;
 use controller_runtime::peers::Peers;
 use coordinator_runtime::group_lag::{LagMeter, LagReport};
 use coordinator_runtime::groups::GroupCoordinators;
 use coordinator_runtime::transactions::TransactionCoordinators;
 use metrics::Metrics;
+use metrics::prometheus_text::CounterSums;
 use net::http::{Handler, HttpResponse};
 use net::{EventLoopObserver, LoopObservers};
 use record::BrokerId;
@@ -83,6 +85,18 @@ pub struct MonitoredServices {
     pub encrypted: Vec<Arc<EncryptedListener>>,
     /// The listeners with SASL, whose logins are counted.
     pub logins: Vec<Arc<SaslListener>>,
+    /// The result of [`sums_for_names`]. Until the node serves clients, its metrics have no topics or groups.
+    pub sums: Option<Arc<CounterSums>>,
+}
+
+/// Returns the sums that the metrics have in place of the series of topics and groups; `None` if they may name these.
+/// The port of the metrics has no login, so it must not tell what the listeners tell only some clients. `encrypted` has
+/// the encryption of each listener.
+pub fn sums_for_names(config: &Config, encrypted: &[Option<Arc<EncryptedListener>>]) -> Option<Arc<CounterSums>> {
+    let is_restricted = config.listeners.iter().any(|listener| listener.has_sasl)
+        || encrypted.iter().flatten().any(|listener| listener.needs_client_certificate)
+        || matches!(config.authorization, AuthorizerMode::On(_));
+    (is_restricted && !config.metrics_show_names).then(Arc::default)
 }
 
 impl MonitoredServices {
@@ -181,6 +195,7 @@ impl MonitoredNode {
             balancer: serving.and_then(|serving| serving.control.as_ref()?.balancer()),
             view: &view,
             partitions_max: self.partitions_max,
+            sums: serving.and_then(|serving| serving.sums.clone()),
         };
         metrics_page::text(&self.metrics, &sources)
     }
@@ -364,6 +379,7 @@ mod tests {
             links: None,
             encrypted,
             logins,
+            sums: None,
         });
         node
     }

@@ -23,7 +23,7 @@ use host::system::{self, DiskSpace};
 use metrics::Metrics;
 use metrics::histogram::HistogramSnapshot;
 use metrics::prometheus_text::MetricType::{Counter, Gauge};
-use metrics::prometheus_text::{MetricType, PrometheusText};
+use metrics::prometheus_text::{CounterSums, MetricType, PrometheusText};
 use metrics::requests::ApiCounters;
 use net::{EventLoopObserver, EventLoopStats, HandshakeFailure, LoopObservers};
 use replica_runtime::partition::Partition;
@@ -80,11 +80,13 @@ pub struct MetricsScrapeSources<'s> {
     /// The number of partitions on the node up to which each partition has metrics of its own. With more partitions,
     /// only topics have metrics.
     pub partitions_max: usize,
+    /// The sums that replace the series of topics and groups; `None` if the metrics may name these.
+    pub sums: Option<Arc<CounterSums>>,
 }
 
 /// Returns all metrics in the text format of Prometheus.
 pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
-    let mut text = PrometheusText::default();
+    let mut text = of.sums.clone().map_or_else(PrometheusText::default, PrometheusText::without_names);
     node(&mut text, metrics, of);
     of.quorum.iter().for_each(|health| quorum_metrics::write(&mut text, health, of.view.image()));
     balancer_metrics::write(&mut text, of.balancer.as_ref());
@@ -615,11 +617,15 @@ fn topics(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSource
         .iter()
         .flat_map(|topic| topic.open_partitions().map(|one| (&*topic.name, one.index().0, &**one)))
         .collect();
+    replica_metrics::followers(text, &open, metrics.clock.monotonic());
+    // The sums of the others would repeat those of the topics, or add up offsets.
+    if !text.shows_names() {
+        return;
+    }
     for ((_, name), kind, help, value) in SUMMED {
         each_partition(text, &open, (name, kind, help, value));
     }
     OFFSETS.into_iter().for_each(|what| each_partition(text, &open, what));
-    replica_metrics::followers(text, &open, metrics.clock.monotonic());
     text.metric("ottla_partition_cached_bytes", Gauge, CACHED_HELP);
     for (topic, index, partition) in &open {
         if let Some(bytes) = partition.cached_bytes().known() {

@@ -203,6 +203,14 @@ pub const KEYS: &[ConfigKey<Config>] = &[
             "The largest number of pairs of a group and a topic whose lag the metrics of this node show. Those with \
              the worst lag are kept. 0 turns the lag metrics off.",
         ),
+    flag("ottla.metrics.show.names")
+        .default("false")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.metrics_show_names, boolean(v)))
+        .doc(
+            "Lets the metrics of a node with logins, mTLS or ACLs name topics and groups, to everybody who reaches \
+             their port. Otherwise such a node serves sums over all topics and groups.",
+        ),
     long("ottla.fetch.postpone.ms")
         .default("20")
         .between(0, 1000)
