@@ -40,7 +40,7 @@ external:
   enabled: false
   type: LoadBalancer      # or NodePort
   domain: ""              # pod ottla-0 advertises ottla-0.DOMAIN
-  hosts: []               # or: a name or an IPv4 address for each pod
+  hosts: []               # or: a name or an IP address for each pod
   firstNodePort: 30090
   annotations: {}         # {pod} and {host} in a value become the pod's name and host
   sourceRanges: []
@@ -56,7 +56,8 @@ console:
     tlsSecret: ""
     annotations: {}
 
-# Objects for the Prometheus Operator. Each pod serves /metrics on port 9404 in any case.
+# Objects for the Prometheus Operator. Each pod serves /metrics on port 9404 in any case, without a login.
+# With auth.secret, the metrics name no topics or groups, unless `config` has `ottla.metrics.show.names: true`.
 metrics:
   podMonitor: false
   alertRules: false

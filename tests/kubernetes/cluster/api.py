@@ -11,11 +11,11 @@ from collections.abc import Callable
 from http.client import HTTPResponse
 from typing import Any
 
-from .machine import ADDRESS, STATE, in_background
+from .machine import ADDRESS, STATE, in_background, with_port
 
 Object = dict[str, Any]
 
-URL = f"https://{ADDRESS}:6443"
+URL = f"https://{with_port(ADDRESS, 6443)}"
 TOKEN = secrets.token_hex()
 PKI = STATE / "pki"
 

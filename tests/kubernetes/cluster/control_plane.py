@@ -7,7 +7,7 @@ from pathlib import Path
 
 from . import api, certificates
 from .api import PKI
-from .machine import ADDRESS, LOGS, STATE, in_background, wait_until
+from .machine import ADDRESS, LOGS, STATE, in_background, in_family, wait_until
 
 
 def start() -> None:
@@ -19,7 +19,7 @@ def start() -> None:
         "kube-apiserver",
         "--etcd-servers=http://127.0.0.1:2379",
         f"--advertise-address={ADDRESS}",
-        "--service-cluster-ip-range=10.96.0.0/16",
+        f"--service-cluster-ip-range={in_family('10.96.0.0/16')}",
         f"--tls-cert-file={PKI}/tls.crt",
         f"--tls-private-key-file={PKI}/tls.key",
         f"--token-auth-file={STATE}/tokens",
@@ -40,7 +40,7 @@ def start() -> None:
         client,
         "--proxy-mode=nftables",
         "--hostname-override=machine-1",
-        "--nodeport-addresses=10.0.0.0/24",
+        f"--nodeport-addresses={in_family('10.0.0.0/24')}",
         # Other values would change settings of the real machine.
         "--conntrack-max-per-core=0",
         "--oom-score-adj=0",

@@ -6,10 +6,11 @@ from collections.abc import Callable, Iterator
 
 from . import api
 from .api import Object
-from .machine import ADDRESS, in_background
+from .machine import ADDRESS, FAMILY, IS_IPV6, in_background
 
 HOSTNAME_ANNOTATION = "external-dns.alpha.kubernetes.io/hostname"
-TYPE_A = b"\0\1"
+# The type of the records, AAAA or A.
+TYPE = 28 if IS_IPV6 else 1
 NO_ERROR, NO_SUCH_NAME = 0x8580, 0x8583
 
 # A name and an address.
@@ -51,7 +52,7 @@ def pod_records(endpoints: Object) -> Iterator[Record]:
 
 
 def serve(records: dict[str, list[Record]]) -> None:
-    with socket.socket(type=socket.SOCK_DGRAM) as server:
+    with socket.socket(FAMILY, socket.SOCK_DGRAM) as server:
         server.bind((ADDRESS, 53))
         while True:
             query, client = server.recvfrom(512)
@@ -65,8 +66,9 @@ def answer(query: bytes, records: list[Record]) -> bytes:
         labels.append(query[at + 1 : at + 1 + length].decode("latin-1").lower())
         at += 1 + length
     known = [address for name, address in records if name == ".".join(labels)]
-    found = known if query[at + 1 : at + 3] == TYPE_A else []
+    is_asked = query[at + 1 : at + 3] == struct.pack("!H", TYPE)
+    found = [socket.inet_pton(FAMILY, address) for address in known if is_asked]
     header = query[:2] + struct.pack("!5H", NO_ERROR if known else NO_SUCH_NAME, 1, len(found), 0, 0)
-    # Each answer points to the name in the question, and has type A, class IN, no lifetime, and four bytes.
-    answers = (struct.pack("!3HIH", 0xC00C, 1, 1, 0, 4) + socket.inet_aton(address) for address in found)
+    # Each answer points to the name in the question, and has the class IN and no lifetime.
+    answers = (struct.pack("!3HIH", 0xC00C, TYPE, 1, 0, len(address)) + address for address in found)
     return header + query[12 : at + 5] + b"".join(answers)

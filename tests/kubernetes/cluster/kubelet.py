@@ -10,7 +10,7 @@ from pathlib import Path
 from . import api, pod_inputs, provider
 from .api import Object
 from .container import Container
-from .machine import ADDRESS, STATE, in_background, ip
+from .machine import ADDRESS, IS_IPV6, STATE, in_background, in_family, ip
 from .pod_inputs import InputError
 
 # The time between two updates of mounted Secrets and ConfigMaps. A real kubelet takes about a minute.
@@ -22,7 +22,7 @@ class Pod:
         self.pod, self.uid, self.link = pod, pod["metadata"]["uid"], f"pod{number}"
         self.directory = STATE / "pods" / self.uid
         # No address is used twice, and packets for an old one get no answer.
-        address = str(ipaddress.ip_address("10.244.0.0") + number)
+        address = str(ipaddress.ip_address(in_family("10.244.0.0")) + number)
         pod["status"] = {"podIP": address, "hostIP": provider.ADDRESSES[pod["spec"]["nodeName"]]}
         self.deleted = threading.Event()
         self.grace_seconds = pod["spec"]["terminationGracePeriodSeconds"]
@@ -47,6 +47,10 @@ class Pod:
         ip(f"netns add {self.uid}", f"link add {link} type veth peer name eth0 netns {self.uid}")
         ip(f"link set {link} up", f"route add {address} dev {link} src {ADDRESS}")
         inside = [f"address add {address}/32 dev eth0", f"route add default via {ADDRESS} dev eth0 onlink"]
+        if IS_IPV6:
+            # A machine answers a neighbour only for the addresses of their link.
+            ip(f"address add fe80::1/64 dev {link}")
+            inside = [f"address add {address} dev eth0 nodad", "route add default via fe80::1 dev eth0"]
         ip("link set lo up", "link set eth0 up", *inside, namespace=self.uid)
 
     def run_with_restarts(self, spec: Object, status: Object) -> bool:

@@ -13,7 +13,7 @@ from urllib.parse import parse_qs, urlsplit
 from .api import PKI, Object
 from .container import log_of
 from .kubelet import Pods
-from .machine import in_background
+from .machine import FAMILY, in_background
 from .provider import KUBELET_PORT
 
 # From RFC 6455.
@@ -27,9 +27,13 @@ def start(pods: Pods) -> None:
     Handler.pods = pods
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(PKI / "tls.crt", PKI / "tls.key")
-    server = ThreadingHTTPServer(("", KUBELET_PORT), Handler)
+    server = Server(("", KUBELET_PORT), Handler)
     server.socket = context.wrap_socket(server.socket, server_side=True)
     in_background(server.serve_forever)
+
+
+class Server(ThreadingHTTPServer):
+    address_family = FAMILY
 
 
 class Handler(BaseHTTPRequestHandler):

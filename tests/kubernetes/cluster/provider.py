@@ -1,21 +1,22 @@
 """Stands in for a cloud: six machines in three zones, volumes that stay in their zone, and load balancers."""
 
+import ipaddress
 import shutil
 
 from . import api
 from .api import Object
-from .machine import VOLUMES, ip
+from .machine import VOLUMES, in_family, ip
 
 ZONE_LABEL = "topology.kubernetes.io/zone"
 ZONES = {f"machine-{number}": f"zone-{zone}" for number, zone in enumerate("aabbcc", 1)}
-ADDRESSES = {name: f"10.0.0.{number}" for number, name in enumerate(ZONES, 11)}
+ADDRESSES = {name: in_family(f"10.0.0.{number}") for number, name in enumerate(ZONES, 11)}
 KUBELET_PORT = 10250
 PROVISIONER = "ottla.test/directory"
 
 
 def connect_machines() -> None:
     """Adds the addresses of the machines. kube-proxy serves NodePorts only on those that it finds at its start."""
-    ip(*(f"address add {address}/24 dev outside" for address in ADDRESSES.values()))
+    ip(*(f"address add {address} dev outside" for address in ADDRESSES.values()))
 
 
 def start() -> None:
@@ -65,6 +66,7 @@ def provide_volume(claim: Object, is_gone: bool) -> None:
 def provide_load_balancer(service: Object, is_gone: bool) -> None:
     """Gives the Service an address, which kube-proxy then serves."""
     if not is_gone and service["spec"]["type"] == "LoadBalancer" and not service["status"].get("loadBalancer"):
-        ingress = [{"ip": service["spec"]["clusterIP"].replace("10.96.", "10.97.", 1)}]
+        # In the network after that of the Services.
+        ingress = [{"ip": str(ipaddress.ip_address(service["spec"]["clusterIP"]) + 2**16)}]
         status = {"status": {"loadBalancer": {"ingress": ingress}}}
         api.call("PATCH", api.path_of("services", service) + "/status", status)

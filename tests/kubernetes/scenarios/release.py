@@ -14,6 +14,8 @@ CHART = str(REPOSITORY / "packaging/helm/ottla")
 BEGUN = time.monotonic()
 # The DNS of the test has no cache.
 BASE_VALUES = {"dnsCacheSeconds": 0}
+# Kafka's "no limit".
+LARGEST_LONG = 2**63 - 1
 
 
 def step(text: str) -> None:

@@ -1,8 +1,8 @@
 """A trial with one node behind a NodePort: a failed installation is repaired, and the cluster grows to three."""
 
-from cluster.machine import wait_until
+from cluster.machine import in_family, wait_until, with_port
 
-from .release import Release, step
+from .release import LARGEST_LONG, Release, step
 
 
 def run() -> None:
@@ -12,9 +12,11 @@ def run() -> None:
     release.deploy(replicas=1, external=external, config={"num.partitions": "$(POD_NAME)$$"})
     wait_until("the pod runs", release.addresses)
     wait_until("the node reports the value as it is", lambda: "$(POD_NAME)$$" in release.kubectl("logs", "ottla-0"))
-    release.deploy("--wait", config={})
-    release.connection = ["--bootstrap=10.0.0.11:30090"]
+    unlimited = {"topics": [{"name": "ledger", "configs": {"retention.bytes": LARGEST_LONG}}]}
+    release.deploy("--wait", config={"log.flush.interval.messages": LARGEST_LONG}, apply={"content": unlimited})
+    release.connection = [f"--bootstrap={with_port(in_family('10.0.0.11'), 30090)}"]
     cluster_id = release.wait_until_healthy(1)["cluster"]
+    assert str(LARGEST_LONG) in release.ottla("export")
     release.ottla("topic", "create", "trial")
     release.ottla("produce", "trial", stdin="kept\n")
 
@@ -23,7 +25,7 @@ def run() -> None:
     release.ottla("cluster", "wait", "--allow-outage")
     release.ottla("topic", "replicas", "3", "--all")
     cluster = release.wait_until_healthy(3)
-    expected = [f"{pod['status']['hostIP']}:{port}" for port, pod in enumerate(release.pods(), 30090)]
+    expected = [with_port(pod["status"]["hostIP"], port) for port, pod in enumerate(release.pods(), 30090)]
     assert cluster["cluster"] == cluster_id and [broker["address"] for broker in cluster["brokers"]] == expected
     release.ottla("cluster", "wait")
 

@@ -1,11 +1,12 @@
 """What the chart makes of values, without pods."""
 
+import base64
 import json
 import textwrap
 
 from cluster import machine
 
-from .release import CHART, REPOSITORY, Release, assert_refused
+from .release import CHART, LARGEST_LONG, REPOSITORY, Release, assert_refused
 
 OPEN = "external.enabled=true,external.allowInsecure=true"
 REFUSALS = {
@@ -51,7 +52,7 @@ RARE = {
     "image": {"pullSecrets": ["registry"]},
     "storage": {"className": "fast"},
     "auth": {"secret": "admin", "superUsers": ["operator"]},
-    "external": {"enabled": True, "allowInsecure": True, "hosts": ["a", "b", "c"], "sourceRanges": ["10.0.0.0/8"]},
+    "external": {"enabled": True, "allowInsecure": True, "hosts": ["a", "b", "::1"], "sourceRanges": ["10.0.0.0/8"]},
     "console": {"enabled": True, "allowInsecure": True, "ingress": {"host": "console.test", "className": "proxy"}},
     "tier": {"url": "s3://records"},
     "s3": S3,
@@ -83,11 +84,29 @@ def run() -> None:
     for values, reason in REFUSALS.items():
         assert_refused(reason, "helm", "template", CHART, f"--set={values}")
     only_the_users_of_a_bucket_get_access()
+    no_number_is_rounded()
     rendered = release.helm("template", "other", CHART, "--values=-", stdin=json.dumps(RARE))
     release.kubectl("create", "--dry-run=server", "--warnings-as-errors", "--filename=-", stdin=rendered)
     rendered = release.helm("template", CHART, "--set=metrics.podMonitor=true,metrics.alertRules=true")
     rules = textwrap.indent((REPOSITORY / "packaging/monitoring/alerts.yml").read_text().strip(), "  ", lambda _: True)
     assert "kind: PodMonitor" in rendered and rules in rendered
+    assert "--set=ottla.metrics.show.names" not in release.helm("template", CHART, "--set=auth.secret=admin")
+
+
+def no_number_is_rounded() -> None:
+    command = ["helm", "template", CHART, "--values=-"]
+
+    def in_topic(number: object) -> dict[str, object]:
+        return {"apply": {"content": {"topics": [{"name": "ledger", "configs": {"retention.ms": number}}]}}}
+
+    for number in [LARGEST_LONG, -LARGEST_LONG - 1, 2**53 - 1, 604800000, 0.5, str(2**53 + 1)]:
+        rendered = machine.run(*command, stdin=json.dumps({"config": {"log.retention.ms": number}} | in_topic(number)))
+        assert f'"--set=log.retention.ms={number}"' in rendered, number
+        applied = base64.b64decode(rendered.split('cluster.yaml: "')[1].split('"')[0]).decode()
+        assert f"retention.ms: {json.dumps(number)}\n" in applied, applied
+    rounded = 2**53 + 1
+    assert_refused("config.log.roll.ms: Helm rounds", *command, stdin=json.dumps({"config": {"log.roll.ms": rounded}}))
+    assert_refused("topics[0].configs.retention.ms: Helm rounds", *command, stdin=json.dumps(in_topic(rounded)))
 
 
 def only_the_users_of_a_bucket_get_access() -> None:

@@ -58,7 +58,9 @@ ottla.console.host.names: {{ append $hosts .Values.console.ingress.host | compac
 {{- define "ottla.settingArgs" -}}
 {{- $own := include "ottla.ownSettings" . | fromYaml }}
 {{- $settings := include "ottla.defaultSettings" . | fromYaml }}
-{{- range $key, $value := .Values.config }}
+{{- $config := deepCopy (.Values.config | default dict) }}
+{{- include "ottla.restoreLongs" (list $config "config") }}
+{{- range $key, $value := $config }}
   {{- if or (hasKey $own $key) (has $key (list "broker.id" "process.roles" "controller.quorum.bootstrap.servers")) }}
     {{- fail (printf "config: %s follows from the chart's other values, so remove it" $key) }}
   {{- else if kindIs "string" $value }}

@@ -1,11 +1,13 @@
-{{- if or .Values.apply.content .Values.apply.file -}}
+{{- if or .Values.apply.content .Values.apply.file }}
+{{- $content := deepCopy (.Values.apply.content | default dict) }}
+{{- include "ottla.restoreLongs" (list $content "apply.content") -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "ottla.metadata" (list . "-apply") | nindent 2 }}
 # Binary, so that a file keeps its encoding.
 binaryData:
-  cluster.yaml: {{ .Values.apply.file | default (toYaml .Values.apply.content) | b64enc | quote }}
+  cluster.yaml: {{ .Values.apply.file | default (toYaml $content) | b64enc | quote }}
 
 {{- $args := list "apply" "/etc/ottla/apply/cluster.yaml" "--yes" }}
 {{- with .Values.apply.allow }}{{ $args = append $args (print "--allow=" (join "," .)) }}{{ end }}
