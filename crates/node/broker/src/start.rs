@@ -290,6 +290,7 @@ fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedL
         links: node.links.get().cloned(),
         encrypted: protected.iter().flatten().cloned().collect(),
         logins: node.security.authentication.listeners.iter().flatten().cloned().collect(),
+        sums: http_endpoints::sums_for_names(&node.config, protected),
     }
 }
 
