@@ -1,5 +1,5 @@
-//! The choice of a partition for each record. Records with a key go to the same partition as with Kafka's Java client.
-//! All clients must agree on it, or the records of one key would lie in two partitions.
+//! The choice of a partition for each record. By default, a key goes to the same partition as with Kafka's Java client.
+//! All producers of a topic must agree on it, or the records of one key would lie in two partitions.
 
 use std::fmt;
 use std::sync::Arc;
@@ -19,6 +19,9 @@ pub enum Partitioner {
     /// Chooses by the record's key ([`partition_of`]). Records without a key go to one partition for a whole batch,
     /// then to another (KIP-480).
     Sticky,
+    /// Chooses by the CRC-32 of the record's key, as librdkafka does by default (`partitioner=consistent_random`).
+    /// Records without a key, or with an empty one, fill one random partition after the other.
+    ConsistentRandom,
     /// Takes the partitions in turn, record by record, and ignores keys (Kafka's `RoundRobinPartitioner`).
     RoundRobin,
     /// Calls a function of the caller, made with [`Partitioner::custom`].
@@ -79,6 +82,10 @@ impl Partitioner {
         match self {
             Partitioner::Adaptive(adaptive) if adaptive.ignore_keys => None,
             Partitioner::Adaptive(_) | Partitioner::Sticky => by_key(),
+            Partitioner::ConsistentRandom => {
+                let hash = crc_fast::crc32_iso_hdlc(record.key.filter(|key| !key.is_empty())?);
+                Some(PartitionIndex(hash.checked_rem(count.unsigned_abs())?.cast_signed()))
+            }
             Partitioner::RoundRobin => None,
             Partitioner::Custom(CustomPartitioner(decide)) => Some(decide(record, count)),
         }

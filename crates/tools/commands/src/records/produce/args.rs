@@ -58,7 +58,8 @@ pub struct ProduceArgs {
     /// Replicas that must have a record before it counts as stored: all, 1 (the leader) or 0 (no acknowledgement)
     #[arg(short, long, value_name = "ACKS", default_value = "all", value_parser = acks)]
     pub acks: Acks,
-    /// Choice of partitions: adaptive or sticky (both by key if a record has one), or round-robin
+    /// Choice of partitions: adaptive or sticky (both hash keys as Java's producer does), consistent_random (hashes
+    /// them as librdkafka does, by CRC-32), or round-robin
     #[arg(long, value_name = "NAME", default_value = "adaptive", value_parser = partitioner)]
     pub partitioner: Partitioner,
     /// Time in ms for which a batch waits for more records
@@ -73,7 +74,8 @@ pub struct ProduceArgs {
     /// Add a header to every record
     #[arg(short = 'H', long, value_name = "KEY=VALUE", value_parser = key_value)]
     pub header: Vec<(String, String)>,
-    /// Text that stands for null as a whole key or value
+    /// Text that stands for null as a whole key or value. To delete a key, use `ottla topic delete-key`, which finds
+    /// its partitions
     #[arg(long, value_name = "TEXT")]
     pub null_marker: Option<String>,
     /// Keep the CR of lines that end with CRLF, and a byte-order mark before the first line
@@ -169,7 +171,8 @@ fn partitioner(text: &str) -> Result<Partitioner, InvalidInput> {
     match text {
         "adaptive" => Ok(Partitioner::default()),
         "sticky" => Ok(Partitioner::Sticky),
+        "consistent_random" | "consistent-random" => Ok(Partitioner::ConsistentRandom),
         "round-robin" => Ok(Partitioner::RoundRobin),
-        _ => Err(InvalidInput::new("expected adaptive, sticky or round-robin")),
+        _ => Err(InvalidInput::new("expected adaptive, sticky, consistent_random or round-robin")),
     }
 }
