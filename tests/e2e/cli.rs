@@ -3,6 +3,7 @@
 //! 4 if something is not found or exists already.
 
 pub mod apply;
+mod delete_key;
 mod describe;
 mod groups;
 mod help_examples;

@@ -102,6 +102,9 @@ prepare() {
       mkdir -p var/lib
       cp -r ottla-data var/lib/ottla ;;
     *'topic create'*) start_other ;;
+    *'topic delete-key'*)
+      ottla topic create customers --config cleanup.policy=compact
+      printf 'cust-17:gold\n\0\0\0\0\0\0\0*:silver\n' | ottla produce customers -K ;;
     *'topic undelete'* | *'topic discard'*)
       TOPIC_ID=$(ottla topic describe orders --json | jq -r .id)
       ottla topic delete greetings orders ;;

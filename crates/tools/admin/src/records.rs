@@ -1,7 +1,9 @@
-//! Records as text: their JSON, hexadecimal digits, guessed formats, expressions, and where reading starts.
+//! Records as text: their JSON, hexadecimal digits, guessed formats, expressions, and where reading starts. Also
+//! the deletion of keys.
 
 pub mod expression;
 pub mod guess;
 pub mod hex;
 pub mod json;
+pub mod key_deletion;
 pub mod start_position;

@@ -8,6 +8,11 @@ pub fn encode(bytes: &[u8]) -> Vec<u8> {
     bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
 }
 
+/// Returns `0x` and the digits of `bytes`, so that the text is never empty.
+pub fn literal(bytes: &[u8]) -> String {
+    format!("0x{}", String::from_utf8_lossy(&encode(bytes)))
+}
+
 /// Returns the bytes for digits in either case. `0x` may come first, and spaces may separate the bytes.
 pub fn decode(text: &str) -> Result<Vec<u8>, InvalidInput> {
     let digit = |digit: &u8| char::from(*digit).to_digit(16);

@@ -4,6 +4,7 @@ mod adopt;
 mod alter;
 mod compaction_status;
 mod delete;
+mod delete_key;
 mod delete_records;
 mod describe;
 mod discard;
@@ -13,6 +14,7 @@ mod replication_factor;
 
 use admin::formatting::plural;
 use admin::key_value::key_value;
+use admin::schemas::Registry;
 use admin::topics::registry_topic::SchemaLoss;
 use admin::topics::replication::replication_factor;
 use client::{Admin, CreatedTopic, ErrorCode, NewTopic, Topic};
@@ -49,6 +51,7 @@ pub enum TopicCommand {
     Fork(fork_and_undelete::TopicForkArgs),
     Adopt(adopt::TopicAdoptArgs),
     DeleteRecords(delete_records::DeleteRecordsArgs),
+    DeleteKey(delete_key::DeleteKeyArgs),
 }
 
 /// Create a topic
@@ -98,7 +101,11 @@ pub struct TopicListArgs {
 
 /// Runs a subcommand of `ottla topic`.
 pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
-    let client = connect.client().await?;
+    // The other subcommands must work with wrong options for a schema registry.
+    let (client, registry) = match command {
+        TopicCommand::DeleteKey(_) => connect.client_and_registry().await?,
+        _ => connect.client().await.map(|client| (client.clone(), Registry::of(&client, None)))?,
+    };
     let admin = client.admin();
     match command {
         TopicCommand::Create(args) => create(args, &admin, output).await,
@@ -114,6 +121,7 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
         TopicCommand::Fork(args) => fork_and_undelete::fork(&args, &admin, output).await,
         TopicCommand::Adopt(args) => adopt::run(&args, &client, output).await,
         TopicCommand::DeleteRecords(args) => delete_records::run(&args, &admin, output).await,
+        TopicCommand::DeleteKey(args) => delete_key::run(&args, &client, &registry, output).await,
     }
 }
 

@@ -43,7 +43,7 @@ pub async fn run(args: &DeleteRecordsArgs, admin: &Admin, output: OutputFormat) 
     confirm(args.yes, &format!("delete {which} of {partition}?"), "nothing was deleted")?;
     let start = admin.delete_records(&partition, args.before).await.map_err(|error| match error.code() {
         Some(ErrorCode::POLICY_VIOLATION) => CommandError::failed(format!(
-            "`{}` is only compacted, or is a mirror (POLICY_VIOLATION): write tombstones, or set \
+            "`{}` is only compacted, or is a mirror (POLICY_VIOLATION): use `ottla topic delete-key`, or set \
              cleanup.policy=compact,delete first; delete the records of a mirror at its source",
             args.name
         )),
