@@ -19,6 +19,7 @@ mod browser;
 mod closed;
 mod groups;
 mod ingress;
+mod keys;
 mod layout;
 mod logins;
 mod overview;

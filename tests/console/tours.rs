@@ -2,16 +2,17 @@
 
 use crate::browser::Browser;
 use crate::site::Site;
-use crate::{access, groups, layout, overview, records, schemas, topics};
+use crate::{access, groups, keys, layout, overview, records, schemas, topics};
 
 type Tour = fn(&Site, &mut Browser);
 
 /// The tours by name. The first one sees a cluster that is still empty.
-const TOURS: [(&str, Tour); 7] = [
+const TOURS: [(&str, Tour); 8] = [
     ("layout", layout::tour),
     ("topics", topics::tour),
     ("records", records::tour),
     ("schemas", schemas::tour),
+    ("keys", keys::tour),
     ("groups", groups::tour),
     ("access", access::tour),
     ("overview", overview::tour),

@@ -26,4 +26,4 @@ pub use output::Output;
 pub use query::{Decoding, RecordQuery};
 pub use reading::{DeletedOffsets, LOCAL_START, LeaderWait, Reading, UnreadPartition};
 pub use scan::{ScanLimits, StopReason};
-pub use worker::{Pieces, compute, stream};
+pub use worker::{Pieces, compute, search, stream};

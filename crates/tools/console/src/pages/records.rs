@@ -1,7 +1,9 @@
-//! The records of a topic: the list with its search, one record, the live view, events, exports, and producing.
+//! The records of a topic: the list with its search, one record, the live view, events, exports, producing,
+//! and the deletion of keys.
 
 mod columns;
 mod csv;
+mod delete_key;
 mod events;
 mod export;
 mod json;
@@ -20,7 +22,7 @@ mod single;
 use crate::route::Route;
 pub(super) use rows::in_brief;
 
-/// Returns the routes that read and produce records.
+/// Returns the routes that read and produce records, and delete keys.
 pub fn routes() -> Vec<Route> {
     vec![
         Route::view::<list::RecordList>(),
@@ -31,5 +33,6 @@ pub fn routes() -> Vec<Route> {
         Route::endpoint(export::EXPORT),
         Route::action::<produce::ProduceRecord>(),
         Route::action::<produce::ProduceAgain>(),
+        Route::action::<delete_key::DeleteKey>(),
     ]
 }

@@ -142,6 +142,7 @@ impl View for RecordList {
         let buttons = html! {
             (ui::button("Export JSON lines", export("jsonl")))
             (ui::button("Export CSV", export("csv")))
+            (ui::button("Delete key", super::delete_key::form_url(topic)))
             (ui::primary_button("Produce", Url::action("produce").with("topic", topic)))
         };
         Page::new(topic, body)

@@ -10,6 +10,7 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::delete_key;
 use super::json::RecordJson;
 use super::params::{self, ITS_PARTITION, OFFSET, place};
 use super::record_form::{self, HEADERS, HEADERS_ENCODING, KEY, KEY_ENCODING, TOMBSTONE, VALUE, VALUE_ENCODING};
@@ -33,7 +34,7 @@ const ORIGINAL: Param = Param::new(
     "original",
     "Edited record",
     ParamKind::Fixed,
-    "A record as TOPIC/PARTITION/OFFSET. With the same topic and key, the new one gets its partition by default.",
+    "A record as TOPIC/PARTITION/OFFSET. An unchanged key keeps its bytes, and in the same topic its partition.",
 );
 const TO_TOPIC: Param = Param::new(
     "to_topic",
@@ -118,14 +119,22 @@ impl Action for ProduceRecord {
 
     async fn plan(call: &Call) -> Result<ProduceRecord, Problem> {
         let topic = call.required(&TOPIC);
-        let record = record_form::read(call, topic)?;
-        let choices = schema_form::choices(call, &record)?;
+        let mut record = record_form::read(call, topic)?;
+        let (mut choices, chosen) = (schema_form::choices(call, &record)?, call.number(&PARTITION)?);
+        let advice = match schema_form::encodes_key(&choices) {
+            true => Some("Without the edited record, the bytes of its key are unknown. Begin again with “Produce”."),
+            false => chosen.is_none().then_some("Without the edited record, name the partition yourself."),
+        };
+        let original = match call.text(&ORIGINAL).zip(advice) {
+            Some((place, advice)) => Some(read_original(call, place, advice).await?),
+            None => None,
+        };
+        if let Some(original) = &original {
+            schema_form::keep_stored_key(call, original, &mut record, &mut choices).await;
+        }
         let unencoded = (!choices.is_empty()).then(|| schema_form::command_input(&record, &choices));
         let content = schema_form::encode(call, record, choices.clone()).await?;
-        let partition = match (call.number(&PARTITION)?, call.text(&ORIGINAL)) {
-            (None, Some(original)) => kept_partition(call, original, &content).await?,
-            (chosen, _) => chosen,
-        };
+        let partition = chosen.or_else(|| kept_partition(original.as_ref()?, &content));
         let plan = ProduceRecord::new(topic.to_owned(), partition, content)?;
         let is_of_other_topic = call.text(&ORIGINAL).is_some_and(|original| original.split('/').next() != Some(topic));
         ProduceRecord { choices, unencoded, is_of_other_topic, ..plan }.checked(call, &TOPIC, &PARTITION).await
@@ -151,6 +160,11 @@ impl Action for ProduceRecord {
                 " in " (ui::link(&self.topic, links::records(&self.topic))) "."
             }
             (rows::content(&self.content))
+            @if self.content.record.key.is_some() && self.content.record.value.is_none() {
+                @let message = "A tombstone deletes only these exact bytes, in this one partition. To delete the key \
+                                wherever producers have put it, use “Delete key”.";
+                (ui::callout(Tone::Warning, message, Some(delete_key::button(&self.content))))
+            }
             @if self.is_of_other_topic {
                 @let message = "The edited record stays. If it is a dead letter, “Send all back” still sends it.";
                 (ui::callout(Tone::Warning, message, Some(ui::prose("`ottla group redrive --skip` leaves it out."))))
@@ -186,20 +200,23 @@ impl Action for ProduceRecord {
     }
 }
 
-/// Returns the partition of the record at the place `original`, if `edited` has its topic and its key. Other producers
-/// may hash keys in another way, as librdkafka does. For a dead letter, the place of its job counts.
-async fn kept_partition(call: &Call, original: &str, edited: &FoundRecord) -> Result<Option<i32>, Problem> {
+/// Reads the record at the place `original`. The problem of a failed read has the `advice`.
+async fn read_original(call: &Call, original: &str, advice: &str) -> Result<FoundRecord, Problem> {
     let mut parts = original.splitn(3, '/');
     let mut place =
         || Some((parts.next()?, PartitionIndex(parts.next()?.parse().ok()?), Offset(parts.next()?.parse().ok()?)));
     let place = place().ok_or_else(|| Problem::invalid(&ORIGINAL, "TOPIC/PARTITION/OFFSET is expected."))?;
-    let found = read_one(call, place, Decoding::of(call), |found, _| found).await;
-    let found = found.map_err(|problem| problem.advice("Without the edited record, name the partition yourself."))?;
-    let of_job = origin_of(&found.record).map(|(_, source)| (source.topic, source.partition));
-    let home =
-        [(place.0.to_owned(), place.1)].into_iter().chain(of_job).find(|(topic, _)| topic == call.required(&TOPIC));
-    let has_same_key = found.record.key == edited.record.key || found.readable().0 == edited.readable().0;
-    Ok(home.filter(|_| has_same_key).map(|(_, partition)| partition.0))
+    read_one(call, place, Decoding::of(call), |found, _| found).await.map_err(|problem| problem.advice(advice))
+}
+
+/// Returns the partition of `original`, if `edited` has its topic and its key. Other producers may hash keys in another
+/// way, as librdkafka does. For a dead letter, the place of its job counts.
+fn kept_partition(original: &FoundRecord, edited: &FoundRecord) -> Option<i32> {
+    let own = (original.record.topic.to_string(), original.record.partition);
+    let of_job = origin_of(&original.record).map(|(_, source)| (source.topic, source.partition));
+    let home = [own].into_iter().chain(of_job).find(|(topic, _)| **topic == *edited.record.topic);
+    let has_same_key = original.record.key == edited.record.key || original.readable().0 == edited.readable().0;
+    home.filter(|_| has_same_key).map(|(_, partition)| partition.0)
 }
 
 impl ProduceRecord {

@@ -38,7 +38,7 @@ pub(super) const TOMBSTONE: Param = Param::new(
     "tombstone",
     "Tombstone",
     ParamKind::Flag,
-    "Makes the value null, which deletes the key from a compacted topic.",
+    "Makes the value null, in one partition. “Delete key” finds all partitions that have the key.",
 );
 pub(super) const KEY_ENCODING: Param =
     Param::new("key_encoding", "Key is", PART_ENCODINGS, "The form of the key. In hexadecimal, 0x is the empty key.")
@@ -121,6 +121,6 @@ pub(super) fn fill(record: &ConsumerRecord) -> Result<Vec<(&'static str, String)
 }
 
 /// Returns `bytes` as text if a line of a form keeps and shows all of them.
-fn one_line(bytes: &[u8]) -> Option<&str> {
+pub(super) fn one_line(bytes: &[u8]) -> Option<&str> {
     std::str::from_utf8(bytes).ok().filter(|text| !text.contains(is_hidden) && text.trim() == *text)
 }

@@ -2,7 +2,8 @@
 
 use admin::escape::escaped_json;
 use admin::json_layout::{compact, indented};
-use admin::schemas::{Decoded, Decoder, Encoder, Registry, Side};
+use admin::records::key_deletion::is_same_json;
+use admin::schemas::{Decoded, Decoder, Encoder, FramedRecord, Registry, Side};
 use bytes::Bytes;
 use client::ConsumerRecord;
 use schema::SchemaId;
@@ -92,6 +93,37 @@ pub(super) fn choices(call: &Call, record: &ConsumerRecord) -> Result<Vec<Schema
     Ok(choices)
 }
 
+/// Returns whether one of `choices` encodes the key.
+pub(super) fn encodes_key(choices: &[SchemaChoice]) -> bool {
+    choices.iter().any(|choice| choice.fields.side == Side::Key)
+}
+
+/// Gives `record` the stored key of `original` in place of its JSON, unless the user has changed that or its schema.
+/// Encoding the JSON again may give other bytes, which compaction takes for another key.
+pub(super) async fn keep_stored_key(
+    call: &Call,
+    original: &FoundRecord,
+    record: &mut ConsumerRecord,
+    choices: &mut Vec<SchemaChoice>,
+) {
+    let Some(position) = choices.iter().position(|choice| choice.fields.side == Side::Key) else { return };
+    let (Some(decoded), Some(typed)) = (&original.decoded.key, &record.key) else { return };
+    if !decoded.json.as_ref().is_ok_and(|json| is_same_json(json, &String::from_utf8_lossy(typed))) {
+        return;
+    }
+    let choice = &choices[position];
+    let offered = find_version(&call.registry(), decoded.id, &Side::Key.subject(&original.record.topic)).await;
+    let has_same_version = offered.is_none_or(|(subject, version)| {
+        choice.subject == subject && choice.version.is_none_or(|chosen| chosen == version)
+    });
+    if has_same_version && (choice.message.is_none() || choice.message == decoded.message) {
+        choices.remove(position);
+        record.key.clone_from(&original.record.key);
+        let ids = original.record.headers.iter().filter(|(name, _)| name == Side::Key.header().as_bytes());
+        record.headers.extend(ids.cloned());
+    }
+}
+
 /// Returns the line from which `ottla produce --input json` encodes `record` by the chosen schemas.
 pub(super) fn command_input(record: &ConsumerRecord, choices: &[SchemaChoice]) -> String {
     let (mut rest, mut decoded) = (record.clone(), String::new());
@@ -109,7 +141,7 @@ pub(super) async fn encode(
     mut record: ConsumerRecord,
     choices: Vec<SchemaChoice>,
 ) -> Result<FoundRecord, Problem> {
-    if choices.is_empty() {
+    if choices.is_empty() && FramedRecord::of(&record).key.is_none() {
         return Ok(FoundRecord::of(record, None).await);
     }
     let job = move |registry: Registry| async move {
@@ -176,7 +208,7 @@ pub(super) async fn fill(call: &Call, found: &FoundRecord) -> Result<Vec<(&'stat
             continue;
         };
         *part_of(&mut rest, fields.side) = Some(Bytes::new());
-        // The new record has the id in its first bytes.
+        // A part that is encoded anew has the id in its first bytes.
         rest.headers.retain(|(name, _)| name != fields.side.header().as_bytes());
         offered.extend([
             (fields.json.name, json),

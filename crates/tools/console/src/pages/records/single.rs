@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::delete_key::{self, LINKED_KEY_BYTES};
 use super::json::RecordJson;
 use super::params::{FROM, ITS_PARTITION, KEY, KEY_HEX, OFFSET, ORDER, PARTITION, TOPIC, place};
 use super::rows;
@@ -19,8 +20,6 @@ use crate::web::{Call, Param, Problem, Reply, Url};
 
 /// The number of bytes of a key or value that the page shows.
 const SHOWN_BYTES: usize = 256 << 10;
-/// The length of the longest key for which the page links to a search, in bytes. The key must fit a URL.
-const LINKED_KEY_BYTES: usize = 1 << 10;
 
 pub(super) const VALUE: Endpoint = Endpoint {
     method: http::Method::GET,
@@ -108,7 +107,7 @@ fn body(found: &FoundRecord, is_committed: bool) -> Markup {
             (ui::callout(Tone::Warning, "Consumers of committed records don't get this record now.", Some(reason)))
         }
         (ui::card("Record", ui::facts(facts)))
-        (ui::card_with("Key", button("Find this key", same_key), key))
+        (ui::card_with("Key", html! { (button("Find this key", same_key)) (delete_key::button(found)) }, key))
         (ui::card_with("Value", button("Download", download), value))
         @if !record.headers.is_empty() { (ui::card("Headers", rows::headers(record, 200, 4 << 10))) }
     }

@@ -148,7 +148,7 @@ async fn check_allowed(admin: &Admin, topic: &Topic) -> Result<(), Problem> {
     // Deleting records needs no permission to read the configs.
     if !TopicConfigs(&lookup::configs(admin, &topic.name).await.unwrap_or_default()).allows_delete_records() {
         return Err(Problem::new(400, "The topic is only compacted, so keys would lose their latest records.")
-            .advice("Write a tombstone for a key, or set cleanup.policy=compact,delete first."));
+            .advice("Use “Delete key” among the records, or set cleanup.policy=compact,delete first."));
     }
     Ok(())
 }
