@@ -4,6 +4,7 @@
 
 pub mod apply;
 mod client_properties;
+mod delete_key;
 mod describe;
 mod groups;
 mod help_examples;

@@ -27,6 +27,7 @@ pub(super) fn missing(permissions: &Permissions, action: &str, values: &Fields) 
             (on(Read, "topic") && (on(Create, "new_name") || on_cluster(Create)), "Read, and Create on the new name")
         }
         "produce" => (on(Write, "topic"), "Write on the topic"),
+        "delete-key" => (on(Read, "topic") && on(Write, "topic"), "Read and Write on the topic"),
         "produce-again" => (on(Write, "to_topic"), "Write on the topic"),
         "reset-offsets" => (on_group(Read) && on(Read, "topics"), "Read on the group and the topics"),
         "delete-group" => (on_group(Delete), "Delete on the group"),
