@@ -9,7 +9,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::browser::Browser;
-use crate::site::{Http, Site, password_of};
+use crate::site::{ACLS, Http, Site, password_of};
 
 /// A client id with markup, the sequence that clears a terminal, and the character that reverses text.
 const HOSTILE_ID: &str = "<img src=x onerror=alert(1)>\x1b[2J\u{202e}\"'&";
@@ -306,4 +306,23 @@ fn a_failed_tls_handshake_is_kept_with_its_reason() {
     refused.arg(broker.data_dir().join("tls/ca.pem"));
     let mut printed = || String::from_utf8(refused.output().unwrap().stdout).unwrap();
     assert_eventually!(printed().contains("does not use TLS"), "{}", printed());
+}
+
+#[test]
+fn a_reader_is_offered_no_undelete_without_delete() {
+    let site = Site::with_logins(1, &ACLS);
+    site.add_user("bob");
+    let allow = |what, topic| site.ottla(&["acl", "add", "--user", "bob", "--do", what, "--topic", topic], b"");
+    allow("read", "orders");
+    allow("all", "bobs");
+    site.ottla(&["topic", "create", "orders"], b"");
+    site.ottla(&["topic", "delete", "orders"], b"");
+    let bob = site.http_as("bob");
+    let has_button = || bob.get("/ui/deleted-topics").text.contains("undelete-topic");
+    let undelete = || bob.act("undelete-topic", json!({"topic": "orders", "new_name": "bobs"}));
+    let refused = undelete();
+    assert!(refused.status == 403 && refused.text.contains("Read and Delete") && !has_button(), "{}", refused.text);
+    allow("delete", "orders");
+    assert!(has_button());
+    undelete().ok();
 }

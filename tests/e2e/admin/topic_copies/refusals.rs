@@ -4,7 +4,7 @@ use super::*;
 use crate::cluster::features::{lower_features, register_old_broker};
 
 #[test]
-fn a_copy_needs_read_on_its_source_and_create_on_its_name() {
+fn a_copy_needs_read_and_create_and_an_undelete_also_delete() {
     let home = tempfile::tempdir().unwrap();
     let log = home.path().join("audit.log");
     let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -31,8 +31,11 @@ fn a_copy_needs_read_on_its_source_and_create_on_its_name() {
     allow(&["read", "--topic", "live", "--topic", "gone"]);
     assert_says(&broker, &["fork", "live", "forbidden"], 1, "Create on the new name");
     denied(&["fork", "live", "forbidden"]);
-    denied(&["undelete", "gone", "forbidden"]);
     topic(&broker, &["fork", "live", "forked"]);
+    denied(&["undelete", "gone", "undeleted", "--dry-run"]);
+    assert_says(&broker, &["undelete", "gone", "undeleted"], 1, "Read and Delete on the deleted topic's name");
+    allow(&["delete", "--topic", "gone"]);
+    denied(&["undelete", "gone", "forbidden"]);
     topic(&broker, &["undelete", "gone", "undeleted"]);
     topic(&broker, &["delete", "forked", "--now"]);
     assert!(broker.stop().success());

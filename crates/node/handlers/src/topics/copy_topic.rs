@@ -84,6 +84,10 @@ fn check(call: &Call<'_>, request: &CopyTopicRequest<'_>) -> Result<CheckedCopy,
     let kept = || Some(&image.deleted_topics().by_id(request.source_id)?.name);
     if let Some(source) = image.topic_by_id(request.source_id).map(|topic| &topic.name).or_else(kept) {
         authorization.check(Operation::Read, Resource::topic(source))?;
+        // An undelete uses up the deleted topic, as a discard does.
+        if request.is_undelete {
+            authorization.check_topic_or_cluster(Operation::Delete, source)?;
+        }
     }
     let invalid = |text: &'static str| Err(KafkaError::new(ErrorCode::INVALID_REQUEST, text));
     match request.until_timestamp {

@@ -5,10 +5,6 @@ use client::{Admin, CallError, CopiedTopic, DeletedTopic, ErrorCode, Refusal, Re
 use super::configs::TopicConfigs;
 use crate::formatting::{plural, size};
 
-/// The advice for an undelete or a fork that the ACLs deny.
-pub const REQUIRED_PERMISSIONS: &str =
-    "the user needs Read on the source, and Create on the new name or on the cluster";
-
 /// The topic from which an undelete or a fork takes its records.
 pub enum CopySource {
     /// A deleted topic that the cluster keeps.
@@ -22,6 +18,19 @@ pub enum CopySource {
 }
 
 impl CopySource {
+    /// Returns the advice for a copy that the ACLs deny.
+    pub fn required_permissions(&self) -> &'static str {
+        match self {
+            CopySource::Deleted(_) => {
+                "the user needs Read and Delete on the deleted topic's name, and Create on the new name; Delete and \
+                 Create on the cluster count too"
+            }
+            CopySource::Existing { .. } => {
+                "the user needs Read on the source, and Create on the new name or on the cluster"
+            }
+        }
+    }
+
     /// Returns the name that the source has, or had before its deletion.
     pub fn name(&self) -> &str {
         match self {

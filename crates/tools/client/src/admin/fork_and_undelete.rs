@@ -78,7 +78,7 @@ pub struct CopiedPartition {
 impl Admin {
     /// Brings a deleted topic back with its records, its configs and the progress of its groups. The topic gets a new
     /// id. Transactions in it that are still undecided are aborted. Waits until its partitions have leaders, at most
-    /// for the request timeout.
+    /// for the request timeout. Needs Read and Delete on the old name, and Create on the new one.
     ///
     /// # Errors
     /// The broker refused, with REPLICA_NOT_AVAILABLE if a partition is incomplete. If the broker did not respond, or

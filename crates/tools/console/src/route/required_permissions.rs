@@ -15,17 +15,16 @@ pub(super) fn missing(permissions: &Permissions, action: &str, values: &Fields) 
         |operation, param| permissions.allow(operation, Topic, value(param).and_then(|name| name.split(':').next()));
     let on_group = |operation| permissions.allow(operation, Group, value("group"));
     let on_subject = |operation| permissions.allow(operation, Topic, value("subject").map(topic_of_subject));
+    let may_delete = || on(Delete, "topic") || on_cluster(Delete);
+    let may_copy = || on(Read, "topic") && (on(Create, "new_name") || on_cluster(Create));
     let (has, needed) = match action {
         "create-topic" => (on(Create, "topic") || on_cluster(Create), "Create on the name or the cluster"),
         "alter-topic" => (on(AlterConfigs, "topic"), "AlterConfigs on the topic"),
         "add-partitions" => (on(Alter, "topic"), "Alter on the topic"),
         "delete-records" => (on(Delete, "topic"), "Delete on the topic"),
-        "delete-topic" | "discard-topic" => {
-            (on(Delete, "topic") || on_cluster(Delete), "Delete on the topic or the cluster")
-        }
-        "fork-topic" | "undelete-topic" => {
-            (on(Read, "topic") && (on(Create, "new_name") || on_cluster(Create)), "Read, and Create on the new name")
-        }
+        "delete-topic" | "discard-topic" => (may_delete(), "Delete on the topic or the cluster"),
+        "fork-topic" => (may_copy(), "Read, and Create on the new name"),
+        "undelete-topic" => (may_copy() && may_delete(), "Read and Delete, and Create on the new name"),
         "produce" => (on(Write, "topic"), "Write on the topic"),
         "produce-again" => (on(Write, "to_topic"), "Write on the topic"),
         "reset-offsets" => (on_group(Read) && on(Read, "topics"), "Read on the group and the topics"),

@@ -6,8 +6,7 @@ use admin::datetime;
 use admin::formatting::{plural, size, time};
 use admin::key_value::key_value;
 use admin::topics::copy::{
-    CopySource, REQUIRED_PERMISSIONS, contents, is_unanswered, replicas_warning, restore_warning, retention_warning,
-    share_group_warning,
+    CopySource, contents, is_unanswered, replicas_warning, restore_warning, retention_warning, share_group_warning,
 };
 use admin::topics::deletion::{KeptTopicError, find_kept};
 use admin::topics::registry_topic::SchemaLoss;
@@ -177,7 +176,7 @@ fn failure(error: &RequestError, source: &CopySource, copy: &TopicCopy) -> Comma
             "`ottla topic undelete NAME NEW_NAME` gives it another name. If clients have re-created the topic, \
              stop them before you delete that one",
         ),
-        Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => Some(REQUIRED_PERMISSIONS),
+        Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => Some(source.required_permissions()),
         _ => return error.into(),
     };
     CommandError::from(error).with_hint(hint)

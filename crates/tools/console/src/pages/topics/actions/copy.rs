@@ -3,8 +3,7 @@
 use admin::datetime;
 use admin::formatting::time;
 use admin::topics::copy::{
-    CopySource, REQUIRED_PERMISSIONS, is_unanswered, replicas_warning, restore_warning, retention_warning,
-    share_group_warning,
+    CopySource, is_unanswered, replicas_warning, restore_warning, retention_warning, share_group_warning,
 };
 use admin::topics::registry_topic::SchemaLoss;
 use client::{CopiedPartition, ErrorCode, RequestError, Timestamp, TopicCopy};
@@ -263,7 +262,7 @@ fn failure(error: &RequestError, source: &CopySource, request: &TopicCopy) -> Pr
         }
         Some(ErrorCode::TOPIC_ALREADY_EXISTS) if matches!(source, CopySource::Deleted(_)) => problem
             .advice("Choose another name. If clients have re-created the topic, stop them before you delete that one."),
-        Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => problem.advice(sentence(REQUIRED_PERMISSIONS)),
+        Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => problem.advice(sentence(source.required_permissions())),
         _ => problem,
     }
 }
