@@ -195,7 +195,7 @@ fn check_settings(cx: &Context, settings: &LinkSettings) -> Result<(), LinkError
     ];
     match rules.into_iter().find(|(holds, _)| !holds) {
         Some((_, reason)) => Err(LinkError::new(reason)),
-        None => Selection::new(settings, &cx.node.config.registry.topic).map(drop),
+        None => Selection::new(settings, &cx.node.config).map(drop),
     }
 }
 

@@ -39,7 +39,7 @@ pub async fn run(source: Rc<Source>) {
     let interval =
         Duration::from_millis(source.link.settings.checkpoint_interval_ms.unsigned_abs().into()).max(STEP / 2);
     match source.link.state {
-        LinkState::Running => match Selection::new(&source.link.settings, &source.cx.node.config.registry.topic) {
+        LinkState::Running => match Selection::new(&source.link.settings, &source.cx.node.config) {
             Ok(selection) => follow(&source, &selection, interval).await,
             Err(error) => note(&source, Err(error)),
         },

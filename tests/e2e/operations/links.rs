@@ -100,6 +100,12 @@ pub fn on(broker: &Broker, line: &str) -> Vec<Value> {
     json_lines(&output_of(ottla(broker, &["--json"]).args(line.split(' ')), b""))
 }
 
+/// Runs `ottla` with the words of `line`, and returns the text that it prints for people.
+#[track_caller]
+fn text_of(broker: &Broker, line: &str) -> String {
+    String::from_utf8(output_of(ottla(broker, &[]).args(line.split(' ')), b"")).unwrap()
+}
+
 /// Checks that the command `line` fails, and names `reason`. Returns its stderr.
 #[track_caller]
 fn assert_refused(broker: &Broker, line: &str, reason: &str) -> String {
@@ -359,9 +365,36 @@ fn only_its_link_changes_a_mirror_and_its_copies_are_ordinary_topics() {
 }
 
 #[test]
+fn a_pattern_copies_what_it_matches_and_the_exceptions_are_named() {
+    let profiles = Profiles::new();
+    let (source, target) = (profiles.broker(&[]), profiles.broker(&["--set", "ottla.audit.topic=_audit"]));
+    profiles.add("old", source.bootstrap());
+    let copied = ["__debezium-heartbeat.shop", "_connect-offsets", "wanted.diverged"];
+    let left_out = ["__remote_log_metadata", "_audit", "orders.diverged2", "_schemas -c cleanup.policy=compact"];
+    for topic in copied.iter().chain(&left_out).chain(&["_excluded", "excluded.diverged"]) {
+        on(&source, &format!("topic create {topic}"));
+    }
+    write(&source, "_connect-offsets", "a");
+    commit(&source, "readers", "_connect-offsets", 1);
+    let create = format!("{CREATE} --topics wanted.diverged --exclude _?excluded.* --schemas=false");
+    // The second promotion has only the report of a link that has ended.
+    for line in [&*create, "link status old", "link failover old --dry-run", PROMOTE, PROMOTE] {
+        let said = text_of(&target, line);
+        let notes: String = said.lines().filter(|line| line.starts_with("note: the link leaves out")).collect();
+        for topic in left_out.iter().filter_map(|words| words.split(' ').next()).chain(["__consumer_offsets"]) {
+            assert!(notes.contains(&format!("`{topic}`")), "`{line}` doesn't name {topic}: {said}");
+        }
+        assert!(!notes.contains("excluded") && !notes.contains("wanted"), "{said}");
+    }
+    let status = status(&target);
+    assert_eq!(Vec::from_iter(status["mirrors"].as_array().unwrap().iter().map(|one| &one["topic"])), copied);
+    assert_eq!(values(&target, "_connect-offsets"), "a");
+}
+
+#[test]
 fn a_link_obeys_its_patterns_its_start_time_and_its_rate() {
     let (source, target, _profiles) = pair();
-    for topic in ["orders", "secret", "_service", "table -c cleanup.policy=compact"] {
+    for topic in ["orders", "secret", "table -c cleanup.policy=compact"] {
         on(&source, &format!("topic create {topic}"));
     }
     ["orders", "table -K"].into_iter().for_each(|place| write(&source, place, "key:old"));

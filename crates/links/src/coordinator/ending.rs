@@ -148,16 +148,17 @@ async fn leave_gap(cx: &Context, id: Uuid) -> Result<(), LinkError> {
 /// got no mirror.
 pub async fn uncopied_records(source: &Source) -> Result<LinkReport, LinkError> {
     let (admin, image) = (source.client().await?.admin(), source.cx.image());
-    let selection = Selection::new(&source.link.settings, &source.cx.node.config.registry.topic)?;
+    let selection = Selection::new(&source.link.settings, &source.cx.node.config)?;
     let all = image.links().iter().flat_map(|link| image.links().mirrors_of(link.id));
     let mirrors: HashMap<_, _> = all.map(|one| (one.source_id, one)).collect();
     let mut topics = admin.list_topics().await?;
+    let left_out = selection.left_out(topics.iter().filter(|topic| !mirrors.contains_key(&topic.id)));
     topics.retain(|topic| {
         mirrors.get(&topic.id).map_or_else(|| selection.has_topic(topic), |one| one.link_id == source.link.id)
     });
     let look_up = |spec| log_offsets::list(&admin, &topics, spec, Isolation::ReadUncommitted);
     let (starts, marks) = tokio::try_join!(look_up(OffsetSpec::Earliest), look_up(OffsetSpec::Latest))?;
-    let mut report = LinkReport { uncopied_records: 0, ..Default::default() };
+    let mut report = LinkReport { uncopied_records: 0, left_out, ..Default::default() };
     for Topic { id, name, .. } in &topics {
         let ends = mirrors.get(id).map_or_else(|| starts[id].clone(), |mirror| Ok(mirror.ends.clone()))?;
         if ends.contains(&Offset(-1)) {

@@ -15,7 +15,7 @@ use metadata::decide::MAX_PARTITIONS_PER_BATCH;
 use metadata::records::MirrorRecord;
 use record::{Offset, Timestamp, TopicId};
 use replica_runtime::view::View;
-use wire::messages::commit_link::{LinkState, LinkedAcl, MirrorChange, MirrorConfig, TopicNote};
+use wire::messages::commit_link::{LinkState, LinkedAcl, MirrorChange, MirrorConfig, TopicNote, is_acl_of_link};
 
 use crate::commits::{self, Edit};
 use crate::decide::acls;
@@ -85,13 +85,15 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
         findings.outdated = Some(format!("the ACLs: {error}").into());
     }
     end_start_time(source, selection, &listed).await?;
+    let mirrored: BTreeSet<_> = view.image().links().mirrors_of(source.link.id).map(|one| one.source_id).collect();
+    let left_out = selection.left_out(listed.iter().filter(|topic| !mirrored.contains(&topic.id)));
     let progress = source.cx.progress.of(source.link.id);
     let mut report = lock(&progress.report);
     if !refreshes {
         findings.outdated = findings.outdated.or(report.outdated.take());
         findings.ignored_configs.extend(report.ignored_configs.drain(..));
     }
-    (report.has_listed_topics, report.skipped) = (true, findings.skipped);
+    (report.has_listed_topics, report.skipped, report.left_out) = (true, findings.skipped, left_out);
     (report.outdated, report.ignored_configs) = (findings.outdated, findings.ignored_configs.into_iter().collect());
     Ok(())
 }
@@ -336,11 +338,18 @@ async fn copy_acls(source: &Source, admin: &Admin) -> Result<(), LinkError> {
         request.acls = is_wanted.then(|| acls::needed(&all, &mirrors).into_iter().map(linked).collect());
         Ok(())
     };
-    commits::change(&source.cx, source.link.id, edit).await?;
-    let image = source.cx.image();
+    let mut image = source.cx.image();
+    // The controller changes a limited number of ACLs at once.
+    loop {
+        commits::change(&source.cx, source.link.id, edit).await?;
+        if std::mem::replace(&mut image, source.cx.image()).acls() == image.acls() {
+            break;
+        }
+    }
+    let copied = image.acls().iter().filter(|(id, _)| is_acl_of_link(*id, source.link.id)).map(|(_, acl)| &**acl);
     let own: Vec<Acl> = image.acls().iter().map(|(_, acl)| Acl::clone(acl)).collect();
     let mirrors = image.links().mirrors_of(source.link.id).map(|mirror| &*mirror.name).collect();
     lock(&source.cx.progress.of(source.link.id).report).local_principals =
-        acls::principals_with_more(&own, &all, &mirrors);
+        acls::principals_with_more(&own, &all.iter().chain(copied).collect(), &mirrors);
     Ok(())
 }

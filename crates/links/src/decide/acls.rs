@@ -31,9 +31,8 @@ pub fn needed<'a>(all: &'a [Acl], mirrors: &BTreeSet<&str>) -> Vec<&'a Acl> {
 }
 
 /// Returns the principals that have ACLs for `mirrors` among this cluster's `own` ones which the source lacks. After a
-/// fail back, the source may have revoked those.
-pub fn principals_with_more(own: &[Acl], of_source: &[Acl], mirrors: &BTreeSet<&str>) -> Vec<Arc<str>> {
-    let of_source: BTreeSet<&Acl> = of_source.iter().collect();
+/// fail back, the source may have revoked those. `of_source` includes the narrowed copies of its ACLs.
+pub fn principals_with_more(own: &[Acl], of_source: &HashSet<&Acl>, mirrors: &BTreeSet<&str>) -> Vec<Arc<str>> {
     let more = needed(own, mirrors).into_iter().filter(|acl| !of_source.contains(acl));
     Vec::from_iter(more.map(|acl| Arc::clone(&acl.principal)).collect::<BTreeSet<_>>())
 }

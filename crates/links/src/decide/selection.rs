@@ -4,19 +4,21 @@ use std::sync::Arc;
 
 use client::Topic;
 use client::links::DIVERGED_SUFFIX;
+use config::Config;
 use regex::{Regex, RegexSet};
-use wire::messages::commit_link::LinkSettings;
+use replica_runtime::internal_topics::is_internal;
+use wire::messages::commit_link::{LinkSettings, TopicNote};
 
 use crate::error::LinkError;
 
 /// The largest size of all patterns of one kind in bytes. Each change of the link stores them again.
 const PATTERN_BYTES_MAX: usize = 64 << 10;
+/// The topic in which Kafka's brokers list their tiered segments (KIP-405). They don't mark it as internal.
+const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 
 /// The compiled patterns of a link.
 pub struct Selection {
     topics: RegexSet,
-    /// The patterns that begin with `_`. Topics with such names belong to the source's own services.
-    service_topics: RegexSet,
     /// The patterns that name the topics which a resync has kept.
     kept_topics: RegexSet,
     excluded: RegexSet,
@@ -24,34 +26,53 @@ pub struct Selection {
     /// The name of the schema registry's topic.
     pub schema_topic: String,
     copies_schemas: bool,
+    audit_topic: Option<String>,
 }
 
 impl Selection {
     /// Compiles the patterns in `settings`.
-    pub fn new(settings: &LinkSettings, schema_topic: &str) -> Result<Selection, LinkError> {
+    pub fn new(settings: &LinkSettings, config: &Config) -> Result<Selection, LinkError> {
         Ok(Selection {
             topics: compile(&settings.topics, |_| true)?,
-            service_topics: compile(&settings.topics, |pattern| pattern.starts_with('_'))?,
             kept_topics: compile(&settings.topics, |pattern| pattern.contains(DIVERGED_SUFFIX))?,
             excluded: compile(&settings.excluded_topics, |_| true)?,
             groups: compile(&settings.groups, |_| true)?,
-            schema_topic: schema_topic.to_owned(),
+            schema_topic: config.registry.topic.clone(),
             copies_schemas: settings.copies_schemas,
+            audit_topic: config.audit.topic.clone(),
         })
     }
 
     /// Returns whether `topic` should get a mirror.
     pub fn has_topic(&self, topic: &Topic) -> bool {
         let name = topic.name.as_str();
+        let is_chosen = name == self.schema_topic || self.topics.is_match(name);
+        is_chosen && self.exception(topic).is_none() && !topic.partitions.is_empty() && !self.excluded.is_match(name)
+    }
+
+    /// Returns the topics among `listed` that the patterns choose and that get no mirror, each with its kind.
+    pub fn left_out<'t>(&self, listed: impl Iterator<Item = &'t Topic>) -> Vec<TopicNote> {
+        let matching = listed.filter(|topic| self.topics.is_match(&topic.name) && !self.excluded.is_match(&topic.name));
+        let note =
+            |topic: &Topic| Some(TopicNote { text: self.exception(topic)?.into(), topic: topic.name.as_str().into() });
+        matching.filter_map(note).collect()
+    }
+
+    /// Returns the kind of `topic` if it is not copied even when a pattern matches it.
+    fn exception(&self, topic: &Topic) -> Option<&'static str> {
+        let name = topic.name.as_str();
         let is_kept = name.trim_end_matches(|last: char| last.is_ascii_digit()).ends_with(DIVERGED_SUFFIX);
-        let is_chosen = match name {
-            _ if name == self.schema_topic => self.copies_schemas,
-            _ if is_kept => self.kept_topics.is_match(name),
-            _ if name.starts_with('_') => self.service_topics.is_match(name),
-            _ => self.topics.is_match(name),
-        };
-        let is_internal = topic.is_internal || replica_runtime::internal_topics::is_internal(name);
-        is_chosen && !is_internal && !topic.partitions.is_empty() && !self.excluded.is_match(name)
+        if topic.is_internal || is_internal(name) || name == REMOTE_LOG_METADATA {
+            Some("the brokers' internal topics")
+        } else if self.audit_topic.as_deref() == Some(name) {
+            // The brokers could not write to a mirror.
+            Some("the topic of this cluster's audit log")
+        } else if name == self.schema_topic {
+            (!self.copies_schemas).then_some("the registry's topic, which needs `--schemas`")
+        } else {
+            let kind = "topics that a resync has kept, which need a pattern with `.diverged`";
+            (is_kept && !self.kept_topics.is_match(name)).then_some(kind)
+        }
     }
 
     /// Returns whether the offsets of `group` are copied.

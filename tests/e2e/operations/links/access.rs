@@ -1,14 +1,17 @@
 //! The login and the permissions of a link, its ACLs, and the files that a request can make a broker read.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use harness::tools::output_of;
 use harness::{Broker, unused_address};
+use ottla_client::AclFilter;
 use ottla_client::links::LinkAlteration;
 use serde_json::json;
 
 use super::{
-    CREATE, PROMOTE, Profiles, assert_refused, catch_up, committed, on, pair, status, until_shown, values, write,
+    CREATE, PROMOTE, Profiles, assert_refused, catch_up, committed, on, pair, status, text_of, until_shown, values,
+    write,
 };
 use crate::cli::ottla;
 use crate::client_library::{block_on, connect};
@@ -66,6 +69,88 @@ fn a_link_needs_only_a_readers_permissions_and_removes_only_its_own_acls() {
     until_shown(&target, "can't update the ACLs");
     assert!(until_shown(&target, "can't describe the topic")["mirrors"][0]["stopped"].is_null() && has("User:link"));
     assert!(!format!("{}{}", status(&target), target.stderr()).contains(SECRET));
+}
+
+/// Starts a source with `topics`, and a target. Both have an authorizer.
+fn pair_with_acls(topics: &[&str]) -> (Broker, Broker, Profiles) {
+    let (profiles, options) = (Profiles::new(), ["--set", AUTHORIZER, "--set", "super.users=User:ANONYMOUS"]);
+    let (source, target) = (profiles.broker(&options), profiles.broker(&options));
+    profiles.add("old", source.bootstrap());
+    topics.iter().for_each(|topic| drop(on(&source, &format!("topic create {topic}"))));
+    (source, target, profiles)
+}
+
+/// Returns the ACLs of `broker` as sorted phrases, without their hosts.
+fn acls(broker: &Broker) -> Vec<String> {
+    let all = block_on(async { connect(broker.bootstrap()).await.admin().describe_acls(&AclFilter::default()).await });
+    let phrases: BTreeSet<_> = all.unwrap().iter().map(|acl| acl.to_string().replace(" from any host", "")).collect();
+    Vec::from_iter(phrases)
+}
+
+#[test]
+fn a_copied_allow_opens_only_mirrors() {
+    let (source, target, _profiles) = pair_with_acls(&["orders", "payments", "payroll"]);
+    on(&source, "acl add --user etl --do read --topic * --group *");
+    on(&source, "acl add --user bob --do write --topic pay --prefix");
+    on(&source, "acl add --user carol --do read --topic orders --topic payroll");
+    on(&source, "acl add --user eve --do read --topic * --deny");
+    on(&target, "topic create payroll");
+    on(&target, &format!("{CREATE} --exclude payroll --acls"));
+    on(&source, "topic create payouts");
+    catch_up(&target);
+    let mut expected = vec![
+        "allow User:bob write on topic `payments`",
+        "allow User:bob write on topic `payouts`",
+        "allow User:carol read on topic `orders`",
+        "allow User:etl read on every group",
+        "allow User:etl read on topic `orders`",
+        "allow User:etl read on topic `payments`",
+        "allow User:etl read on topic `payouts`",
+        "deny User:eve read on every topic",
+    ];
+    assert_eq!(acls(&target), expected);
+    assert!(!status(&target).to_string().contains("has revoked"), "{}", status(&target));
+
+    // Only the controller can take the allows back now, before a topic of this cluster gets the name.
+    on(&target, "link alter old --exclude payroll|orders --acls=false");
+    on(&target, "topic delete orders");
+    expected.retain(|acl| !acl.contains("orders"));
+    assert_eq!(acls(&target), expected);
+
+    let said = text_of(&target, PROMOTE);
+    assert!(said.contains("`*` for `User:etl`, the prefix `pay` for `User:bob`\n"), "{said}");
+    // The ACLs of a former mirror are this cluster's own, and outlast their topic like any others.
+    on(&target, "topic delete payouts");
+    assert_eq!(acls(&target), expected);
+}
+
+#[test]
+fn a_failover_without_the_source_names_the_narrowed_patterns_that_no_operator_has_granted() {
+    let (mut source, mut target, _profiles) = pair_with_acls(&["orders"]);
+    on(&source, "acl add --user etl --do read --topic *");
+    on(&source, "acl add --user bob --do write --topic ord --prefix");
+    on(&target, &format!("{CREATE} --acls"));
+    catch_up(&target);
+    on(&target, "acl add --user bob --do write --topic ord --prefix");
+    let expected =
+        ["allow User:bob write on every topic that begins with `ord`", "allow User:etl read on topic `orders`"];
+    assert_eventually!(acls(&target) == expected, "{:?}", acls(&target));
+    source.kill();
+    target.kill();
+    target.start_again_there();
+    let said = text_of(&target, "link failover old");
+    assert!(said.contains("`ottla acl add`: `*` for `User:etl`\n"), "{said}");
+}
+
+#[test]
+fn narrowed_acls_may_exceed_one_batch_of_the_metadata() {
+    let topics = Vec::from_iter((0..11).map(|number| format!("orders-{number}")));
+    let (source, target, _profiles) = pair_with_acls(&Vec::from_iter(topics.iter().map(String::as_str)));
+    let users: String = (0..1_000).map(|number| format!(" --user user-{number}")).collect();
+    on(&source, &format!("acl add --do read --topic *{users}"));
+    on(&target, "link create old --topics .* --acls --checkpoint-interval 1h");
+    catch_up(&target);
+    assert_eq!(acls(&target).len(), 11_000);
 }
 
 #[test]

@@ -13,6 +13,13 @@ pub const MIRROR: &str = "ottla.mirror";
 pub const ENDING: &str = "+ending";
 /// The size of the largest request about links, in bytes.
 pub const REQUEST_BYTES_MAX: usize = 4 << 20;
+/// The number of bytes at the start of its id that a copied ACL shares with the id of its link.
+pub const LINK_BYTES_OF_ACL_ID: usize = 8;
+
+/// Returns whether the ACL with the id `acl` was created by the link with the id `link`.
+pub fn is_acl_of_link(acl: Uuid, link: Uuid) -> bool {
+    acl.0[..LINK_BYTES_OF_ACL_ID] == link.0[..LINK_BYTES_OF_ACL_ID]
+}
 
 /// A request to create, change or delete one link. All changes take effect together.
 #[derive(Clone, Debug, PartialEq, Message)]
@@ -28,7 +35,7 @@ pub struct LinkChange {
     pub link: LinkRecord,
     pub deletes: bool,
     pub mirrors: Vec<MirrorChange>,
-    /// All ACLs that the link shall have; null leaves them as they are.
+    /// All ACLs of the source that the link copies; null leaves them as they are. The controller narrows the allows.
     pub acls: Option<Vec<LinkedAcl>>,
     /// The number of schema ids that the cluster never gives out, because the source may have.
     pub skipped_schema_ids: i32,
@@ -78,6 +85,17 @@ pub struct LinkRecord {
     pub checkpoint_ms: i64,
     /// The number of offsets that a failover leaves unused in each partition.
     pub gap: i64,
+    /// The patterns of the source's allows that were copied only for the mirrors. A failover can't ask the source.
+    #[kafka(tag = 0)]
+    pub narrowed_acls: Vec<NarrowedAcl>,
+}
+
+/// A pattern of topics on which the source allows something to a principal.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Message)]
+pub struct NarrowedAcl {
+    /// The beginning of the names; empty for `*`.
+    pub prefix: Arc<str>,
+    pub principal: Arc<str>,
 }
 
 /// The choices of the operator for one link.

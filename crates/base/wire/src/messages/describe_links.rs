@@ -104,6 +104,9 @@ pub struct LinkReport {
     /// The groups that have yet to read records which `--since` has left out.
     #[kafka(tag = 7)]
     pub skipping_groups: Vec<Arc<str>>,
+    /// The topics that match the patterns and are not copied by design, each with the name of its kind.
+    #[kafka(tag = 8)]
+    pub left_out: Vec<TopicNote>,
 }
 
 /// The state of one mirror.

@@ -6,28 +6,22 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
-use access::Acl;
 use config_types::dynamic::ConfigRules;
 use record::Uuid;
 use wire::messages::commit_link::{
-    ENDING, LinkChange, LinkChangeOutcome, LinkedAcl, MIRROR, MirrorChange, MirrorConfig, TopicNote,
+    ENDING, LinkChange, LinkChangeOutcome, MIRROR, MirrorChange, MirrorConfig, TopicNote,
 };
 
 use super::alter_configs::set_valid;
 use super::decision::ControllerDecision;
+use super::security::linked_acls::WantedAcls;
 use super::topics::create_partitions::{self, PartitionCountIncrease};
 use super::topics::create_topics::{self, ConfigCheck, CreateTopics, MAX_PARTITIONS_PER_BATCH};
 use super::topics::replica_placement::ReplicaPlacer;
 use crate::features::LINKS;
 use crate::mirror_rules::follows_source;
-use crate::records::{
-    AccessControlEntryRecord, ConfigRecord, HighestSchemaIdRecord, LinkRecord, RemoveAccessControlEntryRecord,
-    RemoveLinkRecord,
-};
+use crate::records::{ConfigRecord, HighestSchemaIdRecord, LinkRecord, RemoveLinkRecord};
 use crate::{ConfigResource, Image, Record, Refusal, Topic};
-
-/// The number of bytes at the start of its id that a copied ACL shares with its link.
-const OWNER_BYTES: usize = 8;
 
 /// A change of one link.
 #[derive(Debug, Clone)]
@@ -37,13 +31,6 @@ pub struct CommitLink {
     pub creation: CreateTopics,
     /// The rules for the configs of groups in `change`.
     pub rules: Arc<dyn ConfigRules>,
-}
-
-impl CommitLink {
-    /// Returns whether the link with the id `link` has created the ACL with the id `acl`.
-    pub fn owns_acl(link: Uuid, acl: Uuid) -> bool {
-        link.0[..OWNER_BYTES] == acl.0[..OWNER_BYTES]
-    }
 }
 
 pub(super) fn decide(image: &Image, intent: &CommitLink) -> Result<ControllerDecision<LinkChangeOutcome>, Refusal> {
@@ -68,7 +55,12 @@ pub(super) fn decide(image: &Image, intent: &CommitLink) -> Result<ControllerDec
     if stored.is_some_and(|stored| mark(stored) != mark(link)) {
         records.extend(image.links().mirrors_of(link.id).map(|mirror| config(&mirror.name, MIRROR, mark(link))));
     }
-    records.extend(change.acls.iter().flat_map(|acls| replace_acls(image, link.id, acls)));
+    let mut next = link.clone();
+    if let Some(acls) = &change.acls {
+        let wanted = WantedAcls::of(image, link.id, acls)?;
+        records.extend(wanted.changes(image));
+        next.narrowed_acls = wanted.narrowed();
+    }
     // A time-out beyond this cluster's bounds must not cost a queue its dead-letter topic.
     for wanted in &change.group_configs {
         let configs = wanted.configs.iter().map(|one| (&*one.name, &*one.value)).collect();
@@ -79,9 +71,9 @@ pub(super) fn decide(image: &Image, intent: &CommitLink) -> Result<ControllerDec
         records.push(HighestSchemaIdRecord { schema_id }.into());
     }
     decision.reply.epoch = link.epoch;
-    if !records.is_empty() || stored != Some(link) {
+    if !records.is_empty() || stored != Some(&next) {
         decision.reply.epoch += 1;
-        records.insert(0, LinkRecord { epoch: decision.reply.epoch, ..link.clone() }.into());
+        records.insert(0, LinkRecord { epoch: decision.reply.epoch, ..next }.into());
     }
     // Without a new epoch, so that frequent checkpoints outrun no broker and no operator.
     records.extend(change.checkpoint_ends.iter().filter(|of| of.link_id == link.id).cloned().map(Record::from));
@@ -187,31 +179,4 @@ fn replace_configs(topic: &Topic, of_source: &[MirrorConfig], check: ConfigCheck
     let removed = present().filter(|(key, _)| !next.contains_key(key)).map(|(key, _)| config(&topic.name, key, None));
     let changed = next.iter().filter(|(key, value)| topic.configs.value(key) != Some(**value));
     Ok(changed.map(|(key, value)| config(&topic.name, key, Some((*value).into()))).chain(removed).collect())
-}
-
-/// Returns the records that add the missing ones of `wanted`, and remove the other ACLs that the link has created.
-fn replace_acls(image: &Image, link: Uuid, wanted: &[LinkedAcl]) -> Vec<Record> {
-    let records = wanted.iter().map(|acl| acl_record(link, acl.clone()));
-    let mut wanted: BTreeMap<Acl, _> = records.filter_map(|record| Some((record.acl()?, record))).collect();
-    let outdated =
-        image.acls().iter().filter(|(id, acl)| CommitLink::owns_acl(link, *id) && !wanted.contains_key(*acl));
-    let removals: Vec<Record> = outdated.map(|(id, _)| RemoveAccessControlEntryRecord { id }.into()).collect();
-    image.acls().iter().for_each(|(_, acl)| drop(wanted.remove(acl)));
-    wanted.into_values().map(Record::from).chain(removals).collect()
-}
-
-fn acl_record(link: Uuid, acl: LinkedAcl) -> AccessControlEntryRecord {
-    let LinkedAcl { mut id, resource_type, resource_name, pattern_type, principal, host, operation, permission_type } =
-        acl;
-    id.0[..OWNER_BYTES].copy_from_slice(&link.0[..OWNER_BYTES]);
-    AccessControlEntryRecord {
-        id,
-        resource_type,
-        resource_name,
-        pattern_type,
-        principal,
-        host,
-        operation,
-        permission_type,
-    }
 }

@@ -1,5 +1,6 @@
 //! [`LinkSummary`]: the figures of a link, for people and for JSON. A figure that is unknown is `None`, never zero.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::links::{LinkState, LinkStatus, MirrorPartition, MirrorStatus, SourceGap};
@@ -209,7 +210,31 @@ fn notes(status: &LinkStatus) -> Vec<String> {
             )
         }),
     ];
-    lacking_records(status).into_iter().chain(notes.into_iter().flatten()).collect()
+    lacking_records(status).into_iter().chain(withheld(status)).chain(notes.into_iter().flatten()).collect()
+}
+
+/// Returns sentences with the topics that the patterns match in vain, and with the ACLs that were narrowed. They have
+/// all names, because nothing else shows them.
+pub fn withheld(status: &LinkStatus) -> Vec<String> {
+    let mut topics = BTreeMap::<&str, BTreeSet<String>>::new();
+    for note in &status.report.left_out {
+        topics.entry(&note.text).or_default().insert(format!("`{}`", note.topic));
+    }
+    let left_out = topics
+        .into_iter()
+        .map(|(kind, names)| format!("the link leaves out {kind}: {}", Vec::from_iter(names).join(", ")));
+    let patterns = status.link.narrowed_acls.iter().map(|acl| match &*acl.prefix {
+        "" => format!("`*` for `{}`", acl.principal),
+        prefix => format!("the prefix `{prefix}` for `{}`", acl.principal),
+    });
+    let narrowed = Some(Vec::from_iter(patterns)).filter(|all| !all.is_empty()).map(|all| {
+        format!(
+            "these allow ACLs were narrowed to the mirrors, and cover other or new topics only after \
+             `ottla acl add`: {}",
+            all.join(", ")
+        )
+    });
+    left_out.chain(narrowed).collect()
 }
 
 /// Returns a sentence for each kind of records that running mirrors may lack for good.

@@ -56,7 +56,8 @@ structs! {
     CheckpointEndsRecord { topic_id, link_id, name, ends }
     GroupConfigs { group, configs }
     LinkChangeOutcome { epoch, refused }
-    LinkRecord { name, id, epoch, source_cluster, state, settings, created_ms, checkpoint_ms, gap }
+    LinkRecord { name, id, epoch, source_cluster, state, settings, created_ms, checkpoint_ms, gap, narrowed_acls }
+    NarrowedAcl { prefix, principal }
     LinkSettings {
         profile, topics, excluded_topics, groups, copies_acls, copies_schemas, rate, checkpoint_interval_ms,
         replication_factor, since_ms,
@@ -79,7 +80,7 @@ structs! {
         has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
         local_groups, denied_groups, repeating_groups, local_principals, uncopied_topics, uncopied_records,
         trailing_groups, differing_share_groups, leftover_share_groups, knows_share_configs, unstarted_share_groups,
-        conflicting_groups, shorter_mirrors, skipping_groups,
+        conflicting_groups, shorter_mirrors, skipping_groups, left_out,
     }
     MirrorStatus { mirror, partitions }
     MirrorPartition {

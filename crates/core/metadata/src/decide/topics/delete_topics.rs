@@ -7,6 +7,7 @@ use record::{TopicId, Uuid};
 
 use super::kept_topics::{self, KeepDeleted};
 use crate::decide::decision::ControllerDecision;
+use crate::decide::security::linked_acls;
 use crate::records::RemoveTopicRecord;
 use crate::{Image, Record, Refusal, Topic};
 
@@ -57,6 +58,7 @@ pub(crate) fn decide(image: &Image, intent: &DeleteTopics) -> ControllerDecision
     let deleted = reply.iter().filter_map(|deletion| deletion.result.as_ref().ok());
     let mut records: Vec<Record> =
         deleted.clone().map(|topic| RemoveTopicRecord { topic_id: topic.id }.into()).collect();
+    records.extend(linked_acls::removals_with_mirrors(image, deleted.clone().map(|topic| topic.id)));
     if let Some(keep) = intent.keep.filter(|_| !records.is_empty()) {
         let topics = deleted.filter_map(|topic| image.topic_by_id(topic.id)).map(|topic| &**topic);
         records.extend(kept_topics::keep(image, keep, topics));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use admin::escape::on_one_line;
 use admin::formatting::{plural, time};
 use admin::links::problems::{is_damaged, listed, mirror_names};
-use admin::links::summary::{LinkSummary, complete_age_ms, is_unchecked, lacking_records, uncopied_parts};
+use admin::links::summary::{LinkSummary, complete_age_ms, is_unchecked, lacking_records, uncopied_parts, withheld};
 use client::Timestamp;
 use client::links::{LinkStatus, MirrorStatus, stop_kind};
 
@@ -36,7 +36,8 @@ pub fn losses(status: &LinkStatus) -> String {
         format!("without a time: {}; the others are complete up to {}", on_one_line(&listed(&names)), moment(age_ms))
     }));
     lines.extend(warnings(status));
-    lines.extend(lacking_records(status).iter().map(|note| format!("note: {}", on_one_line(note))));
+    let notes = [lacking_records(status), withheld(status)].concat();
+    lines.extend(notes.iter().map(|note| format!("note: {}", on_one_line(note))));
     lines.push(format!("note: {}", uncopied_parts(status)));
     lines.join("\n")
 }

@@ -1,6 +1,7 @@
 //! `ottla link create` and `ottla link alter`.
 
 use admin::datetime;
+use admin::escape::on_one_line;
 use admin::formatting::plural;
 use admin::links::problems;
 use admin::links::summary::LinkSummary;
@@ -30,7 +31,7 @@ pub struct LinkSettingsArgs {
     /// Regular expression for the groups whose offsets are copied; at first all, and '' copies none
     #[arg(long, value_name = "PATTERN")]
     groups: Vec<String>,
-    /// Copy the ACLs of the mirrored topics and their clients; needs Describe on the source cluster
+    /// Copy the ACLs of the mirrors and their clients, which open no other topic; needs Describe on the source cluster
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     acls: Option<bool>,
     /// Mirror the schema registry's topic, which makes this cluster's registry read-only; at first true
@@ -123,6 +124,6 @@ async fn report(verb: &str, link: Link<'_>, output: OutputFormat) -> Result<(), 
             .map(|reason| format!("\nproblem: {reason}")),
     );
     text.extend(problems::lasting(&status).iter().map(|one| format!("\nproblem: {}: {}", one.text, one.remedy)));
-    text.extend(summary.notes.iter().map(|note| format!("\nnote: {note}")));
+    text.extend(summary.notes.iter().map(|note| format!("\nnote: {}", on_one_line(note))));
     Ok(output.line(&text, &json!(summary))?)
 }
