@@ -87,6 +87,9 @@ pub enum BackupError {
     /// The backup has no topic with this name.
     #[error("the backup has no topic `{0}`")]
     NotInBackup(String),
+    /// A restore up to a time needs a copy of the topic with this name that was pruned, or a run that was.
+    #[error("the backup no longer has `{0}` as it was at that time, because its copy or its run was removed")]
+    CopyGone(String),
     /// The topic with this name has no id, because the brokers don't support topic ids (KIP-516).
     #[error("topic `{0}` has no id; a backup needs brokers with topic ids (KIP-516)")]
     NoTopicId(String),

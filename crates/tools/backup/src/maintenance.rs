@@ -58,7 +58,9 @@ pub struct Pruning {
     pruned: Manifest,
     /// `true` if `pruned` is the stored manifest.
     is_unchanged: bool,
-    /// The labels of the copies that lose data, each with the number of bytes that it loses.
+    /// The labels of the copies that are removed, each with its size in bytes.
+    pub removed: Vec<(String, u64)>,
+    /// The labels of the copies that stay and lose records, each with the number of bytes that it loses.
     pub losses: Vec<(String, u64)>,
     /// The number of bytes that become free. Copies of one topic may share files.
     pub freed_bytes: u64,
@@ -73,8 +75,9 @@ pub struct Pruning {
 pub enum PruneTarget {
     /// The files of current topics whose records all lie below the log start offset in the cluster.
     Expired,
-    /// The files of topics without compaction whose records are all older than this time. Unlike the log start offsets,
-    /// the time needs no run, for which a full disk has no space.
+    /// The files of topics without compaction whose records are all older than this time, and the superseded copies
+    /// that were last read before it. Unlike the log start offsets, the time needs no run, for which a full disk has no
+    /// space.
     RecordsBefore(Timestamp),
     /// The copies with these labels.
     Copies(Vec<String>),
@@ -89,13 +92,15 @@ impl Pruning {
     /// The backup can't be opened, or lacks one of the copies.
     pub fn prepare(disk: &Disk, path: &Path, target: &PruneTarget) -> Result<Pruning, BackupError> {
         let (repository, manifest) = Repository::open(disk, path, false)?;
-        let (mut pruned, mut losses) = (manifest.clone(), Vec::new());
+        let (mut pruned, mut removed, mut losses) = (manifest.clone(), Vec::new(), Vec::new());
         match target {
             PruneTarget::Expired => {
                 let current = pruned.topics.iter_mut().filter(|topic| topic.state == CopyState::Current);
                 losses.extend(current.filter_map(drop_expired_files));
             }
             PruneTarget::RecordsBefore(time) => {
+                let superseded = pruned.topics.extract_if(.., |copy| copy.is_superseded && copy.time < *time);
+                removed.extend(superseded.map(|copy| (copy.label(), copy.bytes())));
                 let uncompacted = pruned.topics.iter_mut().filter(|topic| !topic.is_compacted());
                 losses.extend(uncompacted.filter_map(|topic| drop_older_files(topic, *time)));
             }
@@ -104,7 +109,7 @@ impl Pruning {
                     let named = manifest.find(label).ok_or_else(|| BackupError::NotInBackup(label.clone()))?;
                     pruned.topics.retain(|topic| topic != named);
                     pruned.left_out.extend((named.state == CopyState::Current).then(|| named.name.clone()));
-                    losses.push((named.label(), named.bytes()));
+                    removed.push((named.label(), named.bytes()));
                 }
             }
             PruneTarget::RunsBefore(time) => pruned.earlier_runs.retain(|earlier| earlier.time >= *time),
@@ -118,6 +123,7 @@ impl Pruning {
             is_unchanged: pruned == manifest,
             repository,
             pruned,
+            removed,
             losses,
         })
     }

@@ -86,7 +86,8 @@ pub struct TopicCopy {
     pub offsets: Vec<GroupOffset>,
     /// The age of `offsets` if they are older than the copy, and the latest offsets.
     pub held: Option<HeldOffsets>,
-    /// `true` if a run has added to the copy while the topic wasn't compacted; `None` if a run before 0.17 may have.
+    /// `true` if a run has added to the copy while the topic wasn't compacted. No run writes `false` any more, because
+    /// runs of 0.40 and earlier remove superseded copies that have it.
     pub was_uncompacted: Option<bool>,
     /// `true` if the copy was replaced only because a compaction had made it obsolete.
     pub is_superseded: bool,
@@ -265,6 +266,11 @@ impl TopicCopy {
     /// Returns whether the topic was compacted when the copy was read last.
     pub fn is_compacted(&self) -> bool {
         has_policy(self.config("cleanup.policy"), "compact")
+    }
+
+    /// Returns whether the copy is known to have records from a time when the topic wasn't compacted.
+    pub(crate) fn has_uncompacted_records(&self) -> bool {
+        self.was_uncompacted == Some(true) || !self.is_compacted()
     }
 
     /// Returns whether a transaction of the topic was committed while the run that read it last was under way.

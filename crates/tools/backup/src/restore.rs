@@ -84,7 +84,8 @@ impl Restore {
             return Err(BackupError::NoFinishedRun(path.to_owned()));
         }
         let rewind = options.until.map(|until| Rewind::read(&repository, &manifest, until)).transpose()?;
-        let manifest = rewind.as_ref().map(|rewind| rewind.apply(&manifest)).unwrap_or(manifest);
+        rewind.iter().try_for_each(|rewind| rewind.check_copies(&manifest, options))?;
+        let manifest = rewind.as_ref().map(|rewind| rewind.apply(&manifest, options)).unwrap_or(manifest);
         let chosen = selection::choose(&repository, &manifest, rewind.as_ref(), options)?;
         chosen.iter().try_for_each(|chosen| repository.check_sizes(&chosen.copy))?;
         repository.read_headers_ahead(chosen.iter().map(|chosen| &chosen.copy))?;

@@ -11,7 +11,7 @@ use super::{Backup, assert_warns, broker_with, fields, now_ms, objects, put, sta
 use crate::cluster::ended;
 
 #[test]
-fn a_run_keeps_the_copy_from_before_a_compaction_policy_and_the_previous_compacted_one() {
+fn a_run_keeps_the_copy_from_before_a_compaction_policy_and_each_compacted_one() {
     let (broker, backup) = (broker_with(&["log.cleaner.backoff.ms=20"]), Backup::new());
     let configs = [("min.cleanable.dirty.ratio", "0"), ("segment.ms", "5000"), ("delete.retention.ms", "0")];
     Connection::open(&broker).create_topic_with("events", 1, &configs);
@@ -33,7 +33,8 @@ fn a_run_keeps_the_copy_from_before_a_compaction_policy_and_the_previous_compact
         assert_eq!(fields(&copied, "warning", "text").len(), usize::from(run == 3), "{copied:?}");
     }
     objects(&broker, &["backup", "prune", &backup.path, "--execute"]);
-    let expected = json!({"events@1": "replaced", "events@4": "replaced", "events@5": "current"});
+    let expected =
+        json!({"events@1": "replaced", "events@3": "replaced", "events@4": "replaced", "events@5": "current"});
     assert_eq!(states(&backup, &broker), expected);
     backup.restore(&broker, &["--topic", "events@1", "--to", "history", "--config", "cleanup.policy=delete"]);
     assert_eq!(values(&broker, "history"), ["a", "b", "c"]);

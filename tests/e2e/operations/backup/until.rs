@@ -7,7 +7,8 @@ use harness::tools::output_of;
 use serde_json::json;
 
 use super::{
-    Backup, assert_warns, broker_with, commit, commit_as, fields, now_ms, objects, put, secure_broker, values, write,
+    Backup, assert_warns, broker_with, commit, commit_as, fields, now_ms, objects, put, secure_broker, states, values,
+    write,
 };
 use crate::cli::ottla;
 use crate::groups::member::committed;
@@ -106,6 +107,57 @@ fn until_warns_of_keys_that_a_compaction_has_taken_before_their_copy() {
     assert_warns(&plan, "may lack keys");
     // The log doesn't end in the gap, where it would need a marker that kafka-go takes for a record.
     assert_eq!(Connection::open(&broker).latest_offset("back", 0), Ok(1));
+}
+
+/// Runs a backup after each of four nights, in which the compacted `topic` has lost all earlier records. Returns a time
+/// after each run.
+fn back_up_four_nights(broker: &Broker, backup: &Backup, topic: &str) -> [String; 4] {
+    let configs = [("min.cleanable.dirty.ratio", "0"), ("segment.ms", "5000"), ("delete.retention.ms", "0")];
+    Connection::open(broker).create_topic_with(topic, 1, &[&configs[..], &[("cleanup.policy", "compact")]].concat());
+    // Each record is so much younger than the one before that it begins a segment.
+    let mut times = (now_ms() - 3_600_000..).step_by(10_000);
+    ["first", "second", "third", "fourth"].map(|night| {
+        ["obsolete", "obsolete", night, night].into_iter().for_each(|it| put(broker, topic, times.next().unwrap(), it));
+        assert_eventually!(values(broker, topic) == [night, night], "the log is not compacted");
+        backup.copy(broker, &[]);
+        moment()
+    })
+}
+
+#[test]
+fn until_takes_the_copy_that_a_compacted_topic_had_then_and_fails_once_that_is_pruned() {
+    let (broker, target, backup) = (broker_with(&["log.cleaner.backoff.ms=20"]), broker_with(&[]), Backup::new());
+    let [first, second, third, fourth] = back_up_four_nights(&broker, &backup, "table");
+    let prune = |option: &str, value: &str| {
+        fields(&objects(&broker, &["backup", "prune", &backup.path, option, value, "--execute"]), "topic", "label")
+    };
+    let assert_gone = |options: &[&str]| {
+        let (_, error) = backup.refused_restore(&target, options);
+        assert!(error.contains("no longer has `table` as it was at that time"), "{error}");
+    };
+    assert_warns(&backup.restore(&broker, &["--topic", "table", "--to", "a", "--until", &first]), "may lack keys");
+    assert_eq!(values(&broker, "a"), ["first", "first"]);
+
+    assert_eq!(prune("--records-before", &second), ["table@1", "table@2"]);
+    assert_gone(&["--until", &second]);
+    assert_gone(&["--until", &second, "--topic", "table"]);
+    assert_eq!(Connection::open(&target).topics(), [""; 0]);
+    assert_warns(&backup.restore(&target, &["--until", &second, "--topic", "table@3", "--dry-run"]), "begun later");
+    prune("--runs-before", &second);
+    assert_gone(&["--until", &second]);
+    backup.restore(&target, &["--until", &third]);
+    assert_eq!(values(&target, "table"), ["third", "third"]);
+
+    assert_eq!(prune("--records-before", &fourth), ["table@3"]);
+    assert_eq!(states(&backup, &broker), json!({"table@4": "current"}));
+    objects(&broker, &["backup", "verify", &backup.path]);
+}
+
+#[test]
+fn until_takes_the_first_copy_of_the_schemas_that_reaches_the_time() {
+    let (broker, target, backup) = (broker_with(&["log.cleaner.backoff.ms=20"]), broker_with(&[]), Backup::new());
+    let [first, ..] = back_up_four_nights(&broker, &backup, "_schemas");
+    assert_eq!(fields(&backup.restore(&target, &["--until", &first]), "topic", "label"), ["_schemas@2"]);
 }
 
 #[test]

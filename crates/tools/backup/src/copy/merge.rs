@@ -125,10 +125,7 @@ fn add_topic(
         partitions: Vec::new(),
         offsets: Vec::new(),
         held: None,
-        was_uncompacted: match extended {
-            Some(earlier) if is_compacted && earlier.is_compacted() => earlier.was_uncompacted,
-            _ => Some(!is_compacted || extended.is_some()),
-        },
+        was_uncompacted: (!is_compacted || extended.is_some_and(TopicCopy::has_uncompacted_records)).then_some(true),
         is_superseded: false,
         name: topic.name,
         id: topic.id,
@@ -146,23 +143,13 @@ fn add_topic(
             warnings.push(CopyWarning::Truncated { label });
         } else if has_returned {
             warnings.push(CopyWarning::GivenUpReturned { label });
-        } else if is_superseded && (earlier.was_uncompacted == Some(true) || !earlier.is_compacted()) {
+        } else if is_superseded && earlier.has_uncompacted_records() {
             warnings.push(CopyWarning::Compacted { label });
         }
-        keep_replaced(manifest, TopicCopy { is_superseded, ..earlier });
+        manifest.topics.push(TopicCopy { state: CopyState::Replaced, is_superseded, ..earlier });
     }
     manifest.topics.push(copy);
     ReadTopic { offsets: topic.offsets, is_truncated }
-}
-
-/// Keeps `earlier` beside the copy that replaces it. Of the copies that a compaction has superseded, only the newest
-/// stays, and each that may have records from a time when the topic wasn't compacted.
-fn keep_replaced(manifest: &mut Manifest, earlier: TopicCopy) {
-    if earlier.is_superseded {
-        let is_obsolete = |copy: &TopicCopy| copy.is_superseded && copy.was_uncompacted == Some(false);
-        manifest.topics.retain(|copy| copy.id != earlier.id || !is_obsolete(copy));
-    }
-    manifest.topics.push(TopicCopy { state: CopyState::Replaced, ..earlier });
 }
 
 /// Stores in the manifest which of the cluster's topics, `listed`, have failed or were never copied.

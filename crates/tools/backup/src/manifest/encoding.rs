@@ -9,7 +9,7 @@ use record::{Offset, ReplicatedBatches};
 use serde_json::{Value, json};
 
 use super::json::Json as _;
-use super::{Claim, DataFile, Manifest, PartitionCopy, TopicCopy};
+use super::{Claim, CopyState, DataFile, Manifest, PartitionCopy, TopicCopy};
 use crate::error::BackupError;
 
 /// The number of the latest format, whose data files may have commit markers. A backup without any has format 1, which
@@ -37,6 +37,8 @@ impl Manifest {
     /// Returns the content of the file in `runs` for the run that made this manifest.
     pub(crate) fn encode_state(&self) -> Vec<u8> {
         let mut state = Manifest { earlier_runs: Vec::new(), ..self.clone() };
+        // A compacted topic may leave a replaced copy each night, and each run's file would list them all.
+        state.topics.retain(|topic| topic.state != CopyState::Replaced);
         state.topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(|partition| partition.files.clear());
         state.encode()
     }

@@ -4,11 +4,13 @@ use std::collections::HashSet;
 
 use record::{BatchHeader, Offset, PartitionIndex, Timestamp, TopicId};
 
+use super::options::RestoreOptions;
 use super::transactions::{PartitionTransactions, match_commits};
 use crate::copy::TRANSACTION_TIMEOUT;
 use crate::cut::decisions::held_offsets;
 use crate::error::BackupError;
 use crate::manifest::{CopyState, DataFile, GroupOffset, Manifest, PartitionCopy, TopicCopy};
+use crate::part::Part;
 use crate::repository::Repository;
 
 /// The run from which a restore up to a time takes the offsets, configs, settings, users and ACLs.
@@ -53,8 +55,32 @@ impl Rewind {
         Ok(Rewind { until, is_run_before: before.is_some(), state, next_run, next_topics, compacted })
     }
 
+    /// Fails if `manifest` lacks the copy that a restored topic had at the time. A later copy would lack what was
+    /// compacted or lost in between, so a restore takes one only by its label.
+    pub(super) fn check_copies(&self, manifest: &Manifest, options: &RestoreOptions) -> Result<(), BackupError> {
+        let is_restored = |old: &&TopicCopy| match &options.topics[..] {
+            _ if !options.has(Part::Topics) => false,
+            // A topic whose copies were all pruned is left out, as in any restore. The schemas are not set back.
+            [] => {
+                let has_later = manifest.topics.iter().any(|copy| copy.id == old.id && copy.first_run >= old.first_run);
+                has_later && manifest.schema_topic.as_ref() != Some(&old.name)
+            }
+            names => names.contains(&old.name),
+        };
+        let is_gone = |old: &&TopicCopy| {
+            // Without the runs, nothing tells whether the copy had replaced an earlier one by the time.
+            let may_be_later = !self.is_run_before && old.is_compacted() && old.first_run > 1;
+            may_be_later || !manifest.topics.iter().any(|copy| (copy.id, copy.first_run) == (old.id, old.first_run))
+        };
+        let is_new = |next: &&TopicCopy| {
+            Some(next.first_run) == self.next_run && self.state.current().all(|old| old.name != next.name)
+        };
+        let of_the_time = self.state.current().chain(self.next_topics.iter().filter(is_new));
+        of_the_time.filter(is_gone).find(is_restored).map_or(Ok(()), |old| Err(BackupError::CopyGone(old.name.clone())))
+    }
+
     /// Returns `manifest` with the topics, offsets and configs of the run. [`Rewind::cut`] shortens the records.
-    pub(super) fn apply(&self, manifest: &Manifest) -> Manifest {
+    pub(super) fn apply(&self, manifest: &Manifest, options: &RestoreOptions) -> Manifest {
         let mut topics = manifest.topics.clone();
         let was_deleted: HashSet<TopicId> =
             self.state.topics.iter().filter(|old| old.state == CopyState::Deleted).map(|old| old.id).collect();
@@ -64,8 +90,14 @@ impl Rewind {
         let (mut names, mut left_out) = (HashSet::new(), self.state.left_out.clone());
         for old in self.state.current() {
             names.insert(old.name.clone());
+            // Records from after the run need the schemas from after the run.
+            let needs_later = options.topics.is_empty() && manifest.schema_topic.as_ref() == Some(&old.name);
+            let has_successor = |copy: &TopicCopy| {
+                manifest.topics.iter().any(|later| later.id == copy.id && later.first_run > copy.first_run)
+            };
             // The copies of a topic are sorted from the oldest to the newest.
-            match topics.iter_mut().find(|copy| copy.id == old.id && copy.first_run >= old.first_run) {
+            let mut copies = topics.iter_mut().filter(|copy| copy.id == old.id && copy.first_run >= old.first_run);
+            match copies.find(|copy| !(needs_later && self.is_superseded_early(copy) && has_successor(copy))) {
                 Some(copy) => self.set_back(copy, old),
                 None => left_out.push(old.name.clone()),
             }
@@ -91,10 +123,8 @@ impl Rewind {
         for (index, partition) in partitions.iter_mut().enumerate() {
             partition.start = old.partitions.get(index).map_or(Offset(0), |old| old.start).min(partition.end);
         }
-        let later = std::mem::replace(
-            copy,
-            TopicCopy { partitions, first_run: copy.first_run, time: copy.time, ..old.clone() },
-        );
+        let TopicCopy { first_run, time, is_superseded, .. } = *copy;
+        let later = std::mem::replace(copy, TopicCopy { partitions, first_run, time, is_superseded, ..old.clone() });
         add_later_groups(copy, later.latest_offsets());
         if !self.is_run_before {
             rewind_groups(copy);
@@ -112,6 +142,11 @@ impl Rewind {
         is_replaced || !self.is_run_before && copy.is_compacted()
     }
 
+    /// Returns whether `copy` ends before the time, because the next run found its topic compacted and began another.
+    fn is_superseded_early(&self, copy: &TopicCopy) -> bool {
+        copy.is_superseded && copy.time < self.until
+    }
+
     /// Returns whether a compaction may have removed records of `copy`, which is not cut yet, between the run and their
     /// copy. Records from after the time may have replaced them.
     pub(super) fn is_compacted_since(&self, copy: &TopicCopy) -> bool {
@@ -121,7 +156,8 @@ impl Rewind {
             let offsets = files.first().map_or(0, |first| partition.end.0.abs_diff(first.start.min(floor).0));
             files.iter().map(|file| u64::from(file.records) + u64::from(file.markers)).sum::<u64>() < offsets
         };
-        copy.time > self.until && self.compacted.contains(&copy.id) && copy.partitions.iter().enumerate().any(has_gap)
+        let is_read_later = copy.time > self.until && self.compacted.contains(&copy.id);
+        self.is_superseded_early(copy) || is_read_later && copy.partitions.iter().enumerate().any(has_gap)
     }
 
     /// Returns whether the restore of `copy`, which is not cut yet, may reach a commit that was late for its run.

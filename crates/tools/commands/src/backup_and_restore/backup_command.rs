@@ -87,7 +87,7 @@ Examples:
         /// Remove this copy instead, as NAME or NAME@RUN from `ottla backup list`; may be repeated
         #[arg(short, long, value_name = "COPY")]
         topic: Vec<String>,
-        /// Remove the files with only older records instead, also if the cluster has them; not of compacted topics
+        /// Remove older records instead, also if the cluster has them; of compacted topics, only superseded copies
         #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with_all = ["topic", "runs_before"])]
         records_before: Option<Timestamp>,
         /// Remove the offsets, users and ACLs of the runs before this time instead, which `restore --until` needs
@@ -268,12 +268,12 @@ fn prune(dir: &Path, target: &PruneTarget, execute: bool, output: OutputFormat) 
         let text = format!("the offsets, settings, users and ACLs of {}", plural(pruning.runs as u64, "earlier run"));
         output.line(&text, &json!({"type": "runs", "runs": pruning.runs}))?;
     }
-    let what = match target {
-        PruneTarget::Expired => "expired records".to_owned(),
+    let records = match target {
         PruneTarget::RecordsBefore(before) => format!("records before {}", time(*before)),
-        PruneTarget::Copies(_) | PruneTarget::RunsBefore(_) => "the whole copy".to_owned(),
+        _ => "expired records".to_owned(),
     };
-    for (label, bytes) in &pruning.losses {
+    let removed = pruning.removed.iter().map(|copy| (copy, "the whole copy"));
+    for ((label, bytes), what) in removed.chain(pruning.losses.iter().map(|copy| (copy, records.as_str()))) {
         output.line(
             &format!("{label}: {what}, {}", size(*bytes)),
             &json!({"type": "topic", "label": label, "bytes": bytes}),

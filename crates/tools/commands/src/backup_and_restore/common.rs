@@ -78,6 +78,10 @@ impl From<BackupError> for CommandError {
             BackupError::NotInBackup(_) => {
                 (CommandFailureKind::Existence, Some("`ottla backup list DIR` lists the topics of a backup"))
             }
+            BackupError::CopyGone(_) => (
+                CommandFailureKind::Existence,
+                Some("choose a later time, or one of the copies in `ottla backup list DIR` with --topic NAME@RUN"),
+            ),
             BackupError::Damaged { .. } => (
                 CommandFailureKind::Failed,
                 Some(
