@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backup::cut::decisions::deletes_only_processed;
 use client::{FetchedLog, LogFetch, TopicPartition};
 use metadata::Image;
 use metadata::records::{LinkRecord, MirrorRecord};
@@ -17,7 +18,7 @@ use wire::messages::commit_link::{MirrorStop, SourceGap};
 
 use crate::commits::Finding;
 use crate::decide::cursor::{Compaction, CopyError, Cursor};
-use crate::decide::topics::{given_up_in, is_repartition, noted_gaps_end, stop, tombstones_ms};
+use crate::decide::topics::{given_up_in, noted_gaps_end, stop, tombstones_ms};
 use crate::error::LinkError;
 use crate::progress::{Delay, LinkProgress, SharedProgress, SourceEnds, age_ms, lock};
 
@@ -101,8 +102,7 @@ impl PartitionCopy {
     /// Returns whether the source deletes records of the partition only because they are processed.
     pub fn may_skip(&self, image: &Image) -> bool {
         let configs = image.topic_by_id(self.led.mirror.topic_id).map(|topic| &topic.configs);
-        let is_unlimited = |key| configs.is_some_and(|configs| configs.value(key) == Some("-1"));
-        is_repartition(&self.led.mirror.name) && is_unlimited("retention.ms") && is_unlimited("retention.bytes")
+        deletes_only_processed(&self.led.mirror.name, |key| configs?.value(key))
     }
 
     /// Returns whether it is time to open a cursor.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use backup::cut::configs::CopiedConfigs;
+pub use backup::cut::decisions::is_repartition;
 use client::{Config, ConfigOrigin, Refusal, Topic};
 use metadata::Image;
 use metadata::mirror_rules::follows_source;
@@ -70,13 +71,6 @@ pub fn given_up_in(mirror: &MirrorRecord, index: PartitionIndex) -> impl Iterato
 /// Returns the reason for the stop of a mirror whose source has records at the `noted` offsets.
 pub fn returned_reason(noted: &GivenUpOffsets) -> String {
     format!("the source had given up offsets {} to {}, and has records there again", noted.first, noted.last)
-}
-
-/// Returns whether `topic` is a repartition topic of Kafka Streams, which deletes records as soon as it has processed
-/// them. A link that is a moment behind misses some, and that is no accident: until a checkpoint has their results, it
-/// has the offsets from which the application writes them again.
-pub fn is_repartition(topic: &str) -> bool {
-    topic.ends_with("-repartition")
 }
 
 /// Returns whether `mirror` has never resumed after a stop. Only its creation gives both times the same value.

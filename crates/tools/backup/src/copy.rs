@@ -23,6 +23,7 @@ use record::{Offset, PartitionIndex, Timestamp};
 
 use crate::cluster_reads::is_rolled_back;
 use crate::completion;
+use crate::cut::decisions::deletes_only_processed;
 use crate::cut::lost_logs;
 use crate::error::BackupError;
 use crate::manifest::{Manifest, TopicCopy};
@@ -116,6 +117,7 @@ fn partition_jobs(run: &Arc<RunContext>, topic: &SourceTopic, earlier: Option<&T
             early_mark: topic.early_marks.get(index).copied().unwrap_or_default(),
             earlier,
             is_log_lost: false,
+            deletes_only_processed: deletes_only_processed(&topic.name, |key| topic.config(key)),
             tombstone_retention_ms: now.into_iter().chain(before).min(),
         }
     };

@@ -2,6 +2,7 @@
 
 use record::Timestamp;
 
+use crate::cut::decisions::deletes_only_processed;
 use crate::manifest::{CopyState, Manifest, TopicCopy};
 
 /// Something that a backup lacks of one topic.
@@ -93,7 +94,8 @@ impl Manifest {
         let is_full = |other: &&TopicCopy| {
             other.name == copy.name && other.first_run < copy.first_run && !other.is_superseded && other.records() > 0
         };
-        (copy.records() == 0).then(|| self.topics.iter().filter(is_full).max_by_key(|other| other.first_run))?
+        let is_unexpected = copy.records() == 0 && !deletes_only_processed(&copy.name, |key| copy.config(key));
+        is_unexpected.then(|| self.topics.iter().filter(is_full).max_by_key(|other| other.first_run))?
     }
 
     /// Returns the topics of the cluster that have no copy.

@@ -79,6 +79,27 @@ fn a_run_adds_what_is_new_and_keeps_what_the_cluster_has_deleted() {
     objects(&broker, &["backup", "verify", &backup.path]);
 }
 
+#[test]
+fn records_that_kafka_streams_has_processed_and_deleted_are_not_missed() {
+    let (broker, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
+    let mut connection = Connection::open(&broker);
+    let topics = [("app-repartition", "-1"), ("expiring-repartition", "86400000"), ("orders", "-1")];
+    for (topic, retention_ms) in topics {
+        connection.create_topic_with(topic, 1, &[("retention.ms", retention_ms)]);
+        write(&broker, topic, 0, &["copied"]);
+    }
+    backup.copy(&broker, &[]);
+    for (topic, _) in topics {
+        write(&broker, topic, 0, &["processed"]);
+        assert_eq!(connection.delete_records(2, topic, 0, 2), Ok(2));
+    }
+    for printed in [backup.copy(&broker, &[]), backup.restore(&target, &[])] {
+        let warnings = Value::from(fields(&printed, "warning", "text")).to_string();
+        assert_eq!(topics.map(|(topic, _)| warnings.contains(topic)), [false, true, true], "{warnings}");
+    }
+    assert_eq!(Connection::open(&target).earliest_offset("app-repartition", 0), Ok(2));
+}
+
 /// A node that is put back to a snapshot of its disk gives the same offsets and leader epochs to other records.
 #[test]
 fn records_that_the_cluster_has_lost_stay_in_a_copy_of_their_own() {

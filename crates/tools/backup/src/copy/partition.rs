@@ -42,6 +42,8 @@ pub struct PartitionJob {
     pub earlier: Option<(PartitionCopy, Timestamp)>,
     /// `true` if the log begins at the start of `bounds` because its broker has lost the older records.
     pub is_log_lost: bool,
+    /// `true` for a repartition topic of Kafka Streams, whose copy needs no records from before the start of `bounds`.
+    pub deletes_only_processed: bool,
     /// The topic's `delete.retention.ms`; `None` if the topic is not compacted.
     pub tombstone_retention_ms: Option<i64>,
 }
@@ -207,7 +209,7 @@ impl PartitionJob {
 
     /// Follows a log start offset that has fallen, as when files were put back. Warns if `copy` lacks their records.
     fn lower_start(&self, copy: &mut PartitionCopy) -> Option<CopyWarning> {
-        let start = Some(self.bounds.start).filter(|start| *start < copy.start)?;
+        let start = Some(self.bounds.start).filter(|start| *start < copy.start && !self.deletes_only_processed)?;
         let first = copy.files.first().map_or(copy.start, |file| file.start.min(copy.start));
         copy.start = start;
         if start < first {
@@ -219,7 +221,9 @@ impl PartitionJob {
     /// Raises the log start offset of the copy to `start`, and warns of records that were deleted before their copy.
     fn raise_start(&self, copied: &mut CopiedPartition, start: Offset) {
         let copy = &mut copied.copy;
-        if start > copy.end {
+        // The cut has the results of the records that were processed before it, but not of those that were since.
+        let is_processed = self.deletes_only_processed && start <= self.bounds.start;
+        if start > copy.end && !is_processed {
             let partition = self.partition.name.clone();
             copied.warnings.push(CopyWarning::Missed { partition, offsets: copy.end..start });
             copy.missed_end = start;

@@ -12,6 +12,7 @@ use super::cluster_state::read_cluster_state;
 use super::options::CopyOptions;
 use super::warning::CopyWarning;
 use crate::cut::configs::CopiedConfigs;
+use crate::cut::decisions::is_repartition;
 use crate::cut::{Cut, OFFSETS_TOPIC, TopicCut, stable_ends};
 use crate::error::BackupError;
 use crate::manifest::{ClusterState, GroupOffset, Manifest};
@@ -75,6 +76,8 @@ impl Source {
         let listed = listed.filter(|topic| names.contains(&topic.name) || copied.contains(&topic.id));
         source.listed = listed.map(|topic| (topic.id, topic.name)).collect();
         source.topics.retain(|topic| source.listed.contains_key(&topic.id));
+        // Repartition topics come first, because Kafka Streams deletes the records of the cut within seconds.
+        source.topics.sort_by_key(|topic| !is_repartition(&topic.name));
         source.note_hidden_topics(admin, earlier, options).await?;
         Ok(source)
     }

@@ -29,6 +29,18 @@ pub fn held_offsets(latest: &[GroupOffset], consistent: &[GroupOffset], starts: 
     latest.iter().map(held).collect()
 }
 
+/// Returns whether `topic` is a repartition topic of Kafka Streams, which deletes records as soon as it has processed
+/// them. A copy that is a moment behind misses some, and that is no accident: until it has reached a cut with their
+/// results, it has the offsets from which the application writes them again.
+pub fn is_repartition(topic: &str) -> bool {
+    topic.ends_with("-repartition")
+}
+
+/// Returns whether `topic`, whose configs `config` returns, loses records only because they are processed.
+pub fn deletes_only_processed<'c>(topic: &str, config: impl Fn(&str) -> Option<&'c str>) -> bool {
+    is_repartition(topic) && ["retention.ms", "retention.bytes"].into_iter().all(|key| config(key) == Some("-1"))
+}
+
 #[cfg(test)]
 mod tests {
     use record::PartitionIndex;

@@ -8,6 +8,7 @@ use super::options::RestoreOptions;
 use super::rewind::{CutOff, Rewind};
 use super::risks::RestoreRisk;
 use super::transactions::OpenTransactions;
+use crate::cut::decisions::deletes_only_processed;
 use crate::error::BackupError;
 use crate::lacks::Lack;
 use crate::manifest::{CopyState, GroupOffset, Manifest, TopicCopy};
@@ -133,7 +134,10 @@ fn reduce(copy: &mut TopicCopy, options: &RestoreOptions, risks: &mut Vec<Restor
         partition.start = oldest.map_or(start, |file| file.start);
         partition.files = partition.files_from(partition.start).to_vec();
     }
-    risks.extend((stored_records > 0 && copy.records() == 0).then_some(RestoreRisk::AllExpired(stored_records)));
+    let is_emptied = stored_records > 0 && copy.records() == 0;
+    if is_emptied && !deletes_only_processed(&copy.name, |key| copy.config(key)) {
+        risks.push(RestoreRisk::AllExpired(stored_records));
+    }
     risks.extend((has_expired && copy.is_compacted()).then_some(RestoreRisk::ExpiredKeys));
     for of_group in &mut copy.offsets {
         // A group outside of the log would be reset by its own rule, which by default skips all records.
