@@ -230,5 +230,21 @@ fn the_ids_return_with_an_undelete_and_with_a_restore() {
     site.ottla(&["topic", "delete", TOPIC, "--now", "--lose-schemas"], b"");
     site.ottla(&["restore", &backup, "--topic", TOPIC, "--yes"], b"");
     assert_eq!(http.get("/subjects").ok(), json!(["a", "b"]));
-    assert_eq!(register(&http, "c", "AVRO", "\"float\""), 3);
+    assert_eq!(register(&http, "c", "AVRO", "\"float\""), 10_003);
+}
+
+#[test]
+fn a_restored_cluster_skips_the_ids_that_the_lost_one_gave_after_the_backup() {
+    let (mut site, files) = (Site::single(), tempfile::tempdir().unwrap());
+    assert_eq!(register(&site.http(), "a", "AVRO", "\"int\""), 1);
+    // The second backup is of a restored cluster that has not given out an id yet.
+    for lost_id in [2, 10_002] {
+        let backup = files.path().join(lost_id.to_string()).display().to_string();
+        site.ottla(&["backup", &backup], b"");
+        assert_eq!(register(&site.http(), "lost", "AVRO", "\"long\""), lost_id);
+        site = Site::single();
+        site.ottla(&["restore", &backup, "--yes"], b"");
+        assert_eq!(site.http().get("/subjects").ok(), json!(["a"]));
+    }
+    assert_eq!(register(&site.http(), "new", "AVRO", "\"float\""), 20_002);
 }

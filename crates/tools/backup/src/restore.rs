@@ -10,6 +10,7 @@ mod options;
 mod partition;
 mod rewind;
 mod risks;
+mod schema_ids;
 mod selection;
 mod topics;
 mod transactions;
@@ -135,6 +136,7 @@ impl Restore {
                     progress: progress.clone(),
                     copied_topic: topic.copy.id,
                     copy: copy.clone(),
+                    skips_schema_ids: topic.skips_schema_ids && partition == PartitionIndex(0),
                     open: topic.open.get(&partition).cloned().unwrap_or_default(),
                     target: IdentifiedPartition {
                         name: TopicPartition { topic: topic.target.name.clone(), partition },

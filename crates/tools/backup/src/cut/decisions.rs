@@ -6,6 +6,10 @@ use record::Offset;
 
 use crate::manifest::GroupOffset;
 
+/// The number of schema ids that a restore or a failover skips, because the lost cluster may have given them out since
+/// the last cut. Records and running producers may have such ids.
+pub const SKIPPED_SCHEMA_IDS: i32 = 10_000;
+
 /// Returns whether a copy whose partitions end at `ends` has all records below `high_watermarks`.
 pub fn has_reached(ends: &[Offset], high_watermarks: &[Offset]) -> bool {
     high_watermarks.iter().enumerate().all(|(index, mark)| ends.get(index).copied().unwrap_or_default() >= *mark)

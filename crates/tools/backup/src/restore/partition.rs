@@ -7,9 +7,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use client::{Admin, BatchTransfer, DeleteBefore, ErrorCode, IdentifiedPartition};
-use record::{Batch, Offset, TopicId};
+use host::Clock;
+use record::{Batch, Offset, Timestamp, TopicId};
 use tokio::task::{JoinHandle, spawn_blocking};
 
+use super::schema_ids;
 use super::transactions::OpenTransactions;
 use crate::error::BackupError;
 use crate::manifest::{DataFile, PartitionCopy};
@@ -30,6 +32,8 @@ pub struct PartitionRestore {
     /// The id of the topic in the backup.
     pub copied_topic: TopicId,
     pub copy: PartitionCopy,
+    /// `true` if the log ends with a further record, by which the schema registry skips ids.
+    pub skips_schema_ids: bool,
     /// The transactions whose batches are left out.
     pub open: OpenTransactions,
     pub target: IdentifiedPartition,
@@ -49,7 +53,7 @@ impl PartitionRestore {
                     continue;
                 }
             };
-            if end == self.copy.end {
+            if end == self.copy.end + i64::from(self.skips_schema_ids) {
                 if self.copy.start > Offset(0) {
                     self.admin.delete_records(&self.target.name, DeleteBefore::Offset(self.copy.start)).await?;
                 }
@@ -94,7 +98,21 @@ impl PartitionRestore {
             end = self.append_start(end, last, transfer).await?;
             end = self.append_marker(end, last, transfer).await?;
         }
+        if self.skips_schema_ids && end == self.copy.end {
+            let batch =
+                schema_ids::skipping_batch(self.highest_schema_id().await?, end, Timestamp(Clock::real().now_ms()));
+            end = transfer.restore(&self.target, end, &batch, false).await?;
+        }
         Ok(transfer.restore(&self.target, end, &[], true).await?)
+    }
+
+    /// Reads all files again, because an earlier attempt may have restored some.
+    async fn highest_schema_id(&self) -> Result<i32, BackupError> {
+        let mut highest = 0;
+        for file in &self.copy.files {
+            highest = schema_ids::highest_id(&joined(self.begin_read(*file).await)?).max(highest);
+        }
+        Ok(highest)
     }
 
     /// Appends a placeholder to a log that ends at `end`, if a batch at `next` would make it start with a gap.

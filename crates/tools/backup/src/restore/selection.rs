@@ -26,6 +26,8 @@ pub struct ChosenCopy {
     pub restore_id: String,
     /// `true` if the restored topic is that of the schema registry.
     pub has_schemas: bool,
+    /// `true` if the copy or the restored topic is that of the schema registry.
+    pub skips_schema_ids: bool,
     pub cut_off: CutOff,
     /// The transactions whose batches are left out of each partition.
     pub open: HashMap<PartitionIndex, OpenTransactions>,
@@ -75,7 +77,12 @@ pub fn choose(
         risks.extend(is_outdated.then_some(RestoreRisk::ReplacedKeys));
         let lacks = manifest.lacks_of(&copy);
         let has_schemas = manifest.schema_topic.as_ref() == Some(&name);
-        chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, cut_off, open, lacks, risks });
+        let skips_schema_ids = has_schemas || manifest.schema_topic.as_ref() == Some(&copy.name);
+        if skips_schema_ids {
+            // The record that skips the ids takes this offset, at which a later run may have added a schema.
+            restore_id += &format!("+ids{}", copy.partitions[0].end);
+        }
+        chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, skips_schema_ids, cut_off, open, lacks, risks });
     }
     note_uneven_ends(&mut chosen);
     Ok(chosen)

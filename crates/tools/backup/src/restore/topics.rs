@@ -33,6 +33,8 @@ pub struct PlannedTopic {
     pub lacks: Vec<Lack>,
     /// The ways in which the restored topic may differ from what the operator expects.
     pub risks: Vec<RestoreRisk>,
+    /// `true` if the topic has the schemas, and gets a last record by which the registry skips ids.
+    pub skips_schema_ids: bool,
     /// The transactions whose batches are left out of each partition.
     pub(super) open: HashMap<PartitionIndex, OpenTransactions>,
 }
@@ -51,7 +53,7 @@ pub async fn plan(
     let (mut planned, mut existing) = (Vec::new(), Vec::new());
     for chosen in chosen {
         let mut target = new_topic(&chosen, options, brokers);
-        let ChosenCopy { copy, restore_id, cut_off, open, lacks, mut risks, .. } = chosen;
+        let ChosenCopy { copy, restore_id, cut_off, open, lacks, mut risks, skips_schema_ids, .. } = chosen;
         let unfinished = present.get(&target.name);
         let mut configs = match unfinished {
             Some(topic) => present_configs(admin, topic).await?,
@@ -75,7 +77,18 @@ pub async fn plan(
         let records = copy.records().saturating_sub(cut_off.records);
         let bytes = copy.files().map(|(_, file)| file.record_bytes()).sum::<u64>().saturating_sub(cut_off.bytes);
         let unfinished = unfinished.map(|topic| topic.id);
-        planned.push(PlannedTopic { copy, target, restore_id, unfinished, records, bytes, lacks, risks, open });
+        planned.push(PlannedTopic {
+            copy,
+            target,
+            restore_id,
+            unfinished,
+            records,
+            bytes,
+            lacks,
+            risks,
+            skips_schema_ids,
+            open,
+        });
     }
     if existing.is_empty() || options.skip_existing {
         Ok((planned, existing))

@@ -5,6 +5,7 @@ use std::io;
 use std::path::PathBuf;
 
 use admin::formatting::{count, plural, size, time};
+use backup::cut::decisions::SKIPPED_SCHEMA_IDS;
 use backup::{
     ItemAction, Lack, Part, PlannedItem, PlannedTopic, Progress, Restore, RestoreOptions, RestorePlan, RestoreRisk,
 };
@@ -107,6 +108,11 @@ pub async fn run(args: RestoreArgs, connect: &ConnectionArgs, output: OutputForm
         let (run, at) = (rewind.state.run, rewind.state.time);
         let text = format!("offsets, configs, users and ACLs are those of run {run} at {}", time(at));
         output.line(&text, &json!({"type": "run", "run": run, "time": at.0}))?;
+    }
+    if plan.topics.iter().any(|topic| topic.skips_schema_ids) {
+        let ids = count(SKIPPED_SCHEMA_IDS.unsigned_abs().into());
+        let text = format!("the schema registry skips {ids} ids, which schemas may have got after the backup");
+        output.line(&text, &json!({"type": "schemas", "skipped_ids": SKIPPED_SCHEMA_IDS}))?;
     }
     let warnings = warnings::of_plan(plan);
     warnings.iter().try_for_each(|warning| warn(warning, output))?;
