@@ -8,6 +8,7 @@ mod early_clients;
 mod in_a_bucket;
 mod kills;
 mod later_runs;
+mod mirrors;
 mod refusals;
 mod request_faults;
 mod until;

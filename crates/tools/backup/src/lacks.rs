@@ -16,11 +16,13 @@ pub enum Lack {
     Hidden,
     /// The copy is older than the latest run.
     Stale {
-        /// The start time of the last run that read the topic.
+        /// The start time of the last run that read the topic, or the checkpoint of a mirror.
         time: Timestamp,
         /// The error of the last run that tried; `None` if the later runs left the topic out.
         reason: Option<String>,
     },
+    /// The topic is a mirror that has fallen behind its source, at this time; `None` if its age is unknown.
+    StaleMirror(Option<Timestamp>),
     /// The copy lacks this number of offsets behind open transactions.
     BehindTransaction(u64),
     /// The offsets of groups are those of the run at this time; `None` stands for the log start offsets.
@@ -48,6 +50,7 @@ impl Lack {
             Lack::LeftOut => "left_out",
             Lack::Hidden => "hidden",
             Lack::Stale { .. } => "stale",
+            Lack::StaleMirror(_) => "stale_mirror",
             Lack::BehindTransaction(_) => "behind_transaction",
             Lack::OlderOffsets(_) => "older_offsets",
             Lack::Missed => "missed",
@@ -77,8 +80,11 @@ impl Manifest {
         let behind = copy.partitions.iter().map(|of| of.high_watermark.max(of.end).0.abs_diff(of.end.0));
         let behind = behind.fold(0, u64::saturating_add);
         let other = self.in_place_of_empty(copy);
+        // A restore up to a time may need nothing that came after the checkpoint.
+        let stale_mirror = copy.mirror.filter(|of| of.time.is_none_or(|time| !of.is_fresh && time < copy.time));
         let found = [
-            is_stale.then(|| Lack::Stale { time: copy.time, reason: reason() }),
+            is_stale.then(|| Lack::Stale { time: copy.as_of().unwrap_or(copy.time), reason: reason() }),
+            stale_mirror.map(|mirror| Lack::StaleMirror(mirror.time)),
             (behind > 0).then_some(Lack::BehindTransaction(behind)),
             copy.held.as_ref().map(|held| Lack::OlderOffsets(held.time)),
             copy.partitions.iter().any(|of| of.start < of.missed_end).then_some(Lack::Missed),

@@ -53,7 +53,7 @@ pub use lacks::Lack;
 pub use maintenance::{PruneTarget, Pruning, Verification, verify};
 pub use manifest::{
     ClusterState, CopyState, DataFile, EarlierRun, FailedTopic, GroupOffset, HeldOffsets, LastBatch, Manifest,
-    PartitionCopy, Quota, Setting, TopicCopy,
+    MirrorCheckpoint, PartitionCopy, Quota, Setting, TopicCopy,
 };
 pub use part::Part;
 pub use progress::Progress;

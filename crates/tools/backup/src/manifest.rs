@@ -91,6 +91,17 @@ pub struct TopicCopy {
     pub was_uncompacted: Option<bool>,
     /// `true` if the copy was replaced only because a compaction had made it obsolete.
     pub is_superseded: bool,
+    /// The checkpoint that the topic had before the latest run that read it; `None` if the topic was no mirror.
+    pub mirror: Option<MirrorCheckpoint>,
+}
+
+/// The state of a link's mirror, whose records and offsets are older than the run that copies them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MirrorCheckpoint {
+    /// The time up to which the mirror had the records and offsets of its source; `None` if unknown.
+    pub time: Option<Timestamp>,
+    /// `true` if the link was copying the mirror, and taking its checkpoints in time.
+    pub is_fresh: bool,
 }
 
 /// The state of a copy whose groups keep older offsets than those that the run has read.
@@ -246,6 +257,12 @@ impl Manifest {
         self.topics.iter().filter(|copy| copy.state == CopyState::Current)
     }
 
+    /// Returns the start time of the latest run, or the checkpoint of its oldest mirror; `None` if that is unknown.
+    pub fn as_of(&self) -> Option<Timestamp> {
+        let mut mirrors = self.current().filter_map(|copy| copy.mirror);
+        mirrors.try_fold(self.time, |oldest, mirror| Some(oldest.min(mirror.time?)))
+    }
+
     /// Returns the entry for the latest run in the `earlier_runs` of the next one.
     pub(crate) fn latest_run(&self) -> EarlierRun {
         EarlierRun { run: self.run, time: self.time, read_by: self.read_by.unwrap_or(self.time) }
@@ -256,6 +273,11 @@ impl TopicCopy {
     /// Returns the label that distinguishes this copy from other copies with the same topic name, such as `orders@3`.
     pub fn label(&self) -> String {
         format!("{}@{}", self.name, self.first_run)
+    }
+
+    /// Returns the time up to which the copy has what producers wrote; `None` for a mirror of unknown age.
+    pub fn as_of(&self) -> Option<Timestamp> {
+        self.mirror.map_or(Some(self.time), |mirror| Some(mirror.time?.min(self.time)))
     }
 
     /// Returns the value that the topic had for `key`, a config for retention or compaction.

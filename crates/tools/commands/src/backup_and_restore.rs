@@ -2,5 +2,6 @@
 
 pub mod backup_command;
 mod common;
+mod mirrors;
 pub mod restore_command;
 mod warnings;

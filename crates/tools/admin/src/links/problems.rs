@@ -111,12 +111,11 @@ pub fn passing(status: &LinkStatus) -> Vec<LinkProblem> {
         return problems;
     }
     let age_ms = checkpoint_age_ms(status);
-    let due_ms = OVERDUE_MS + u64::from(status.link.settings.checkpoint_interval_ms.unsigned_abs());
     if let Some(reason) = &report.problem {
         problems.push(problem(format!("it takes no checkpoints ({reason})"), RETRIES));
     } else if !report.has_listed_topics {
         problems.push(problem("it has not read the source's topics yet", RETRIES));
-    } else if age_ms.is_none_or(|age_ms| age_ms > due_ms) {
+    } else if is_checkpoint_overdue(status) {
         let old = age_ms.map(|ms| format!("its last checkpoint is {} old", duration(Duration::from_millis(ms))));
         let remedy = open_transactions(status).map_or_else(
             || "the offsets of groups follow once all mirrors have caught up".to_owned(),
@@ -131,6 +130,12 @@ pub fn passing(status: &LinkStatus) -> Vec<LinkProblem> {
         problems.push(problem(format!("the lag of {} is unknown ({reason})", listed(&partitions)), RETRIES));
     }
     problems
+}
+
+/// Returns whether the link has no checkpoint, or should long have taken another one.
+pub fn is_checkpoint_overdue(status: &LinkStatus) -> bool {
+    let due_ms = OVERDUE_MS + u64::from(status.link.settings.checkpoint_interval_ms.unsigned_abs());
+    checkpoint_age_ms(status).is_none_or(|age_ms| age_ms > due_ms)
 }
 
 /// Returns the age of the last checkpoint, or a longer time; `None` before the first one.

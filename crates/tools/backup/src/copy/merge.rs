@@ -127,6 +127,7 @@ fn add_topic(
         held: None,
         was_uncompacted: (!is_compacted || extended.is_some_and(TopicCopy::has_uncompacted_records)).then_some(true),
         is_superseded: false,
+        mirror: topic.mirror,
         name: topic.name,
         id: topic.id,
         replication_factor: topic.replication_factor,

@@ -18,7 +18,7 @@ pub struct ReadTopic {
 
 /// The result of [`settle`].
 pub struct Settlement {
-    /// The start time of the run whose cut this run has reached; `None` if it has reached none.
+    /// The time of the cut that this run has reached; `None` if it has reached none, or one of unknown age.
     pub consistent_as_of: Option<Timestamp>,
     pub warning: Option<CopyWarning>,
 }
@@ -65,9 +65,9 @@ pub fn settle(
         }
     }
     let is_held = has_read_offsets && manifest.current().any(|copy| read.contains_key(&copy.id) && copy.held.is_some());
-    let previous = reaches_previous.then_some(earlier.time);
+    let previous = earlier.as_of().filter(|_| reaches_previous);
     Settlement {
-        consistent_as_of: if behind.is_empty() { Some(manifest.time) } else { previous },
+        consistent_as_of: if behind.is_empty() { manifest.as_of() } else { previous },
         warning: is_held.then_some(CopyWarning::HeldOffsets(behind)),
     }
 }

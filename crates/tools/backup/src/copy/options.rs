@@ -1,5 +1,10 @@
 //! The choices for one run of a backup.
 
+use std::collections::HashMap;
+
+use record::TopicId;
+
+use crate::manifest::MirrorCheckpoint;
 use crate::part::Part;
 
 /// The choices for one run of a backup.
@@ -11,6 +16,9 @@ pub struct CopyOptions {
     pub without: Vec<Part>,
     /// `true` to copy the topics from their start. The earlier copies stay in the backup, in the state `replaced`.
     pub anew: bool,
+    /// The checkpoints that the cluster's mirrors had before the run, so that the run copies all that they cover. The
+    /// age of any other mirror is unknown.
+    pub checkpoints: HashMap<TopicId, MirrorCheckpoint>,
 }
 
 impl CopyOptions {

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::time::Duration;
 
-use client::{Admin, ConfigResource, ErrorCode, RequestError, Topic};
+use client::links::MIRROR;
+use client::{Admin, ConfigOrigin, ConfigResource, ErrorCode, RequestError, Topic};
 use host::Clock;
 use record::{Offset, Timestamp, TopicId};
 
@@ -15,7 +16,7 @@ use crate::cut::configs::CopiedConfigs;
 use crate::cut::decisions::is_repartition;
 use crate::cut::{Cut, OFFSETS_TOPIC, TopicCut, stable_ends};
 use crate::error::BackupError;
-use crate::manifest::{ClusterState, GroupOffset, Manifest};
+use crate::manifest::{ClusterState, GroupOffset, Manifest, MirrorCheckpoint};
 use crate::part::Part;
 
 /// The longest time for which a run waits for open transactions.
@@ -53,6 +54,8 @@ pub struct SourceTopic {
     pub early_marks: Vec<Offset>,
     /// The offsets of groups; `None` if the run leaves them out.
     pub offsets: Option<Vec<GroupOffset>>,
+    /// The checkpoint of the topic's link; `None` if the topic is no mirror.
+    pub mirror: Option<MirrorCheckpoint>,
 }
 
 impl Source {
@@ -157,6 +160,7 @@ impl SourceTopic {
         let offsets = cut.offsets.clone().map_err(|refusal| BackupError::of_part(Part::Offsets)(refusal.into()))?;
         let topic = &cut.topic;
         let described = admin.describe_configs(&ConfigResource::Topic(topic.name.clone())).await?;
+        let is_mirror = described.iter().any(|config| config.key == MIRROR && config.origin == ConfigOrigin::Topic);
         let CopiedConfigs { configs, defaults } = CopiedConfigs::of(described);
         // A partition has more replicas while it moves.
         let replicas = topic.partitions.iter().map(|partition| partition.replicas.len()).min();
@@ -169,6 +173,7 @@ impl SourceTopic {
             bounds: Vec::new(),
             early_marks: cut.early_marks.clone(),
             offsets: options.has(Part::Offsets).then_some(offsets),
+            mirror: options.checkpoints.get(&topic.id).copied().or(is_mirror.then(MirrorCheckpoint::default)),
         })
     }
 }

@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 
 use super::{
     ClusterState, CopyState, DataFile, EarlierRun, FailedTopic, GroupOffset, HeldOffsets, LastBatch, Manifest,
-    PartitionCopy, Quota, Setting, TopicCopy,
+    MirrorCheckpoint, PartitionCopy, Quota, Setting, TopicCopy,
 };
 
 /// The error for a value that is missing or has a wrong type. It holds the names of the fields that lead to the value.
@@ -76,8 +76,9 @@ objects! {
     EarlierRun { run, time, read_by }
     TopicCopy {
         name, id, state, first_run, time, replication_factor, configs, defaults, partitions, offsets;
-        held, was_uncompacted, is_superseded
+        held, was_uncompacted, is_superseded, mirror
     }
+    MirrorCheckpoint { time, is_fresh }
     HeldOffsets { time, starts, latest }
     PartitionCopy {
         start, end, last_batch, may_lack_tombstones, files;

@@ -38,6 +38,7 @@ pub fn manifest_with(run: u32, files: Vec<DataFile>) -> Manifest {
         held: None,
         was_uncompacted: Some(true),
         is_superseded: false,
+        mirror: None,
     };
     Manifest { cluster_id: "cluster".into(), run, time: topic.time, topics: vec![topic], ..Manifest::default() }
 }
@@ -49,6 +50,7 @@ fn full_manifest() -> Manifest {
     let offset = GroupOffset { group, is_share: false, partition: PartitionIndex(0), offset: Offset(1), metadata };
     manifest.topics[0].offsets.push(offset.clone());
     manifest.topics[0].held = Some(HeldOffsets { time: None, starts: vec![Offset(0)], latest: vec![offset] });
+    manifest.topics[0].mirror = Some(MirrorCheckpoint { time: Some(Timestamp(1)), is_fresh: true });
     manifest.failures.push(FailedTopic { name: "audit".into(), reason: "audit-0 has no leader".into() });
     let owner = QuotaOwner { properties: vec![("client-id".into(), None), ("user".into(), Some("alice".into()))] };
     let (salt, stored_key, server_key) = (vec![1; 16], vec![2; 32], vec![3; 32]);
@@ -92,7 +94,7 @@ fn fields_that_may_be_missing_keep_their_stored_names() {
     let file = String::from_utf8(full_manifest().encode()).unwrap();
     let names = "read_by failures left_out has_limited_rights schema_topic is_cut_pending earlier_runs held starts \
                  latest was_uncompacted is_superseded high_watermark missed_end markers_from has_late_commit markers \
-                 given_up";
+                 given_up mirror";
     names.split(' ').for_each(|name| assert!(file.contains(&format!("\"{name}\":")), "{name}"));
 }
 

@@ -123,8 +123,9 @@ impl Rewind {
         for (index, partition) in partitions.iter_mut().enumerate() {
             partition.start = old.partitions.get(index).map_or(Offset(0), |old| old.start).min(partition.end);
         }
-        let TopicCopy { first_run, time, is_superseded, .. } = *copy;
-        let later = std::mem::replace(copy, TopicCopy { partitions, first_run, time, is_superseded, ..old.clone() });
+        let TopicCopy { first_run, time, is_superseded, mirror, .. } = *copy;
+        let set_back = TopicCopy { partitions, first_run, time, is_superseded, mirror, ..old.clone() };
+        let later = std::mem::replace(copy, set_back);
         add_later_groups(copy, later.latest_offsets());
         if !self.is_run_before {
             rewind_groups(copy);

@@ -11,7 +11,8 @@ use record::Timestamp;
 use serde_json::{Value, json};
 
 use super::common::{parse_time, part_parser, warn, with_progress_bar};
-use super::warnings::{self, age, warn_of_foreign_files};
+use super::mirrors;
+use super::warnings::{self, age, time_and_age, warn_of_foreign_files};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::output::{OutputFormat, table};
@@ -103,7 +104,9 @@ Examples:
 pub async fn run(args: BackupArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let BackupArgs { command, dir, topic: topics, without, anew } = args;
     match (command, dir) {
-        (None, Some(dir)) => copy(&dir, &CopyOptions { topics, without, anew }, connect, output).await,
+        (None, Some(dir)) => {
+            copy(&dir, CopyOptions { topics, without, anew, ..Default::default() }, connect, output).await
+        }
         (Some(command), None) if topics.is_empty() && without.is_empty() && !anew => match command {
             BackupCommand::List { dir } => list(&backup::read_manifest(&Disk::real(), &dir)?, output),
             BackupCommand::Verify { dir } => verify(dir, output).await,
@@ -153,7 +156,7 @@ async fn announce_first_run(dir: &Path, admin: &Admin, output: OutputFormat) -> 
 
 async fn copy(
     dir: &Path,
-    options: &CopyOptions,
+    mut options: CopyOptions,
     connect: &ConnectionArgs,
     output: OutputFormat,
 ) -> Result<(), CommandError> {
@@ -161,7 +164,8 @@ async fn copy(
     check_spelling(dir, &disk)?;
     let admin = connect.client().await?.admin();
     announce_first_run(dir, &admin, output).await?;
-    let copied = backup::copy(&admin, &disk, dir, options, &progress);
+    options.checkpoints = mirrors::checkpoints(&admin).await;
+    let copied = backup::copy(&admin, &disk, dir, &options, &progress);
     let CopyReport { manifest, topics, warnings, failures, foreign_files, .. } =
         with_progress_bar(copied, &progress, output).await?;
     for topic in topics.iter().filter(|topic| output.json || topic.records > 0 || topic.is_recopied) {
@@ -208,7 +212,8 @@ fn print_ages_and_lacks(manifest: &Manifest, output: OutputFormat) -> Result<(),
     for copy in &manifest.topics {
         let (partitions, groups) = (copy.partitions.len().to_string(), groups(copy).len().to_string());
         let (state, records, bytes) = (copy.state.name().to_owned(), count(copy.records()), size(copy.bytes()));
-        rows.add_row([copy.label(), state, time(copy.time), partitions, records, bytes, groups, age(copy.time)]);
+        let (as_of, age) = time_and_age(copy.as_of());
+        rows.add_row([copy.label(), state, as_of, partitions, records, bytes, groups, age]);
     }
     if !output.json && !manifest.topics.is_empty() {
         output.table(&rows)?;
@@ -226,7 +231,8 @@ fn copy_fields(manifest: &Manifest, copy: &TopicCopy) -> Value {
         copy.partitions.iter().map(|partition| json!({"start": partition.start.0, "end": partition.end.0}));
     json!({
         "type": "topic", "name": copy.name, "label": copy.label(), "id": copy.id.to_string(),
-        "state": copy.state.name(), "time": copy.time.0, "records": copy.records(), "bytes": copy.bytes(),
+        "state": copy.state.name(), "time": copy.as_of().map(|time| time.0), "records": copy.records(),
+        "bytes": copy.bytes(), "superseded": copy.is_superseded,
         "partitions": partitions.collect::<Vec<_>>(), "configs": copy.configs, "groups": groups(copy), "lacks": lacks,
     })
 }
@@ -295,13 +301,21 @@ fn summary(manifest: &Manifest) -> String {
         Part::Topics if names < number => format!("{number} copies of {}", plural(names as u64, noun)),
         _ => plural(number as u64, noun),
     });
-    format!("{} in {}", size(manifest.topics.iter().map(TopicCopy::bytes).sum()), counts.join(", "))
+    let mirrors = match manifest.as_of() {
+        Some(then) if then == manifest.time => String::new(),
+        Some(then) => format!("; its mirrors are as of {} ({} ago)", time(then), age(then)),
+        None => "; its mirrors are of unknown age".to_owned(),
+    };
+    format!("{} in {}{mirrors}", size(manifest.topics.iter().map(TopicCopy::bytes).sum()), counts.join(", "))
 }
 
 fn summary_fields(manifest: &Manifest) -> Value {
     let bytes: u64 = manifest.topics.iter().map(TopicCopy::bytes).sum();
     let Manifest { cluster_id, run, time, .. } = manifest;
-    let mut fields = json!({"type": "summary", "cluster_id": cluster_id, "run": run, "time": time.0, "bytes": bytes});
+    let mut fields = json!({
+        "type": "summary", "cluster_id": cluster_id, "run": run, "run_time": time.0,
+        "time": manifest.as_of().map(|time| time.0), "bytes": bytes,
+    });
     fields["complete"] = (*run > 0 && manifest.lacks().is_empty()).into();
     for (_, part, number) in counts(manifest) {
         fields[part.name()] = number.into();

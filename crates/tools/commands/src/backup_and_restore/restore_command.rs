@@ -15,7 +15,7 @@ use record::Timestamp;
 use serde_json::json;
 
 use super::common::{parse_time, part_parser, warn, with_progress_bar};
-use super::warnings::{self, age};
+use super::warnings::{self, time_and_age};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
@@ -117,16 +117,17 @@ pub async fn run(args: RestoreArgs, connect: &ConnectionArgs, output: OutputForm
     let warnings = warnings::of_plan(plan);
     warnings.iter().try_for_each(|warning| warn(warning, output))?;
     let (bytes, (oldest, newest)) = (plan.topics.iter().map(|topic| topic.bytes).sum::<u64>(), times(plan));
-    let mut what = format!("{}, {}, as of {}", plural(plan.topics.len() as u64, "topic"), size(bytes), time(oldest));
-    if oldest < newest {
+    let since = oldest.map_or_else(|| "an unknown time".to_owned(), time);
+    let mut what = format!("{}, {}, as of {since}", plural(plan.topics.len() as u64, "topic"), size(bytes));
+    if let Some(newest) = newest.filter(|_| oldest < newest) {
         what += &format!(" to {}", time(newest));
     }
     if !warnings.is_empty() {
         what += &format!(", with {}", plural(warnings.len() as u64, "warning"));
     }
     let fields = json!({
-        "type": "summary", "topics": plan.topics.len(), "bytes": bytes, "time": newest.0, "oldest_time": oldest.0,
-        "executed": !args.dry_run,
+        "type": "summary", "topics": plan.topics.len(), "bytes": bytes, "time": newest.map(|time| time.0),
+        "oldest_time": oldest.map(|time| time.0), "executed": !args.dry_run,
     });
     if args.dry_run {
         return Ok(output.line(&format!("nothing was changed; the restore would bring {what}"), &fields)?);
@@ -140,10 +141,11 @@ pub async fn run(args: RestoreArgs, connect: &ConnectionArgs, output: OutputForm
     Ok(output.line(&format!("restored {what}"), &fields)?)
 }
 
-/// Returns the times of the oldest and the newest restored copy; without topics, the time of the run.
-fn times(plan: &RestorePlan) -> (Timestamp, Timestamp) {
-    let times = || plan.topics.iter().map(|topic| topic.copy.time);
-    (times().min().unwrap_or(plan.time), times().max().unwrap_or(plan.time))
+/// Returns the times of the oldest and the newest restored copy; without topics, the time of the run. An unknown time
+/// is `None`, and counts as the oldest.
+fn times(plan: &RestorePlan) -> (Option<Timestamp>, Option<Timestamp>) {
+    let times = || plan.topics.iter().map(|topic| topic.copy.as_of());
+    (times().min().unwrap_or(Some(plan.time)), times().max().unwrap_or(Some(plan.time)))
 }
 
 fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()> {
@@ -164,12 +166,13 @@ fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()>
                 "type": "topic", "name": target.name, "label": copy.label(), "partitions": partitions,
                 "replication_factor": replicas, "records": records, "bytes": bytes, "configs": configs,
                 "groups": groups, "continued": unfinished.is_some(), "expiring_bytes": expiring_bytes,
-                "time": copy.time.0, "lacks": lacks,
+                "time": copy.as_of().map(|time| time.0), "lacks": lacks,
             });
             output.line("", &fields)?;
         }
         let label = if unfinished.is_some() { format!("{}, continued", copy.label()) } else { copy.label() };
         let (partitions, replicas, groups) = (partitions.to_string(), replicas.to_string(), groups.len().to_string());
+        let (as_of, age) = time_and_age(copy.as_of());
         rows.add_row([
             target.name.clone(),
             label,
@@ -178,8 +181,8 @@ fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()>
             count(*records),
             size(*bytes),
             groups,
-            time(copy.time),
-            age(copy.time),
+            as_of,
+            age,
         ]);
     }
     if output.json || topics.is_empty() { Ok(()) } else { output.table(&rows) }

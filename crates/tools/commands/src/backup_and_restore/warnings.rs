@@ -20,6 +20,11 @@ pub fn age(then: Timestamp) -> String {
     duration(Duration::from_millis(Clock::real().now_ms().saturating_sub(then.0).max(0).unsigned_abs()))
 }
 
+/// Returns the cells `AS OF` and `AGE` for a copy that is as of `then`, which is `None` if unknown.
+pub fn time_and_age(then: Option<Timestamp>) -> (String, String) {
+    then.map_or_else(|| ("unknown".to_owned(), "unknown".to_owned()), |then| (time(then), age(then)))
+}
+
 /// Prints one warning that names the files in a backup's directory that are not its own, if there are any.
 pub fn warn_of_foreign_files(paths: &[PathBuf], output: OutputFormat) -> io::Result<()> {
     if paths.is_empty() {
@@ -34,12 +39,18 @@ fn some_of(names: &[String]) -> String {
     format!("{}{more}", names[..names.len().min(NAMES_MAX)].join(", "))
 }
 
-/// Returns a sentence for each of `lacks`, which have the names of their topics. Topics that were left out share one.
+/// Returns a sentence for each of `lacks`, which have the names of their topics. Topics that were left out share one,
+/// and so do mirrors of the same age.
 pub fn of_lacks(lacks: &[(String, Lack)]) -> Vec<String> {
-    let (left_out, others): (Vec<_>, Vec<_>) = lacks.iter().partition(|(_, lack)| *lack == Lack::LeftOut);
-    let left_out: Vec<String> = left_out.iter().map(|(name, _)| format!("`{name}`")).collect();
-    let left_out = (!left_out.is_empty()).then(|| of_lack(&some_of(&left_out), &Lack::LeftOut));
-    others.iter().map(|(name, lack)| of_lack(&format!("`{name}`"), lack)).chain(left_out).collect()
+    let mut sentences: Vec<(&Lack, Vec<String>)> = Vec::new();
+    for (name, lack) in lacks {
+        let is_shared = matches!(lack, Lack::LeftOut | Lack::StaleMirror(_));
+        match sentences.iter_mut().find(|(known, _)| is_shared && *known == lack) {
+            Some((_, names)) => names.push(format!("`{name}`")),
+            None => sentences.push((lack, vec![format!("`{name}`")])),
+        }
+    }
+    sentences.iter().map(|(lack, names)| of_lack(&some_of(names), lack)).collect()
 }
 
 fn of_lack(topic: &str, lack: &Lack) -> String {
@@ -58,6 +69,16 @@ fn of_lack(topic: &str, lack: &Lack) -> String {
                 age(*then)
             )
         }
+        Lack::StaleMirror(Some(then)) => format!(
+            "the backup has {topic} only as of {} ({} ago), because the link was behind its source; `ottla link \
+             status` shows why",
+            time(*then),
+            age(*then)
+        ),
+        Lack::StaleMirror(None) => format!(
+            "the age of {topic} is unknown, because the link had no checkpoint or the run could not read it; see \
+             `ottla link status`"
+        ),
         Lack::BehindTransaction(offsets) => {
             format!("{topic} lacks up to {} behind a transaction that was open", plural(*offsets, "record"))
         }
@@ -80,9 +101,10 @@ fn of_lack(topic: &str, lack: &Lack) -> String {
 /// Returns all warnings of `plan`.
 pub fn of_plan(plan: &RestorePlan) -> Vec<String> {
     let mut warnings = Vec::from_iter(plan.rewind.as_ref().and_then(of_rewind));
+    let lacks = plan.topics.iter().flat_map(|of| of.lacks.iter().map(|lack| (of.target.name.clone(), lack.clone())));
+    warnings.extend(of_lacks(&lacks.collect::<Vec<_>>()));
     for topic in &plan.topics {
-        let (PlannedTopic { copy, target, lacks, risks, .. }, name) = (topic, &topic.target.name);
-        warnings.extend(lacks.iter().map(|lack| of_lack(&format!("`{name}`"), lack)));
+        let (PlannedTopic { copy, target, risks, .. }, name) = (topic, &topic.target.name);
         warnings.extend(risks.iter().map(|risk| of_risk(topic, risk)));
         if let Some(replicas) = target.replication_factor.filter(|replicas| *replicas < copy.replication_factor) {
             warnings.push(format!("`{name}` gets a replication factor of {replicas}, not {}", copy.replication_factor));
@@ -135,7 +157,7 @@ fn of_risk(topic: &PlannedTopic, risk: &RestoreRisk) -> String {
         }
         RestoreRisk::ReplacedKeys => format!(
             "keys that were deleted after {} return in `{name}`; --topic {} restores the latest copy",
-            time(topic.copy.time),
+            time(topic.copy.as_of().unwrap_or(topic.copy.time)),
             topic.copy.name
         ),
         RestoreRisk::LatestOffsets => {
