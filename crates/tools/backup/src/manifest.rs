@@ -86,10 +86,22 @@ pub struct TopicCopy {
     pub offsets: Vec<GroupOffset>,
     /// The age of `offsets` if they are older than the copy, and the latest offsets.
     pub held: Option<HeldOffsets>,
-    /// `true` if a run has added to the copy while the topic wasn't compacted; `None` if a run before 0.17 may have.
+    /// `true` if a run has added to the copy while the topic wasn't compacted. No run writes `false` any more, because
+    /// runs of 0.40 and earlier remove superseded copies that have it.
     pub was_uncompacted: Option<bool>,
     /// `true` if the copy was replaced only because a compaction had made it obsolete.
     pub is_superseded: bool,
+    /// The checkpoint that the topic had before the latest run that read it; `None` if the topic was no mirror.
+    pub mirror: Option<MirrorCheckpoint>,
+}
+
+/// The state of a link's mirror, whose records and offsets are older than the run that copies them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MirrorCheckpoint {
+    /// The time up to which the mirror had the records and offsets of its source; `None` if unknown.
+    pub time: Option<Timestamp>,
+    /// `true` if the link was copying the mirror, and taking its checkpoints in time.
+    pub is_fresh: bool,
 }
 
 /// The state of a copy whose groups keep older offsets than those that the run has read.
@@ -245,6 +257,12 @@ impl Manifest {
         self.topics.iter().filter(|copy| copy.state == CopyState::Current)
     }
 
+    /// Returns the start time of the latest run, or the checkpoint of its oldest mirror; `None` if that is unknown.
+    pub fn as_of(&self) -> Option<Timestamp> {
+        let mut mirrors = self.current().filter_map(|copy| copy.mirror);
+        mirrors.try_fold(self.time, |oldest, mirror| Some(oldest.min(mirror.time?)))
+    }
+
     /// Returns the entry for the latest run in the `earlier_runs` of the next one.
     pub(crate) fn latest_run(&self) -> EarlierRun {
         EarlierRun { run: self.run, time: self.time, read_by: self.read_by.unwrap_or(self.time) }
@@ -257,6 +275,11 @@ impl TopicCopy {
         format!("{}@{}", self.name, self.first_run)
     }
 
+    /// Returns the time up to which the copy has what producers wrote; `None` for a mirror of unknown age.
+    pub fn as_of(&self) -> Option<Timestamp> {
+        self.mirror.map_or(Some(self.time), |mirror| Some(mirror.time?.min(self.time)))
+    }
+
     /// Returns the value that the topic had for `key`, a config for retention or compaction.
     pub fn config(&self, key: &str) -> Option<&str> {
         self.configs.get(key).or_else(|| self.defaults.get(key)).map(String::as_str)
@@ -265,6 +288,11 @@ impl TopicCopy {
     /// Returns whether the topic was compacted when the copy was read last.
     pub fn is_compacted(&self) -> bool {
         has_policy(self.config("cleanup.policy"), "compact")
+    }
+
+    /// Returns whether the copy is known to have records from a time when the topic wasn't compacted.
+    pub(crate) fn has_uncompacted_records(&self) -> bool {
+        self.was_uncompacted == Some(true) || !self.is_compacted()
     }
 
     /// Returns whether a transaction of the topic was committed while the run that read it last was under way.

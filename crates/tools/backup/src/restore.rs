@@ -10,6 +10,7 @@ mod options;
 mod partition;
 mod rewind;
 mod risks;
+mod schema_ids;
 mod selection;
 mod topics;
 mod transactions;
@@ -84,7 +85,8 @@ impl Restore {
             return Err(BackupError::NoFinishedRun(path.to_owned()));
         }
         let rewind = options.until.map(|until| Rewind::read(&repository, &manifest, until)).transpose()?;
-        let manifest = rewind.as_ref().map(|rewind| rewind.apply(&manifest)).unwrap_or(manifest);
+        rewind.iter().try_for_each(|rewind| rewind.check_copies(&manifest, options))?;
+        let manifest = rewind.as_ref().map(|rewind| rewind.apply(&manifest, options)).unwrap_or(manifest);
         let chosen = selection::choose(&repository, &manifest, rewind.as_ref(), options)?;
         chosen.iter().try_for_each(|chosen| repository.check_sizes(&chosen.copy))?;
         repository.read_headers_ahead(chosen.iter().map(|chosen| &chosen.copy))?;
@@ -134,6 +136,7 @@ impl Restore {
                     progress: progress.clone(),
                     copied_topic: topic.copy.id,
                     copy: copy.clone(),
+                    skips_schema_ids: topic.skips_schema_ids && partition == PartitionIndex(0),
                     open: topic.open.get(&partition).cloned().unwrap_or_default(),
                     target: IdentifiedPartition {
                         name: TopicPartition { topic: topic.target.name.clone(), partition },

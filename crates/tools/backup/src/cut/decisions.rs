@@ -6,6 +6,10 @@ use record::Offset;
 
 use crate::manifest::GroupOffset;
 
+/// The number of schema ids that a restore or a failover skips, because the lost cluster may have given them out since
+/// the last cut. Records and running producers may have such ids.
+pub const SKIPPED_SCHEMA_IDS: i32 = 10_000;
+
 /// Returns whether a copy whose partitions end at `ends` has all records below `high_watermarks`.
 pub fn has_reached(ends: &[Offset], high_watermarks: &[Offset]) -> bool {
     high_watermarks.iter().enumerate().all(|(index, mark)| ends.get(index).copied().unwrap_or_default() >= *mark)
@@ -27,6 +31,18 @@ pub fn held_offsets(latest: &[GroupOffset], consistent: &[GroupOffset], starts: 
         if latest.offset <= earlier.offset { latest.clone() } else { earlier }
     };
     latest.iter().map(held).collect()
+}
+
+/// Returns whether `topic` is a repartition topic of Kafka Streams, which deletes records as soon as it has processed
+/// them. A copy that is a moment behind misses some, and that is no accident: until it has reached a cut with their
+/// results, it has the offsets from which the application writes them again.
+pub fn is_repartition(topic: &str) -> bool {
+    topic.ends_with("-repartition")
+}
+
+/// Returns whether `topic`, whose configs `config` returns, loses records only because they are processed.
+pub fn deletes_only_processed<'c>(topic: &str, config: impl Fn(&str) -> Option<&'c str>) -> bool {
+    is_repartition(topic) && ["retention.ms", "retention.bytes"].into_iter().all(|key| config(key) == Some("-1"))
 }
 
 #[cfg(test)]

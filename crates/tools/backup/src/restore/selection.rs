@@ -8,6 +8,7 @@ use super::options::RestoreOptions;
 use super::rewind::{CutOff, Rewind};
 use super::risks::RestoreRisk;
 use super::transactions::OpenTransactions;
+use crate::cut::decisions::deletes_only_processed;
 use crate::error::BackupError;
 use crate::lacks::Lack;
 use crate::manifest::{CopyState, GroupOffset, Manifest, TopicCopy};
@@ -25,6 +26,8 @@ pub struct ChosenCopy {
     pub restore_id: String,
     /// `true` if the restored topic is that of the schema registry.
     pub has_schemas: bool,
+    /// `true` if the copy or the restored topic is that of the schema registry.
+    pub skips_schema_ids: bool,
     pub cut_off: CutOff,
     /// The transactions whose batches are left out of each partition.
     pub open: HashMap<PartitionIndex, OpenTransactions>,
@@ -74,7 +77,12 @@ pub fn choose(
         risks.extend(is_outdated.then_some(RestoreRisk::ReplacedKeys));
         let lacks = manifest.lacks_of(&copy);
         let has_schemas = manifest.schema_topic.as_ref() == Some(&name);
-        chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, cut_off, open, lacks, risks });
+        let skips_schema_ids = has_schemas || manifest.schema_topic.as_ref() == Some(&copy.name);
+        if skips_schema_ids {
+            // The record that skips the ids takes this offset, at which a later run may have added a schema.
+            restore_id += &format!("+ids{}", copy.partitions[0].end);
+        }
+        chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, skips_schema_ids, cut_off, open, lacks, risks });
     }
     note_uneven_ends(&mut chosen);
     Ok(chosen)
@@ -133,7 +141,10 @@ fn reduce(copy: &mut TopicCopy, options: &RestoreOptions, risks: &mut Vec<Restor
         partition.start = oldest.map_or(start, |file| file.start);
         partition.files = partition.files_from(partition.start).to_vec();
     }
-    risks.extend((stored_records > 0 && copy.records() == 0).then_some(RestoreRisk::AllExpired(stored_records)));
+    let is_emptied = stored_records > 0 && copy.records() == 0;
+    if is_emptied && !deletes_only_processed(&copy.name, |key| copy.config(key)) {
+        risks.push(RestoreRisk::AllExpired(stored_records));
+    }
     risks.extend((has_expired && copy.is_compacted()).then_some(RestoreRisk::ExpiredKeys));
     for of_group in &mut copy.offsets {
         // A group outside of the log would be reset by its own rule, which by default skips all records.
