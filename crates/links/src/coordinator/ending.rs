@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use backup::cut::decisions::SKIPPED_SCHEMA_IDS;
 use backup::cut::log_offsets;
 use client::{Isolation, OffsetSpec, Topic};
 use metadata::records::MirrorRecord;
@@ -29,8 +30,6 @@ use crate::source::Source;
 /// The time without progress after which partitions without a leader, followers or disk no longer hold up a failover.
 const ENDS_WITHIN: Duration = Duration::from_secs(5);
 const POLL: Duration = Duration::from_millis(20);
-/// The number of schema ids that a failover skips. Mirrored records may have ids whose schemas were not copied.
-const SKIPPED_SCHEMA_IDS: i32 = 10_000;
 
 /// Takes the remaining steps of a promotion or failover.
 pub async fn finish(cx: &Context, id: Uuid) -> Result<(), LinkError> {
