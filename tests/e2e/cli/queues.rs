@@ -23,14 +23,14 @@ struct Queue {
 }
 
 /// A process that is killed if the test fails.
-struct Running(Child);
+pub struct Running(pub Child);
 
 impl Running {
-    fn signal(&self, signal: Signal) {
+    pub fn signal(&self, signal: Signal) {
         kill_process(pid_of(&self.0), signal).unwrap();
     }
 
-    fn exit_code(&mut self) -> Option<i32> {
+    pub fn exit_code(&mut self) -> Option<i32> {
         assert!(exits_in_time(&self.0), "the process did not exit");
         self.0.wait().unwrap().code()
     }
@@ -116,14 +116,53 @@ fn a_command_that_cannot_run_uses_up_no_record() {
 }
 
 #[test]
-fn a_command_that_has_only_failed_stops_its_worker() {
-    let queue = Queue::with("a\nb\nc\nd\ne\nf\n");
-    let ended = run(&mut queue.consume(&["--follow", "--exec", "exit 2"]), b"");
-    let stderr = String::from_utf8(ended.stderr).unwrap();
-    assert!(ended.status.code() == Some(1) && stderr.contains("failed in all its 10 runs"), "{stderr}");
-    // After one acceptance, no number of failures stops a worker.
-    let printed = queue.printed(&["--exec", r#"job=$(cat); echo "$job"; [ "$job" = c ]"#]);
-    assert_eq!(printed.replace('\n', ""), "cdddddeeeeefffff");
+fn failures_in_a_row_pause_a_worker_and_cost_no_job() {
+    let queue = Queue::with("a\nb\nc\nd\ne\n");
+    // The second pause is longer than a lock.
+    queue.set("share.record.lock.duration.ms=1900");
+    let database = tempfile::tempdir().unwrap();
+    let up = database.path().join("up");
+    let script = format!(r#"[ -e {} ] && echo "$(cat)$OTTLA_RECORD_DELIVERY_COUNT""#, up.display());
+    let mut worker = queue.start(&["--exec", &script]);
+    let stdout = lines_of(worker.0.stdout.take().unwrap());
+    let stderr = lines_of(worker.0.stderr.take().unwrap());
+    let warnings = || std::iter::from_fn(|| stderr.recv_timeout(PATIENCE).ok());
+    assert!(warnings().any(|line| line.contains("pausing for 2 s")), "the worker does not pause");
+    std::fs::write(up, "").unwrap();
+    assert_eq!(worker.exit_code(), Some(0));
+    assert_eq!(Vec::from_iter(stdout), ["b2", "a3", "c1", "d1", "e1"]);
+    assert_eq!(warnings().find(|line| line.contains("may be delivered again")), None, "a lock has expired");
+}
+
+#[test]
+fn a_pausing_worker_holds_one_job_and_ends_at_a_signal() {
+    let queue = Queue::with("a\nb\nc\n");
+    queue.set("share.delivery.count.limit=10");
+    // A job in its seventh delivery gets the longest pause at once.
+    for _ in 0..6 {
+        assert_eq!(queue.printed(&["--max", "1", "--ack", "release"]), "a\n");
+    }
+    let mut worker = queue.start(&["--follow", "--exec", "exit 1"]);
+    let stderr = lines_of(worker.0.stderr.take().unwrap());
+    let mut warnings = std::iter::from_fn(|| stderr.recv_timeout(PATIENCE).ok());
+    assert!(warnings.any(|line| line.contains("pausing for 60 s")), "the worker does not pause");
+    assert_eq!(queue.printed(&["--max", "2"]), "b\nc\n");
+    let signalled = std::time::Instant::now();
+    worker.signal(Signal::TERM);
+    assert_eq!(worker.exit_code(), Some(0));
+    assert!(signalled.elapsed().as_secs() < 30, "the worker has finished its pause");
+    assert_eq!(queue.rest(), ["a 8"]);
+}
+
+#[test]
+fn jobs_that_fail_among_healthy_ones_reach_their_limit_without_a_pause() {
+    let queue = Queue::with(&("good\ngood\nbad\n".repeat(4) + &"good\n".repeat(8)));
+    let ended = run(&mut queue.consume(&["--exec", r#"job=$(cat); echo "$job"; [ "$job" = good ]"#]), b"");
+    let (stdout, stderr) = (String::from_utf8(ended.stdout).unwrap(), String::from_utf8(ended.stderr).unwrap());
+    assert!(ended.status.success() && !stderr.contains("pausing"), "{stderr}");
+    assert_eq!(["good", "bad"].map(|job| stdout.matches(job).count()), [16, 4 * 5]);
+    assert_eq!(stderr.matches("gave up").count(), 4, "{stderr}");
+    assert!(stdout.starts_with("good\ngood\nbad\ngood\nbad\n"), "a healthy job comes before each retry: {stdout}");
 }
 
 #[test]

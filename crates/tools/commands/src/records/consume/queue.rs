@@ -2,6 +2,7 @@
 
 mod command;
 mod drained;
+mod failures;
 mod member;
 mod printer;
 mod start;
@@ -84,6 +85,9 @@ pub async fn run(
         warnings,
     };
     let worked = worker.work().await;
+    if let RecordHandler::Run(command) = &mut worker.handler {
+        command.release_held(&mut worker.member);
+    }
     // Also after an error, so that the unfinished records go to other members at once.
     worker.member.close().await;
     worked
@@ -95,6 +99,12 @@ impl QueueWorker<'_> {
         while self.left > 0 && !self.member.signals.is_stopping {
             // Without a reader each further record would fail, until all have reached the delivery limit.
             check_stdout_is_open()?;
+            if let RecordHandler::Run(command) = &mut self.handler {
+                command.pause(&mut self.member).await;
+                if self.member.signals.is_stopping {
+                    break;
+                }
+            }
             let records = self.take(wait).await?;
             let is_assigned = !self.member.consumer.assignment().is_empty();
             if is_assigned {
@@ -102,9 +112,10 @@ impl QueueWorker<'_> {
                     warn(&warning);
                 }
             }
+            let is_holding = matches!(&self.handler, RecordHandler::Run(command) if command.holds_records());
             if let Some(drain) = &mut self.drain
                 && !self.member.signals.is_stopping
-                && drain.is_drained(records.is_empty() && is_assigned).await?
+                && drain.is_drained(records.is_empty() && is_assigned && !is_holding).await?
                 && !self.member.consumer.is_retrying()
             {
                 break;
@@ -112,7 +123,8 @@ impl QueueWorker<'_> {
             wait = if records.is_empty() { LONGEST_WAIT.min(wait * 2) } else { FIRST_WAIT };
             self.left -= records.len() as u64;
             match (&mut self.handler, records.first()) {
-                (_, None) => {}
+                (RecordHandler::Run(command), None) => command.release_if_due(&mut self.member).await,
+                (RecordHandler::Print(_), None) => {}
                 (RecordHandler::Print(printer), _) => {
                     printer.print(&records, &mut self.decoding, &mut self.member).await?
                 }

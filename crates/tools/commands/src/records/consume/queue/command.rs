@@ -13,6 +13,7 @@ use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::time::{Instant, sleep_until};
 
+use super::failures::{Backoff, FailureStreak, JobId, TRIAL_RUNS};
 use super::member::{QueueMember, renewal_interval, warn};
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::signals::StopSignal;
@@ -23,8 +24,6 @@ const SHELL: &str = "/bin/sh";
 const REJECTS: i32 = 65;
 /// The exit statuses of a shell for a program that cannot be executed, and for one that is not found.
 const CANNOT_RUN: [i32; 2] = [126, 127];
-/// The number of runs after which a command that has only failed counts as broken. Each failure uses up a delivery.
-const TRIAL_RUNS: u32 = 10;
 const KEY_VARIABLE: &str = "OTTLA_RECORD_KEY";
 /// The length of the longest key that is passed in a variable. Linux starts no program with one of 128 KiB.
 const MAX_KEY_BYTES: usize = 64 << 10;
@@ -36,8 +35,17 @@ pub struct RecordCommand<'a> {
     formatter: &'a RecordFormatter,
     /// The number of deliveries after which the group gives a record up, as it was at the start of the worker.
     pub delivery_limit: Option<i64>,
-    /// The number of runs so far; `None` once the command has accepted or rejected a record.
-    failed_runs: Option<u32>,
+    streak: FailureStreak,
+    /// The failed records that are not released yet.
+    held: Vec<FinishedRun>,
+    /// The time at which the locks of `held` and of the running record are next renewed.
+    renew_at: Instant,
+}
+
+/// A delivery for which the command has run.
+struct FinishedRun {
+    delivery: ShareRecord,
+    status: ExitStatus,
 }
 
 impl<'a> RecordCommand<'a> {
@@ -52,37 +60,41 @@ impl<'a> RecordCommand<'a> {
             let reason = String::from_utf8_lossy(&checked.stderr);
             return Err(CommandError::usage(format!("the command of --exec is invalid: {}", reason.trim())));
         }
-        Ok(RecordCommand { script, queue, formatter, delivery_limit: None, failed_runs: Some(0) })
+        let (streak, renew_at) = (FailureStreak::default(), Instant::now());
+        Ok(RecordCommand { script, queue, formatter, delivery_limit: None, streak, held: Vec::new(), renew_at })
     }
 
-    /// Runs the command for one record, and commits the acknowledgement that its exit status means.
+    /// Runs the command for one record, and commits the acknowledgement that its exit status means. The release of
+    /// a failed record comes later.
     pub async fn run(
         &mut self,
         delivery: &ShareRecord,
         decoded: &DecodedRecord,
         member: &mut QueueMember,
     ) -> Result<(), CommandError> {
-        let status = self.run_to_end(delivery, decoded, member).await?;
-        let acknowledgement = acknowledgement_for(status);
-        member.consumer.acknowledge(delivery, acknowledgement);
-        member.commit().await;
-        if acknowledgement != Acknowledgement::Accept {
-            let (record, count) = (&delivery.record, delivery.delivery_count);
-            let verb = match acknowledgement {
-                Acknowledgement::Reject => "rejected",
-                _ if self.delivery_limit == Some(i64::from(count)) => "gave up",
-                _ => "released",
-            };
-            let place = format!("offset {} of {}-{}", record.offset, record.topic, record.partition);
-            warn(&format!("{verb} {place} in delivery {count}: the command ended with {status}"));
+        let job = JobId::from(&delivery.record);
+        // A held record comes again if its lock was lost.
+        self.held.retain(|held| JobId::from(&held.delivery.record) != job);
+        if self.held.is_empty() {
+            self.renew_at = Instant::now() + renewal_interval(delivery);
         }
+        let status = self.run_to_end(delivery, decoded, member).await?;
+        let run = FinishedRun { delivery: delivery.clone(), status };
+        if acknowledgement_for(status) == Acknowledgement::Release {
+            self.streak.fail(job, delivery.delivery_count, Instant::now());
+            self.hold(run, member);
+        } else {
+            self.acknowledge(&run, member);
+            self.streak.succeed(self.held.iter().map(|held| JobId::from(&held.delivery.record)).collect());
+            self.release_held(member);
+        }
+        member.commit().await;
         if status.code().is_some_and(|code| CANNOT_RUN.contains(&code)) {
             let hint = "check the name and the permissions of each program in --exec";
             let message = format!("the command cannot be run ({status}), so this worker takes no further records");
             return Err(CommandError::failed(message).with_hint(Some(hint)));
         }
-        self.failed_runs = self.failed_runs.filter(|_| acknowledgement == Acknowledgement::Release).map(|n| n + 1);
-        if self.failed_runs == Some(TRIAL_RUNS) {
+        if self.streak.is_broken() {
             let hint = "repair the command before the next start, because each failure uses up a delivery of a record";
             let message =
                 format!("the command has failed in all its {TRIAL_RUNS} runs, so this worker takes no further records");
@@ -91,9 +103,90 @@ impl<'a> RecordCommand<'a> {
         Ok(())
     }
 
-    /// Starts the command and renews the lock of the record until it exits. A second signal kills the command.
+    /// Holds a failed record, unless that was its last delivery.
+    fn hold(&mut self, run: FinishedRun, member: &mut QueueMember) {
+        if self.is_last(&run.delivery) {
+            self.acknowledge(&run, member);
+        } else {
+            self.held.push(run);
+        }
+        if self.streak.backoff().is_some_and(|backoff| backoff.pauses_worker) {
+            // Other workers may be healthy, so only the record with the fewest deliveries left stays.
+            self.held.sort_by_key(|held| held.delivery.delivery_count);
+            let kept = self.held.pop();
+            self.release_held(member);
+            self.held.extend(kept);
+        }
+    }
+
+    fn is_last(&self, delivery: &ShareRecord) -> bool {
+        self.delivery_limit == Some(i64::from(delivery.delivery_count))
+    }
+
+    /// Queues the acknowledgement that the exit status means, with a warning unless it accepts the record.
+    fn acknowledge(&self, FinishedRun { delivery, status }: &FinishedRun, member: &mut QueueMember) {
+        let acknowledgement = acknowledgement_for(*status);
+        member.consumer.acknowledge(delivery, acknowledgement);
+        let verb = match acknowledgement {
+            Acknowledgement::Accept => return,
+            Acknowledgement::Reject => "rejected",
+            _ if self.is_last(delivery) => "gave up",
+            _ => "released",
+        };
+        let (record, count) = (&delivery.record, delivery.delivery_count);
+        let place = format!("offset {} of {}-{}", record.offset, record.topic, record.partition);
+        warn(&format!("{verb} {place} in delivery {count}: the command ended with {status}"));
+    }
+
+    /// Returns whether a failed record waits for its release.
+    pub fn holds_records(&self) -> bool {
+        !self.held.is_empty()
+    }
+
+    /// Waits after failures in a row, and renews the lock of the held record meanwhile. A signal ends the wait.
+    pub async fn pause(&mut self, member: &mut QueueMember) {
+        let is_due = |backoff: &Backoff| backoff.pauses_worker && Instant::now() < backoff.until;
+        let Some(Backoff { length, until, .. }) = self.streak.backoff().filter(is_due) else { return };
+        warn(&format!("pausing for {} s, because several records have failed in a row", length.as_secs()));
+        while !member.signals.is_stopping {
+            tokio::select! {
+                () = member.signals.next() => {}
+                () = sleep_until(until) => return,
+                () = sleep_until(self.renew_at), if !self.held.is_empty() => self.renew(None, member).await,
+            }
+        }
+    }
+
+    /// Releases the held records if their wait is over, and else keeps their locks. For a worker that gets no other.
+    pub async fn release_if_due(&mut self, member: &mut QueueMember) {
+        if self.held.is_empty() {
+            return;
+        }
+        if self.streak.backoff().is_none_or(|backoff| Instant::now() >= backoff.until) {
+            self.release_held(member);
+            member.commit().await;
+        } else if Instant::now() >= self.renew_at {
+            self.renew(None, member).await;
+        }
+    }
+
+    /// Releases the held records with the member's next commit.
+    pub fn release_held(&mut self, member: &mut QueueMember) {
+        for held in std::mem::take(&mut self.held) {
+            self.acknowledge(&held, member);
+        }
+    }
+
+    /// Renews the locks of the held records and of the `running` one.
+    async fn renew(&mut self, running: Option<&ShareRecord>, member: &mut QueueMember) {
+        let records: Vec<ShareRecord> = self.held.iter().map(|held| &held.delivery).chain(running).cloned().collect();
+        self.renew_at = Instant::now() + records.iter().map(renewal_interval).min().unwrap_or_default();
+        member.renew(&records).await;
+    }
+
+    /// Starts the command and renews the locks until it exits. A second signal kills the command.
     async fn run_to_end(
-        &self,
+        &mut self,
         delivery: &ShareRecord,
         decoded: &DecodedRecord,
         member: &mut QueueMember,
@@ -102,16 +195,13 @@ impl<'a> RecordCommand<'a> {
             self.command(delivery, decoded).and_then(|mut command| command.spawn()).map_err(cannot_start)?;
         let group = Pid::from_child(&child);
         let mut exited = tokio::task::spawn_blocking(move || child.wait());
-        let (mut has_warned, mut renew_at) = (false, Instant::now() + renewal_interval(delivery));
+        let mut has_warned = false;
         loop {
             tokio::select! {
                 biased;
                 status = &mut exited => return Ok(status.map_err(io::Error::other)??),
                 () = member.signals.next() => {}
-                () = sleep_until(renew_at) => {
-                    renew_at = Instant::now() + renewal_interval(delivery);
-                    member.renew(std::slice::from_ref(delivery)).await;
-                }
+                () = sleep_until(self.renew_at) => self.renew(Some(delivery), member).await,
             }
             if let Some(signal) = member.signals.repeated {
                 // Fails if the command has just exited.
