@@ -1,14 +1,18 @@
 //! Tests of `ottla group`, which lists, describes, resets and deletes groups, and of `ottla consume --group`, which
 //! continues after the last printed record.
 
+use std::io::Read;
+use std::process::Stdio;
 use std::thread;
 
 use harness::batch::{self, Identity, Record};
 use harness::connection::Connection;
 use harness::tools::{output_of, run};
 use harness::{Broker, unique};
+use rustix::process::Signal;
 use serde_json::Value;
 
+use crate::cli::queues::Running;
 use crate::cli::{json_lines, ottla};
 use crate::groups::member::Member;
 
@@ -46,6 +50,48 @@ fn a_group_continues_after_the_last_printed_record() {
         assert_eq!(output(&broker, &consume), "");
         let lag = lines(&broker, &["group", "lag", &group]);
         assert_eq!((&lag[0]["committed"], &lag[0]["end"], &lag[0]["lag"]), (&4.into(), &4.into(), &0.into()));
+    }
+}
+
+/// The output fits into the pipe or blocks it, and the reader stops in the middle of a line.
+#[test]
+fn a_group_commits_only_the_lines_that_have_left_the_pipe() {
+    let broker = Broker::start();
+    for (count, taken) in [(10, 3), (50_000, 3), (50_000, 20_000)] {
+        let (topic, group) = (unique("piped"), unique("readers"));
+        output(&broker, &["topic", "create", &topic, "--partitions", "2"]);
+        let all = Vec::from_iter((0..count).map(|number| format!("{number:09}\n")));
+        for (partition, half) in ["0", "1"].into_iter().zip(all.chunks(count / 2)) {
+            output_of(&mut ottla(&broker, &["produce", &topic, "-p", partition]), half.concat().as_bytes());
+        }
+        let consume = ["consume", &topic, "--group", &group];
+        let mut member = Running(ottla(&broker, &consume).stdout(Stdio::piped()).spawn().unwrap());
+        let mut read = vec![0; taken * 10 + 5];
+        member.0.stdout.take().unwrap().read_exact(&mut read).unwrap();
+        assert_eq!(member.exit_code(), Some(0));
+        let both = String::from_utf8(read[..taken * 10].to_vec()).unwrap() + &output(&broker, &consume);
+        let mut both = Vec::from_iter(both.split_inclusive('\n'));
+        both.sort_unstable();
+        assert!(both == all, "{} of {count} lines after a reader of {taken}", both.len());
+    }
+}
+
+#[test]
+fn a_group_commits_the_progress_of_a_slow_reader_and_no_more_at_a_signal() {
+    let broker = Broker::start();
+    for options in [&[][..], &["--follow"]] {
+        let (topic, group) = prepared(&broker);
+        let consume = ["consume", &topic, "--group", &group];
+        let mut member = Running(ottla(&broker, &consume).args(options).stdout(Stdio::piped()).spawn().unwrap());
+        let mut pipe = member.0.stdout.take().unwrap();
+        pipe.read_exact(&mut [0; "one\nt".len()]).unwrap();
+        let committed = || lines(&broker, &["group", "lag", &group]).first().and_then(|lag| lag["committed"].as_i64());
+        assert_eventually!(committed() > Some(0), "the line that was read is not committed");
+        assert_eq!(committed(), Some(1));
+        pipe.read_exact(&mut [0; "wo\n".len()]).unwrap();
+        member.signal(Signal::TERM);
+        assert_eq!(member.exit_code(), Some(0));
+        assert_eq!(output(&broker, &consume), "three\nfour\n");
     }
 }
 

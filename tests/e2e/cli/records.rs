@@ -1,7 +1,7 @@
 //! Tests that `ottla consume` finds records without taking others from a group, and that `ottla produce --input json`
 //! copies records exactly.
 
-use harness::batch::Record;
+use harness::batch::{self, Identity, Record};
 use harness::connection::Connection;
 use harness::tools::{output_of, run};
 use harness::{Broker, unique};
@@ -109,8 +109,76 @@ fn the_last_records_are_counted_without_markers_and_aborted_records() {
     writer.write("t", 0, &vec![Record::of("aborted"); 20]);
     writer.abort();
     let last = |options: &[&str]| output(&broker, &[&["consume", "t", "--from"], options].concat());
-    assert_eq!(last(&["-1"]), "aborted\n");
+    assert_eq!(last(&["-1", "--read-uncommitted"]), "aborted\n");
     for (count, expected) in [("-0", ""), ("-1", "c\n"), ("-2", "b\nc\n"), ("-3", "a\nb\nc\n"), ("-4", "a\nb\nc\n")] {
-        assert_eq!(last(&[count, "--read-committed"]), expected, "{count}");
+        assert_eq!(last(&[count]), expected, "{count}");
     }
+}
+
+/// Returns a broker whose topic `t` has an aborted and a committed transaction, then at offset 4 the open one of the
+/// returned writer, and a plain record behind it. Only the last two are later than the time 2000.
+fn with_open_transaction() -> (Broker, Writer) {
+    let broker = Broker::own(&[]);
+    let mut connection = Connection::open(&broker);
+    connection.create_topic_with("t", 1, &[("retention.ms", "-1")]);
+    let mut writer = Writer::start(&broker, "shop", 600_000);
+    writer.write_at(Some(1_000), "t", 0, &[Record::of("aborted")]);
+    writer.abort();
+    writer.write_at(Some(1_000), "t", 0, &[Record::of("committed")]);
+    writer.commit();
+    writer.write("t", 0, &[Record::of("open")]);
+    connection.produce("t", 0, batch::encode(Identity::NONE, &[Record::of("plain")])).unwrap();
+    (broker, writer)
+}
+
+#[test]
+fn an_open_transaction_is_named_if_it_holds_back_wanted_records() {
+    let (broker, mut writer) = with_open_transaction();
+    let rows = [
+        ("", 1, "committed\n", true),
+        ("--read-committed", 1, "committed\n", true),
+        ("--from -1", 1, "committed\n", true),
+        ("--from 5", 1, "", true),
+        ("--group readers", 0, "committed\n", true),
+        ("--max 1", 0, "committed\n", false),
+        ("--until @2000", 0, "committed\n", false),
+        ("--from end", 0, "", false),
+        ("--read-uncommitted", 0, "aborted\ncommitted\nopen\nplain\n", false),
+        ("--read-uncommitted --group all", 0, "aborted\ncommitted\nopen\nplain\n", false),
+    ];
+    // Side by side, because most of them wait for the transaction.
+    std::thread::scope(|scope| {
+        for (options, code, printed, is_named) in rows {
+            let mut command = ottla(&broker, &["consume", "t"]);
+            scope.spawn(move || {
+                let ended = run(command.args(options.split_whitespace()), b"");
+                let [stdout, stderr] = [ended.stdout, ended.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+                let named = stderr.contains("the open transaction of `shop` holds back offsets 4 to 5 of");
+                assert_eq!(
+                    (ended.status.code(), &*stdout, named),
+                    (Some(code), printed, is_named),
+                    "{options}: {stderr}"
+                );
+            });
+        }
+    });
+    writer.commit();
+    assert_eq!(output(&broker, &["consume", "t", "--group", "readers"]), "open\nplain\n");
+}
+
+#[test]
+fn a_transaction_that_ends_soon_is_awaited_and_a_later_one_is_not() {
+    let (broker, mut writer) = with_open_transaction();
+    let printed = std::thread::scope(|scope| {
+        let command = scope.spawn(|| output(&broker, &["consume", "t"]));
+        // Time itself is tested: a transaction is nearly always open, and each lasts half a second.
+        while !command.is_finished() {
+            let began = std::time::Instant::now();
+            testkit::wait_until("the transaction is due", || began.elapsed().as_millis() >= 500);
+            writer.commit();
+            writer.write("t", 0, &[Record::of("later")]);
+        }
+        command.join().unwrap()
+    });
+    assert!(printed.starts_with("committed\nopen\nplain\n"), "{printed}");
 }

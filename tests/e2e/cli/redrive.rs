@@ -98,7 +98,7 @@ fn jobs_come_back_unchanged_at_each_incident() {
 
 #[test]
 fn a_killed_redrive_continues_without_doubles() {
-    for (isolation, option) in [("read_uncommitted", ""), ("read_committed", " --read-committed")] {
+    for (isolation, option) in [("read_uncommitted", " --read-uncommitted"), ("read_committed", "")] {
         let queue = Queue::new(&[]);
         queue.run(&format!("config alter --group workers --set share.isolation.level={isolation}"));
         let values = sorted((0..3_500).map(|index| index.to_string()));
@@ -121,7 +121,7 @@ fn a_killed_redrive_continues_without_doubles() {
 /// The refusal aborts a transaction with jobs, which only a queue with `read_uncommitted` gets.
 #[test]
 fn a_refused_job_does_not_multiply_the_others() {
-    for (isolation, option) in [("read_uncommitted", ""), ("read_committed", " --read-committed")] {
+    for (isolation, option) in [("read_uncommitted", " --read-uncommitted"), ("read_committed", "")] {
         let queue = Queue::new(&[]);
         queue.run(&format!("config alter --group workers --set share.isolation.level={isolation}"));
         queue.run("topic alter jobs --set max.message.bytes=1000");

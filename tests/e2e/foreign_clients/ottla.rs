@@ -42,8 +42,8 @@ pub fn call(bootstrap: &str, job: &Value) -> Reply {
         "consume" => Reply::Ok(read(bootstrap, topic, &[])),
         "tail" => {
             let count = job["count"].to_string();
-            let committed = if job["committed"] == true { &["--read-committed"][..] } else { &[] };
-            Reply::Ok(read(bootstrap, topic, &[&["--follow", "--max", &count], committed].concat()))
+            let isolation = if job["committed"] == true { "--read-committed" } else { "--read-uncommitted" };
+            Reply::Ok(read(bootstrap, topic, &["--follow", "--max", &count, isolation]))
         }
         "list_topics" => {
             Reply::Ok(json_lines(own(&["topic", "list", "--json"])).map(|line| line["name"].clone()).collect())

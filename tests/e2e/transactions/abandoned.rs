@@ -93,7 +93,7 @@ fn a_lost_index_of_aborted_transactions_is_rebuilt() {
         broker.start_again();
         let consumed = |options: &[&str]| output_of(&mut ottla(&broker, &[&["consume", "t"], options].concat()), b"");
         assert_eq!(consumed(&["--read-committed"]), b"", "removed: {is_removed}");
-        assert_eq!(consumed(&[]), b"in doubt\n");
+        assert_eq!(consumed(&["--read-uncommitted"]), b"in doubt\n");
         assert_eq!(std::fs::read(&index).unwrap(), wanted);
     }
 }

@@ -75,6 +75,8 @@ pub struct GroupConsumer {
     queued: BTreeMap<TopicPartition, Offset>,
     /// The revoked partitions that return no records, but whose offsets can still be committed.
     held: Vec<TopicPartition>,
+    /// The offset of the first record that the caller has not finished, for each partition that has one.
+    commit_limits: BTreeMap<TopicPartition, Offset>,
     member: Option<JoinHandle<()>>,
 }
 
@@ -94,7 +96,8 @@ impl GroupConsumer {
             tokio::spawn(offset_committer::remind(Arc::clone(&shared), interval));
         }
         let consumer = client.consumer(config.consumer.clone());
-        GroupConsumer { consumer, config, shared, queued: BTreeMap::new(), held: Vec::new(), member: Some(member) }
+        let (queued, commit_limits) = (BTreeMap::new(), BTreeMap::new());
+        GroupConsumer { consumer, config, shared, queued, held: Vec::new(), commit_limits, member: Some(member) }
     }
 
     /// Subscribes the member to these topics instead of the earlier ones. Without topics the member leaves the group.
@@ -243,6 +246,7 @@ impl GroupConsumer {
         self.consumer.remove(partitions);
         partitions.iter().for_each(|partition| {
             self.queued.remove(partition);
+            self.commit_limits.remove(partition);
         });
         self.held.clear();
     }
@@ -261,7 +265,10 @@ impl GroupConsumer {
         let wanted: Option<std::collections::HashSet<&TopicPartition>> = of.map(|of| of.iter().collect());
         let is_wanted = |partition: &TopicPartition| wanted.as_ref().is_none_or(|wanted| wanted.contains(partition));
         let known = self.consumer.known_positions();
-        let known = known.filter(|(partition, _)| is_wanted(partition));
+        let known = known.filter(|(partition, _)| is_wanted(partition)).map(|(partition, at)| {
+            let offset = self.commit_limits.get(&partition).map_or(at.offset, |&limit| at.offset.min(limit));
+            (partition, CommittedOffset { offset, ..at })
+        });
         let changed: Vec<_> = self.shared.with_state(|state| {
             let is_changed = |(partition, at): &(TopicPartition, CommittedOffset)| {
                 self.queued.get(partition) != Some(&at.offset) || state.is_uncommitted(partition)
@@ -270,6 +277,18 @@ impl GroupConsumer {
         });
         self.queued.extend(changed.iter().map(|(partition, at)| (partition.clone(), at.offset)));
         changed
+    }
+
+    /// Keeps later commits of positions from passing records that were returned but are not finished. `limits` has the
+    /// offset of the first such record of each partition, and replaces the earlier limits.
+    ///
+    /// A change of the limits shows that the caller makes progress, so it counts as a call for
+    /// [`GroupConfig::max_poll_interval`].
+    pub fn limit_commits(&mut self, limits: BTreeMap<TopicPartition, Offset>) {
+        if limits != self.commit_limits {
+            self.shared.polls.fetch_add(1, Ordering::Relaxed);
+            self.commit_limits = limits;
+        }
     }
 
     /// Commits the positions of all partitions, which are the offsets of the next records to return, and waits until

@@ -692,7 +692,7 @@ fn a_topic_whose_deletion_is_lost_has_its_offsets_and_the_end_of_its_transaction
     let mut writer = Writer::start(&node, "writer", 600_000);
     writer.write("gone", 0, &[Record::of("read"), Record::of("committed")]);
     succeed(&node, "group reset readers --topic gone --to-earliest --execute");
-    assert!(said(&node, "consume gone --group readers --max 1").contains("read\n"));
+    assert!(said(&node, "consume gone --group readers --max 1 --read-uncommitted").contains("read\n"));
     back_up(&node);
     succeed(&node, "topic delete gone");
     assert_eq!(writer.end(true), "None");

@@ -201,8 +201,8 @@ fn transactions_keep_their_results_on_a_new_replica_if_their_markers_are_given_u
     damage(nodes.node(1), &topic, 3..7);
     on(nodes.node(1), &format!("topic alter {topic} {ALLOW}"));
     until("the records are given up", || has_logged(nodes.node(1), &["given up", "3 to 6"]));
-    let records = on(nodes.node(1), &format!("consume {topic} --read-committed"));
-    assert_eq!(Vec::from_iter(records.iter().map(|one| &one["value"])), ["a", "b", "c"]);
+    let (_, said) = ended(nodes.node(1), &["consume", &topic]);
+    assert!(said.starts_with("a\nb\nc\nerror: the open transaction of `open`"), "{said}");
 
     nodes.add(Broker::own(&["--join", &nodes.addresses()]));
     on(nodes.node(1), &format!("topic replicas 2 {topic}"));

@@ -56,7 +56,7 @@ fn an_only_replica_serves_the_rest_and_reports_the_loss_until_the_operator_accep
         node.start_again();
         assert!(checked(node).contains("2 damaged segments"));
         for topic in &topics {
-            assert_eq!(on(node, &format!("consume {topic}")).len(), 3);
+            assert_eq!(on(node, &format!("consume {topic} --read-uncommitted")).len(), 3);
             let response =
                 Connection::open(node).call(FETCH, &fetch_request(topic, 0, 0, 1 << 20).with_isolation_level(1));
             assert_eq!(response.responses[0].partitions[0].error_code, ErrorCode::CORRUPT_MESSAGE.0);
@@ -109,7 +109,7 @@ fn a_new_replica_copies_a_gap_only_with_the_markers_of_its_repair() {
     nodes.add(Broker::own(&[&options(&SCRUBBING)[..], &["--join", &nodes.addresses()]].concat()));
     on(nodes.node(1), &format!("topic replicas 2 {topic} --no-wait"));
     until("the follower stops", || has_logged(nodes.node(2), &[&topic, "CORRUPT_MESSAGE"]));
-    assert_eq!(on(nodes.node(1), &format!("consume {topic}")).len(), 3);
+    assert_eq!(on(nodes.node(1), &format!("consume {topic} --read-uncommitted")).len(), 3);
     on(nodes.node(1), &format!("topic alter {topic} {ALLOW}"));
     nodes.until_in_sync(&topic);
     nodes.assert_equal_logs(&topic);

@@ -88,7 +88,7 @@ fn read_committed_skips_a_transaction_whose_abort_is_in_a_later_segment() {
     aborts.abort();
     await_status(&broker, "t", "earliest_local", 7);
     let check = |broker: &Broker| {
-        assert_reads(broker, "t", 0..5);
+        assert_reads(broker, "t --read-uncommitted", 0..5);
         assert_reads(broker, "t --read-committed", [0, 2, 4]);
         assert_reads(broker, "t --read-committed --from 3", [4]);
     };

@@ -5,6 +5,7 @@ mod decoding;
 mod format;
 mod group;
 mod last_records;
+mod open_transactions;
 mod queue;
 mod search;
 mod stdout_writer;
@@ -12,15 +13,17 @@ mod stdout_writer;
 use std::io::{self, BufWriter, Write};
 
 use admin::records::start_position::StartPosition;
-use client::{ConsumerConfig, Isolation, PartitionIndex, Reset, Start, TopicPartition};
+use client::{Admin, ConsumerConfig, PartitionIndex, Reset, Start, TopicPartition};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::output::OutputFormat;
 pub use args::ConsumeArgs;
 use decoding::RecordDecoding;
+use open_transactions::HeldBack;
 
 /// Prints records of the topics until the end of the partitions, the largest number of records, or Ctrl-C.
+/// Without a group, fails at the end if an open transaction has held records back.
 pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let (formatter, mut search) = (args.formatter(output)?, args.search()?);
     let mut partitions: Vec<PartitionIndex> = args.partition.iter().copied().map(PartitionIndex).collect();
@@ -32,12 +35,13 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
     if let Some(name) = &args.queue {
         return queue::run(&args, name, &formatter, connect).await;
     }
-    let isolation = if args.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
+    let isolation = args.isolation();
     let config = ConsumerConfig { until_end: !args.follow, reset: Reset::Fail, isolation, ..ConsumerConfig::default() };
     let (client, registry) = connect.client_and_registry().await?;
     let mut decoding = RecordDecoding::new(args.decoding(&formatter), registry);
     let mut consumer = client.consumer(config);
     let partitions = (!partitions.is_empty()).then_some(&*partitions);
+    let held = wait_for_transactions(&client.admin(), partitions, &args).await?;
     for topic in &args.topics {
         match args.from {
             StartPosition::At(start) => consumer.assign(topic, partitions, start).await?,
@@ -72,5 +76,38 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
     }
     out.flush()?;
     search.report("");
-    Ok(())
+    if args.max == Some(search.matched()) {
+        return Ok(());
+    }
+    // A partition that `--until` has ended has no position.
+    let unread = |held: HeldBack| consumer.position(&held.partition).and_then(|position| held.after(position));
+    let unread: Vec<HeldBack> = held.into_iter().filter_map(unread).collect();
+    open_transactions::require_none(&client.admin(), &unread).await
+}
+
+/// Waits briefly for the open transactions in the `chosen` partitions of the topics, or in all of them. Returns what
+/// they still hold back, and fails if the offset of `--from` lies in it.
+async fn wait_for_transactions(
+    admin: &Admin,
+    chosen: Option<&[PartitionIndex]>,
+    args: &ConsumeArgs,
+) -> Result<Vec<HeldBack>, CommandError> {
+    if matches!(args.from, StartPosition::At(Start::End) | StartPosition::Last(0)) {
+        return Ok(Vec::new());
+    }
+    let (topics, mut partitions) = (Vec::from_iter(args.topics.iter().map(String::as_str)), Vec::new());
+    // The assignment reports a topic or partition that doesn't exist.
+    for (topic, described) in admin.describe_topics(&topics).await? {
+        let indexes = described.iter().flat_map(|described| &described.partitions).map(|partition| partition.index);
+        let indexes = indexes.filter(|index| chosen.is_none_or(|chosen| chosen.contains(index)));
+        partitions.extend(indexes.map(|partition| TopicPartition { topic: topic.clone(), partition }));
+    }
+    let held = open_transactions::wait_for_end(admin, &partitions, args).await?;
+    // The consumer would say that the partition has no such offset.
+    if let StartPosition::At(Start::Offset(start)) = args.from
+        && held.iter().any(|held| held.offsets.start < start && start <= held.offsets.end)
+    {
+        open_transactions::require_none(admin, &held).await?;
+    }
+    Ok(held)
 }

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 
 use admin::datetime::parse_or_ago;
 use admin::records::start_position::{StartPosition, read_from};
-use client::Acknowledgement;
+use client::{Acknowledgement, Isolation};
 
 use super::decoding::{DecodingMode, DecodingPlan};
 use super::format::{RecordFormat, RecordFormatter, RecordPart};
@@ -33,6 +33,9 @@ Examples:
   ottla consume jobs --queue workers                     unfinished records of a queue, which are then accepted
   ottla consume jobs --queue workers -f --exec ./work.sh
 
+Records of aborted transactions are skipped. Without --follow, the command waits up to 3 s for open transactions, and
+names those that still hold records back. It then exits with 1, or with 0 if a group gets these records in its next run.
+
 With --exec, the command gets the value on stdin (with another --format, that line) and the variables
 OTTLA_RECORD_QUEUE, _TOPIC, _PARTITION, _OFFSET, _TIMESTAMP, _KEY and _DELIVERY_COUNT.";
 
@@ -43,7 +46,7 @@ pub struct ConsumeArgs {
     /// Topics to read
     #[arg(required = true, value_name = "TOPIC")]
     pub topics: Vec<String>,
-    /// Read as a member of this group, which shares the partitions, and commit the offsets of printed records
+    /// Read as a member of this group, which shares the partitions, and commit each record once its line has been read
     #[arg(short, long, value_name = "GROUP")]
     pub group: Option<String>,
     /// Protocol by which the group distributes the partitions
@@ -54,13 +57,13 @@ pub struct ConsumeArgs {
     pub instance_id: Option<String>,
     /// Take records as a member of this share group, which gives each record to one member at a time; without --follow,
     /// until all records are finished. The group's configs decide where it begins and whether it reads committed
-    #[arg(short, long, value_name = "GROUP", conflicts_with_all = ["group", "partition", "from", "read_committed"])]
+    #[arg(short, long, value_name = "GROUP", conflicts_with_all = ["group", "partition", "from"])]
     pub queue: Option<String>,
     /// The acknowledgement that a record of the queue gets once it is printed
     #[arg(long, value_enum, value_name = "HOW", default_value_t = AckArg::Accept, requires = "queue")]
     pub ack: AckArg,
     /// Run this shell command for each record of the queue, instead of printing it: exit status 0 accepts the record,
-    /// 65 rejects it, any other releases it for a retry
+    /// 65 rejects it, any other releases it for a retry. Failures in a row pause the worker, for up to a minute
     #[arg(long, value_name = "COMMAND", requires = "queue", conflicts_with = "ack")]
     pub exec: Option<String>,
     /// Read only this partition; can be repeated
@@ -78,9 +81,12 @@ pub struct ConsumeArgs {
     /// Wait for more records at the end of the partitions
     #[arg(short, long)]
     pub follow: bool,
-    /// Skip records of aborted transactions, and wait for open transactions to end
-    #[arg(long)]
-    pub read_committed: bool,
+    /// Also print records of aborted and open transactions
+    #[arg(long, conflicts_with = "queue")]
+    read_uncommitted: bool,
+    /// Print no records of aborted and open transactions; this is the default
+    #[arg(long, conflicts_with_all = ["queue", "read_uncommitted"])]
+    read_committed: bool,
     /// Stop after N printed records
     #[arg(short = 'n', long, value_name = "N")]
     pub max: Option<u64>,
@@ -153,6 +159,11 @@ impl From<AckArg> for Acknowledgement {
 }
 
 impl ConsumeArgs {
+    /// Returns the isolation level of a reader that is not in a share group.
+    pub fn isolation(&self) -> Isolation {
+        if self.read_uncommitted { Isolation::ReadUncommitted } else { Isolation::ReadCommitted }
+    }
+
     /// Returns the writer of records in the format that the options select.
     pub fn formatter(&self, output: OutputFormat) -> Result<RecordFormatter, CommandError> {
         let format = match (output.json, self.keys) {

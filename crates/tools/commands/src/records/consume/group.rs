@@ -1,26 +1,28 @@
-//! `ottla consume --group`: reads as a member of a group, and commits the offsets of printed records.
+//! `ottla consume --group`: reads as a member of a group, and commits the records whose lines were read.
+
+mod output;
 
 use std::collections::HashMap;
 use std::time::Duration;
 
+use admin::escape::{KeptControlChars, escaped};
 use admin::records::start_position::StartPosition;
 use client::{
     Admin, AnyGroup, Assignor, Client, ConsumerConfig, ConsumerRecord, GroupConfig, GroupConsumer, GroupEvent,
-    GroupProtocol, Isolation, Offset, OffsetSpec, Reset, Start, TopicPartition,
+    GroupProtocol, Offset, OffsetSpec, Reset, Start, TopicPartition,
 };
-use tokio::time::{Instant, timeout_at};
+use tokio::time::timeout;
 
 use super::args::{ConsumeArgs, GroupProtocolArg};
 use super::decoding::RecordDecoding;
 use super::format::RecordFormatter;
+use super::open_transactions::{self, HeldBack};
 use super::search::RecordSearch;
-use super::stdout_writer::{BUFFER_BYTES, StdoutWriter};
+use super::stdout_writer::check_stdout_is_open;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::connection::options::ConnectionArgs;
-use crate::input::signals::SignalListener;
+use output::{COMMIT_INTERVAL, GroupOutput};
 
-/// The time between two commits of the offsets of printed records.
-const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest time that the command waits at its end for the member to commit its last offsets and leave the group.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -38,31 +40,29 @@ pub async fn run(
     let topics: Vec<&str> = args.topics.iter().map(String::as_str).collect();
     require_topics(&client, &topics).await?;
     // A signal after the join must not end the process before the member has left the group.
-    let mut signals = SignalListener::listen()?;
+    let out = GroupOutput::start(formatter)?;
     consumer.subscribe(&topics);
     let mut reader = GroupConsumeState {
-        out: StdoutWriter::start(),
+        out,
         search,
         decoding: RecordDecoding::new(args.decoding(formatter), registry),
-        max: args.max.unwrap_or(u64::MAX),
-        ends: (!args.follow).then(HashMap::new),
+        ends: HashMap::new(),
+        held: Vec::new(),
         admin: client.admin(),
-        isolation: isolation(args),
-        last_commit: Instant::now(),
-        formatter,
+        args,
     };
-    let read = reader.read(&mut consumer, &mut signals).await;
-    let flushed = match read {
-        Ok(()) => flush(&mut reader.out, &mut signals).await,
+    let drained = match reader.read(&mut consumer).await {
+        Ok(()) => reader.out.drain(&mut consumer).await,
         Err(error) => Err(share_group_error(&error, &reader.admin, name).await.unwrap_or(error)),
     };
-    let finished = match flushed {
-        // Offsets of records that weren't printed are not committed.
-        Ok(()) => consumer.commit().await.or_else(ignore_not_member).map_err(CommandError::from),
-        failed => failed,
+    let finished = match drained {
+        // Another error may have come between the reading of a record and its line.
+        Err(error) if error.kind() != CommandFailureKind::Quiet => Err(error),
+        drained => reader.out.commit(&mut consumer).await.map_err(CommandError::from).and(drained),
     };
-    if finished.is_ok() {
-        reader.search.report("; the group has committed all that were read");
+    if let Ok(is_all_read) = finished {
+        reader.search.report(if is_all_read { "; the group has committed all that were read" } else { "" });
+        reader.warn_of_open_transactions(&consumer).await;
     }
     // The member leaves even after an error, so that its partitions go to others at once.
     let closed = consumer.close(CLOSE_TIMEOUT).await;
@@ -80,22 +80,6 @@ async fn share_group_error(error: &CommandError, admin: &Admin, name: &str) -> O
     })
 }
 
-/// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which
-/// lines were written.
-async fn flush(out: &mut StdoutWriter, signals: &mut SignalListener) -> Result<(), CommandError> {
-    tokio::select! {
-        biased;
-        flushed = out.flush() => flushed,
-        () = signals.next() => Err(CommandError::failed("interrupted while standard output was blocked")),
-    }
-}
-
-/// Returns `Ok` if a commit failed only because the member no longer has one of the partitions, so that it need not
-/// commit the offset of that partition.
-fn ignore_not_member(error: client::GroupError) -> Result<(), client::GroupError> {
-    if matches!(error, client::GroupError::NotOwned { .. }) { Ok(()) } else { Err(error) }
-}
-
 /// Fails if a topic doesn't exist. A group could wait for it, but a user has probably mistyped its name. Also fails if
 /// the restore of a topic is unfinished, for which the member would wait without saying why.
 async fn require_topics(client: &Client, topics: &[&str]) -> Result<(), CommandError> {
@@ -108,10 +92,6 @@ async fn require_topics(client: &Client, topics: &[&str]) -> Result<(), CommandE
         return Err(error.with_hint(Some("wait for `ottla restore`, or run it again to continue")));
     }
     Ok(())
-}
-
-fn isolation(args: &ConsumeArgs) -> Isolation {
-    if args.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
 }
 
 fn config(args: &ConsumeArgs, name: &str) -> Result<GroupConfig, CommandError> {
@@ -131,36 +111,34 @@ fn config(args: &ConsumeArgs, name: &str) -> Result<GroupConfig, CommandError> {
         },
         instance_id: args.instance_id.clone(),
         assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
-        // Offsets are committed after the records are printed, not when they are read.
+        // Offsets are committed when the lines are read, not when the records arrive.
         auto_commit: None,
-        consumer: ConsumerConfig { reset, isolation: isolation(args), ..ConsumerConfig::default() },
+        consumer: ConsumerConfig { reset, isolation: args.isolation(), ..ConsumerConfig::default() },
         ..GroupConfig::new(name)
     })
 }
 
 /// The state of `ottla consume --group` while it reads.
 struct GroupConsumeState<'a> {
-    out: StdoutWriter,
+    out: GroupOutput<'a>,
     search: RecordSearch,
     decoding: RecordDecoding,
-    /// The number of printed records after which to stop (`--max`).
-    max: u64,
-    /// The offset at which to stop in each assigned partition; `None` with `--follow`.
-    ends: Option<HashMap<TopicPartition, Offset>>,
+    /// The offset at which to stop in each assigned partition; empty with `--follow`.
+    ends: HashMap<TopicPartition, Offset>,
+    /// The offsets behind `ends` that open transactions hold back.
+    held: Vec<HeldBack>,
     admin: Admin,
-    isolation: Isolation,
-    last_commit: Instant,
-    formatter: &'a RecordFormatter,
+    args: &'a ConsumeArgs,
 }
 
 impl GroupConsumeState<'_> {
     /// Prints records until the end of the partitions, the largest number of records, or a signal.
-    async fn read(&mut self, consumer: &mut GroupConsumer, signals: &mut SignalListener) -> Result<(), CommandError> {
-        while self.search.matched() < self.max {
+    async fn read(&mut self, consumer: &mut GroupConsumer) -> Result<(), CommandError> {
+        while !self.stops_early() {
             if let Some(record) = consumer.next_now() {
-                self.print(&record).await?;
-                if self.out.formatted.len() >= BUFFER_BYTES {
-                    flush(&mut self.out, signals).await?;
+                self.print(record).await?;
+                if self.out.is_full() {
+                    self.out.flush(consumer).await?;
                 }
                 continue;
             }
@@ -168,19 +146,15 @@ impl GroupConsumeState<'_> {
                 break;
             }
             // No record is waiting, so this is the time to show the earlier ones.
-            flush(&mut self.out, signals).await?;
-            if self.last_commit.elapsed() >= COMMIT_INTERVAL {
-                // After the flush above, so that the commit covers only printed records.
-                self.last_commit = Instant::now();
-                consumer.commit_async();
-            }
-            let wake = Instant::now() + COMMIT_INTERVAL;
+            self.out.flush(consumer).await?;
             let event = tokio::select! {
-                () = signals.next() => return Ok(()),
-                event = timeout_at(wake, consumer.next()) => event,
+                () = self.out.stop.next() => break,
+                event = timeout(COMMIT_INTERVAL, consumer.next()) => event,
             };
-            if let Ok(event) = event {
-                self.handle(event?, consumer, signals).await?;
+            match event {
+                Ok(event) => self.handle(event?, consumer).await?,
+                // A member without a reader would keep its partitions until its next write.
+                Err(_) => check_stdout_is_open()?,
             }
         }
         Ok(())
@@ -188,30 +162,29 @@ impl GroupConsumeState<'_> {
 
     /// Prints a record, looks up the ends of new partitions, or commits the offsets of partitions that the member gives
     /// up.
-    async fn handle(
-        &mut self,
-        event: GroupEvent,
-        consumer: &mut GroupConsumer,
-        signals: &mut SignalListener,
-    ) -> Result<(), CommandError> {
+    async fn handle(&mut self, event: GroupEvent, consumer: &mut GroupConsumer) -> Result<(), CommandError> {
         match event {
-            GroupEvent::Record(record) => self.print(&record).await?,
+            GroupEvent::Record(record) => self.print(record).await?,
+            GroupEvent::Assigned(_) if self.args.follow => {}
             GroupEvent::Assigned(partitions) => {
-                if let Some(ends) = &mut self.ends {
-                    let specs: Vec<_> =
-                        partitions.into_iter().map(|partition| (partition, OffsetSpec::Latest)).collect();
-                    for (partition, found) in self.admin.list_offsets_as(&specs, self.isolation).await? {
-                        ends.insert(partition, found?.offset.unwrap_or_default());
-                    }
+                tokio::select! {
+                    () = self.out.stop.next() => return Ok(()),
+                    held = open_transactions::wait_for_end(&self.admin, &partitions, self.args) => self.held.extend(held?),
                 }
+                let ends =
+                    open_transactions::look_up(&self.admin, &partitions, OffsetSpec::Latest, self.args.isolation());
+                self.ends.extend(ends.await?);
             }
-            // The next call gives the partitions up, so their records are printed and committed now.
+            // The next call gives the partitions up. Their next member would repeat the lines that are unread by then.
             GroupEvent::Revoked(partitions) => {
-                flush(&mut self.out, signals).await?;
-                if let Err(error) = consumer.commit().await.or_else(ignore_not_member) {
+                self.out.drain(consumer).await?;
+                if let Err(error) = self.out.commit(consumer).await {
                     tracing::warn!(%error, "cannot commit offsets: the next reader of these partitions gets some records again");
                 }
-                self.forget(&partitions);
+                // After a signal there is no next call, and the last commit still needs the unread lines.
+                if !self.out.stop.is_requested() {
+                    self.forget(&partitions);
+                }
             }
             // No commit: another member may have read on already.
             GroupEvent::Lost(partitions) => self.forget(&partitions),
@@ -219,29 +192,45 @@ impl GroupConsumeState<'_> {
         Ok(())
     }
 
-    async fn print(&mut self, record: &ConsumerRecord) -> Result<(), CommandError> {
-        if let Some(decoded) = self.search.take(record, &mut self.decoding).await? {
-            self.formatter.write(&mut self.out.formatted, record, &decoded)?;
+    async fn print(&mut self, record: ConsumerRecord) -> Result<(), CommandError> {
+        match self.search.take(&record, &mut self.decoding).await? {
+            Some(decoded) => self.out.print(record, &decoded),
+            None => Ok(()),
         }
-        Ok(())
     }
 
-    /// Drops the stored end offsets of partitions that the member no longer has.
+    /// Drops what is stored about partitions that the member no longer has.
     fn forget(&mut self, partitions: &[TopicPartition]) {
-        if let Some(ends) = &mut self.ends {
-            partitions.iter().for_each(|partition| {
-                ends.remove(partition);
-            });
-        }
+        self.ends.retain(|partition, _| !partitions.contains(partition));
+        self.held.retain(|held| !partitions.contains(&held.partition));
+        self.out.forget(partitions);
+    }
+
+    /// Returns whether `--max` or a signal ends the command.
+    fn stops_early(&self) -> bool {
+        self.args.max == Some(self.search.matched()) || self.out.stop.is_requested()
     }
 
     /// Returns whether all records are printed that the partitions had when they were assigned. Returns `false` without
     /// partitions, for which the member waits.
     fn is_at_end(&self, consumer: &GroupConsumer) -> bool {
-        let Some(ends) = &self.ends else { return false };
         let is_read = |(partition, end): (&TopicPartition, &Offset)| {
             consumer.position(partition).is_some_and(|position| position >= *end)
         };
-        !ends.is_empty() && ends.iter().all(is_read)
+        !self.ends.is_empty() && self.ends.iter().all(is_read)
+    }
+
+    /// Names the transactions at which the member has stopped. They are no failure, because the group's offsets stay
+    /// before them.
+    async fn warn_of_open_transactions(&mut self, consumer: &GroupConsumer) {
+        if self.stops_early() {
+            return;
+        }
+        let unread = |held: HeldBack| consumer.position(&held.partition).and_then(|position| held.after(position));
+        let unread: Vec<HeldBack> = self.held.drain(..).filter_map(unread).collect();
+        for text in open_transactions::describe(&self.admin, &unread).await {
+            let text = escaped(text.as_bytes(), KeptControlChars::Nothing);
+            tracing::warn!("{text}; the group continues there when the transaction has ended");
+        }
     }
 }

@@ -1,11 +1,13 @@
 //! Standard output for members of groups, whose heartbeats must continue while the reader of the output is slow.
 
-use std::io::{self, Write};
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{FileType, fstat};
+use rustix::io::retry_on_intr;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::command_error::CommandError;
@@ -14,6 +16,11 @@ use crate::command_error::CommandError;
 pub const BUFFER_BYTES: usize = 256 << 10;
 /// The number of bytes after which the writing thread reports its progress: the capacity of a pipe.
 const STEP_BYTES: usize = 64 << 10;
+/// The first and the longest time between two checks how much the reader of a pipe has read. No event reports that.
+pub const FIRST_CHECK: Duration = Duration::from_millis(1);
+pub const LONGEST_CHECK: Duration = Duration::from_millis(50);
+/// The time that the reader gets after a signal for the lines that are under way. Their records come again otherwise.
+pub const GRACE: Duration = Duration::from_secs(1);
 
 /// Standard output, written by a separate thread.
 pub struct StdoutWriter {
@@ -41,13 +48,9 @@ impl StdoutWriter {
         let progress = OutputProgress { written: Arc::default(), is_pipe };
         let written = Arc::clone(&progress.written);
         std::thread::spawn(move || {
-            let mut out = io::stdout().lock();
+            let out = io::stdout().lock();
             while let Some((mut formatted, done)) = requests.blocking_recv() {
-                let outcome = formatted.chunks(STEP_BYTES).try_for_each(|step| {
-                    out.write_all(step).and_then(|()| out.flush())?;
-                    written.fetch_add(step.len() as u64, Ordering::Release);
-                    Ok(())
-                });
+                let outcome = write_counted(&out, &formatted, &written);
                 formatted.clear();
                 // After a signal the receiver is gone.
                 let _ = done.send(outcome.map(|()| formatted));
@@ -89,6 +92,20 @@ impl OutputProgress {
         let unread = if self.is_pipe { rustix::io::ioctl_fionread(io::stdout()).unwrap_or(0) } else { 0 };
         written.saturating_sub(unread)
     }
+}
+
+/// Writes `bytes` without a buffer, and adds their number to `written`. The part of a write that a pipe has taken
+/// before its reader exits counts too, because the pipe reports that part as unread.
+fn write_counted(out: &io::StdoutLock<'_>, mut bytes: &[u8], written: &AtomicU64) -> io::Result<()> {
+    while !bytes.is_empty() {
+        let len = retry_on_intr(|| rustix::io::write(out, &bytes[..bytes.len().min(STEP_BYTES)]))?;
+        if len == 0 {
+            return Err(io::ErrorKind::WriteZero.into());
+        }
+        written.fetch_add(len as u64, Ordering::Release);
+        bytes = &bytes[len..];
+    }
+    Ok(())
 }
 
 /// Fails as a write would if stdout is a pipe whose reader has exited.

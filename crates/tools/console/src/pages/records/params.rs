@@ -203,6 +203,6 @@ pub(super) fn command(call: &Call, limit: usize) -> Command {
         .option_some("--filter", call.text(&FILTER))
         .option_some("--contains", call.text(&CONTAINS))
         .flag("--ignore-case", call.flag(&IGNORE_CASE) && call.text(&CONTAINS).is_some())
-        .flag("--read-committed", !call.flag(&UNCOMMITTED))
+        .flag("--read-uncommitted", call.flag(&UNCOMMITTED))
         .option("--format", "full")
 }

@@ -1,7 +1,6 @@
 //! Printing of the records of a queue. A record is acknowledged only when its line has reached the reader.
 
 use std::pin::pin;
-use std::time::Duration;
 
 use client::{Acknowledgement, ShareRecord};
 use tokio::time::{Instant, sleep};
@@ -10,13 +9,7 @@ use super::member::{QueueMember, renewal_interval};
 use crate::command_error::CommandError;
 use crate::records::consume::decoding::RecordDecoding;
 use crate::records::consume::format::RecordFormatter;
-use crate::records::consume::stdout_writer::{StdoutWriter, check_stdout_is_open};
-
-/// The first and the longest time between two checks how much the reader of a pipe has read. No event reports that.
-const FIRST_CHECK: Duration = Duration::from_millis(1);
-const LONGEST_CHECK: Duration = Duration::from_millis(50);
-/// The time that the reader gets after a signal for the lines that are under way. Their records come again otherwise.
-const GRACE: Duration = Duration::from_secs(1);
+use crate::records::consume::stdout_writer::{FIRST_CHECK, GRACE, LONGEST_CHECK, StdoutWriter, check_stdout_is_open};
 
 /// A printer that acknowledges the records that it has printed.
 pub struct RecordPrinter<'a> {
