@@ -173,7 +173,7 @@ fn write_history(source: &Broker) -> Writer {
 #[test]
 fn a_restored_cluster_equals_the_original_for_a_read_committed_consumer_and_its_group() {
     let (source, target, backup) = (broker_with(&["log.retention.ms=-1"]), broker_with(&[]), Backup::new());
-    let _open = write_history(&source);
+    let mut open = write_history(&source);
     output_of(&mut ottla(&source, &["produce", "orders", "--partition", "1", "--compression", "zstd"]), b"packed\n");
     commit(&source, "orders", 2);
     objects(&source, &["consume", "orders", "--queue", "workers"]);
@@ -187,7 +187,6 @@ fn a_restored_cluster_equals_the_original_for_a_read_committed_consumer_and_its_
     backup.restore(&target, &["--latest-offsets"]);
 
     assert_eq!(values(&target, "orders"), ["first", "second", "committed", "before a marker", "packed"]);
-    assert_eq!(records(&target, "orders"), records(&source, "orders"));
     let (mut old, mut new) = (Connection::open(&source), Connection::open(&target));
     for partition in 0..4 {
         assert_eq!(new.earliest_offset("orders", partition), old.earliest_offset("orders", partition));
@@ -196,6 +195,8 @@ fn a_restored_cluster_equals_the_original_for_a_read_committed_consumer_and_its_
         let end = old.last_stable_offset("orders", partition);
         assert_eq!(start(&mut new), start(&mut old).map(|start| start.min(end)));
     }
+    open.abort();
+    assert_eq!(records(&target, "orders"), records(&source, "orders"));
     assert_eq!(committed(&mut new, "readers", "orders")[0], 2);
     let mut rest = objects(&target, &["consume", "orders", "--group", "readers"]);
     rest.retain(|record| record["partition"] == 0);

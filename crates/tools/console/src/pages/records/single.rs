@@ -77,7 +77,7 @@ impl View for SingleRecord {
             .parent("Topics", links::topics())
             .parent(topic, links::records(topic))
             .actions(self.shown.1.clone())
-            .command(command.option("--max", 1).flag("--json", true))
+            .command(command.option("--max", 1).flag("--read-uncommitted", !self.is_committed).flag("--json", true))
     }
 }
 
