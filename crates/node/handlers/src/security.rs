@@ -16,6 +16,7 @@ pub mod export_scram_credentials;
 pub mod impersonate;
 pub mod import_scram_credentials;
 pub mod node_certificate;
+mod node_users;
 pub mod renew_delegation_token;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;

@@ -104,7 +104,7 @@ pub const TABLE: &[Api] = &[
     api!(clients::describe_client_quotas::DescribeClientQuotasRequest),
     api!(decided clients::alter_client_quotas::AlterClientQuotasRequest),
     api!(everywhere security::describe_user_scram_credentials::DescribeUserScramCredentialsRequest),
-    api!(decided security::alter_user_scram_credentials::AlterUserScramCredentialsRequest),
+    api!(prepared security::alter_user_scram_credentials::AlterUserScramCredentialsRequest),
     api!(decided quorum::describe_quorum::DescribeQuorumRequest),
     api!(decided cluster::update_features::UpdateFeaturesRequest),
     api!(between nodes replicas::alter_partition::AlterPartitionRequest),

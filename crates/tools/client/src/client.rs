@@ -424,6 +424,17 @@ impl Client {
         }
     }
 
+    /// Opens a connection to any broker, and doesn't log in. Returns `None` for a client without a login, at whose
+    /// listener nobody logs in.
+    pub(crate) async fn open_before_login(&self) -> Result<Option<Connection>, ConnectError> {
+        let mut options = self.shared.connecting.clone();
+        if options.protection.sasl.take().is_none() {
+            return Ok(None);
+        }
+        let address = self.any_connection().await?.address().clone();
+        Box::pin(Connection::open(&address, &options)).await.map(Some)
+    }
+
     /// Returns the names of topics by their ids. Ids that the broker does not know are left out.
     pub(crate) async fn topic_names(&self, ids: &[TopicId]) -> Result<Vec<(TopicId, String)>, RequestError> {
         Ok(self.topics_by_id(ids).await?.into_iter().map(|topic| (topic.id, topic.name)).collect())

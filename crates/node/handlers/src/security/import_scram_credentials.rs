@@ -19,6 +19,8 @@ use wire::messages::export_scram_credentials::StoredScramCredential;
 use wire::messages::import_scram_credentials::{ImportScramCredentialsRequest, ImportScramCredentialsResponse};
 use wire::{ErrorCode, KafkaError};
 
+use super::node_users;
+
 /// The largest number of credentials in one request, which limits the size of its batch in the metadata log.
 const CREDENTIALS_MAX: usize = 1_000;
 /// The largest length of a salt in bytes. Those of Kafka's tools and of Ottla have a few dozen.
@@ -56,7 +58,14 @@ fn alteration(
         .iter()
         .filter(|one| request.overwrite || users.credential(one.name, one.mechanism).is_none());
     let upsertions = wanted.map(|credential| record(&credential)).collect::<Result<_, _>>()?;
-    Ok(AlterScramCredentials { deletions: Vec::new(), upsertions, only_new: !request.overwrite })
+    let wanted = AlterScramCredentials { deletions: Vec::new(), upsertions, only_new: !request.overwrite };
+    // A restore may add the user of the nodes: that claims to end no password.
+    match request.overwrite.then(|| node_users::refusals(call, &wanted).pop_first()).flatten() {
+        Some((user, error)) => {
+            Err(KafkaError::new(error.code, format!("user `{user}`: {}", error.message.unwrap_or_default())))
+        }
+        None => Ok(wanted),
+    }
 }
 
 fn record(credential: &StoredScramCredential<'_>) -> Result<UserScramCredentialRecord, KafkaError> {

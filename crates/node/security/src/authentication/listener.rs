@@ -12,8 +12,8 @@ use config::Config;
 use host::{Disk, Rng};
 use metadata::Image;
 use sasl::{
-    AuthenticatedUser, CredentialError, CredentialSources, JwtError, JwtValidator, Mechanism, NONCE_LEN, PlainUsers,
-    ScramAccountLookup, Server, ServerStep,
+    AuthenticatedUser, CredentialError, CredentialSources, JwtError, JwtValidator, Mechanism, NONCE_LEN, Password,
+    PlainUsers, ScramAccountLookup, Server, ServerStep,
 };
 
 use super::delegation_tokens::{self, DelegationTokenSecrets};
@@ -100,6 +100,12 @@ impl Authentication {
         if newest.end().offset.0 == 0 { &self.early } else { newest }
     }
 
+    /// Returns the passwords from this node's settings with which `user` can log in by SCRAM, one for each listener.
+    pub fn scram_passwords_of_node(&self, user: &str) -> impl Iterator<Item = &Password> {
+        let listeners = self.listeners.iter().flatten().filter(|listener| listener.has_scram());
+        listeners.filter_map(move |listener| listener.accounts.password_of_node(user))
+    }
+
     /// Returns the sources of the keys with which tokens are signed, which change while the node runs.
     pub fn jwks(&self) -> Vec<Arc<JwksCache>> {
         let listeners = self.listeners.iter().flatten();
@@ -168,6 +174,11 @@ impl SaslListener {
     /// Returns the user as whom this node logs in at the same listener of other nodes; `None` if it has no login.
     pub fn user_of_node(&self) -> Option<&str> {
         self.accounts.user_of_node()
+    }
+
+    /// Returns whether the users in the cluster metadata can log in.
+    pub fn has_scram(&self) -> bool {
+        self.mechanisms.iter().any(|mechanism| matches!(mechanism, Mechanism::Scram(_)))
     }
 
     /// Returns the names of the mechanisms, for the response to SaslHandshake.

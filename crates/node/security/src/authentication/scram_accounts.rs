@@ -7,7 +7,7 @@ use metadata::Image;
 use metadata::image::ScramIterationsAndSaltLen;
 use metadata::records::UserScramCredentialRecord;
 use record::Uuid;
-use sasl::{ScramAccount, ScramCredential, ScramHash, ScramKeys, ScramPublicParameters};
+use sasl::{Password, ScramAccount, ScramCredential, ScramHash, ScramKeys, ScramPublicParameters};
 
 use super::settings::InterNodeCredentials;
 
@@ -48,6 +48,11 @@ impl ScramAccounts {
     /// Returns the user as whom this node logs in; `None` if it has no login.
     pub fn user_of_node(&self) -> Option<&str> {
         self.node.as_ref().map(|node| node.user.as_str())
+    }
+
+    /// Returns the password in the settings of this node if it logs in as `user`.
+    pub fn password_of_node(&self, user: &str) -> Option<&Password> {
+        self.node.as_ref().filter(|node| node.user == user).map(|node| &node.password)
     }
 
     /// Returns the account of a user, and one that looks like it for a user who doesn't exist. Both cost the same work,

@@ -1,5 +1,7 @@
 //! The users who log in by SCRAM (KIP-554).
 
+mod password_check;
+
 use sasl::{ITERATIONS_DEFAULT, Mechanism, Password, SALT_RANDOM_LEN, SaltedPassword, ScramHash, check_text};
 use tokio::task::spawn_blocking;
 use wire::ErrorCode;
@@ -12,7 +14,13 @@ use wire::messages::describe_user_scram_credentials::{
 };
 
 use super::Admin;
-use crate::{Refusal, RequestError};
+use crate::{Outcomes, Refusal, RequestError};
+
+/// One credential twice. The API has no `validate_only`, but all brokers refuse a repeated change (KIP-554), and Ottla
+/// applies its policy before that.
+const REPEATED: [ScramHash; 2] = [ScramHash::Sha256; 2];
+/// The largest number of users in one request that only validates.
+const USERS_PER_VALIDATION: usize = 200;
 
 /// A user who logs in by SCRAM.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,6 +102,43 @@ impl Admin {
         self.alter_user(Vec::new(), upsertions.collect()).await
     }
 
+    /// Checks whether the cluster's policy would refuse `password` for `user`, as Ottla does for the user of a node.
+    /// Changes nothing.
+    ///
+    /// # Errors
+    /// The name or the password can't be used, or the broker would refuse or did not respond.
+    pub async fn validate_scram_password(&self, user: &str, password: &Password) -> Result<(), RequestError> {
+        match self.set_scram_password(user, &REPEATED, password).await {
+            Err(error) if error.code() == Some(ErrorCode::DUPLICATE_RESOURCE) => Ok(()),
+            other => other,
+        }
+    }
+
+    /// Returns those of `users` whose removal the cluster's policy would refuse, as Ottla does for the user of a node.
+    /// Changes nothing.
+    ///
+    /// # Errors
+    /// The broker did not respond.
+    pub async fn protected_scram_users(&self, users: &[&str]) -> Result<Vec<(String, Refusal)>, RequestError> {
+        let mut protected: Vec<(String, Refusal)> = Vec::new();
+        for users in users.chunks(USERS_PER_VALIDATION) {
+            let mut rest = users.to_vec();
+            // The node that refuses one user doesn't ask the controller about the others.
+            while !rest.is_empty() {
+                let deletions = |&name| REPEATED.map(|hash| ScramCredentialDeletion { name, mechanism: hash.number() });
+                let outcomes = self.alter_users(rest.iter().flat_map(deletions).collect(), Vec::new()).await?;
+                let refusals = outcomes.into_iter().filter_map(|(user, outcome)| Some((user, outcome.err()?)));
+                protected.extend(refusals.filter(|(_, refusal)| refusal.code == ErrorCode::POLICY_VIOLATION));
+                let asked = rest.len();
+                rest.retain(|user| protected.iter().all(|(name, _)| name != user));
+                if rest.len() == asked {
+                    break;
+                }
+            }
+        }
+        Ok(protected)
+    }
+
     /// Removes the credentials of a user for these mechanisms. Connections on which the user has logged in stay open.
     ///
     /// # Errors
@@ -108,13 +153,21 @@ impl Admin {
         deletions: Vec<ScramCredentialDeletion<'_>>,
         upsertions: Vec<ScramCredentialUpsertion<'_>>,
     ) -> Result<(), RequestError> {
+        Ok(self.alter_users(deletions, upsertions).await?.into_iter().try_for_each(|(_, outcome)| outcome)?)
+    }
+
+    async fn alter_users(
+        &self,
+        deletions: Vec<ScramCredentialDeletion<'_>>,
+        upsertions: Vec<ScramCredentialUpsertion<'_>>,
+    ) -> Result<Outcomes<String, ()>, RequestError> {
         let request = AlterUserScramCredentialsRequest { deletions: deletions.into(), upsertions: upsertions.into() };
         let frame = self.client.any_connection().await?.call(&request).await?;
         let response = frame.read::<AlterUserScramCredentialsResponse<'_>>()?;
-        for user in &response.results {
-            Refusal::check_with(user.error_code, user.error_message, || subject(user.user))?;
-        }
-        Ok(())
+        let outcomes = response.results.iter().map(|user| {
+            (user.user.to_owned(), Refusal::check_with(user.error_code, user.error_message, || subject(user.user)))
+        });
+        Ok(outcomes.collect())
     }
 }
 

@@ -110,6 +110,11 @@ impl ConnectionRegistry {
         ring.push(record, topics);
     }
 
+    /// Returns the records of the connections that are open.
+    pub fn open_records(&self) -> Vec<Arc<ConnectionRecord>> {
+        self.lock().open.values().cloned().collect()
+    }
+
     pub(super) fn snapshot(&self) -> RegistrySnapshot {
         let state = self.lock();
         let rings = [
