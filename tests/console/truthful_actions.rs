@@ -8,6 +8,39 @@ use crate::browser::Browser;
 use crate::groups::fixtures::{column, commit, committed, fill_queue, leave_static_member, page_of, topic_with};
 use crate::site::{ACLS, Site, password_of};
 
+#[test]
+fn a_rule_that_cannot_work_is_refused_at_its_field() {
+    let site = Site::with_logins(1, &ACLS);
+    let http = site.http();
+    let acl = |user, topic, group| json!({"user": user, "operation": "read", "resource": topic, "group": group});
+    for (action, values, field, meant) in [
+        ("add-acl", acl("alice ", "t", "g"), "user", "mean `alice`"),
+        ("add-acl", acl("alice", "hr-*", "g"), "resource", "`hr-` as a prefix"),
+        ("add-acl", acl("alice", "t", "a, b"), "group", "`a`, `b`"),
+        ("add-user", json!({"user": "alice ", "password": "s3cret"}), "user", "mean `alice`"),
+        (
+            "set-quota",
+            json!({"client_id": "etl-*", "quota": "producer_byte_rate", "limit": 9}),
+            "client_id",
+            "wildcard",
+        ),
+        ("set-compatibility", json!({"subject": "orders-*", "level": "FULL"}), "subject", "wildcard"),
+    ] {
+        let response = http.act(action, values);
+        assert!(response.status == 400 && response.text.contains(meant), "{action}: {}", response.text);
+        assert_eq!(response.json()["error"]["parameter"], field);
+    }
+    let refused = |action: &str, mut values: serde_json::Value| {
+        values["preview"] = json!(true);
+        let response = http.act(action, values);
+        assert!(response.status == 409 && response.text.contains("logs in as this user"), "{}", response.text);
+    };
+    refused("add-user", json!({"user": "admin", "password": "s3cret"}));
+    site.add_user("admin");
+    refused("set-password", json!({"user": "admin", "password": "s3cret"}));
+    refused("remove-user", json!({"user": "admin"}));
+}
+
 #[test(needs_tools)]
 fn an_edited_record_keeps_its_partition_and_a_shown_time_leads_to_its_record() {
     let site = Site::single();

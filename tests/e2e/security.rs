@@ -3,5 +3,6 @@
 mod acls;
 mod audit_log;
 mod denials;
+mod rule_names;
 pub mod sasl;
 pub mod tls;

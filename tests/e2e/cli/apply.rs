@@ -10,7 +10,7 @@ use super::{json_lines, ottla};
 use crate::replication::Nodes;
 
 const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-const SUPER_USER: [&str; 4] = ["--set", AUTHORIZER, "--set", "super.users=User:ANONYMOUS"];
+pub const SUPER_USER: [&str; 4] = ["--set", AUTHORIZER, "--set", "super.users=User:ANONYMOUS"];
 const OPEN_WITHOUT_ACLS: [&str; 4] = ["--set", AUTHORIZER, "--set", "allow.everyone.if.no.acl.found=true"];
 const PASSWORD: &str = "s3cret-of-alice";
 
@@ -188,10 +188,38 @@ fn an_existing_password_is_set_only_on_request() {
     let file = broker.home().join("users.yaml");
     fs::write(&file, "users: [{name: alice, password: {file: alice.txt}}]").unwrap();
     fs::write(broker.home().join("alice.txt"), "second\n").unwrap();
-    apply(&broker, "{}", &[file.to_str().unwrap()], 0);
+    // This client's listener has no logins.
+    for (options, code) in [(&[][..], 1), (&["--dry-run"], 1), (&["--check"], 5)] {
+        let [_, error] = apply(&broker, "topics: [{name: new}]", &[&[file.to_str().unwrap()], options].concat(), code);
+        assert!(error.contains("users.yaml:1: user `alice` has another password; --set-passwords"), "{error}");
+    }
+    assert_eq!(printed(&broker, &["export", "--only", "topics"]), "topics: []\n");
     assert_eq!([PASSWORD, "second"].map(logs_in), [true, false]);
     apply(&broker, "{}", &[file.to_str().unwrap(), "--set-passwords"], 0);
     assert_eq!([PASSWORD, "second"].map(logs_in), [false, true]);
+    assert_eq!(apply(&broker, "{}", &[file.to_str().unwrap()], 0), ["nothing to change\n", ""]);
+    fs::remove_file(broker.home().join("alice.txt")).unwrap();
+    assert_eq!(apply(&broker, "{}", &[file.to_str().unwrap(), "--check"], 0), ["nothing to change\n", ""]);
+}
+
+#[test]
+fn a_client_that_may_not_read_credentials_tries_a_password_by_a_login() {
+    let logins = Broker::at(unused_address());
+    let listeners = format!("listeners=PLAINTEXT://{},SASL_PLAINTEXT://{}", unused_address(), logins.bootstrap());
+    let settings = ["--set", &listeners, "--set", "sasl.enabled.mechanisms=SCRAM-SHA-512"];
+    let broker = Broker::own(&[OPEN_WITHOUT_ACLS, settings].concat());
+    let (file, password) = ("users: [{name: alice, password: {env: OF_ALICE}}]", broker.home().join("ci.txt"));
+    fs::write(&password, "s3cret-of-ci\n").unwrap();
+    let password = password.to_str().unwrap();
+    printed(&broker, &["user", "add", "ci", "--new-password-file", password]);
+    apply(&broker, file, &[], 0);
+    printed(&broker, &["acl", "add", "--user", "*", "--do", "alter", "--cluster"]);
+
+    let check = ["--check", "--as", "ci", "--password-file", password];
+    assert_eq!(apply(&logins, file, &check, 0), ["nothing to change\n", ""]);
+    printed(&broker, &["user", "add", "alice", "--new-password-file", password]);
+    assert!(apply(&logins, file, &check, 5)[1].contains("user `alice` has another password"));
+    assert!(apply(&broker, file, &["--check"], 0)[1].contains("the password of user `alice` was not compared"));
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod inter_broker;
 mod jwks;
 mod jwks_server;
 mod listener_matrix;
+mod node_user;
 mod protocol;
 pub mod reserved_client_ids;
 mod scram_users;

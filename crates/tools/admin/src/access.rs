@@ -3,5 +3,6 @@
 pub mod acls;
 pub mod decision;
 pub mod lockouts;
+pub mod names;
 pub mod quotas;
 pub mod users;

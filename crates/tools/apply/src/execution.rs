@@ -112,7 +112,7 @@ impl<'p> Execution<'p> {
     pub async fn validate(&self) -> Result<Failures, RequestError> {
         let new_topics = self.changes.iter().filter(|change| matches!(change.action, Action::CreateTopic(_)));
         let new_topics: HashSet<String> = new_topics.map(|change| change.action.name()).collect();
-        let mut failures = Failures::new();
+        let mut failures = self.validate_users().await?;
         for batch in &self.batches {
             for (index, outcome) in batch.iter().zip(self.send(batch, true).await?) {
                 let (change, Err(refusal)) = (&self.changes[*index], outcome) else { continue };
@@ -126,6 +126,27 @@ impl<'p> Execution<'p> {
             self.outwait_throttle(batch).await;
         }
         Ok(failures)
+    }
+
+    async fn validate_users(&self) -> Result<Failures, RequestError> {
+        let (mut changes, mut locations) = (Vec::new(), HashMap::new());
+        for Change { action, location, .. } in self.changes {
+            if let Action::CreateUser(name, _) | Action::SetPassword(name, _) | Action::DeleteUser(name) = action {
+                changes.push((name.as_str(), self.passwords.get(name)));
+                locations.insert(name, location);
+            }
+        }
+        let refusals = users::refusals_for_nodes(self.admin, &changes).await?.into_iter();
+        Ok(refusals.filter_map(|(name, refusal)| Some(((*locations.get(&name)?).clone(), refusal.into()))).collect())
+    }
+
+    /// Returns the passwords that replace those of users who exist.
+    pub fn replacing_passwords(&self) -> HashMap<String, Password> {
+        let replaced = self.changes.iter().filter_map(|change| match &change.action {
+            Action::SetPassword(name, _) => Some((name.clone(), self.passwords[name].clone())),
+            _ => None,
+        });
+        replaced.collect()
     }
 
     /// Makes the changes. `statuses` has an entry for each, which is true at any time: the future may be dropped.

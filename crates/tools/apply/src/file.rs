@@ -13,7 +13,7 @@ use client::{Acl, Operation, Pattern, Permission, ResourceType};
 use record::topic_name::check_topic_name;
 
 use crate::config_values::{self, MARKS};
-use crate::wanted::{FileError, Location, PasswordSource, Settings, Wanted, WantedTopic, WantedUser};
+use crate::wanted::{FileError, Location, PasswordSource, Rule, Settings, Wanted, WantedTopic, WantedUser};
 use yaml::{Content, Node};
 
 /// The keys that name the clients of a quota, each with its type in the protocol, sorted by type.
@@ -71,9 +71,10 @@ fn topic(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
 }
 
 fn user(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
-    entry.check_keys(&["name", "password", "delete"])?;
+    entry.check_keys(&["name", "password", "delete", "verbatim"])?;
     let name = name(entry.required("name")?)?;
     let user = WantedUser { password: entry.field("password").map(password_source).transpose()? };
+    wanted.verbatim.extend(entry.flag("verbatim")?.then(|| Rule::User(name.to_owned())));
     insert(&mut wanted.users, name.to_owned(), entry, (!entry.flag("delete")?).then_some(user))
 }
 
@@ -92,7 +93,7 @@ fn password_source(node: &Node) -> Result<PasswordSource, FileError> {
 
 fn acl(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
     let resource_keys: Vec<&str> = ResourceType::EACH.iter().copied().map(resource_key).collect();
-    let other_keys = ["user", "principal", "operations", "prefix", "deny", "host", "delete"];
+    let other_keys = ["user", "principal", "operations", "prefix", "deny", "host", "delete", "verbatim"];
     entry.check_keys(&[&other_keys[..], &resource_keys].concat())?;
     let named = ResourceType::EACH.iter().filter_map(|kind| Some((*kind, entry.field(resource_key(*kind))?)));
     let (resource_type, names) = match named.collect::<Vec<_>>()[..] {
@@ -126,10 +127,11 @@ fn acl(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
         operation: Operation::All,
         permission: if entry.flag("deny")? { Permission::Deny } else { Permission::Allow },
     };
-    let exists = !entry.flag("delete")?;
+    let (exists, is_verbatim) = (!entry.flag("delete")?, entry.flag("verbatim")?);
     for name in names {
         acl.resource_name = name.into();
         for &operation in &operations {
+            wanted.verbatim.extend(is_verbatim.then(|| Rule::Acl(Acl { operation, ..acl.clone() })));
             // Two teams may need the same ACL, so only a contradiction is an error.
             let slot = wanted.acls.entry(Acl { operation, ..acl.clone() });
             let (first, exists_there) = slot.or_insert((entry.location.clone(), exists));
@@ -152,7 +154,7 @@ pub(crate) fn resource_key(kind: ResourceType) -> &'static str {
 }
 
 fn quota(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
-    entry.check_keys(&["user", "client_id", "ip", "limits", "unset"])?;
+    entry.check_keys(&["user", "client_id", "ip", "limits", "unset", "verbatim"])?;
     let [client_id, ip, user] =
         OWNER_KEYS.map(|(key, kind)| entry.field(key).map(Node::text).transpose().map(|name| (kind, name)));
     let owner = quotas::owner([client_id?, ip?, user?]);
@@ -160,12 +162,15 @@ fn quota(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
         return Err(entry.location.error("a quota needs `user`, `client_id` or `ip`"));
     }
     let limit = |text: &str| text.parse().ok().filter(|limit: &f64| limit.is_finite()).ok_or("expected a number");
+    wanted.verbatim.extend(entry.flag("verbatim")?.then(|| Rule::Quota(owner.clone())));
     insert(&mut wanted.quotas, owner, entry, settings(entry, "limits", |_, node| node.parse(limit))?)
 }
 
 fn group(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
-    entry.check_keys(&["name", "configs", "unset"])?;
-    insert(&mut wanted.groups, name(entry.required("name")?)?.to_owned(), entry, configs(entry)?)
+    entry.check_keys(&["name", "configs", "unset", "verbatim"])?;
+    let name = name(entry.required("name")?)?;
+    wanted.verbatim.extend(entry.flag("verbatim")?.then(|| Rule::Group(name.to_owned())));
+    insert(&mut wanted.groups, name.to_owned(), entry, configs(entry)?)
 }
 
 fn name(node: &Node) -> Result<&str, FileError> {

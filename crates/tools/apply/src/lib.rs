@@ -9,6 +9,7 @@
 //! | `wanted` | what the files demand |
 //! | `state` | what the cluster has |
 //! | `plan` | the changes that lead from the one to the other, as a pure function |
+//! | `users` | the comparison of passwords, which needs requests |
 //! | `change` | one change, and its descriptions |
 //! | `risk` | the changes that need an explicit consent |
 //! | `config_values` | the spellings of one value |
@@ -25,4 +26,5 @@ pub mod plan;
 pub mod propagation;
 pub mod risk;
 pub mod state;
+pub mod users;
 pub mod wanted;

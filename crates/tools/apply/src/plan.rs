@@ -7,14 +7,14 @@ use std::collections::HashMap;
 
 use admin::access::{acls, users};
 use admin::topics::configs::{TopicConfigs, description};
-use client::{Acl, ConfigOrigin, NewTopic, Pattern, Permission, ResourceType};
+use client::{Acl, ConfigOrigin, NewTopic, Permission, ResourceType};
 use record::topic_name::collision_form;
 
 use crate::change::{Action, Change, Difference};
 use crate::config_values::are_equal;
 use crate::risk::Risk;
-use crate::state::{ClusterState, Configs, TopicState};
-use crate::wanted::{FileError, Location, Settings, Wanted, WantedTopic};
+use crate::state::{ClusterState, ConfigState, Configs, TopicState};
+use crate::wanted::{FileError, Location, Rule, Settings, Wanted, WantedTopic};
 
 const MIN_ISR: &str = "min.insync.replicas";
 const QUOTAS: [&str; 5] = [
@@ -34,7 +34,7 @@ pub struct Plan {
     pub conflicts: Vec<FileError>,
 }
 
-/// The treatment of the passwords of users who exist. Brokers don't reveal whether a password differs.
+/// The treatment of the passwords of users who exist. A plan doesn't know whether a password differs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExistingPasswords {
     Keep,
@@ -49,6 +49,8 @@ impl Plan {
         plan.compare_users(wanted, state, passwords);
         plan.compare_acls(wanted, state);
         plan.compare_quotas(wanted, state);
+        // An entry with several operations has its mistake once.
+        plan.conflicts.dedup();
         plan.changes.sort_by_key(|change| Phase::of(&change.action));
         plan
     }
@@ -131,8 +133,12 @@ impl Plan {
             for one in &mut differences {
                 one.risk = Risk::of_group_config(&one.key, one.before.as_deref(), one.after.as_deref());
             }
-            if !differences.is_empty() {
-                self.add(at, Action::AlterGroup(name.clone(), requested(&differences)), differences);
+            if differences.is_empty() {
+                continue;
+            }
+            match wanted.check_new(&Rule::Group(name.clone())) {
+                Err(error) if !configs.values().any(ConfigState::is_own) => self.refuse(at, error),
+                _ => self.add(at, Action::AlterGroup(name.clone(), requested(&differences)), differences),
             }
         }
     }
@@ -158,8 +164,9 @@ impl Plan {
                 }
                 _ => continue,
             };
-            match users::check_text("name", name) {
-                Err(error) if user.is_some() => self.refuse(at, error),
+            match (users::check_text("name", name), wanted.check_new(&Rule::User(name.clone()))) {
+                (_, Err(error)) if !state.users.contains(name) => self.refuse(at, error),
+                (Err(error), _) if user.is_some() => self.refuse(at, error),
                 _ => self.add(at, action, Vec::new()),
             }
         }
@@ -175,12 +182,10 @@ impl Plan {
         for (acl, (at, exists)) in wanted.acls.iter().filter(|(acl, (_, exists))| *exists != present.contains(acl)) {
             // Other tools create ACLs that never apply. A file may keep or delete those, but adds none.
             let resource = [(acl.resource_type, &*acl.resource_name)];
-            match acls::combine(&resource, &[acl.operation]).and_then(|_| acls::hosts(&acl.host)) {
+            let checked = acls::combine(&resource, &[acl.operation]).and_then(|_| acls::hosts(&acl.host));
+            match checked.and_then(|_| wanted.check_new(&Rule::Acl(acl.clone()))) {
                 _ if !exists => self.add(at, Action::DeleteAcl(acl.clone()), Vec::new()),
-                Ok(_) if acl.pattern == Pattern::Prefixed && acl.resource_name.ends_with('*') => {
-                    self.refuse(at, "`*` is no wildcard in a prefix; remove it, or remove `prefix` for all names");
-                }
-                Ok(_) => self.add(at, Action::CreateAcl(acl.clone()), Vec::new()),
+                Ok(()) => self.add(at, Action::CreateAcl(acl.clone()), Vec::new()),
                 Err(error) => self.refuse(at, error),
             }
         }
@@ -198,8 +203,10 @@ impl Plan {
                     self.refuse(at, format!("there is no quota `{key}` to unset"));
                 }
             }
-            if !changed.is_empty() {
-                self.add(at, Action::AlterQuota(owner.clone(), changed), differences);
+            match wanted.check_new(&Rule::Quota(owner.clone())) {
+                _ if changed.is_empty() => {}
+                Err(error) if !state.quotas.contains_key(owner) => self.refuse(at, error),
+                _ => self.add(at, Action::AlterQuota(owner.clone(), changed), differences),
             }
         }
     }

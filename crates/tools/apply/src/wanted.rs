@@ -1,10 +1,13 @@
 //! The state that the files demand of a cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use admin::access::names::{self, NameKind, Reach};
+use admin::access::{acls, quotas, users};
+use admin::invalid_input::InvalidInput;
 use client::{Acl, QuotaOwner};
 
 /// The entries of all files, each with its location. A value of `None` or `false` demands a deletion.
@@ -15,6 +18,35 @@ pub struct Wanted {
     pub(crate) acls: BTreeMap<Acl, (Location, bool)>,
     pub(crate) quotas: BTreeMap<QuotaOwner, (Location, Settings<f64>)>,
     pub(crate) groups: BTreeMap<String, (Location, Settings<String>)>,
+    /// The rules of the entries with `verbatim: true`.
+    pub(crate) verbatim: BTreeSet<Rule>,
+}
+
+/// The part of an entry with the names that a person can mistype.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rule {
+    User(String),
+    Acl(Acl),
+    Quota(QuotaOwner),
+    Group(String),
+}
+
+impl Wanted {
+    /// Checks the names of a rule that the cluster doesn't have yet, unless its entry insists on them.
+    pub(crate) fn check_new(&self, rule: &Rule) -> Result<(), InvalidInput> {
+        if self.verbatim.contains(rule) { Ok(()) } else { rule.check() }
+    }
+}
+
+impl Rule {
+    pub fn check(&self) -> Result<(), InvalidInput> {
+        match self {
+            Rule::User(name) => users::check_new(name),
+            Rule::Acl(acl) => acls::check_new(acl),
+            Rule::Quota(owner) => quotas::check_new(owner),
+            Rule::Group(name) => names::check(NameKind::Group, name, Reach::One),
+        }
+    }
 }
 
 /// Configs or limits by their keys. `None` unsets a key.

@@ -1,10 +1,13 @@
 //! Turns the users, operations and resources that a person names into ACLs.
 
+use std::net::IpAddr;
+
 use access::{AclHosts, Resource};
 use client::{
     Acl, AclFilter, Admin, ErrorCode, Operation, Pattern, PatternFilter, Permission, RequestError, ResourceType,
 };
 
+use super::names::{self, NameKind, Reach};
 use crate::invalid_input::InvalidInput;
 
 /// The principal in ACLs that are about all clients.
@@ -76,8 +79,84 @@ pub fn short_principal(whole: &str) -> Option<&str> {
 /// The text is no IP address, no range and not `*`.
 pub fn hosts(text: &str) -> Result<String, InvalidInput> {
     match AclHosts::parse(text) {
-        AclHosts::None => Err(InvalidInput::new("expected an IP address, a range such as 10.0.0.0/8, or `*`")),
+        AclHosts::None => {
+            let meant = meant_hosts(text).map(|meant| format!("; you probably mean `{meant}`")).unwrap_or_default();
+            Err(InvalidInput::new(format!("expected an IP address, a range such as 10.0.0.0/8, or `*`{meant}")))
+        }
         AclHosts::Any | AclHosts::Range { .. } => Ok(text.to_owned()),
+    }
+}
+
+/// Returns the hosts that somebody means by `10.0.*.*`, or by an address with white space around it.
+fn meant_hosts(text: &str) -> Option<String> {
+    let bare = names::trimmed(text);
+    let numbers: Vec<&str> = bare.split('.').take_while(|part| *part != "*").collect();
+    let meant = match numbers.len() {
+        count @ 1..4 if bare.ends_with(".*") => {
+            format!("{}{}/{}", numbers.join("."), ".0".repeat(4 - count), count * 8)
+        }
+        _ => bare.to_owned(),
+    };
+    (AclHosts::parse(&meant) != AclHosts::None).then_some(meant)
+}
+
+/// Checks the names in a new ACL.
+///
+/// # Errors
+/// Those of [`check_principal`], [`check_resource`] and [`check_host`].
+pub fn check_new(acl: &Acl) -> Result<(), InvalidInput> {
+    check_principal(&acl.principal)?;
+    check_resource(acl)?;
+    check_host(&acl.host)
+}
+
+/// Checks the principal in a new ACL. Other types than `User` pass, because plugins of Apache Kafka have them.
+///
+/// # Errors
+/// The principal is plainly mistyped.
+pub fn check_principal(principal: &str) -> Result<(), InvalidInput> {
+    check_whole_principal(principal, Reach::OneOrAll)
+}
+
+fn check_whole_principal(principal: &str, reach: Reach) -> Result<(), InvalidInput> {
+    let (kind, name) = principal.split_once(':').unwrap_or(("", principal));
+    let bare = names::trimmed(kind);
+    let meant = if bare.is_empty() || bare.eq_ignore_ascii_case("User") { "User" } else { bare };
+    if kind != meant {
+        return Err(names::mistyped("principal", principal, &format!("{meant}:{}", names::trimmed(name))));
+    }
+    names::check(NameKind::User, name, reach)
+}
+
+/// Checks the name of the resource in a new ACL.
+///
+/// # Errors
+/// No resource can have the name, or it is plainly mistyped.
+pub fn check_resource(acl: &Acl) -> Result<(), InvalidInput> {
+    let (name, is_prefix) = (&*acl.resource_name, acl.pattern == Pattern::Prefixed);
+    let reach = if is_prefix { Reach::Prefix } else { Reach::Literal };
+    let kind = match acl.resource_type {
+        ResourceType::Cluster => return Ok(()),
+        ResourceType::Topic => NameKind::Topic,
+        ResourceType::Group => NameKind::Group,
+        ResourceType::TransactionalId => NameKind::TransactionalId,
+        ResourceType::DelegationToken => NameKind::DelegationToken,
+        ResourceType::User if name == "*" || is_prefix && "User".starts_with(name) => NameKind::User,
+        // A resource has no wildcard but `*` alone.
+        ResourceType::User if name == EVERYBODY && !is_prefix => return Err(names::mistyped("resource", name, "*")),
+        ResourceType::User => return check_whole_principal(name, reach),
+    };
+    names::check(kind, name, reach)
+}
+
+/// Checks the host in a new ACL, which [`hosts`] has accepted.
+///
+/// # Errors
+/// The host is the address that means all for a listener. No client has it.
+pub fn check_host(host: &str) -> Result<(), InvalidInput> {
+    match host.parse::<IpAddr>() {
+        Ok(address) if address.is_unspecified() => Err(names::mistyped("host", host, "*")),
+        _ => Ok(()),
     }
 }
 

@@ -51,7 +51,7 @@ impl Connected {
     }
 
     /// Returns the users and the addresses with which nodes are connected to each other.
-    pub fn nodes(&self) -> BTreeSet<(&str, IpAddr)> {
+    fn nodes(&self) -> BTreeSet<(&str, IpAddr)> {
         let of_nodes = self.connections.iter().flatten().filter(|connection| connection.is_node);
         of_nodes.map(|connection| (connection.client.user.as_str(), connection.client.host)).collect()
     }

@@ -2,6 +2,9 @@
 
 use client::QuotaOwner;
 
+use super::names::{self, NameKind, Reach};
+use crate::invalid_input::InvalidInput;
+
 /// The name that stands for all clients without a quota of their own.
 pub const DEFAULT: &str = "*";
 /// The type of the property for the user of a client.
@@ -22,6 +25,21 @@ pub fn owner(properties: [(&str, Option<&str>); 3]) -> QuotaOwner {
 pub fn property<'o>(owner: &'o QuotaOwner, kind: &str) -> Option<&'o str> {
     let (_, name) = owner.properties.iter().find(|(own, _)| own == kind)?;
     Some(name.as_deref().unwrap_or(DEFAULT))
+}
+
+/// Checks the names of clients that get their first quota. Brokers check an IP address themselves.
+///
+/// # Errors
+/// Those of [`names::check`].
+pub fn check_new(owner: &QuotaOwner) -> Result<(), InvalidInput> {
+    [(USER, NameKind::User), (CLIENT_ID, NameKind::ClientId)].into_iter().try_for_each(|(key, kind)| {
+        property(owner, key).map_or(Ok(()), |name| names::check(kind, name, Reach::OneOrAll))
+    })
+}
+
+/// Returns whether `a` and `b` are the same clients. Brokers list the properties in any order.
+pub fn are_same(a: &QuotaOwner, b: &QuotaOwner) -> bool {
+    a.properties.len() == b.properties.len() && a.properties.iter().all(|one| b.properties.contains(one))
 }
 
 /// Returns the clients in words, such as `user alice, each client-id`.

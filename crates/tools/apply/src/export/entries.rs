@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::config_values::MARKS;
 use crate::file::{OWNER_KEYS, resource_key};
 use crate::state::{ClusterState, Configs};
+use crate::wanted::Rule;
 
 /// The fields of an entry, in the order in which they are written.
 pub type Entry = Vec<(&'static str, Value)>;
@@ -25,7 +26,7 @@ pub fn topics(state: &ClusterState) -> Vec<Entry> {
 }
 
 pub fn users(state: &ClusterState) -> Vec<Entry> {
-    state.users.iter().map(|name| vec![("name", json!(name))]).collect()
+    state.users.iter().map(|name| marked(vec![("name", json!(name))], &Rule::User(name.clone()))).collect()
 }
 
 pub fn acls(state: &ClusterState) -> Vec<Entry> {
@@ -43,7 +44,7 @@ pub fn acls(state: &ClusterState) -> Vec<Entry> {
         entry.push(("operations", json!(operations)));
         entry.extend((acl.permission == Permission::Deny).then_some(("deny", json!(true))));
         entry.extend((&*acl.host != "*").then(|| ("host", json!(*acl.host))));
-        entry
+        marked(entry, &Rule::Acl(acl))
     });
     entries.collect()
 }
@@ -53,13 +54,23 @@ pub fn quotas(state: &ClusterState) -> Vec<Entry> {
         let names =
             OWNER_KEYS.iter().rev().filter_map(|(key, kind)| Some((*key, json!(quotas::property(owner, kind)?))));
         let limits = limits.iter().map(|(key, limit)| (key, integer(&limit.to_string()).unwrap_or(json!(limit))));
-        names.chain([("limits", limits.collect())]).collect()
+        marked(names.chain([("limits", limits.collect())]).collect(), &Rule::Quota(owner.clone()))
     });
     entries.collect()
 }
 
 pub fn groups(state: &ClusterState) -> Vec<Entry> {
-    state.groups.iter().filter_map(|(name, own)| Some(vec![("name", json!(name)), configs(own)?])).collect()
+    let entries = state
+        .groups
+        .iter()
+        .filter_map(|(name, own)| Some(marked(vec![("name", json!(name)), configs(own)?], &Rule::Group(name.clone()))));
+    entries.collect()
+}
+
+/// Adds `verbatim` to the entry of a rule with an odd name, so that another cluster gets the rule too.
+fn marked(mut entry: Entry, rule: &Rule) -> Entry {
+    entry.extend(rule.check().is_err().then_some(("verbatim", json!(true))));
+    entry
 }
 
 /// Returns the field `configs`; `None` if it would be empty.

@@ -3,7 +3,6 @@ use std::path::Path;
 use client::TopicId;
 
 use super::*;
-use crate::state::ConfigState;
 
 fn wanted(text: &str) -> Wanted {
     let mut wanted = Wanted::default();

@@ -90,6 +90,9 @@ pub struct AclAddArgs {
     /// IP address from which the user connects, a range such as 10.0.0.0/8, or `*` for any
     #[arg(long, value_name = "ADDRESS", value_parser = hosts, default_value = "*")]
     host: String,
+    /// Take a name that looks mistyped as it is, such as one with a comma or `*`
+    #[arg(long)]
+    verbatim: bool,
 }
 
 /// List the ACLs, or only those that apply to a resource
@@ -211,6 +214,13 @@ async fn add(args: &AclAddArgs, admin: &Admin, output: OutputFormat) -> Result<(
         host: &args.host,
     };
     let acls = wanted.acls().map_err(CommandError::usage)?;
+    for acl in acls.iter().filter(|_| !args.verbatim) {
+        if let Err(error) = acls::check_new(acl)
+            && !admin.describe_acls(&acls::exactly(acl)).await.is_ok_and(|present| !present.is_empty())
+        {
+            return Err(CommandError::usage(error));
+        }
+    }
     warn_of(lockouts::of_acls(admin, None, &AclChange { added: &acls, removed: &[] }).await);
     let added = admin.create_acls(&acls).await?;
     report(added.into_iter().map(|(acl, added)| added.map(|()| vec![acl])), "added", output)

@@ -13,10 +13,10 @@ use std::time::Duration;
 use admin::formatting::plural;
 use apply::execution::{Execution, Failures, Status};
 use apply::plan::{ExistingPasswords, Plan};
-use apply::propagation;
 use apply::risk::Risk;
 use apply::state::ClusterState;
 use apply::wanted::Wanted;
+use apply::{propagation, users};
 use client::{Admin, Client};
 
 use crate::command_error::{CommandError, CommandFailureKind};
@@ -49,13 +49,13 @@ pub struct ApplyArgs {
     /// Allow changes that can lose or reorder records, or lock you out
     #[arg(long, value_name = "RISK", value_delimiter = ',', value_parser = one_of(&Risk::ALL, Risk::name))]
     allow: Vec<Risk>,
-    /// Also set the passwords of users who exist
+    /// Also set the passwords of users who exist; without this, a password that differs is an error
     #[arg(long)]
     set_passwords: bool,
     /// Show and validate the plan, and change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Only compare, and exit with 5 if the cluster differs; needs no passwords and no permission to change anything
+    /// Only compare, and exit with 5 if the cluster differs; needs no permission to change anything
     #[arg(long, conflicts_with_all = ["dry_run", "set_passwords"])]
     check: bool,
     /// Apply without confirmation; implied if stdin is not a terminal
@@ -69,7 +69,13 @@ pub struct ApplyArgs {
 pub async fn run(args: ApplyArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let wanted = inputs::read_files(&args.files)?;
     let client = connect.client().await?;
-    let plan = args.plan(&wanted, &client.admin()).await?;
+    let state = ClusterState::read(&client.admin(), &wanted).await?;
+    let mut plan = args.plan(&wanted, &state);
+    // A run needs only the passwords that it sets, so one that is out of reach is no error.
+    let read = |source: &_| if args.set_passwords { None } else { inputs::read_unchecked(source).ok() };
+    let findings = users::compare(&client.admin(), &wanted, &state, read).await?;
+    plan.conflicts.extend(findings.conflicts);
+    report::warn(&findings.warnings);
     // A closed pipe is a failure here: the exit code 0 would claim that the cluster matches.
     report::plan(&plan, output).map_err(|error| CommandError::failed(format!("cannot print the plan: {error}")))?;
     if plan.is_empty() {
@@ -83,9 +89,9 @@ pub async fn run(args: ApplyArgs, connect: &ConnectionArgs, output: OutputFormat
 }
 
 impl ApplyArgs {
-    async fn plan(&self, wanted: &Wanted, admin: &Admin) -> Result<Plan, CommandError> {
+    fn plan(&self, wanted: &Wanted, state: &ClusterState) -> Plan {
         let passwords = if self.set_passwords { ExistingPasswords::Set } else { ExistingPasswords::Keep };
-        Ok(Plan::new(wanted, &ClusterState::read(admin, wanted).await?, passwords))
+        Plan::new(wanted, state, passwords)
     }
 
     async fn carry_out(
@@ -107,7 +113,10 @@ impl ApplyArgs {
         }
         confirm(self.yes, &format!("make {}?", plural(changes.len() as u64, "change")), "the plan was not confirmed")?;
         // The question may have been open for hours.
-        if !self.yes && io::stdin().is_terminal() && self.plan(wanted, admin).await? != *plan {
+        if !self.yes
+            && io::stdin().is_terminal()
+            && self.plan(wanted, &ClusterState::read(admin, wanted).await?) != *plan
+        {
             return Err(CommandError::failed("the cluster has changed since the plan was made; run the command again"));
         }
         execute(&execution, wanted, admin, statuses).await
@@ -128,7 +137,8 @@ async fn execute(
         fail_with(execution.run(statuses, on_throttle).await).map_err(|error| error.with_hint(hint))?;
         if !execution.is_stopped() {
             let differs = |error| CommandError::failed(error).with_hint(Some("--check shows the differences"));
-            report::warn(&propagation::wait(admin, wanted).await.map_err(differs)?);
+            let passwords = execution.replacing_passwords();
+            report::warn(&propagation::wait(admin, wanted, &passwords).await.map_err(differs)?);
         }
         Ok(())
     });

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::io::{self, Write};
 
+use admin::access::names::{self, NameKind, Reach};
 use admin::config_keys::{ConfigKeyError, check_keys, check_unset};
 use admin::dead_letters;
 use admin::topics::stray_survey::ROLLBACK_MARK;
@@ -94,6 +95,9 @@ pub struct ConfigAlterArgs {
     /// Accept metadata that has lost changes although strays are not adopted, transactions hang, or nodes are down
     #[arg(long)]
     force: bool,
+    /// Take a group's name that looks mistyped as it is, such as one with a comma or `*`
+    #[arg(long)]
+    verbatim: bool,
     #[command(flatten)]
     schemas: SchemaLossArgs,
 }
@@ -190,6 +194,7 @@ async fn alter(args: ConfigAlterArgs, client: &Client, output: OutputFormat) -> 
     let admin = &client.admin();
     let resource = args.of.named().ok_or_else(|| CommandError::usage("choose a resource, such as --broker 1"))?;
     check_unset(&resource, &args.unset, admin).await?;
+    check_names(&args, admin).await?;
     let set = args.set.into_iter().map(|(key, value)| (key, Some(value)));
     let changes: Vec<_> = set.chain(args.unset.into_iter().map(|key| (key, None))).collect();
     if let ConfigResource::Topic(topic) = &resource {
@@ -207,6 +212,21 @@ async fn alter(args: ConfigAlterArgs, client: &Client, output: OutputFormat) -> 
     }
     let (kind, name) = kind(&resource);
     Ok(output.line(&format!("altered {resource}"), &json!({kind: name, "altered": altered(changes)}))?)
+}
+
+/// Refuses the first configs of a group whose name is plainly mistyped, and exclusions that no topic can match.
+async fn check_names(args: &ConfigAlterArgs, admin: &Admin) -> Result<(), CommandError> {
+    for (_, list) in args.set.iter().filter(|(key, _)| key == "ottla.balance.exclude.topics") {
+        names::check_excluded_topics(list).map_err(CommandError::usage)?;
+    }
+    let Some(group) = args.of.group.as_ref().filter(|_| !args.verbatim && !args.set.is_empty()) else { return Ok(()) };
+    let Err(error) = names::check(NameKind::Group, group, Reach::One) else { return Ok(()) };
+    let configs = admin.describe_configs(&ConfigResource::Group(group.clone())).await.unwrap_or_default();
+    if configs.iter().any(|config| config.origin == ConfigOrigin::Group) {
+        Ok(())
+    } else {
+        Err(CommandError::usage(error))
+    }
 }
 
 /// Returns the JSON object with the changed configs. It hides passwords, because scripts write such objects into logs.

@@ -56,6 +56,9 @@ pub struct QuotaSetArgs {
     /// Name of a quota and its limit
     #[arg(value_name = "QUOTA=LIMIT", value_parser = limit, required = true)]
     limits: Vec<(String, f64)>,
+    /// Take a name that looks mistyped as it is, such as one with a comma or `*`
+    #[arg(long)]
+    verbatim: bool,
 }
 
 /// List the quotas of all clients
@@ -84,13 +87,22 @@ pub struct QuotaRemoveArgs {
 pub async fn run(command: QuotaCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let admin = connect.client().await?.admin();
     match command {
-        QuotaCommand::Set(QuotaSetArgs { owner, limits }) => {
+        QuotaCommand::Set(QuotaSetArgs { owner, limits, verbatim }) => {
+            let owner = owner.into_quota_owner();
+            if let (Err(error), false) = (quotas::check_new(&owner), verbatim)
+                && !admin
+                    .list_quotas()
+                    .await
+                    .is_ok_and(|all| all.iter().any(|one| quotas::are_same(&one.owner, &owner)))
+            {
+                return Err(CommandError::usage(error));
+            }
             let limits: Vec<_> = limits.iter().map(|(name, limit)| (name.as_str(), Some(*limit))).collect();
             alter(&admin, owner, &limits, output).await
         }
         QuotaCommand::Remove(QuotaRemoveArgs { owner, names }) => {
             let limits: Vec<_> = names.iter().map(|name| (name.as_str(), None)).collect();
-            alter(&admin, owner, &limits, output).await
+            alter(&admin, owner.into_quota_owner(), &limits, output).await
         }
         QuotaCommand::List(QuotaListArgs {}) => list(&admin.list_quotas().await?, output),
     }
@@ -98,11 +110,10 @@ pub async fn run(command: QuotaCommand, connect: &ConnectionArgs, output: Output
 
 async fn alter(
     admin: &Admin,
-    owner: QuotaEntityArgs,
+    owner: QuotaOwner,
     limits: &[(&str, Option<f64>)],
     output: OutputFormat,
 ) -> Result<(), CommandError> {
-    let owner = owner.into_quota_owner();
     admin.alter_quotas(&owner, limits).await?;
     for warning in limits.iter().filter_map(|(name, limit)| quotas::warning(name, (*limit)?)) {
         tracing::warn!("{warning}");

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use admin::access::users::{self, mechanisms};
-use client::{Admin, Operation, ScramUser};
+use client::{Admin, Operation, Password, ScramUser};
 use serde_json::json;
 
 use super::acl::warn_of;
@@ -44,6 +44,9 @@ pub struct UserAddArgs {
     /// File whose first line is the password of the new user; `-` is standard input
     #[arg(long, value_name = "FILE", default_value = "-")]
     new_password_file: PathBuf,
+    /// Take a name that looks mistyped as it is, such as one with a comma or `*`
+    #[arg(long)]
+    verbatim: bool,
 }
 
 /// List the users, with the mechanisms by which they can log in
@@ -84,15 +87,24 @@ async fn add(args: &UserAddArgs, connect: &ConnectionArgs, output: OutputFormat)
     let password = password::read(&args.new_password_file)?;
     let admin = connect.client().await?.admin();
     // The first check spares a client without permissions a second denial in the audit log.
-    if admin.is_unauthorized_on_cluster(Operation::Alter).await.is_ok_and(|is_unauthorized| !is_unauthorized)
-        && admin.list_scram_users().await.is_ok_and(|users| users.iter().any(|user| user.name == args.name))
-    {
+    let exists = admin.is_unauthorized_on_cluster(Operation::Alter).await.is_ok_and(|is_unauthorized| !is_unauthorized)
+        && admin.list_scram_users().await.is_ok_and(|users| users.iter().any(|user| user.name == args.name));
+    if exists {
+        check_nodes(&admin, &[(&args.name, Some(&password))]).await?;
         warn_of(users::warnings(&admin, None, &[&args.name]).await);
+    } else if !args.verbatim {
+        users::check_new(&args.name).map_err(CommandError::usage)?;
     }
     users::set_password(&admin, &args.name, &password).await?;
     let mechanisms = users::new_mechanisms();
     let people = format!("user `{}` can log in by {}", args.name, mechanisms.join(" and "));
     Ok(output.line(&people, &json!({"name": args.name, "mechanisms": mechanisms}))?)
+}
+
+/// Fails if the cluster would refuse one of `changes` because a node logs in as its user.
+async fn check_nodes(admin: &Admin, changes: &[(&str, Option<&Password>)]) -> Result<(), CommandError> {
+    let refusals = users::refusals_for_nodes(admin, changes).await?;
+    CommandError::of_all(refusals.into_iter().map(|(_, refusal)| CommandError::failed(refusal)))
 }
 
 async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
@@ -112,6 +124,7 @@ async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
 
 async fn remove(args: &UserRemoveArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let users = admin.list_scram_users().await?;
+    check_nodes(admin, &args.names.iter().map(|name| (name.as_str(), None)).collect::<Vec<_>>()).await?;
     let find = |name: &String| {
         let user = users.iter().find(|user| user.name == *name);
         user.ok_or_else(|| CommandError::of(CommandFailureKind::Existence, format!("there is no user `{name}`")))

@@ -52,12 +52,17 @@ pub fn read_passwords(changes: &[Change]) -> Result<HashMap<String, Password>, C
 }
 
 fn read_password(source: &PasswordSource) -> Result<Password, CommandError> {
-    let password = match source {
-        PasswordSource::File(path) => password::read(path)?,
-        // The error lacks the name: a shell may have replaced `env: $NAME` with the password itself.
-        PasswordSource::Variable(name) => password::from_variable(name)?
-            .ok_or_else(|| CommandError::failed("the variable that `env` names is not set, or empty"))?,
-    };
+    let password = read_unchecked(source)?;
     check_text("password", password.reveal()).map_err(CommandError::failed)?;
     Ok(password)
+}
+
+/// Returns the password in `source`, even if no new user could get it.
+pub fn read_unchecked(source: &PasswordSource) -> Result<Password, CommandError> {
+    match source {
+        PasswordSource::File(path) => password::read(path),
+        // The error lacks the name: a shell may have replaced `env: $NAME` with the password itself.
+        PasswordSource::Variable(name) => password::from_variable(name)?
+            .ok_or_else(|| CommandError::failed("the variable that `env` names is not set, or empty")),
+    }
 }

@@ -1,5 +1,6 @@
 //! `ottla cluster balance`: shows and runs the moves that spread replicas and leaders, and switches the balancer.
 
+use admin::access::names::check_excluded_topics;
 use admin::cluster::balance::{APPLY_HINT, NO_BALANCER, is_balanced, set_mode, size_or_unknown, summary, warnings};
 use admin::formatting::{count, plural};
 use client::{Admin, BalanceGoal, BalancePlan, BalancerAction, BalancerStatus, MoveReason, NodeShare, PlannedMove};
@@ -53,6 +54,7 @@ pub async fn run(args: &BalanceArgs, admin: &Admin, output: OutputFormat) -> Res
     if let Some(status) = switch(args, admin).await? {
         return Ok(output.line(&balancer_state::text(&status), &balancer_state::json(&status))?);
     }
+    check_excluded_topics(&args.exclude.join(",")).map_err(CommandError::usage)?;
     let goal = BalanceGoal::Even { excluded_topics: args.exclude.clone() };
     let plan = admin.plan_balance(&goal).await?;
     if !args.apply {

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use admin::access::names;
 use admin::escape::on_one_line;
 use admin::invalid_input::InvalidInput;
 use admin::schemas::{LEVELS, MODES, Registry, Setting};
@@ -61,6 +62,7 @@ pub async fn compatibility(
     output: OutputFormat,
 ) -> Result<(), CommandError> {
     let subject = args.subject.as_deref();
+    check_subject(subject.filter(|_| args.set.is_some()), registry).await?;
     if args.set.is_some() || args.unset {
         registry.set_compatibility(subject, args.set.as_deref()).await?;
     }
@@ -71,6 +73,8 @@ pub async fn compatibility(
 /// Changes the mode if the options say so, and prints the mode that is in force.
 pub async fn mode(args: &SchemaModeArgs, registry: &Registry, output: OutputFormat) -> Result<(), CommandError> {
     let subject = args.subject.as_deref();
+    // An import copies subjects, whatever their names are.
+    check_subject(subject.filter(|_| args.set.as_ref().is_some_and(|mode| mode != "IMPORT")), registry).await?;
     match args.set.as_deref() {
         Some(mode) if args.force => registry.force_mode(subject, mode).await?,
         None if !args.unset => {}
@@ -78,6 +82,11 @@ pub async fn mode(args: &SchemaModeArgs, registry: &Registry, output: OutputForm
     }
     warn_of_missing(subject, registry).await;
     print("mode", subject, &registry.mode(subject).await?, output)
+}
+
+async fn check_subject(subject: Option<&str>, registry: &Registry) -> Result<(), CommandError> {
+    let Some(subject) = subject else { return Ok(()) };
+    names::check_subject(registry, subject).await.map_err(CommandError::usage)
 }
 
 /// Warns if `subject` has no version. Settings may come before the first one, but the name may also be mistyped.

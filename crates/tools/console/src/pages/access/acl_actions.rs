@@ -86,6 +86,7 @@ impl Action for AddAcl {
         let wanted = wanted(call, &resources)?;
         let present = shared::list_acls(call, &AclFilter::default()).await?.ok_or_else(shared::no_authorizer)?;
         shared::check_may_alter(call).await?;
+        wanted.iter().filter(|acl| !present.contains(acl)).try_for_each(|acl| check_names(acl, resources[0]))?;
         let change = AclChange { added: &wanted, removed: &[] };
         let mut warnings = shared::found_warnings(lockouts::of_acls(&call.admin(), call.user(), &change)).await;
         warnings.extend(acl_warnings(&wanted, &resources, &present));
@@ -162,6 +163,18 @@ fn wanted(call: &Call, resources: &[(ResourceType, &str)]) -> Result<Vec<Acl>, P
     wanted.acls().map_err(|error| fields::invalid(&OPERATION, &error))
 }
 
+/// Checks the names in a new ACL, and blames their fields. `first` is the resource in the field [`RESOURCE`].
+fn check_names(acl: &Acl, first: (ResourceType, &str)) -> Result<(), Problem> {
+    let field = match acl.resource_type {
+        kind if (kind, &*acl.resource_name) == first => RESOURCE,
+        ResourceType::Group => GROUP,
+        _ => TRANSACTIONAL_ID,
+    };
+    acls::check_principal(&acl.principal).map_err(|error| fields::invalid(&USER, &error))?;
+    acls::check_resource(acl).map_err(|error| fields::invalid(&field, &error))?;
+    acls::check_host(&acl.host).map_err(|error| fields::invalid(&HOST, &error))
+}
+
 /// Returns a sentence for each way in which the `wanted` ACLs do less or more than their author may expect.
 fn acl_warnings(wanted: &[Acl], resources: &[(ResourceType, &str)], present: &[Acl]) -> Vec<String> {
     let mut denying: Vec<&Acl> = wanted.iter().filter_map(|acl| decision::overriding(present, acl)).collect();
@@ -180,9 +193,6 @@ fn acl_warnings(wanted: &[Acl], resources: &[(ResourceType, &str)], present: &[A
             warnings
                 .push("A consumer in a group also needs read on its group, and this user has no such ACL.".to_owned());
         }
-    }
-    if wanted.iter().any(|acl| acl.pattern == Pattern::Prefixed && acl.resource_name.ends_with('*')) {
-        warnings.push("In a prefix, * is a character like any other. Leave it out.".to_owned());
     }
     warnings
 }

@@ -76,6 +76,7 @@ impl Action for SetQuota {
         let limit = call.number::<f64>(&LIMIT)?.filter(|limit| limit.is_finite() && *limit >= 0.0);
         let limit = limit.ok_or_else(|| Problem::invalid(&LIMIT, "Enter a number from 0 up."))?;
         let target = ChangedQuota::checked(call, Some(limit)).await?;
+        check_names(call, &target.owner).await?;
         let warnings = quotas::warning(&target.quota, limit).into_iter().map(str::to_owned).collect();
         Ok(SetQuota { target, limit, warnings })
     }
@@ -193,14 +194,24 @@ fn owner(call: &Call) -> Result<QuotaOwner, Problem> {
     Ok(quotas::owner([(quotas::USER, user), (quotas::CLIENT_ID, client_id), (quotas::IP, ip.as_deref())]))
 }
 
+/// Checks the names of clients that get their first quota, and blames their fields.
+async fn check_names(call: &Call, owner: &QuotaOwner) -> Result<(), Problem> {
+    for property in &owner.properties {
+        if let Err(error) = quotas::check_new(&QuotaOwner { properties: vec![property.clone()] })
+            && !within(PART_DEADLINE, call.admin().list_quotas())
+                .await?
+                .iter()
+                .any(|one| quotas::are_same(&one.owner, owner))
+        {
+            return Err(fields::invalid(if property.0 == quotas::USER { &USER } else { &CLIENT_ID }, &error));
+        }
+    }
+    Ok(())
+}
+
 /// Returns the limit that exactly these clients have for the quota `name`; `None` if they have none.
 async fn present_limit(admin: &Admin, owner: &QuotaOwner, name: &str) -> Result<Option<f64>, RequestError> {
-    // Brokers list the properties in any order.
-    let is_owner = |other: &QuotaOwner| {
-        other.properties.len() == owner.properties.len()
-            && other.properties.iter().all(|one| owner.properties.contains(one))
-    };
     let listed = admin.list_quotas().await?;
-    let mut limits = listed.iter().filter(|quotas| is_owner(&quotas.owner)).flat_map(|quotas| &quotas.limits);
+    let mut limits = listed.iter().filter(|one| quotas::are_same(&one.owner, owner)).flat_map(|one| &one.limits);
     Ok(limits.find(|(key, _)| key == name).map(|(_, limit)| *limit))
 }

@@ -2,7 +2,7 @@
 
 use admin::access::users;
 use admin::formatting::plural;
-use client::{AclFilter, Password, ScramUser};
+use client::{AclFilter, Password, RequestError, ScramUser};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -48,6 +48,8 @@ impl Action for AddUser {
             let exists = Problem::invalid(&NEW_USER, "This user exists already.").advice("Set a new password instead.");
             return Err(Problem { status: 409, ..exists });
         }
+        users::check_new(name).map_err(|error| fields::invalid(&NEW_USER, &error))?;
+        check_nodes(call, name, call.text(&PASSWORD)).await?;
         Ok(AddUser { user: name.to_owned(), mechanisms: users::new_mechanisms(), acls: count_acls(call, name).await? })
     }
 
@@ -97,6 +99,7 @@ impl Action for SetPassword {
 
     async fn plan(call: &Call) -> Result<SetPassword, Problem> {
         let user = find(call, checked_name(call)?).await?.ok_or_else(no_such_user)?.name;
+        check_nodes(call, &user, call.text(&PASSWORD)).await?;
         let warnings = shared::found_warnings(users::warnings(&call.admin(), call.user(), &[&user])).await;
         Ok(SetPassword { user, mechanisms: users::new_mechanisms(), warnings })
     }
@@ -145,6 +148,7 @@ impl Action for RemoveUser {
 
     async fn plan(call: &Call) -> Result<RemoveUser, Problem> {
         let name = fields::name(call, &USER)?.unwrap_or_default();
+        check_nodes(call, name, None).await?;
         let stored = find(call, name).await?.ok_or_else(no_such_user)?;
         let warnings = shared::found_warnings(users::warnings(&call.admin(), call.user(), &[name])).await;
         Ok(RemoveUser { user: name.to_owned(), acls: count_acls(call, name).await?, warnings, stored })
@@ -184,6 +188,15 @@ fn checked_name(call: &Call) -> Result<&str, Problem> {
     let password = call.text(&PASSWORD).unwrap_or_default();
     users::check_text("password", password).map_err(|error| fields::invalid(&PASSWORD, &error))?;
     Ok(name)
+}
+
+/// Fails if a node logs in as `name`, and the cluster would refuse `password`, or with `None` the user's removal.
+async fn check_nodes(call: &Call, name: &str, password: Option<&str>) -> Result<(), Problem> {
+    let (admin, password) = (call.admin(), password.map(Password::new));
+    match within(PART_DEADLINE, users::refusals_for_nodes(&admin, &[(name, password.as_ref())])).await?.pop() {
+        Some((_, refusal)) => Err(Problem { status: 409, ..RequestError::from(refusal).into() }),
+        None => Ok(()),
+    }
 }
 
 /// Returns the user `name`; `None` if it has no password. Fails if the caller may not change users.

@@ -1,5 +1,6 @@
 //! The compatibility level and the mode, of a subject or of the whole registry, and the actions that set them.
 
+use admin::access::names;
 use admin::schemas::{Registry, RegistryError, Setting};
 use maud::{Markup, html};
 use schemars::JsonSchema;
@@ -131,9 +132,14 @@ struct SettingChange {
 }
 
 impl SettingChange {
-    fn new(call: &Call, param: &Param, old: Setting) -> SettingChange {
+    async fn checked(call: &Call, param: &Param, old: Setting) -> Result<SettingChange, Problem> {
         let new = Some(call.required(param)).filter(|&value| value != UNSET).map(str::to_owned);
-        SettingChange { subject: call.text(&SUBJECT).map(str::to_owned), old: old.into(), new }
+        // An import copies subjects, whatever their names are.
+        if let Some(subject) = call.text(&SUBJECT).filter(|_| new.as_ref().is_some_and(|new| new != "IMPORT")) {
+            let checked = names::check_subject(&call.registry(), subject).await;
+            checked.map_err(|error| Problem::invalid(&SUBJECT, format!("The setting would not apply: {error}.")))?;
+        }
+        Ok(SettingChange { subject: call.text(&SUBJECT).map(str::to_owned), old: old.into(), new })
     }
 
     fn command(&self, call: &Call, word: &str) -> Command {
@@ -181,7 +187,7 @@ impl Action for SetCompatibility {
 
     async fn plan(call: &Call) -> Result<SetCompatibility, Problem> {
         let old = within(REGISTRY_DEADLINE, call.registry().compatibility(call.text(&SUBJECT))).await?;
-        Ok(SetCompatibility(SettingChange::new(call, &LEVEL, old)))
+        Ok(SetCompatibility(SettingChange::checked(call, &LEVEL, old).await?))
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -215,7 +221,7 @@ impl Action for SetSchemaMode {
 
     async fn plan(call: &Call) -> Result<SetSchemaMode, Problem> {
         let old = within(REGISTRY_DEADLINE, call.registry().mode(call.text(&SUBJECT))).await?;
-        Ok(SetSchemaMode(SettingChange::new(call, &MODE, old)))
+        Ok(SetSchemaMode(SettingChange::checked(call, &MODE, old).await?))
     }
 
     fn command(&self, call: &Call) -> Command {
