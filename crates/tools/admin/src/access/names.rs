@@ -31,13 +31,13 @@ pub enum NameKind {
 /// The names that a rule applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
-    /// Exactly this name.
+    /// One whole name.
     One,
-    /// This name, or all for `*`.
+    /// One whole name, or all for `*`.
     OneOrAll,
-    /// This name, or all for `*`, in a rule that could have a prefix instead.
+    /// One whole name, or all for `*`, in a rule that could have a prefix instead.
     Literal,
-    /// All names that begin with this one.
+    /// All names with the same beginning.
     Prefix,
 }
 
