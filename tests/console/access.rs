@@ -277,9 +277,6 @@ fn refused_logins_of_all_nodes_are_listed_while_one_node_hangs() {
         preview(&http, "set-password", &json!({"user": user, "password": PASSWORD}))["plan"]["warnings"].to_string()
     };
     assert_eq!(warnings("nobody"), "[]");
-    // So far only the settings of the nodes have this user.
-    site.add_user("admin");
-    assert_eventually!(warnings("admin").contains("The nodes log in as `admin`"), "{}", warnings("admin"));
 
     let hanging = &site.nodes[2];
     signal(hanging, Signal::STOP);

@@ -149,10 +149,25 @@ pub async fn plan(
             add(ClusterItem::Acl(acl), is_equal);
         }
     }
+    keep_users_of_nodes(admin, &mut items).await.map_err(BackupError::of_part(Part::Users))?;
     for (group, changes) in &Changes::of(&items).settings {
         admin.validate_configs(&settings_owner(*group), changes).await.map_err(BackupError::of_part(Part::Settings))?;
     }
     Ok(items)
+}
+
+/// Keeps the credentials of the users as whom nodes log in, which the cluster would refuse to overwrite.
+async fn keep_users_of_nodes(admin: &Admin, items: &mut [PlannedItem]) -> Result<(), RequestError> {
+    let replaced = Changes::of(items).replaced_users;
+    let mut names: Vec<&str> = replaced.iter().map(|credential| credential.user.as_str()).collect();
+    names.dedup();
+    let protected = admin.protected_scram_users(&names).await?;
+    for planned in items.iter_mut().filter(|planned| planned.action == ItemAction::Overwrite) {
+        if matches!(&planned.item, ClusterItem::User(one) if protected.iter().any(|(name, _)| *name == one.user)) {
+            planned.action = ItemAction::Keep;
+        }
+    }
+    Ok(())
 }
 
 /// Stores the items that are added or overwritten.

@@ -191,6 +191,9 @@ fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()>
 fn print_items(items: &[PlannedItem], output: OutputFormat) -> io::Result<()> {
     for PlannedItem { item, action } in items.iter().filter(|one| output.json || one.action != ItemAction::Unchanged) {
         let text = match action {
+            ItemAction::Keep if item.part() == Part::Users => format!(
+                "keep the cluster's value instead of {item}; --overwrite replaces it, unless a node logs in as the user"
+            ),
             ItemAction::Keep => format!("keep the cluster's value instead of {item}; --overwrite replaces it"),
             action => format!("{} {item}", action.name()),
         };

@@ -1,5 +1,6 @@
 //! `ottla link create` and `ottla link alter`.
 
+use admin::access::names;
 use admin::datetime;
 use admin::escape::on_one_line;
 use admin::formatting::plural;
@@ -68,6 +69,11 @@ impl LinkSettingsArgs {
     }
 
     fn applied_to(&self, old: LinkSettings) -> Result<LinkAlteration, CommandError> {
+        let typed = self.topics.iter().chain(&self.exclude).chain(&self.groups);
+        let is_new = |one: &&String| {
+            old.topics.iter().chain(&old.excluded_topics).chain(&old.groups).all(|known| **known != ***one)
+        };
+        typed.filter(is_new).try_for_each(|pattern| names::check_regex(pattern)).map_err(CommandError::usage)?;
         let patterns = |given: &[String], old| match given {
             [] => Ok(old),
             _ => texts(given).map(|all| all.into_iter().filter(|pattern| !pattern.is_empty()).collect()),
