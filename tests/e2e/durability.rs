@@ -3,3 +3,4 @@
 mod confirmed_state;
 mod durable_mode;
 mod idempotent_kills;
+mod lost_ends;

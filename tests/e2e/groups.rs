@@ -6,6 +6,7 @@ mod large;
 pub mod member;
 mod unauthorized_topics;
 
+use harness::batch::{self, Identity, Record};
 use harness::calls::topic_name;
 use harness::connection::{Connection, error_name};
 use harness::{Broker, unique};
@@ -136,6 +137,8 @@ fn members_and_committed_offsets_survive_kill_9() {
     let me = member.id.to_string();
     member.sync(&[(&me, "mine")]).unwrap();
     assert_eq!(member.commit(&topic, 0, 7), "None");
+    // After a crash, a member's offset beyond the log would stand for lost records.
+    member.connection.produce(&topic, 1, batch::encode(Identity::NONE, &vec![Record::of("read"); 8])).unwrap();
     broker.kill();
     broker.start_again();
     member.reconnect(&broker);

@@ -19,6 +19,7 @@ use wire::ErrorCode;
 use wire::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest};
 
 use crate::cli::ottla;
+use crate::cluster::ended;
 use crate::operations::http::{address_in, observed, scrape};
 use crate::operations::page_cache::evict;
 use crate::replication::Nodes;
@@ -266,12 +267,32 @@ fn new_records_at_the_offsets_of_lost_ones_are_delivered() {
         let mut worker = jobs.worker(&broker);
         assert_eq!(worker.await_records(), expected);
         assert_eq!(worker.acknowledge(&[(10, 15, ACCEPT)]), ErrorCode::NONE);
+        let (code, said) = ended(&broker, &["cluster", "--check"]);
+        assert!(code == Some(1) && said.contains("has lost records from offset 10 on"), "{said}");
 
         // A start without a loss takes nothing back.
         broker.kill();
         broker.start_again();
         assert_eq!(jobs.worker(&broker).await_records().last(), Some(&(16, 21, 1)));
     }
+}
+
+#[test]
+fn a_group_that_began_behind_lost_records_gets_the_new_ones() {
+    let mut broker = Broker::own(&ONE_SHARD);
+    let jobs = Jobs::create(&broker);
+    jobs.produce(&broker, &[10]);
+    let kept_bytes = broker.log_bytes(&jobs.topic, 0);
+    jobs.produce(&broker, &[10]);
+    jobs.initialize(&broker, 1000, 20);
+    assert_eq!(jobs.worker(&broker).fetch(&[]), []);
+
+    broker.kill();
+    let segment = broker.partition_dir(&jobs.topic, 0).join("00000000000000000000.log");
+    std::fs::File::options().write(true).open(segment).unwrap().set_len(kept_bytes).unwrap();
+    broker.start_again();
+    jobs.produce(&broker, &[12]);
+    assert_eq!(jobs.worker(&broker).await_records(), [(10, 21, 1)]);
 }
 
 /// Returns the log directory that has the log of `jobs`, and the other one.

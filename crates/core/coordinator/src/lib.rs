@@ -9,7 +9,7 @@
 //!   committed.
 //! * [`Shard::replay`] restores all durable state from the records. Offsets and consumer groups change only through it,
 //!   also while the broker runs. A classic group is written as a whole when a generation is complete, as Kafka does.
-//!   Parked requests and timers are lost in a restart.
+//!   Parked requests and timers are lost in a restart, and [`Shard::compare_offsets`] is repeated after it.
 //! * If an append fails, the state is ahead of the log. The caller must then drop the shard and replay the log into a
 //!   new one.
 //!
@@ -61,8 +61,9 @@ pub use group_history::{GroupEvent, GroupHistories, GroupHistoryEntry, MemberDep
 pub use membership_responses::{
     JoinOrSyncRequestId, JoinResponse, JoinedMember, LeaveGroupMemberResult, LeaveResponse, Response, SyncResponse,
 };
-pub use offsets::{LinkedCommit, ListedGroup, PartitionCommittedOffset};
+pub use offsets::{EpochQuery, LinkedCommit, ListedGroup, PartitionCommittedOffset};
 pub use records::{Record, StoredRecord};
+pub use runtime::local_logs::{LocalLog, LocalLogs, LostRecords};
 pub use runtime::operation_input_and_result::{CoordinatorStep, Now};
 pub use runtime::state_machine::{CoordinatorStateMachine, StateMachineStep};
 pub use shard::{Shard, shard_of};

@@ -1,7 +1,7 @@
 //! Stores the committed offsets of all groups, and removes those that are deleted or expired.
 //!
 //! Only [`Shard::replay`] changes offsets, with records of type [`Record::OffsetCommit`]. Those of a transaction are
-//! pending until it is committed.
+//! pending until it is committed. The exception is `lost_records`, which sets offsets back in memory.
 
 mod all_offsets;
 mod commit;
@@ -11,6 +11,7 @@ mod fetch;
 mod group_state_checks;
 mod linked;
 mod list_groups;
+mod lost_records;
 mod transactional;
 mod undelete;
 
@@ -22,6 +23,7 @@ use std::sync::Arc;
 use record::TopicId;
 use wire::ErrorCode;
 
+pub use crate::groups::committed_offsets::EpochQuery;
 use crate::{CoordinatorStep, Record, Shard};
 pub use linked::LinkedCommit;
 

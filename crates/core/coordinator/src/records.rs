@@ -120,6 +120,9 @@ pub struct OffsetCommit {
     pub expire_timestamp: Option<i64>,
     /// The id of the topic that the offset belongs to; zero if unknown.
     pub topic_id: TopicId,
+    /// The leader epoch of the partition at the time of the commit, an extension of Ottla. It is -1 if unknown, and for
+    /// an offset that was ahead of the records.
+    pub log_epoch: i32,
 }
 
 /// The state of a classic group, as its record in `__consumer_offsets` contains it.

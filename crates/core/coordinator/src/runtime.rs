@@ -1,6 +1,7 @@
 //! The parts that the coordinators of groups and of transactions share: their interface to the broker, steps and
 //! timers.
 
+pub(crate) mod local_logs;
 pub(crate) mod monotonic_timestamps;
 pub(crate) mod operation_input_and_result;
 pub(crate) mod producer_identity;

@@ -1,5 +1,5 @@
 //! The thread `queues`, which runs the work for share groups that outlives a request: timers, retries, and requests to
-//! other brokers.
+//! other brokers. It also compares committed offsets with their logs.
 
 use std::io;
 use std::sync::Arc;

@@ -16,15 +16,17 @@ use arc_swap::ArcSwap;
 use config::{GroupCoordinatorConfig, effective_settings};
 use coordinator::records::share::{ShareGroupPart, ShareRecord};
 use coordinator::records::streams::StreamsRecord;
-use coordinator::{Record, Shard};
+use coordinator::{LostRecords, Now, Record, Shard};
 use host::Pool;
 use metadata::Image;
 use metrics::Metrics;
 use metrics::groups::GroupCounters;
 use record::{BrokerId, PartitionIndex, Timestamp, Uuid};
 use replica_runtime::view::View;
+use tokio::sync::Notify;
 use wire::ErrorCode;
 
+use crate::noticed_losses::NoticedLosses;
 use crate::shards::{DeletedTopic, HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
 use initialization_queue::{InitializationQueue, InitializingGroups};
 use shutdown_wait_for_members::MembersLeftSignal;
@@ -37,15 +39,20 @@ pub struct GroupCoordinators {
     shards: HostedShards,
     departures: Arc<MembersLeftSignal>,
     initializations: Arc<InitializationQueue>,
+    /// Wakes the task that compares committed offsets with their logs.
+    comparison: Arc<Notify>,
+    losses: Arc<NoticedLosses>,
     config: GroupCoordinatorConfig,
-    broker: BrokerId,
 }
 
-/// Tells the metrics, a node that is stopping, and the task that initializes share partitions of changes of groups.
+/// Tells the metrics, a node that is stopping, and the background tasks of changes of groups.
 struct GroupChangeObserver {
     departures: Arc<MembersLeftSignal>,
     initializations: Arc<InitializationQueue>,
     counters: Arc<GroupCounters>,
+    comparison: Arc<Notify>,
+    losses: Arc<NoticedLosses>,
+    published: Arc<ArcSwap<View>>,
 }
 
 impl ShardObserver<Shard> for GroupChangeObserver {
@@ -68,6 +75,19 @@ impl ShardObserver<Shard> for GroupChangeObserver {
         self.counters.loaded();
         // The previous coordinator may have left partitions that are not initialized yet.
         self.initializations.add(InitializingGroups::OfShard(partition));
+        self.comparison.notify_one();
+    }
+
+    fn noticed_loss(&self, lost: &LostRecords, now: Now) {
+        tracing::warn!(
+            group = &*lost.group,
+            topic = self.published.load().topic_by_id(lost.topic).map(|topic| &*topic.name),
+            partition = lost.index.0,
+            from = lost.offsets.start.0,
+            to = lost.offsets.end.0,
+            "the log has lost records that a group had read; the group gets the new ones at these offsets"
+        );
+        self.losses.add(lost, now.monotonic);
     }
 }
 
@@ -149,12 +169,17 @@ impl GroupCoordinators {
         let CoordinatorDependencies { published, pool, metrics, config, broker } = dependencies;
         let departures = Arc::<MembersLeftSignal>::default();
         let initializations = Arc::<InitializationQueue>::default();
+        let (comparison, losses) = (Arc::<Notify>::default(), Arc::<NoticedLosses>::default());
         let observer = GroupChangeObserver {
             departures: Arc::clone(&departures),
             initializations: Arc::clone(&initializations),
             counters: Arc::clone(&metrics.groups),
+            comparison: Arc::clone(&comparison),
+            losses: Arc::clone(&losses),
+            published: Arc::clone(&published),
         };
         let context = ShardContext {
+            broker,
             clock: metrics.clock.clone(),
             published,
             pool,
@@ -164,7 +189,8 @@ impl GroupCoordinators {
             codec: config.codec,
             commit_timeout: config.commit_timeout,
         };
-        GroupCoordinators { shards: HostedShards::new(Arc::new(context)), departures, initializations, config, broker }
+        let shards = HostedShards::new(Arc::new(context));
+        GroupCoordinators { shards, departures, initializations, comparison, losses, config }
     }
 
     /// Returns the shard that holds a group: the partition of `__consumer_offsets` that the group's name selects.
@@ -216,6 +242,11 @@ impl GroupCoordinators {
     /// offsets of deleted topics. The thread `hosting` calls it after it has published `next` in place of `before`.
     pub fn published(&self, before: &View, next: &View) {
         self.shards.host(next.topic(OFFSETS_TOPIC));
+        // A shard may be loaded before `host` has published it.
+        let hosted = |view: &View| view.topic(OFFSETS_TOPIC).map(std::ptr::from_ref);
+        if hosted(before) != hosted(next) {
+            self.compare_offsets_soon();
+        }
         // After `host`, because the limit on records comes from the partition of a shard.
         self.configure(next.image());
         // A view also changes without new metadata, for example when a log moves to another directory.
@@ -223,6 +254,9 @@ impl GroupCoordinators {
             return;
         }
         let changes = TopicChanges::between(before.image(), next.image());
+        if !changes.names.is_empty() {
+            self.compare_offsets_soon();
+        }
         let has_kept_changed = !Arc::ptr_eq(before.image().deleted_topics(), next.image().deleted_topics());
         for shard in self.shards() {
             shard.contain_panic(|shard| {
@@ -256,7 +290,7 @@ impl GroupCoordinators {
 
     /// Applies the settings of groups in the metadata `image` to all shards.
     fn configure(&self, image: &Image) {
-        let mut settings = effective_settings::group_settings(&self.config.settings, image, self.broker);
+        let mut settings = effective_settings::group_settings(&self.config.settings, image, self.broker());
         // Operators raise `max.message.bytes` of the topic for large groups.
         if let Some(shard) = self.shards().first() {
             let rules = shard.partition().rules(Timestamp::NONE);
@@ -280,12 +314,26 @@ impl GroupCoordinators {
         &self.config
     }
 
+    /// Returns the losses of records that the groups and queues of this node have shown.
+    pub fn losses(&self) -> &Arc<NoticedLosses> {
+        &self.losses
+    }
+
+    /// Has the committed offsets compared with their logs, as far as these may have lost records.
+    pub fn compare_offsets_soon(&self) {
+        self.comparison.notify_one();
+    }
+
+    pub(crate) async fn comparison_requested(&self) {
+        self.comparison.notified().await;
+    }
+
     pub(crate) fn context(&self) -> &Arc<ShardContext<Shard>> {
         self.shards.context()
     }
 
     pub(crate) fn broker(&self) -> BrokerId {
-        self.broker
+        self.context().broker
     }
 
     pub(crate) fn initializations(&self) -> &InitializationQueue {
@@ -306,7 +354,7 @@ struct TopicChanges {
     deleted: Vec<DeletedTopic>,
     /// The deleted topics that were undeleted or discarded.
     no_longer_kept: Vec<DeletedTopic>,
-    /// The names of topics that are new, deleted, or have a different number of partitions.
+    /// The names of topics that are new, deleted, or have other or changed partitions.
     names: BTreeSet<Arc<str>>,
 }
 

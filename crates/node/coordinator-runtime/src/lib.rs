@@ -4,12 +4,15 @@
 //! [`shards`] has what all coordinators share: it replays a partition into a state, appends the records of each step,
 //! and holds a response back until its records are committed. [`groups`], [`transactions`] and [`share_state`] are the
 //! three kinds of coordinators. [`background`] runs the work for share groups that no request waits for.
-//! [`group_lag`] measures the lag of groups for the metrics.
+//! [`group_lag`] measures the lag of groups for the metrics. [`offset_comparison`] sets back the offsets of lost
+//! records, which [`noticed_losses`] reports.
 
 pub mod background;
 pub mod group_lag;
 pub mod groups;
 mod leader_offsets;
+pub mod noticed_losses;
+pub mod offset_comparison;
 pub mod shards;
 pub mod share_groups;
 pub mod share_state;

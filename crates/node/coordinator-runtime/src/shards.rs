@@ -13,6 +13,7 @@ pub(crate) mod append;
 mod deferred_response;
 mod durability_wait;
 mod hosted_shards;
+mod local_logs;
 mod log_replay;
 mod read_write_operations;
 mod shard;

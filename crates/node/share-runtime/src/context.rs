@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use coordinator_runtime::background::Background;
+use coordinator_runtime::noticed_losses::NoticedLosses;
 use coordinator_runtime::share_state::ShareStateClient;
 use host::Clock;
 use net::BlockingPool;
@@ -39,6 +40,8 @@ pub struct QueuesContext {
     /// The thread for timers, loads and dead letters.
     pub background: Arc<Background>,
     pub dead_letters: Arc<DeadLetterWriter>,
+    /// The losses of records that this node reports.
+    pub losses: Arc<NoticedLosses>,
 }
 
 impl QueuesContext {

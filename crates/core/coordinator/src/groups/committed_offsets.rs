@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
+use std::time::Duration;
 
-use record::TopicId;
+use record::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use super::kept_offsets::KeptOffsets;
 use super::pending_transactional_offsets::PendingTxnOffsets;
@@ -29,6 +30,32 @@ pub(crate) struct CommittedOffsets {
     pub(crate) deleted: DeletedTopics,
     pub(crate) pending: PendingTxnOffsets,
     pub(crate) kept: KeptOffsets,
+    /// The time at which the shard was loaded, on the monotonic clock.
+    pub(crate) loaded_at: Duration,
+    /// The queries that no leader has answered yet, each with the monotonic time of its first attempt.
+    pub(crate) asked_since: BTreeMap<EpochQuery, Duration>,
+    /// The latest loss of records that an offset of this shard has shown in each partition.
+    pub(crate) losses: BTreeMap<(TopicId, PartitionIndex), LostEnd>,
+}
+
+/// The place at which a log has lost its end.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LostEnd {
+    /// The latest leader epoch that the lost records can have had.
+    pub(crate) epoch: LeaderEpoch,
+    pub(crate) offset: Offset,
+    /// The time at which the loss has shown, on the monotonic clock.
+    pub(crate) noticed_at: Duration,
+}
+
+/// A request to the leader of a partition for the end offset of `epoch` in its log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct EpochQuery {
+    pub topic: TopicId,
+    pub index: PartitionIndex,
+    pub epoch: LeaderEpoch,
+    /// The epoch of the leader that must answer.
+    pub leader_epoch: LeaderEpoch,
 }
 
 impl CommittedOffsets {
@@ -39,6 +66,14 @@ impl CommittedOffsets {
     /// Returns the offset that a group has committed for one partition; `None` if there is none.
     pub(crate) fn offset(&self, group: &str, topic: &str, partition: i32) -> Option<&OffsetCommit> {
         self.groups.get(group)?.get(topic)?.get(&partition)
+    }
+
+    /// Returns all committed and pending offsets, each with its group and the number of its partition.
+    pub(crate) fn commits_mut(&mut self) -> impl Iterator<Item = (&Arc<str>, i32, &mut OffsetCommit)> {
+        let committed = self.groups.iter_mut().flat_map(|(group, topics)| {
+            topics.values_mut().flatten().map(move |(index, commit)| (group, *index, commit))
+        });
+        committed.chain(self.pending.commits_mut())
     }
 
     /// Returns the empty string that all committed offsets without a text of the client share.
@@ -73,6 +108,7 @@ impl CommittedOffsets {
     /// Starts the clock by which offsets expire, because the shard was loaded from its log.
     pub(crate) fn loaded(&mut self, now: Now) {
         self.clock.start(now);
+        self.loaded_at = now.monotonic;
     }
 
     /// Returns the time by which offsets expire, in milliseconds since 1970.

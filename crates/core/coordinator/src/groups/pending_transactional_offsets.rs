@@ -110,6 +110,15 @@ impl PendingTxnOffsets {
         offsets.into_iter().flat_map(|offsets| offsets.producers.values().map(|(_, commit)| commit))
     }
 
+    /// Returns all pending offsets, each with its group and the number of its partition.
+    pub(crate) fn commits_mut(&mut self) -> impl Iterator<Item = (&Arc<str>, i32, &mut OffsetCommit)> {
+        self.groups.iter_mut().flat_map(|(group, partitions)| {
+            partitions.iter_mut().flat_map(move |((_, index), offsets)| {
+                offsets.producers.values_mut().map(move |(_, commit)| (group, *index, commit))
+            })
+        })
+    }
+
     /// Returns the group, topic and number of each partition with pending offsets.
     pub(crate) fn partitions(&self) -> impl Iterator<Item = (&Arc<str>, &Arc<str>, i32)> {
         self.groups.iter().flat_map(|(group, of)| of.keys().map(move |(topic, partition)| (group, topic, *partition)))

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use metadata::Image;
-use record::TopicId;
+use record::{PartitionIndex, TopicId};
 use wire::ErrorCode;
 use wire::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use wire::messages::restore_batches::UNFINISHED_RESTORE;
 
+use super::lost_records::Committer;
 use crate::groups::classic_group::ClassicGroup;
 use crate::records::OffsetCommit;
 use crate::shard::Group;
@@ -15,7 +16,7 @@ use crate::{CoordinatorStep, Record, Shard};
 
 /// The values of an OffsetCommit request that apply to all its partitions, such as the group.
 pub(super) struct OffsetCommitContext {
-    pub(super) group: Arc<str>,
+    pub(super) committer: Committer,
     pub(super) expire_timestamp: Option<i64>,
 }
 
@@ -59,7 +60,8 @@ impl Shard {
         // Version 5 has removed the retention time from the request (KIP-211).
         let retention = Some(request.retention_time_ms).filter(|_| version <= 4).filter(|retention| *retention != -1);
         let expire_timestamp = retention.map(|retention| step.now.wall.0.saturating_add(retention));
-        let commit = OffsetCommitContext { group, expire_timestamp };
+        let committer = Committer { group, is_member: request.generation_id_or_member_epoch >= 0 };
+        let commit = OffsetCommitContext { committer, expire_timestamp };
         let mut errors = Vec::with_capacity(partitions);
         for topic in &request.topics {
             self.commit_topic(step, &commit, &topic, &mut errors);
@@ -75,7 +77,7 @@ impl Shard {
         errors: &mut Vec<ErrorCode>,
     ) {
         let topic_id = topic_id_of(step.image, topic);
-        let name = match self.offsets.of(&commit.group).and_then(|topics| topics.get_key_value(topic.name)) {
+        let name = match self.offsets.of(&commit.committer.group).and_then(|topics| topics.get_key_value(topic.name)) {
             Some((name, _)) => Arc::clone(name),
             None => topic.name.into(),
         };
@@ -84,7 +86,7 @@ impl Shard {
             errors.push(error);
             if error.is_none() {
                 let value = Some(self.committed(step, commit, topic_id, &partition));
-                let (group, topic) = (Arc::clone(&commit.group), Arc::clone(&name));
+                let (group, topic) = (Arc::clone(&commit.committer.group), Arc::clone(&name));
                 let partition = partition.partition_index;
                 self.apply_record(step, Record::OffsetCommit { group, topic, partition, value });
             }
@@ -106,7 +108,7 @@ impl Shard {
 
     pub(super) fn committed(
         &self,
-        step: &CoordinatorStep<'_>,
+        step: &mut CoordinatorStep<'_>,
         commit: &OffsetCommitContext,
         topic_id: TopicId,
         partition: &OffsetCommitRequestPartition<'_>,
@@ -121,14 +123,17 @@ impl Shard {
             None => (partition.committed_leader_epoch.max(-1), topic_id),
             Some(_) => (-1, TopicId::ZERO),
         };
-        OffsetCommit {
+        let mut stored = OffsetCommit {
             offset: partition.committed_offset,
             leader_epoch,
             metadata,
             commit_timestamp: step.now.wall.0,
             expire_timestamp: commit.expire_timestamp,
             topic_id,
-        }
+            log_epoch: -1,
+        };
+        self.relate_to_log(step, &commit.committer, PartitionIndex(partition.partition_index), &mut stored);
+        stored
     }
 
     /// Applies the record of a committed offset to the state of the shard. Creates an empty classic group if the group

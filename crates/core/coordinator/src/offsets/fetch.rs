@@ -20,7 +20,8 @@ impl Shard {
     /// # Errors
     /// The group does not have the member, or the member is in another epoch. COORDINATOR_LOAD_IN_PROGRESS
     /// while the offsets of an undeleted topic are restored, or before a restore from a backup has stored those of a
-    /// topic: without them the consumer would reset its position.
+    /// topic: without them the consumer would reset its position. Also while an offset waits for
+    /// [`Shard::compare_offsets`].
     pub fn offset_fetch(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -41,6 +42,13 @@ impl Shard {
         };
         let is_awaited = |one: &PartitionCommittedOffset| one.offset < 0 && awaits_offsets(step.image, &one.topic);
         if partitions.is_some() && fetched.iter().any(is_awaited) {
+            return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+        }
+        let may_be_lost = |one: &PartitionCommittedOffset| {
+            let commit = offsets.and_then(|offsets| offsets.get(&one.topic)?.get(&one.partition));
+            commit.is_some_and(|commit| self.awaits_comparison(step, one.partition, commit))
+        };
+        if fetched.iter().any(may_be_lost) {
             return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
         }
         // The new owner of a partition would otherwise read records again that an open transaction has processed

@@ -89,6 +89,7 @@ impl Shard {
                 commit_timestamp: now_ms,
                 expire_timestamp: None,
                 topic_id,
+                log_epoch: -1,
             });
             let (group, topic) = (Arc::clone(&group), Arc::clone(&mirror.name));
             self.apply_record(step, Record::OffsetCommit { group, topic, partition, value });

@@ -154,6 +154,7 @@ pub(crate) fn offset(group: &str, topic: &str, partition: i32, offset: i64, ago:
         commit_timestamp: START - ago as i64 * 1000,
         expire_timestamp: None,
         topic_id: TopicId::ZERO,
+        log_epoch: -1,
     };
     Record::OffsetCommit { group: group.into(), topic: topic.into(), partition, value: Some(value) }
 }

@@ -12,6 +12,7 @@ use wire::messages::txn_offset_commit::{
 };
 
 use super::commit::OffsetCommitContext;
+use super::lost_records::Committer;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::pending_transactional_offsets::CommittedOffset;
 use crate::runtime::timers::GroupTimer;
@@ -37,8 +38,9 @@ impl Shard {
             ProducerIdentity { id: ProducerId(request.producer_id), epoch: ProducerEpoch(request.producer_epoch) };
         // The records get the producer's id and epoch, so that the marker of its transaction decides on them (KIP-98).
         step.in_transaction(producer);
+        let committer = Committer { group, is_member: request.generation_id >= 0 };
         let (scope, mut errors) =
-            (OffsetCommitContext { group, expire_timestamp: None }, Vec::with_capacity(partitions));
+            (OffsetCommitContext { committer, expire_timestamp: None }, Vec::with_capacity(partitions));
         for topic in &request.topics {
             let name: Arc<str> = topic.name.into();
             let topic_id = step.image.topic(topic.name).map_or(TopicId::ZERO, |topic| topic.id);
@@ -47,7 +49,7 @@ impl Shard {
                 errors.push(error);
                 if error.is_none() {
                     let value = Some(self.committed(step, &scope, topic_id, &partition));
-                    let (group, topic) = (Arc::clone(&scope.group), Arc::clone(&name));
+                    let (group, topic) = (Arc::clone(&scope.committer.group), Arc::clone(&name));
                     let record = Record::OffsetCommit { group, topic, partition: partition.partition_index, value };
                     self.replay_pending_offset(producer.id, &record);
                     step.write(record);

@@ -101,6 +101,7 @@ fn committed_offset(value: OffsetCommitValue<'_>) -> OffsetCommit {
         commit_timestamp: value.commit_timestamp,
         expire_timestamp: Some(value.expire_timestamp).filter(|at| *at != -1),
         topic_id: value.topic_id,
+        log_epoch: value.log_epoch,
     }
 }
 

@@ -102,6 +102,7 @@ fn offset_commit(value: &OffsetCommit) -> Vec<u8> {
         commit_timestamp: value.commit_timestamp,
         expire_timestamp: value.expire_timestamp.unwrap_or(-1),
         topic_id: value.topic_id,
+        log_epoch: value.log_epoch,
     };
     match value.expire_timestamp {
         Some(_) => bytes(1, &layout, 1, false),

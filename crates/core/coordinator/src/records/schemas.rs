@@ -48,6 +48,8 @@ pub(super) struct OffsetCommitValue<'a> {
     pub expire_timestamp: i64,
     #[kafka(versions = 4.., tag = 0)]
     pub topic_id: Uuid,
+    #[kafka(versions = 4.., tag = 20000, default = -1)]
+    pub log_epoch: i32,
 }
 
 /// The value of a classic group (record type 2) in versions 0 to 4; flexible from version 4 on.

@@ -29,6 +29,7 @@ fn the_older_versions_of_an_offset_are_read() {
         commit_timestamp: 1_000,
         expire_timestamp: None,
         topic_id: TopicId::ZERO,
+        log_epoch: -1,
     };
     assert_eq!(offset_of(&[b"\0\0", &offset, metadata, &at]), plain);
     assert_eq!(offset_of(&[b"\0\x02", &offset, metadata, &at]), plain);

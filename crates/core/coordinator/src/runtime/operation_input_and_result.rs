@@ -5,6 +5,7 @@ use std::time::Duration;
 use metadata::Image;
 use record::{Timestamp, Uuid};
 
+use super::local_logs::{LocalLogs, LostRecords};
 use super::producer_identity::ProducerIdentity;
 use crate::{JoinOrSyncRequestId, Record, Response};
 
@@ -25,6 +26,8 @@ pub struct CoordinatorStep<'s, R = Record, A = Response> {
     pub is_clock_in_doubt: bool,
     /// The cluster metadata, from which the shard reads topics and configs.
     pub image: &'s Image,
+    /// The logs of the replicas on this node; `None` if the caller has none.
+    pub logs: Option<&'s dyn LocalLogs>,
     /// A random id for a new member. One call to a shard needs at most one.
     pub fresh_id: Uuid,
     records: Vec<R>,
@@ -32,6 +35,7 @@ pub struct CoordinatorStep<'s, R = Record, A = Response> {
     /// The producer in whose transaction the records are written; `None` if they count at once.
     transaction: Option<ProducerIdentity>,
     oversized_group: Option<Box<str>>,
+    losses: Vec<LostRecords>,
 }
 
 impl<'s, R, A> CoordinatorStep<'s, R, A> {
@@ -42,11 +46,13 @@ impl<'s, R, A> CoordinatorStep<'s, R, A> {
             now,
             is_clock_in_doubt: false,
             image,
+            logs: None,
             fresh_id,
             records,
             responses,
             transaction: None,
             oversized_group: None,
+            losses: Vec::new(),
         }
     }
 
@@ -81,6 +87,15 @@ impl<'s, R, A> CoordinatorStep<'s, R, A> {
     /// UNKNOWN_SERVER_ERROR.
     pub fn oversized_group(&self) -> Option<&str> {
         self.oversized_group.as_deref()
+    }
+
+    pub(crate) fn note_loss(&mut self, lost: LostRecords) {
+        self.losses.push(lost);
+    }
+
+    /// Returns the losses of records that the call has noticed. The caller reports them to operators.
+    pub fn losses(&self) -> &[LostRecords] {
+        &self.losses
     }
 
     /// Returns the results of the call to the shard: the records to append to the log, in order, and the responses,

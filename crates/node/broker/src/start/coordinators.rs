@@ -10,6 +10,7 @@ use controller_runtime::peers::Peers;
 use coordinator_runtime::Coordinators;
 use coordinator_runtime::background::BackgroundThread;
 use coordinator_runtime::groups::{CoordinatorDependencies, GroupCoordinatorThreads, GroupCoordinators};
+use coordinator_runtime::offset_comparison::OffsetComparison;
 use coordinator_runtime::share_groups::ShareGroupOperations;
 use coordinator_runtime::share_state::{ShareCoordinatorDependencies, ShareCoordinatorThread};
 use coordinator_runtime::transactions::TransactionCoordinatorThreads;
@@ -93,6 +94,7 @@ pub fn start_coordinators(
         loads,
     };
     let share_groups = ShareGroupOperations::start(&groups, share_state_client.clone(), &background, peers.freshness());
+    OffsetComparison::start(&groups, &background);
     let handles = Coordinators { groups, transactions, share_state, share_state_client, share_groups, background };
     let queues = create_queues(config, published, &metrics.clock, log_dirs, parts.pools, &handles, peers);
     Ok(StartedCoordinators { handles, queues, threads })
@@ -126,5 +128,6 @@ fn create_queues(
         state: coordinators.share_state_client.clone(),
         background: Arc::clone(&coordinators.background),
         dead_letters: Arc::new(dead_letters),
+        losses: Arc::clone(coordinators.groups.losses()),
     })
 }

@@ -13,10 +13,11 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use coordinator::transactions::ProducerIdentity;
 use coordinator::{
-    CoordinatorStateMachine, CoordinatorStep, JoinOrSyncRequestId, Now, Shard, StateMachineStep, StoredRecord as _,
+    CoordinatorStateMachine, CoordinatorStep, JoinOrSyncRequestId, LostRecords, Now, Shard, StateMachineStep,
+    StoredRecord as _,
 };
 use host::{Clock, Pool};
-use record::{Compression, PartitionIndex, Timestamp, TopicId, Uuid};
+use record::{BrokerId, Compression, PartitionIndex, Timestamp, TopicId, Uuid};
 use replica_runtime::error_codes::{end_transaction_failure, sequence_failure};
 use replica_runtime::partition::{AckCondition, Partition};
 use replica_runtime::view::View;
@@ -26,6 +27,7 @@ use wire::ErrorCode;
 use super::append::{self, CoordinatorAppendError};
 use super::deferred_response::{ResponseSlot, ShardCommitPoint};
 use super::durability_wait::ShardCommitStatus;
+use super::local_logs::HostedLogs;
 use super::log_replay::{self, ReplayedShardLogEntry, ShardLoadError};
 use super::timers::ShardTimers;
 
@@ -40,6 +42,8 @@ const WRITABLE_CHECK: Duration = Duration::from_secs(1);
 pub struct ShardContext<S: CoordinatorStateMachine> {
     /// The latest view of the cluster. Each step uses the view that is current when it begins.
     pub published: Arc<ArcSwap<View>>,
+    /// The id of this node.
+    pub broker: BrokerId,
     /// The clock for the timestamps of records and for timers.
     pub clock: Clock,
     /// The threads that load shards. Weak, because the last shard may be dropped on one of them, and a pool cannot wait
@@ -64,6 +68,9 @@ pub trait ShardObserver<S: CoordinatorStateMachine>: Send + Sync {
 
     /// The shard of this partition was loaded from its log.
     fn loaded(&self, partition: PartitionIndex);
+
+    /// A step has found that a group had read records which their partition has lost.
+    fn noticed_loss(&self, _lost: &LostRecords, _now: Now) {}
 }
 
 /// The place of a response that a later step gives. The waiting request and the shard share it.
@@ -236,9 +243,12 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         // Loaded under the lock, so that steps never see older metadata than the last change that the shard was
         // notified of.
         let view = self.context.published.load();
+        let logs = HostedLogs { view: &view, broker: self.context.broker };
         let mut step = CoordinatorStep::new(self.now(), view.image(), fresh_id);
+        step.logs = Some(&logs);
         step.is_clock_in_doubt = self.context.clock.doubt().is_some();
         let value = work(&mut active.shard, &mut step);
+        step.losses().iter().for_each(|lost| self.context.observer.noticed_loss(lost, step.now));
         if let Some(group) = step.oversized_group() {
             self.warn_of_size(inner, group, step.now);
         }

@@ -64,6 +64,7 @@ impl ShareCoordinatorThread {
         let (growth, clock) = (Arc::<GrowthSignal>::default(), metrics.clock.clone());
         let interval = settings.prune_interval.min(settings.cold_snapshot_interval);
         let context = Arc::new(ShardContext {
+            broker,
             clock: clock.clone(),
             published,
             pool: loads,

@@ -79,6 +79,7 @@ impl TransactionCoordinatorThreads {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let completion_queue = Arc::<TxnCompletionQueue>::default();
         let context = ShardContext {
+            broker,
             clock: metrics.clock.clone(),
             published: Arc::clone(&published),
             pool,

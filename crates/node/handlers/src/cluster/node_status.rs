@@ -78,7 +78,11 @@ pub fn losses(node: &Node, view: &View) -> Vec<Loss> {
         let ((topic, index), note_path) = (note.log.rsplit_once('-')?, absolute(&dir.loss_note_path(&note)));
         Some(Loss { topic: topic.to_owned(), partition_index: index.parse().ok()?, kind, end: note.end, note_path })
     });
-    waiting.chain(noted).collect()
+    let shown = node.coordinators.groups.losses().recent(node.clock.monotonic()).into_iter().filter_map(|loss| {
+        let (topic, kind) = (view.topic_by_id(loss.topic)?.name.to_string(), describe_cluster::ROLLED_BACK);
+        Some(Loss { topic, partition_index: loss.index.0, kind, end: loss.from, note_path: String::new() })
+    });
+    waiting.chain(noted).chain(shown).collect()
 }
 
 /// Returns the status of the node for a DescribeCluster response.

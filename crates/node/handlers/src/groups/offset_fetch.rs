@@ -127,6 +127,9 @@ fn fetch(call: &Call<'_>, group: &OffsetFetchGroup, member: Option<(&str, i32)>,
     let mut fetched = coordinator.run(Uuid::ZERO, |shard, step| {
         shard.offset_fetch(step, &group.name, member, partitions.as_deref(), require_stable)
     })?;
+    if matches!(fetched.value, Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)) {
+        call.node.coordinators.groups.compare_offsets_soon();
+    }
     if let (None, Ok(all)) = (&partitions, &mut fetched.value) {
         all.retain(|offset| authorization.may(Operation::Describe, Resource::topic(&offset.topic)));
     }

@@ -4,8 +4,11 @@
 //! are finished would make the group skip the new records. Each write names the partition's leader epoch, so a later
 //! leader finds the lost offsets as a follower does: they lie beyond the end of that epoch in its log.
 
-use coordinator::share_state::{StateBatch, StateUpdate, StoredState};
-use record::Offset;
+use std::sync::Arc;
+
+use coordinator::LostRecords;
+use coordinator::share_state::{SharePartitionKey, StateBatch, StateUpdate, StoredState};
+use record::{LeaderEpoch, Offset};
 use wire::{ErrorCode, KafkaError};
 
 use super::HostedSharePartition;
@@ -45,6 +48,9 @@ impl HostedSharePartition {
             to = read.end().0,
             "the log has lost records that a share group had received; the group gets the new ones at these offsets"
         );
+        let SharePartitionKey { ref group, topic, partition: index } = self.key;
+        let lost = LostRecords { group: Arc::clone(group), topic, index, offsets: intact_end..read.end() };
+        self.context.losses.add(&lost, self.context.clock.monotonic());
         read.truncate(intact_end);
         // Only an initialization removes stored ranges. A crash right after it delivers finished records again.
         let state_epoch = read.stored.state_epoch;
@@ -56,6 +62,17 @@ impl HostedSharePartition {
         };
         self.context.state.write(&self.key, update).await?;
         Ok(read)
+    }
+
+    /// Stores the leader epoch with a state that has only a start offset, as a new or a reset group has. Otherwise a
+    /// loss of the records below that offset would look like a start that is ahead of the records on purpose.
+    pub(super) async fn note_log_epoch(&self, read: &ReadState) -> Result<(), KafkaError> {
+        let ReadState { stored, start } = read;
+        let is_in_log = self.partition.log_start_offset() < *start && *start <= self.partition.reader().end().offset;
+        if stored.log_epoch == LeaderEpoch::NONE && stored.batches.is_empty() && is_in_log {
+            self.context.state.write(&self.key, self.empty_update(stored.state_epoch, *start)).await?;
+        }
+        Ok(())
     }
 
     /// Returns the offset up to which the log has the records that it had when `stored` was written. Returns `None` for

@@ -28,6 +28,8 @@ struct BegunRead {
     generation: u64,
     /// The version of the records, if all their changes were stored.
     stored_version: Option<StateVersion>,
+    /// The state epoch of the records, if they were loaded.
+    loaded_epoch: Option<i32>,
     fetchers: Vec<Weak<Fetcher>>,
 }
 
@@ -43,10 +45,11 @@ impl HostedSharePartition {
                 stored_version: records
                     .map(SharePartition::version)
                     .filter(|version| records.is_some_and(|records| records.is_stored(*version))),
+                loaded_epoch: records.map(|_| state.state_epoch),
                 fetchers: std::mem::take(&mut state.unadmitted),
             }
         });
-        let read = self.read_with_start().await;
+        let read = self.read_with_start(begun.loaded_epoch).await;
         let has_failed = read.is_err();
         self.update(|state| self.end_read(state, begun, read));
         if has_failed && !self.is_closed() {
@@ -57,10 +60,15 @@ impl HostedSharePartition {
 
     /// Reads the stored state. If it has no start offset, chooses one and stores it: otherwise the next load would
     /// choose a later one, and the records in between would never be delivered.
-    async fn read_with_start(&self) -> Result<ReadState, KafkaError> {
+    async fn read_with_start(&self, loaded_epoch: Option<i32>) -> Result<ReadState, KafkaError> {
         let stored = self.context.state.read(&self.key, self.leader_epoch).await?;
         if let Some(start) = stored.start {
-            return self.without_lost_records(ReadState { stored, start }).await;
+            let read = self.without_lost_records(ReadState { stored, start }).await?;
+            // Not for the loaded state, whose later writes this one could overtake.
+            if loaded_epoch != Some(read.stored.state_epoch) {
+                self.note_log_epoch(&read).await?;
+            }
+            return Ok(read);
         }
         let start = self.first_offset().await?;
         self.context.state.write(&self.key, self.empty_update(stored.state_epoch, start)).await?;

@@ -157,6 +157,15 @@ fn of_loss(id: BrokerId, loss: &RecordLoss) -> Finding {
                 note_path.rsplit_once('/').map_or("", |(dir, _)| dir)
             ),
         ),
+        RecordLossKind::RolledBack if note_path.is_empty() => Finding::warning(
+            Node(id),
+            format!("{partition} has lost records from offset {end} on that a group had read, as in a power failure"),
+            format!(
+                "the groups continue at that offset, and the log of node {id} names them. Produce again what is \
+                 missing; `--durable` prevents such a loss. This finding ends after an hour. A restart of the node \
+                 repeats it while such a group has not committed again, or been reset or deleted"
+            ),
+        ),
         RecordLossKind::RolledBack => Finding::warning(
             Node(id),
             format!(

@@ -26,6 +26,7 @@ fn a_client_without_a_group_may_commit_under_a_free_name() {
         commit_timestamp: START,
         expire_timestamp: None,
         topic_id: topic_id(1),
+        log_epoch: -1,
     };
     let record = Record::OffsetCommit { group: "g".into(), topic: "t1".into(), partition: 0, value: Some(value) };
     assert_eq!((errors, records), (vec![ErrorCode::NONE], vec![record]));

@@ -49,6 +49,7 @@ fn an_offset() {
                 commit_timestamp: 1_795_290_830_368,
                 expire_timestamp: None,
                 topic_id: orders(),
+                log_epoch: -1,
             },
         ),
     );
@@ -72,6 +73,7 @@ fn an_offset_with_a_retention_time() {
                 commit_timestamp,
                 expire_timestamp: Some(commit_timestamp + 3_600_000),
                 topic_id: TopicId::ZERO,
+                log_epoch: -1,
             },
         ),
     );

@@ -33,6 +33,7 @@ fn offset_commit() -> impl Strategy<Value = OffsetCommit> {
         commit_timestamp,
         expire_timestamp,
         topic_id: if expire_timestamp.is_some() { TopicId::ZERO } else { topic_id },
+        log_epoch: if expire_timestamp.is_some() { -1 } else { leader_epoch / 2 - 1 },
     })
 }
 

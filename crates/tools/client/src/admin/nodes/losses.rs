@@ -18,7 +18,8 @@ pub struct RecordLoss {
     pub kind: RecordLossKind,
     /// The offset after the lost records, as far as it is known; before them for [`RecordLossKind::RolledBack`].
     pub end: Offset,
-    /// The path of the node's note about the loss; empty for [`RecordLossKind::Missing`].
+    /// The path of the node's note about the loss; empty for [`RecordLossKind::Missing`], and for a loss that a group
+    /// has shown.
     pub note_path: String,
 }
 
@@ -32,7 +33,7 @@ pub enum RecordLossKind {
     Replaced,
     /// The log of the only replica was missing, and an operator has let the partition continue. Nothing is left to do.
     Accepted,
-    /// The log of the only replica was put back to an older state, and may lack records from its end on.
+    /// The log was put back to an older state or has lost its end, and may lack records from there on.
     RolledBack,
     /// The leader lacks records that were acknowledged, or may have been. The node has them in quarantine.
     Truncated,
