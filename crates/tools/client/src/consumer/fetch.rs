@@ -78,7 +78,7 @@ impl Consumer {
             };
             let (token, leader, epoch) = (reader.token, partition.leader, partition.leader_epoch);
             // A new leader may lack records that were read, so it is checked before the next fetch (KIP-320).
-            if epoch != reader.leader_epoch && reader.last_epoch() != LeaderEpoch::NONE {
+            if epoch != reader.leader_epoch && reader.epoch_to_validate() != LeaderEpoch::NONE {
                 found.changed.push(LeaderChange { token, leader, epoch });
             } else if !self.fetching_from.contains(&leader) {
                 reader.topic_id = topic.id;
@@ -91,7 +91,7 @@ impl Consumer {
                     leader_epoch: epoch,
                 });
             }
-            if reader.last_epoch() == LeaderEpoch::NONE {
+            if reader.epoch_to_validate() == LeaderEpoch::NONE {
                 reader.leader_epoch = epoch;
             }
         }
@@ -155,7 +155,7 @@ impl Consumer {
         let is_it = |reader: &&mut PartitionReader| reader.token == wanted.token && reader.awaits(wanted.leader_epoch);
         // Without such a reader, the partition was moved or removed meanwhile, and the records are stale.
         let Some(reader) = self.partitions.iter_mut().find(is_it) else { return };
-        reader.high_watermark = Offset(data.high_watermark);
+        (reader.high_watermark, reader.accepted_epoch) = (Offset(data.high_watermark), wanted.leader_epoch);
         let bytes = data.records.and_then(|records| records.bytes()).unwrap_or_default();
         let aborted = data.aborted_transactions.iter().flat_map(|aborted| aborted.iter());
         let aborted =

@@ -46,6 +46,8 @@ pub(super) struct PartitionReader {
     fetch_offset: Offset,
     /// The leader epoch of the last batch that was fetched; [`LeaderEpoch::NONE`] before the first.
     last_epoch: LeaderEpoch,
+    /// The epoch of the last leader that accepted a fetch at the position; [`LeaderEpoch::NONE`] before the first.
+    pub(super) accepted_epoch: LeaderEpoch,
     arrived: VecDeque<FetchedBatches>,
     /// `true` while an offset is being looked up or checked without which the reader cannot continue.
     pub(super) busy: bool,
@@ -75,6 +77,7 @@ impl PartitionReader {
             position,
             fetch_offset: position,
             last_epoch: LeaderEpoch::NONE,
+            accepted_epoch: LeaderEpoch::NONE,
             arrived: VecDeque::new(),
             busy: false,
             retries: Retries::default(),
@@ -85,6 +88,7 @@ impl PartitionReader {
     pub(super) fn seek(&mut self, token: u64, position: Offset) {
         self.rewind(token, position);
         (self.last_epoch, self.committed_epoch) = (LeaderEpoch::NONE, LeaderEpoch::NONE);
+        self.accepted_epoch = LeaderEpoch::NONE;
         self.follows_log_start = false;
     }
 
@@ -150,6 +154,14 @@ impl PartitionReader {
 
     pub(super) fn last_epoch(&self) -> LeaderEpoch {
         self.last_epoch
+    }
+
+    /// Returns the leader epoch that must reach up to the fetch offset in the log of a new leader;
+    /// [`LeaderEpoch::NONE`] if there is nothing to check. A reader that waits at the end has fetched no batch, but the
+    /// log can lose the records before it all the same.
+    pub(super) fn epoch_to_validate(&self) -> LeaderEpoch {
+        let is_waiting = self.last_epoch == LeaderEpoch::NONE && self.fetch_offset > Offset(0);
+        if is_waiting { self.accepted_epoch } else { self.last_epoch }
     }
 
     /// Returns the leader epoch of the last fetched batch, or `committed_epoch` before the first batch.

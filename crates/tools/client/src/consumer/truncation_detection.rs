@@ -22,7 +22,8 @@ impl Consumer {
         let is_it = |reader: &&mut PartitionReader| reader.token == changed.token;
         let Some(reader) = self.partitions.iter_mut().find(is_it) else { return };
         reader.busy = true;
-        let (client, partition, last_epoch) = (self.client.clone(), reader.topic_partition(), reader.last_epoch());
+        let (client, partition, last_epoch) =
+            (self.client.clone(), reader.topic_partition(), reader.epoch_to_validate());
         self.tasks.spawn(async move {
             let end = end_of_epoch(&client, &partition, (changed.leader, changed.epoch), last_epoch).await;
             ConsumerTaskResult::Validated(changed, end)
@@ -40,9 +41,12 @@ impl Consumer {
         let is_it = |reader: &PartitionReader| reader.token == changed.token;
         let Some(index) = self.partitions.iter().position(is_it) else { return Ok(()) };
         self.partitions[index].busy = false;
+        let has_read = self.partitions[index].last_epoch() != LeaderEpoch::NONE;
         match end {
-            Ok(Some(UNKNOWN_EPOCH)) => self.reset_all(index),
-            Ok(Some(end)) if end < self.partitions[index].fetch_offset() => self.truncate(index, end),
+            Ok(Some(UNKNOWN_EPOCH)) if has_read => self.reset_all(index),
+            Ok(Some(end)) if end != UNKNOWN_EPOCH && end < self.partitions[index].fetch_offset() => {
+                self.truncate(index, end)
+            }
             Ok(_) => {
                 self.partitions[index].leader_epoch = changed.epoch;
                 Ok(())
