@@ -209,7 +209,7 @@ pub struct StatusLoss<'a> {
     pub kind: i8,
     /// The offset after the lost records, as far as it is known; before them for [`ROLLED_BACK`].
     pub end_offset: i64,
-    /// The path of the node's note about the loss; empty for [`MISSING`].
+    /// The path of the node's note about the loss; empty for [`MISSING`], and for a loss that a group has shown.
     pub note_path: &'a str,
 }
 
@@ -221,7 +221,7 @@ pub const MISSING: i8 = 1;
 pub const REPLACED: i8 = 2;
 /// The kind of a loss in which the log of an only replica was missing, and an operator has let its partition continue.
 pub const ACCEPTED: i8 = 3;
-/// The kind of a loss in which the log of an only replica was put back to an older state.
+/// The kind of a loss in which a log was put back to an older state, or has lost its end.
 pub const ROLLED_BACK: i8 = 4;
 
 /// A voter of the metadata quorum, or a controller that could become one.

@@ -76,7 +76,9 @@ impl Shard {
             let Some((query, end)) = query.and_then(|query| ends.get_key_value(&query)) else { continue };
             if commit.offset > end.0 {
                 let lost = LostEnd { epoch: query.epoch, offset: *end, noticed_at: step.now.monotonic };
-                losses.push(((query.topic, query.index), lost));
+                // An idle group shows an old loss after each load, and no consumer is behind with that one.
+                let is_latest_election = query.epoch.0 + 1 == query.leader_epoch.0;
+                losses.extend(is_latest_election.then_some(((query.topic, query.index), lost)));
                 set_back(step, group, query.index, commit, *end);
             }
             commit.log_epoch = query.leader_epoch.0;
@@ -129,10 +131,9 @@ impl Shard {
             Some((_, log)) if commit.offset <= log.end.0 => true,
             Some((logs, log)) => {
                 // A follower may have left the ISR without knowing it, so its end proves less than the leader's.
-                let read_in = if has_epoch { commit.leader_epoch } else { 0 };
                 let is_late = !log.was_closed
                     && (has_epoch || committer.is_member && log.is_leader)
-                    && read_in < epoch - 1
+                    && commit.leader_epoch.max(0) < epoch - 1
                     && step.now.monotonic < self.offsets.loaded_at + LATE_COMMITS;
                 // Not the end of the client's epoch: some clients commit 0 for all records.
                 let end = is_late.then(|| logs.end_of_epoch(id, index, LeaderEpoch(epoch - 1))).flatten();

@@ -1,4 +1,4 @@
-//! What a coordinator may know of the logs of other partitions without a wait.
+//! The logs of other partitions, as far as a coordinator can see them without a wait.
 
 use std::ops::Range;
 use std::sync::Arc;
