@@ -125,8 +125,10 @@ fn node(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSources<
     text.single("ottla_broken_invariants_total", Counter, help, record::invariants::broken_count());
     // A partition whose log is still missing counts as offline.
     let notes = of.dirs.iter().flat_map(|dir| dir.loss_notes()).filter(|note| note.kind.awaits_operator());
-    let help = "Number of notes in quarantine/ about records that partitions have lost, which nobody has dealt with.";
-    text.single("ottla_record_losses", Gauge, help, notes.count());
+    let shown = of.coordinators.map_or(0, |groups| groups.losses().recent(metrics.clock.monotonic()).len());
+    let help = "Losses of records: notes in quarantine/ that nobody has dealt with, and those that groups have shown \
+                within an hour.";
+    text.single("ottla_record_losses", Gauge, help, notes.count() + shown);
 }
 
 fn process(text: &mut PrometheusText) {
