@@ -11,7 +11,8 @@ mod response;
 use std::collections::HashSet;
 
 use api::call::{Call, HandlerResult};
-use net::Outbox;
+use api::listener_view::ListenerClusterView;
+use net::{DeferredResponse, Outbox};
 use record::Uuid;
 use wire::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseTopic};
 use wire::{ErrorCode, Text};
@@ -25,6 +26,11 @@ pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox
         Ok(topics) => topics,
         Err(error_code) => return reject(call, &request, error_code, outbox),
     };
+    // A node that was removed while it runs may be the only one with this listener.
+    if ListenerClusterView::new(call.view, call.node, call.connection.listener).brokers().next().is_none() {
+        let reason = "no broker of the cluster has this listener, so the client must ask another node".into();
+        return HandlerResult::Later(Box::pin(std::future::ready(DeferredResponse::Close(reason))));
+    }
     let query = MetadataQuery::new(call, &request, topics);
     // Before version 4 a client can't forbid the creation.
     let may_create = call.version() < 4 || request.allow_auto_topic_creation;

@@ -188,9 +188,12 @@ impl MetadataQuery {
     }
 }
 
+/// Returns the brokers that are in service, or all if none is, as after a power failure. librdkafka forgets each broker
+/// that a response lacks, and without any it may never connect again.
 fn brokers(cluster: ListenerClusterView<'_>) -> Array<'_, MetadataResponseBroker<'_>> {
-    let alive = cluster.brokers().filter(|(broker, _)| !broker.fenced);
-    let brokers = alive.map(|(broker, endpoint)| MetadataResponseBroker {
+    let are_all_fenced = cluster.brokers().all(|(broker, _)| broker.fenced);
+    let listed = cluster.brokers().filter(|(broker, _)| !broker.fenced || are_all_fenced);
+    let brokers = listed.map(|(broker, endpoint)| MetadataResponseBroker {
         node_id: broker.id.0,
         host: &endpoint.host,
         port: i32::from(endpoint.port),
