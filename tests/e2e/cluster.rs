@@ -12,6 +12,7 @@ mod metadata_fetches;
 mod node_certificates;
 mod rejected_nodes;
 mod status;
+mod wrong_cluster;
 
 use harness::Broker;
 use harness::tools::run;

@@ -1,11 +1,17 @@
 //! Tests of nodes that start at the same time with empty directories and name each other.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
+use harness::calls::topic_name;
+use harness::connection::Connection;
 use harness::{Broker, unused_port};
+use kafka_protocol::messages::MetadataRequest;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use serde_json::Value;
 
 use super::{broker_ids, shown, until};
+use crate::replication::Nodes;
 
 fn unused_ports() -> [u16; 3] {
     [(); 3].map(|()| unused_port())
@@ -42,6 +48,61 @@ fn three_empty_nodes_with_the_same_settings_make_one_cluster() {
     for node in &nodes {
         assert_eq!(shown(node, &["cluster"])["cluster"], cluster["cluster"]);
     }
+}
+
+/// Asks the node at `port` for a topic until it exists, as a producer does. Returns the number of its first replicas.
+fn first_replicas(port: u16) -> usize {
+    let topic = MetadataRequestTopic::default().with_name(Some(topic_name(&format!("by-{port}"))));
+    let request = MetadataRequest::default().with_topics(Some(vec![topic])).with_allow_auto_topic_creation(true);
+    let replicas = || {
+        let response = Connection::try_to(&format!("127.0.0.1:{port}")).ok()?.try_call(12, &request)?;
+        Some(response.topics[0].partitions.first()?.replica_nodes.len())
+    };
+    testkit::wait_for_ok(|| replicas().ok_or_else(|| format!("the node at {port} has no topic")))
+}
+
+#[test]
+fn the_first_node_counts_those_that_have_waited_with_it() {
+    let ports = unused_ports();
+    let names = ports.map(|port| format!("127.0.0.1:{port}"));
+    let start = |id: usize| {
+        let (listeners, id) = (format!("listeners=PLAINTEXT://{}", names[id - 1]), format!("node.id={id}"));
+        Broker::own(&["--join", &names.join(","), "--set", &listeners, "--set", &id])
+    };
+    thread::scope(|scope| {
+        let producers = ports.map(|port| scope.spawn(move || first_replicas(port)));
+        let others = [2, 3].map(|id| scope.spawn(move || start(id)));
+        let first = start(1);
+        let listed = Connection::open(&first).call(12, &MetadataRequest::default()).brokers.len();
+        let _others = others.map(|node| node.join().unwrap());
+        assert_eq!((listed, producers.map(|producer| producer.join().unwrap())), (3, [3; 3]));
+    });
+}
+
+/// After a power failure, all brokers are fenced for a moment.
+#[test]
+fn nodes_that_start_together_never_list_zero_brokers() {
+    let (mut nodes, is_done) = (Nodes::start(3), AtomicBool::new(false));
+    let fewest_listed = |address: String| {
+        let mut fewest = usize::MAX;
+        while !is_done.load(Ordering::Relaxed) {
+            let mut connection = testkit::wait_for_ok(|| Connection::try_to(&address).map_err(|e| e.to_string()));
+            while let Some(response) = connection.try_call(12, &MetadataRequest::default())
+                && !is_done.load(Ordering::Relaxed)
+            {
+                fewest = fewest.min(response.brokers.len());
+            }
+        }
+        fewest
+    };
+    let addresses = [1, 2, 3].map(|id| nodes.node(id).bootstrap().to_owned());
+    thread::scope(|scope| {
+        let clients = addresses.map(|address| scope.spawn(|| fewest_listed(address)));
+        (0..2).for_each(|_| nodes.crash());
+        is_done.store(true, Ordering::Relaxed);
+        let fewest = clients.map(|client| client.join().unwrap());
+        assert!(fewest.iter().all(|count| (1..=3).contains(count)), "{fewest:?}");
+    });
 }
 
 /// Files of older clusters of Apache Kafka have this setting.

@@ -1,7 +1,11 @@
 //! Tests of the replicas that topics get in a cluster without any settings.
 
 use harness::Broker;
+use harness::calls::topic_name;
+use harness::connection::Connection;
 use harness::tools::output_of;
+use kafka_protocol::messages::AlterPartitionReassignmentsRequest;
+use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use serde_json::{Value, json};
 
 use super::{cluster_of, shown, until};
@@ -26,7 +30,7 @@ fn own_min_in_sync(node: &Broker, topic: &str) -> Value {
 fn until_known(nodes: &[Broker], topic: &str) {
     for node in nodes.iter().filter(|node| node.is_ours()) {
         assert_eventually!(
-            harness::connection::Connection::open(node).topics().iter().any(|known| known == topic),
+            Connection::open(node).topics().iter().any(|known| known == topic),
             "{} does not know {topic}",
             node.bootstrap()
         );
@@ -59,21 +63,59 @@ fn topics_get_three_replicas_of_which_two_must_be_in_sync_also_while_a_node_is_s
 }
 
 #[test]
-fn internal_topics_grow_with_the_cluster_and_others_stay_as_they_are() {
+fn topics_grow_with_the_cluster_unless_somebody_has_chosen_their_replicas() {
     let small = ["--set", "offsets.topic.num.partitions=2", "--set", "transaction.state.log.num.partitions=2"];
     let first = Broker::own(&small);
-    assert_eq!(shown(&first, &["topic", "create", "early"])["replication_factor"], 1);
-    let internal = ["__consumer_offsets", "__transaction_state"];
+    let on_first = |command: &str| output_of(&mut ottla(&first, &Vec::from_iter(command.split(' '))), b"a\n");
+    assert_eq!(shown(&first, &["topic", "create", "early", "--partitions", "3"])["replication_factor"], 1);
+    for command in [
+        "produce automatic",
+        "topic create lax --config min.insync.replicas=1",
+        "topic create undeleted",
+        "topic delete undeleted",
+        "topic undelete undeleted",
+        "topic create chosen --replication-factor 1",
+        "topic create pinned",
+        "topic replicas 1 pinned",
+    ] {
+        on_first(command);
+    }
     // Each command asks for a coordinator, which creates its topic.
     for command in ["group", "txn"] {
         harness::tools::run(&mut ottla(&first, &[command, "describe", "unknown"]), b"");
     }
     let join = ["--join", first.bootstrap()];
-    let (second, third) = (Broker::own(&join), Broker::own(&join));
-    for topic in internal {
+    let _second = Broker::own(&join);
+    until_replicas(&first, "early", 2);
+    assert_eq!(own_min_in_sync(&first, "early"), Value::Null, "a restart of either node would stop the writes");
+    let _third = Broker::own(&join);
+    for topic in ["__consumer_offsets", "__transaction_state", "early", "automatic", "undeleted", "lax"] {
         until_replicas(&first, topic, 3);
-        assert_eq!(own_min_in_sync(&first, topic), json!("2"), "{topic}");
+        assert_eq!(own_min_in_sync(&first, topic), json!(if topic == "lax" { "1" } else { "2" }), "{topic}");
     }
-    until_replicas(&second, "early", 1);
-    assert_eq!(own_min_in_sync(&third, "early"), Value::Null);
+    for topic in ["chosen", "pinned"] {
+        until_replicas(&first, topic, 1);
+        assert_eq!(own_min_in_sync(&first, topic), Value::Null, "{topic}");
+    }
+}
+
+#[test]
+fn topic_replicas_sets_min_insync_replicas_and_a_plain_reassignment_does_not() {
+    let nodes = cluster_of(3);
+    let on_first = |command: &str| output_of(&mut ottla(&nodes[0], &Vec::from_iter(command.split(' '))), b"");
+    for topic in ["moved", "raised", "later"] {
+        on_first(&format!("topic create {topic} --replication-factor 1"));
+    }
+    let partition = ReassignablePartition::default().with_replicas(Some([1, 2, 3].map(Into::into).into()));
+    let moved = ReassignableTopic::default().with_name(topic_name("moved")).with_partitions(vec![partition]);
+    Connection::open(&nodes[0]).call(0, &AlterPartitionReassignmentsRequest::default().with_topics(vec![moved]));
+    on_first("topic replicas 3 later --no-wait");
+    on_first("topic replicas 3 raised");
+    assert_eq!(own_min_in_sync(&nodes[0], "raised"), json!("2"));
+    for (topic, expected) in [("later", json!("2")), ("moved", Value::Null)] {
+        until_replicas(&nodes[0], topic, 3);
+        assert_eq!(own_min_in_sync(&nodes[0], topic), expected, "{topic}");
+    }
+    on_first("topic replicas 3 moved");
+    assert_eq!(own_min_in_sync(&nodes[0], "moved"), json!("2"));
 }

@@ -28,7 +28,7 @@ fn until_failure(node: &Broker) -> (Value, String) {
 }
 
 /// Returns the address of the HTTP endpoint of the node's latest process.
-fn http(node: &Broker) -> String {
+pub(super) fn http(node: &Broker) -> String {
     node.stderr().lines().rev().find_map(address_in).expect("the node logs the address of its metrics")
 }
 

@@ -293,7 +293,7 @@ pub(crate) fn creation(rng: &Rng, name: &str, num_partitions: i32, replication_f
         assignments: Vec::new(),
         configs,
     };
-    let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
+    let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1, grows: false };
     CreateTopics { topics: vec![topic], validate_only: false, unfit: Vec::new(), defaults, check_configs: |_| Ok(()) }
 }
 

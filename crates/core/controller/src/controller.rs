@@ -580,7 +580,7 @@ impl Controller {
     fn propose(
         &mut self,
         image: &Image,
-        records: Vec<Record>,
+        mut records: Vec<Record>,
         cause: &str,
         now: CurrentTime,
     ) -> Result<Option<LogEnd>, RequestError> {
@@ -590,7 +590,11 @@ impl Controller {
         // Found now, because the proposal takes the records, and counted only if it is accepted.
         let unclean: Vec<_> = unclean_elections(image, &records).collect();
         let refuted: Vec<_> = refuted_elections(&records).collect();
-        let events = events::describe(image, &records, cause);
+        let mut events = events::describe(image, &records, cause);
+        // In the same batch, so that whoever waits for the end of the moves finds the config.
+        let following = self.upkeep.consequences(image, &records);
+        events.extend(events::describe(image, &following, "all partitions have three replicas in sync"));
+        records.extend(following);
         let proposed = self.quorum.propose(records, now.unix_ms).map_err(|error| match error {
             ProposeError::StorageFull => RequestError::StorageFull,
             // The engine takes no batch while it hands the leadership over, as before a stop.

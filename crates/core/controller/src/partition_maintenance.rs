@@ -10,7 +10,7 @@ use std::time::Duration;
 use metadata::decide::{
     AlterPartitions, BalanceLeaders, ElectLeaders, ElectionReason, ElectionType, PartitionToElect, RaiseReplication,
 };
-use metadata::{Image, LogEnd, MetadataOp, Reply};
+use metadata::{Image, LogEnd, MetadataOp, Record, Reply, topic_growth};
 use record::BrokerId;
 
 use crate::partition_maintenance::leader_failback::PreferredLeaderFailback;
@@ -21,6 +21,8 @@ const PAUSE: Duration = Duration::from_secs(1);
 const ELECTIONS_MAX: usize = 1000;
 /// The largest number of partitions of one topic that get more replicas at the same time.
 const RAISES_MAX: usize = 16;
+/// The largest number of partitions of all users' topics that get more replicas at the same time.
+const GROWING_MAX: usize = 64;
 
 /// The settings of the changes that a controller makes by itself.
 #[derive(Debug, Clone, Default)]
@@ -36,7 +38,7 @@ pub struct PartitionMaintenanceOptions {
     /// The topics that get more replicas as brokers join, each with the number of replicas that its partitions shall
     /// have.
     pub raised: Vec<(Arc<str>, usize)>,
-    /// `true` if the settings of the node let these topics get `min.insync.replicas=2` with their third replica.
+    /// `true` if the settings of the node let topics get `min.insync.replicas=2` with their third replica.
     pub chooses_min_in_sync: bool,
     /// The configs `ottla.balance*` among the settings of the node at its startup.
     pub balancer_configs: BTreeMap<String, String>,
@@ -136,6 +138,7 @@ impl PartitionMaintenance {
                 })
             };
             self.due.extend(self.options.raised.iter().map(raise));
+            self.due.extend(topic_growth::growing_topics(image).next().map(|_| MetadataOp::GrowTopics(GROWING_MAX)));
         }
         if let Some(interval) = self.options.balance_interval.filter(|_| now >= self.next_balance) {
             self.next_balance = now + interval;
@@ -182,6 +185,11 @@ impl PartitionMaintenance {
         lacking
     }
 
+    /// Returns the records that follow from `records`, which were decided from `image`, for topics that grow.
+    pub fn consequences(&self, image: &Image, records: &[Record]) -> Vec<Record> {
+        topic_growth::consequences(image, records, self.options.chooses_min_in_sync)
+    }
+
     /// Takes the reply to a change. One that was too large for a single batch continues.
     pub fn decided(&mut self, intent: MetadataOp, reply: &Reply) {
         if *reply == Reply::BalanceLeaders(true) {
@@ -192,9 +200,9 @@ impl PartitionMaintenance {
 
 #[cfg(test)]
 mod tests {
+    use metadata::ConfigResource;
     use metadata::decide::ProposedIsrChange;
     use metadata::records::{ConfigRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord};
-    use metadata::{ConfigResource, Record};
     use record::{LeaderEpoch, Offset, PartitionIndex, Uuid};
 
     use super::*;

@@ -89,7 +89,7 @@ impl Fixture {
             assignments: Vec::new(),
             configs: Vec::new(),
         };
-        let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
+        let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1, grows: false };
         let creation = CreateTopics {
             topics: vec![topic],
             validate_only: false,

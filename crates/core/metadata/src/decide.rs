@@ -107,6 +107,9 @@ pub enum MetadataOp {
     ReassignReplicas(ReassignReplicas),
     /// Begins to give the partitions of a topic more replicas.
     RaiseReplication(RaiseReplication),
+    /// Begins to give more replicas to the topics whose replication factor nobody has chosen, to at most this number of
+    /// partitions at the same time.
+    GrowTopics(usize),
     /// Changes the levels of features, all or none.
     UpdateFeatures(UpdateFeatures),
     /// Sets and removes credentials of users who authenticate by SCRAM. The controller may refuse this for some users
@@ -182,6 +185,8 @@ pub enum Reply {
     ReassignReplicas(Vec<ReassignmentOutcome>),
     /// The number of partitions that are getting more replicas.
     RaiseReplication(usize),
+    /// The number of partitions that are getting more replicas.
+    GrowTopics(usize),
     /// Confirms the new levels of the features.
     UpdateFeatures,
     /// For each user, success or the reason why the user's credentials were not changed, in the order of the request.
@@ -250,6 +255,7 @@ pub fn decide(
         MetadataOp::RaiseReplication(i) => {
             Ok(replication_factor_increase::decide(image, defaults, i).map(Reply::RaiseReplication))
         }
+        MetadataOp::GrowTopics(i) => Ok(replication_factor_increase::grow(image, defaults, *i).map(Reply::GrowTopics)),
         MetadataOp::UpdateFeatures(i) => {
             features::decide(image, defaults, i).map(|decision| decision.map(|()| Reply::UpdateFeatures))
         }

@@ -36,6 +36,7 @@ pub mod records;
 pub mod reserved_directory_ids;
 pub mod rollback;
 pub mod topic_copy;
+pub mod topic_growth;
 
 pub use batch::{Batch, Batches, LogEnd, batches};
 pub use controller_rejection::Refusal;

@@ -78,6 +78,7 @@ impl Node {
         let defaults = TopicDefaults {
             num_partitions: self.config.num_partitions,
             replication_factor: self.config.default_replication_factor,
+            grows: false,
         };
         CreateTopics { topics: Vec::new(), validate_only, unfit: Vec::new(), defaults, check_configs: topic::check }
     }

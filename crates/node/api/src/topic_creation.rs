@@ -38,6 +38,8 @@ pub async fn create_internal_topic(node: &Node, name: &str) {
 /// Has the active controller create the internal topic `name`. With `validate_only`, the controller only checks whether
 /// it could. Returns the reason why not, such as TOPIC_ALREADY_EXISTS; `None` on success.
 pub async fn try_internal_topic(node: &Node, name: &str, validate_only: bool) -> Option<KafkaError> {
+    // The number of replicas follows from the brokers.
+    node.cluster.peers.first_nodes().joined().await;
     let topics = vec![internal_topic(node, name)?];
     submit(node, CreateTopics { topics, ..node.topic_creation(validate_only) }).await.pop().map(|failed| failed.error)
 }
@@ -78,6 +80,7 @@ async fn submit(node: &Node, creation: CreateTopics) -> Vec<TopicCreationFailure
         let error = KafkaError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE, reason.to_owned());
         return names.into_iter().map(|name| TopicCreationFailure { name, error: error.clone() }).collect();
     }
+    node.cluster.peers.first_nodes().joined().await;
     let here = decided_here(creation.clone(), &node.config, node.view().image());
     // This node's controller is tried first: only its reply says for certain whether it is the active one.
     let error = match node.cluster.control.create_topics(here).await {

@@ -257,6 +257,9 @@ enum DecodedRequest<'f> {
 
 impl<'f> TurnState<'_, 'f> {
     fn serve(&mut self, frames: &mut Frames<'f>, outbox: &mut Outbox) -> Result<RequestHandlingResult, CloseReason> {
+        if self.is_in_wrong_cluster() {
+            self.check_caller(frames.peek())?;
+        }
         while let Some(frame) = frames.peek() {
             // The login comes first: a client that hasn't logged in must not reach a handler or the decoder of a body.
             let admission =
@@ -338,6 +341,7 @@ impl<'f> TurnState<'_, 'f> {
     /// Leaves each request that needs more than that, or that closes the connection, to the next turn.
     fn join(&mut self, frames: &mut Frames<'f>) -> Option<PendingResponse> {
         while let Some(frame) = frames.peek()
+            && !self.is_in_wrong_cluster()
             && matches!(login::admit(self.connection, frame), Ok(RequestAuthenticationCheck::Serve))
             && self.other_lane(frame).is_none()
             && let Ok(DecodedRequest::Produce) = self.decode(frame)
@@ -531,6 +535,23 @@ impl TurnState<'_, '_> {
         match is_logged_in && self.connection.is_other_user(self.node) && !is_served_early(self.apis, frame) {
             true => Err("the client logged in before this node knew the present users, and must connect again".into()),
             false => Ok(()),
+        }
+    }
+
+    #[inline]
+    fn is_in_wrong_cluster(&self) -> bool {
+        self.node.cluster.peers.foreign_calls().is_in_wrong_cluster(&self.node.clock)
+    }
+
+    /// Closes the connection of a client of a node in the wrong cluster, so that the client tries another node. The
+    /// calls of other nodes go on, because they tell this node how long its state lasts.
+    #[cold]
+    fn check_caller(&self, frame: Option<&[u8]>) -> Result<(), CloseReason> {
+        let is_of_node =
+            |frame| wire::decode_request_header(frame).is_ok_and(|(header, _)| login::is_from_node(&header));
+        match frame.is_none_or(|frame| is_of_node(frame) && self.is_early(frame)) {
+            true => Ok(()),
+            false => Err("this node serves no client, because it is in the wrong cluster".into()),
         }
     }
 

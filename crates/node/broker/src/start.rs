@@ -38,6 +38,7 @@ use controller_runtime::control::{ControllerThread, QuorumWatch};
 use controller_runtime::events::EventFilesThread;
 use controller_runtime::features;
 use controller_runtime::log_dir_moves::LogDirMoves;
+use controller_runtime::membership::accidental_bootstrap_detection::has_topics_of_users;
 use controller_runtime::membership::advertised_addresses::endpoints;
 use controller_runtime::membership::joining_node_ids::UnregisteredJoinedNodes;
 use controller_runtime::membership::peer_admission::PeerAdmission;
@@ -390,6 +391,7 @@ fn wait_until_in_service(
             let durability = hosting.opened().await.ok_or(StartError::Stopped)??;
             // Only open logs tell in which directories the replicas are.
             node.cluster.peers.start_reports().map_err(StartError::Threads)?;
+            node.cluster.peers.first_nodes().watch(node.config.node_id, images.clone()).await;
             if !node.config.cluster.roles.broker {
                 return Ok("as a controller without partitions, each decision is on disk".to_owned());
             }
@@ -459,6 +461,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let (metrics, clock, rng) = (Arc::clone(&observed.metrics), observed.metrics.clock.clone(), Rng::os());
     let joined = metadata_source::open((&disk, &config, &rng, &clock), placement, &mut directories, addresses)?;
     let (cluster, directory, stored) = (joined.cluster, joined.directory, joined.source.image());
+    let is_unused = !has_topics_of_users(&stored);
     let registration = registration(&config, addresses, cluster, directories.log_dir_ids(), &rng);
     let published = Arc::new(ArcSwap::from_pointee(first_view(&config, &stored)));
     let NodeSecurity { encryption, certificates, authentication, between_brokers, to_controllers: protection } =
@@ -476,6 +479,9 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let audit = open_audit_log(&disk, &config, &metrics)?;
     let started = start_threads(&disk, &config, observed, &trash, parts)?;
     let cluster = cluster_of(&config, &started, (cluster, directory), (addresses, placement), &published)?;
+    if is_unused {
+        cluster.peers.foreign_calls().start_without_topics(clock.monotonic());
+    }
     let partitions = Partitions {
         published,
         log_dirs: started.log_dirs,
@@ -530,6 +536,7 @@ fn cluster_of(
     published: &Arc<ArcSwap<View>>,
 ) -> Result<Cluster, StartError> {
     let control = &started.source.control;
+    started.peers.first_nodes().expect(placement.waiting_nodes);
     Ok(Cluster {
         stalled_disks: StalledDisks::default(),
         id,

@@ -4,13 +4,11 @@
 use config::{Config, effective_settings};
 use metadata::Image;
 use metadata::decide::{AlterConfigs, CreateTopics, NewTopic};
+use metadata::topic_growth::{self, SAFE_IN_SYNC};
 
 const FACTOR: &str = "default.replication.factor";
 const MIN_IN_SYNC: &str = "min.insync.replicas";
-/// The smallest number of replicas with which a partition both keeps its records and takes more when a node fails.
-const SAFE_REPLICAS: i16 = 3;
-/// The value of `min.insync.replicas` for a topic with at least [`SAFE_REPLICAS`].
-const SAFE_IN_SYNC: &str = "2";
+const SAFE_REPLICAS: i16 = topic_growth::SAFE_REPLICAS as i16;
 
 /// Returns `wanted`, or the number of brokers that take new partitions if that is lower; at least 1. Brokers that are
 /// down count, so that a topic which is created during a restart has the same number of replicas as the others.
@@ -23,6 +21,7 @@ pub fn possible(image: &Image, wanted: i16) -> i16 {
 pub fn decided_here(mut creation: CreateTopics, config: &Config, image: &Image) -> CreateTopics {
     if !config.originals.contains_key(FACTOR) {
         creation.defaults.replication_factor = possible(image, SAFE_REPLICAS);
+        creation.defaults.grows = true;
     }
     if has_open_min_in_sync(config, image) {
         let default = creation.defaults.replication_factor;
@@ -98,7 +97,8 @@ mod tests {
             assignments: Vec::new(),
             configs: Vec::new(),
         };
-        let defaults = TopicDefaults { num_partitions: 1, replication_factor: config.default_replication_factor };
+        let defaults =
+            TopicDefaults { num_partitions: 1, replication_factor: config.default_replication_factor, grows: false };
         let creation = CreateTopics {
             topics: vec![topic],
             validate_only: false,

@@ -5,6 +5,7 @@ pub mod accidental_bootstrap_detection;
 pub mod advertised_addresses;
 pub mod cluster_acls;
 pub mod fatal_error;
+pub mod first_nodes;
 pub mod join_decision;
 pub mod joining_node_ids;
 pub mod peer_addresses;

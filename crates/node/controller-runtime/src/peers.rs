@@ -36,6 +36,7 @@ use wire::messages::api_versions::ApiVersion;
 use crate::control::{MetadataControlHandle, QuorumState};
 use crate::membership::accidental_bootstrap_detection::ForeignClusterCalls;
 use crate::membership::fatal_error::ClusterError;
+use crate::membership::first_nodes::FirstNodes;
 use crate::membership::quorum_roster_exchange::{QuorumRosterExchange, RosterExchangeContext};
 pub use all_controllers::NoAnswer;
 pub use broker_lifecycle::{BrokerLifecycleContext, LifecycleEnd};
@@ -85,6 +86,7 @@ struct SharedPeerState {
     own: OnceLock<Voter>,
     roster_exchange: OnceLock<Arc<QuorumRosterExchange>>,
     foreign_calls: ForeignClusterCalls,
+    first_nodes: FirstNodes,
     /// The registration of this node's controller; empty if the node has none.
     controller: OnceLock<RegisterControllerRecord>,
     /// The lifecycle that keeps the broker registered, until the thread `peers` takes them.
@@ -174,6 +176,7 @@ impl Peers {
             own: OnceLock::new(),
             roster_exchange: OnceLock::new(),
             foreign_calls: ForeignClusterCalls::default(),
+            first_nodes: FirstNodes::default(),
             controller: OnceLock::new(),
             lifecycle: Mutex::default(),
             end: watch::Sender::new(None),
@@ -231,7 +234,13 @@ impl Peers {
         self.0.roster_exchange.get()
     }
 
+    /// Returns the nodes that have waited for this one to bootstrap the cluster.
+    pub fn first_nodes(&self) -> &FirstNodes {
+        &self.0.first_nodes
+    }
+
     /// Returns the calls of nodes that belong to another cluster.
+    #[inline]
     pub fn foreign_calls(&self) -> &ForeignClusterCalls {
         &self.0.foreign_calls
     }

@@ -29,12 +29,13 @@ pub fn ours(value: &impl Debug) -> String {
 
 /// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits them: newer
 /// fields of Kafka, and extensions of Ottla.
-const OUR_FIELDS: [&str; 19] = [
+const OUR_FIELDS: [&str; 20] = [
     ", log_epoch: -1",
     ", continued_broker_epoch: -1, applied_metadata: \"\"",
     ", include_status: false",
     ", is_copy: false, is_repair: false",
     ", is_final: false",
+    ", chooses_replication_factor: false",
     ", last_own_api_key: 0",
     ", status: NodeStatus { node_id: -1, is_starting: false, active_controller_id: -1, metadata_age_ms: 0, voters: [], \
      cordoned_brokers: [], former_brokers: [], offline_replicas: 0, overridden_settings: [], \

@@ -210,7 +210,8 @@ impl World {
                 let replicas = partition.replicas.iter().map(|other| if *other == id { free } else { *other });
                 Some(Reassignment { topic: topic.name.clone(), index: key.1, replicas: Some(replicas.collect()) })
             });
-            let reassign = ReassignReplicas { partitions: moves.collect(), may_change_factor: false };
+            let reassign =
+                ReassignReplicas { partitions: moves.collect(), may_change_factor: false, chooses_factor: false };
             (!held.is_empty()).then_some(ControllerRequest::Change(MetadataOp::ReassignReplicas(reassign)))
         })
     }

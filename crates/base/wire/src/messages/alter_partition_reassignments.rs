@@ -17,6 +17,10 @@ pub struct AlterPartitionReassignmentsRequest<'a> {
     pub allow_replication_factor_change: bool,
     /// The partitions whose replicas shall move, grouped by topic.
     pub topics: Array<'a, ReassignableTopic<'a>>,
+    /// `true` if the request chooses the replication factor of its topics, as `ottla topic replicas` does. The field is
+    /// an extension of Ottla.
+    #[kafka(tag = 20000)]
+    pub chooses_replication_factor: bool,
 }
 
 /// The partitions of one topic whose replicas shall move.

@@ -193,7 +193,11 @@ pub(super) fn describe(image: &Image, marks: &BalancerMarks, reports: &SizeRepor
 }
 
 fn reassign(image: &Image, defaults: &TopicReplicationDefaults, partitions: Vec<Reassignment>) -> Vec<Record> {
-    records(image, defaults, &MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: false }))
+    records(
+        image,
+        defaults,
+        &MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: false, chooses_factor: false }),
+    )
 }
 
 /// Returns the records of a decision that is never refused as a whole.

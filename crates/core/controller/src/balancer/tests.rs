@@ -73,7 +73,11 @@ impl Fixture {
     fn reassign(&mut self, index: i32, replicas: [i32; 2]) {
         let replicas = Some(replicas.map(BrokerId).into());
         let partitions = vec![Reassignment { topic: "t".into(), index: PartitionIndex(index), replicas }];
-        let intent = MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: false });
+        let intent = MetadataOp::ReassignReplicas(ReassignReplicas {
+            partitions,
+            may_change_factor: false,
+            chooses_factor: false,
+        });
         self.apply(metadata::decide(&self.image, &Default::default(), &intent).unwrap().records);
     }
 

@@ -1,4 +1,4 @@
-//! Gives a topic that grows to three replicas `min.insync.replicas=2`, as a new topic with three gets it (ADR 16).
+//! Gives an internal topic that grows to three replicas `min.insync.replicas=2`, as a new one gets it (ADR 16).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,25 +6,24 @@ use std::sync::Arc;
 use metadata::decide::{
     AlterConfigs, ConfigChange, ConfigOperation, ConfigRefusal, ConfigRules, ResourceConfigChanges,
 };
+use metadata::topic_growth::{SAFE_IN_SYNC, SAFE_REPLICAS, has_open_min_in_sync};
 use metadata::{ConfigResource, Image, MetadataOp};
 
 const MIN_IN_SYNC: &str = "min.insync.replicas";
-const SAFE_REPLICAS: usize = 3;
 
 /// Returns the change of the config of `topic`, whose partitions are about to be raised to `factor` replicas. Returns
 /// `None` if they won't reach three now, if they have three already, or if somebody has chosen a value.
 pub(super) fn before_raise(image: &Image, topic: &Arc<str>, factor: usize) -> Option<MetadataOp> {
-    let (known, for_all) = (image.topic(topic)?, image.default_broker_configs());
+    let known = image.topic(topic)?;
     let takers = image.brokers().filter(|broker| broker.is_active() && image.takes_partitions(broker)).count();
     let grows = factor.min(takers) >= SAFE_REPLICAS
         && known.partitions.iter().any(|partition| partition.replicas.len() < SAFE_REPLICAS);
-    // The controller itself stores 1 for all brokers when the second one joins, so that value is nobody's choice.
-    let is_open = known.configs.value(MIN_IN_SYNC).is_none()
-        && for_all.value(MIN_IN_SYNC) == Some("1")
-        && for_all.value(AlterConfigs::AUTO_MIN_IN_SYNC).is_none_or(|flag| flag.trim().eq_ignore_ascii_case("true"));
-    (grows && is_open).then(|| {
-        let change =
-            ConfigChange { key: MIN_IN_SYNC.to_owned(), operation: ConfigOperation::Set, value: Some("2".to_owned()) };
+    (grows && has_open_min_in_sync(image, known)).then(|| {
+        let change = ConfigChange {
+            key: MIN_IN_SYNC.to_owned(),
+            operation: ConfigOperation::Set,
+            value: Some(SAFE_IN_SYNC.to_owned()),
+        };
         let changes =
             ResourceConfigChanges { resource: ConfigResource::Topic(Arc::clone(topic)), changes: vec![change] };
         let rules = Arc::new(AcceptAllConfigRules);

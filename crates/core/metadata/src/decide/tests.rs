@@ -86,7 +86,11 @@ impl Cluster {
         let (topic, topic_id): (std::sync::Arc<str>, _) = ("t".into(), uuid(50));
         let reassign = |replicas| {
             let partitions = vec![Reassignment { topic: "t".into(), index, replicas }];
-            MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: true })
+            MetadataOp::ReassignReplicas(ReassignReplicas {
+                partitions,
+                may_change_factor: true,
+                chooses_factor: false,
+            })
         };
         match kind % 12 {
             0 => MetadataOp::FenceBroker(FenceBroker { id: broker, epoch }),

@@ -76,7 +76,7 @@ pub fn cause(image: &Image, intent: &MetadataOp) -> String {
         MetadataOp::CommitLink(commit) if commit.change.user.is_none() => {
             format!("the link {}", short(&commit.change.link.name))
         }
-        MetadataOp::RaiseReplication(_) => "the cluster has grown".to_owned(),
+        MetadataOp::RaiseReplication(_) | MetadataOp::GrowTopics(_) => "the cluster has grown".to_owned(),
         _ => "a request".to_owned(),
     }
 }
@@ -173,7 +173,7 @@ impl Changes {
             Some(ConfigResource::Topic(topic)) => {
                 return self.event(kind::CONFIG, format!("{change}{value} for topics")).add(&topic, None);
             }
-            // The balancer keeps its state in configs of a node that doesn't exist.
+            // The controller keeps its marks in configs of a node that doesn't exist.
             Some(ConfigResource::Broker(marks::OWNER)) => return,
             Some(ConfigResource::Broker(id)) => (format!("node {id}"), None),
             Some(ConfigResource::DefaultBroker) => ("all nodes".to_owned(), None),

@@ -111,6 +111,7 @@ fn security(
         directory: Uuid::ZERO,
         controllers: Vec::new(),
         names_others: false,
+        waiting_nodes: 0,
         only_follows: false,
         continues_kafka: false,
     };

@@ -219,6 +219,7 @@ impl SimulatedStartingNode {
             directory: self.starting.directory,
             controllers: Vec::new(),
             names_others: self.starting.names_others(),
+            waiting_nodes: 0,
             only_follows: false,
             continues_kafka: false,
         };

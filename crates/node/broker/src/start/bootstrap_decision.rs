@@ -10,6 +10,8 @@
 //! is a member. So two nodes can't both be agreed upon, even if their settings name different nodes or one of them
 //! restarts in between.
 
+use std::collections::HashSet;
+
 use config::ProcessRoles;
 use record::{BrokerId, Uuid};
 
@@ -309,6 +311,15 @@ impl BootstrapFacts {
     /// Returns whether the settings name another node than this one.
     pub fn names_others(&self) -> bool {
         self.named.iter().any(|named| !self.is_itself(named))
+    }
+
+    /// Returns the number of other named nodes that wait with an empty directory. One with several names counts once.
+    pub fn waiting_nodes(&self) -> usize {
+        let directory = |named: &SeedNode| match named.state {
+            SeedNodeState::Empty { directory, .. } if directory != self.directory => Some(directory),
+            _ => None,
+        };
+        self.named.iter().filter_map(directory).collect::<HashSet<Uuid>>().len()
     }
 
     /// Returns the address of a named node that listens but has not answered in time, so that its cluster is unknown.

@@ -1,26 +1,54 @@
-//! Notices that this node has bootstrapped a cluster in the place of a member of another one.
+//! Notices that this node has bootstrapped a cluster in the place of a member of another one. It then serves no client,
+//! because their records would be lost when the node returns to its cluster.
 //!
 //! A first node that starts on an empty disk can't know that it had a cluster, unless its settings name other nodes.
-//! The nodes of that cluster keep calling its address.
+//! The nodes of that cluster keep calling its address. But so does a node that was left over from an earlier cluster,
+//! which must not stop one that is in use. So a node gives way only if it is alone in its cluster, the caller has a
+//! member at its address, and one of these holds:
+//!
+//! - Its cluster has no topics.
+//! - It had none when it started a moment ago, and the caller's cluster has an active controller. The clients of that
+//!   cluster may be quicker than its nodes, and create topics here.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use host::Clock;
+use metadata::Image;
 use record::Uuid;
+use replica_runtime::internal_topics::is_internal;
 
 /// The time after the last call at which the other cluster counts as gone. Its nodes call at least once a second.
 const MEMORY: Duration = Duration::from_secs(10);
+/// The time after a start without topics in which new topics don't show that the cluster is meant to exist.
+const PROBATION: Duration = Duration::from_secs(60);
 
 /// The calls of nodes that belong to another cluster and take this node for one of theirs.
 #[derive(Debug, Default)]
-pub struct ForeignClusterCalls(Mutex<Option<RecentForeignCalls>>);
+pub struct ForeignClusterCalls {
+    /// `true` while `state` has a verdict. Each request reads it.
+    has_verdict: AtomicBool,
+    state: Mutex<ForeignCallState>,
+}
 
+/// The times in this state are on the monotonic clock.
+#[derive(Debug, Default)]
+struct ForeignCallState {
+    probation_end: Duration,
+    /// The time before which another call causes no warning.
+    quiet_until: Duration,
+    verdict: Option<WrongCluster>,
+}
+
+/// The knowledge that this node belongs to another cluster.
 #[derive(Debug)]
-struct RecentForeignCalls {
-    /// The time of the latest call, on the monotonic clock.
-    last: Duration,
-    /// The advice to the operator; `None` if this node's cluster had topics at the first call, so that it is in use.
-    advice: Option<String>,
+struct WrongCluster {
+    /// The id of the cluster that calls this node.
+    callers: Uuid,
+    /// The time at which the knowledge expires, unless that cluster calls again.
+    until: Duration,
+    advice: String,
 }
 
 /// One call of a node of another cluster.
@@ -30,54 +58,119 @@ pub struct ForeignClusterCall {
     pub cluster: Uuid,
     /// The address at which the caller takes nodes.
     pub address: String,
-    /// The id that this node's address has in the caller's cluster; `None` if the caller doesn't tell it.
+    /// The id that this node's address has in the caller's cluster; `None` if it has none, or the caller doesn't tell.
     pub node: Option<i32>,
+    /// `true` if the caller has contact with an active controller.
+    pub has_leader: bool,
+}
+
+/// The use that is made of this node's own cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OwnClusterUse {
+    /// The node is alone, and clients have created no topics.
+    Unused,
+    /// The node is alone, and has topics of clients.
+    HasTopics,
+    /// Other nodes have joined.
+    HasNodes,
 }
 
 impl ForeignClusterCalls {
-    /// Notes a call at the time `now`. `has_topics` says whether clients have created topics in this node's cluster.
-    pub fn note(&self, call: &ForeignClusterCall, has_topics: bool, now: Duration) {
-        let mut calls = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        // Clients of the other cluster may create topics here by mistake, so only the first call decides.
-        if let Some(calls) = calls.as_mut().filter(|calls| now < calls.last + MEMORY) {
-            calls.last = now;
-            return;
-        }
-        let ForeignClusterCall { cluster, address, node } = call;
-        let id = node.map_or(String::new(), |node| format!(" --set node.id={node}"));
-        let advice = format!(
-            "the nodes of the cluster {cluster} take this node for one of theirs, but it is in a new cluster. If it \
-             has lost its disk, stop it, empty its data directory, and start it with --join {address}{id}"
-        );
-        match has_topics {
-            true => tracing::warn!(%cluster, address, "a node of another cluster takes this node for one of its own"),
-            false => tracing::error!("{advice}"),
-        }
-        *calls = Some(RecentForeignCalls { last: now, advice: (!has_topics).then_some(advice) });
+    /// Notes that the node starts at the time `now`, and that its cluster has no topics of clients.
+    pub fn start_without_topics(&self, now: Duration) {
+        self.state(now).probation_end = now + PROBATION;
     }
 
-    /// Returns the reason why this node is not ready at the time `now`, with advice; `None` if no node of another
-    /// cluster is calling this node.
-    pub fn advice(&self, now: Duration) -> Option<String> {
-        let calls = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        calls.as_ref().filter(|calls| now < calls.last + MEMORY)?.advice.clone()
+    /// Notes a call at the time `now`.
+    pub fn note(&self, call: &ForeignClusterCall, own: OwnClusterUse, now: Duration) {
+        let mut state = self.state(now);
+        let ForeignClusterCall { cluster, address, node, has_leader } = call;
+        let gives_way = match own {
+            OwnClusterUse::Unused => true,
+            OwnClusterUse::HasTopics => *has_leader && now < state.probation_end,
+            OwnClusterUse::HasNodes => {
+                state.verdict = None;
+                false
+            }
+        };
+        if let Some(verdict) = &mut state.verdict {
+            if verdict.callers == *cluster {
+                verdict.until = now + MEMORY;
+            }
+        } else if let Some(node) = node.filter(|_| gives_way) {
+            let advice = format!(
+                "the nodes of the cluster {cluster} take this node for one of theirs, but it is in a new cluster, so it \
+                 serves no client. If it has lost its disk, stop it, empty its data directory, and start it with --join \
+                 {address} --set node.id={node}. Otherwise stop the node at {address} and the others of its cluster"
+            );
+            tracing::error!("{advice}");
+            state.verdict = Some(WrongCluster { callers: *cluster, until: now + MEMORY, advice });
+            self.has_verdict.store(true, Ordering::Relaxed);
+        } else if now >= std::mem::replace(&mut state.quiet_until, now + MEMORY) {
+            tracing::warn!(%cluster, address, "a node of another cluster takes this node for one of its own");
+        }
     }
+
+    /// Returns whether this node knows that it is in the wrong cluster. Reads `clock` only if it has known that.
+    #[inline]
+    pub fn is_in_wrong_cluster(&self, clock: &Clock) -> bool {
+        self.has_verdict.load(Ordering::Relaxed) && self.advice(clock.monotonic()).is_some()
+    }
+
+    /// Returns the reason why this node serves no client at the time `now`, with advice; `None` if it serves them.
+    #[cold]
+    pub fn advice(&self, now: Duration) -> Option<String> {
+        Some(self.state(now).verdict.as_ref()?.advice.clone())
+    }
+
+    /// Returns the state at the time `now`, without a verdict that has expired.
+    fn state(&self, now: Duration) -> MutexGuard<'_, ForeignCallState> {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.verdict.take_if(|verdict| now >= verdict.until);
+        self.has_verdict.store(state.verdict.is_some(), Ordering::Relaxed);
+        state
+    }
+}
+
+/// Returns whether clients have created topics in the cluster of `image`.
+pub fn has_topics_of_users(image: &Image) -> bool {
+    image.topics().iter().any(|topic| !is_internal(&topic.name))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::OwnClusterUse::{HasNodes, HasTopics, Unused};
     use super::*;
 
+    fn call(node: Option<i32>, has_leader: bool) -> ForeignClusterCall {
+        ForeignClusterCall { cluster: Uuid([1; 16]), address: "two:9092".to_owned(), node, has_leader }
+    }
+
     #[test]
-    fn only_a_cluster_without_topics_gives_way_and_only_while_it_is_called() {
-        let call = ForeignClusterCall { cluster: Uuid([1; 16]), address: "two:9092".to_owned(), node: Some(1) };
-        let at = Duration::from_secs;
-        let (new, used) = (ForeignClusterCalls::default(), ForeignClusterCalls::default());
-        used.note(&call, true, at(0));
-        assert_eq!(used.advice(at(0)), None);
-        new.note(&call, false, at(0));
-        new.note(&call, true, at(9));
-        assert!(new.advice(at(18)).unwrap().ends_with("--join two:9092 --set node.id=1"));
-        assert_eq!(new.advice(at(19)), None);
+    fn only_a_new_single_node_at_the_address_of_a_member_gives_way() {
+        for (own, call, seconds, gives_way) in [
+            (Unused, call(Some(1), false), 1000, true),
+            (Unused, call(None, true), 0, false),
+            (HasTopics, call(Some(1), true), 59, true),
+            (HasTopics, call(Some(1), true), 60, false),
+            (HasTopics, call(Some(1), false), 0, false),
+            (HasNodes, call(Some(1), true), 0, false),
+        ] {
+            let (calls, now) = (ForeignClusterCalls::default(), Duration::from_secs(seconds));
+            calls.start_without_topics(Duration::ZERO);
+            calls.note(&call, own, now);
+            assert_eq!(calls.advice(now).is_some(), gives_way, "{own:?}, {call:?} after {seconds} s");
+        }
+    }
+
+    #[test]
+    fn a_node_gives_way_only_while_it_is_called() {
+        let (calls, at) = (ForeignClusterCalls::default(), Duration::from_secs);
+        calls.note(&call(Some(1), true), HasTopics, at(0));
+        assert_eq!(calls.advice(at(0)), None, "the node has started with topics");
+        calls.note(&call(Some(1), false), Unused, at(0));
+        calls.note(&call(None, false), HasTopics, at(9));
+        assert!(calls.advice(at(18)).unwrap().contains("--join two:9092 --set node.id=1"));
+        assert_eq!(calls.advice(at(19)), None);
     }
 }

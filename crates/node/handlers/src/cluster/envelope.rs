@@ -9,8 +9,9 @@ use api::clients::activity::tracker::ConnectionTracker;
 use api::cluster_authorization;
 use net::{DeferredResponse, Outbox};
 use security::authentication::LoginState;
-use wire::ErrorCode;
+use wire::messages::create_topics::CreateTopicsRequest;
 use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse};
+use wire::{Api as _, ErrorCode};
 
 /// Handles the request in the envelope as if its client had sent it here, and responds with the whole response in an
 /// envelope. If the client must pause, the response says so, and the other node sees to it. The connection between the
@@ -24,6 +25,10 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
     let Ok((header, body)) = wire::decode_request_header(request.request_data) else {
         return refuse(responder, ErrorCode::INVALID_REQUEST, outbox);
     };
+    // The sender asks again. The request must not wait here, because those of joining nodes would queue behind it.
+    if header.api_key == CreateTopicsRequest::API_KEY.0 && call.node.cluster.peers.first_nodes().are_awaited() {
+        return refuse(responder, ErrorCode::NOT_CONTROLLER, outbox);
+    }
     // As in Apache Kafka, an envelope carries only the APIs that need the active controller (KIP-590).
     let is_meant =
         |api: &&Api| api.key.0 == header.api_key && api.versions.contains(header.api_version) && api.is_decision;

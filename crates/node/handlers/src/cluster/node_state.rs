@@ -1,7 +1,9 @@
 //! NodeState (key 20003), version 0: the cluster of this node, for nodes that look for one. Only Ottla has this API.
 
 use api::call::{Call, HandlerResult};
-use controller_runtime::membership::accidental_bootstrap_detection::ForeignClusterCall;
+use controller_runtime::membership::accidental_bootstrap_detection::{
+    ForeignClusterCall, OwnClusterUse, has_topics_of_users,
+};
 use controller_runtime::membership::cluster_acls;
 use controller_runtime::membership::join_decision::PROTOCOL_VERSIONS;
 use controller_runtime::peers::is_client_id;
@@ -10,7 +12,6 @@ use net::Outbox;
 use net::outgoing::Address;
 use quorum::{Roster, is_same_place};
 use record::{BrokerId, Uuid};
-use replica_runtime::internal_topics::is_internal;
 use wire::ErrorCode;
 use wire::messages::node_state::{NodeStateRequest, NodeStateResponse};
 
@@ -69,18 +70,24 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbo
 
 /// Notes that a running node of `cluster`, which has the roster `theirs`, has called this one.
 fn note_foreign_call(call: &Call<'_>, cluster: Uuid, theirs: Option<&Roster>) {
-    let Some(own) = call.node.cluster.peers.roster_exchange().map(|roster_exchange| roster_exchange.roster().own)
-    else {
-        return;
-    };
+    // Until the logs are open, the view lacks the topics and the brokers.
+    let is_open = call.view.image().cluster_id() == call.node.cluster.id;
+    let Some(roster_exchange) = call.node.cluster.peers.roster_exchange().filter(|_| is_open) else { return };
+    let (ours, image) = (roster_exchange.roster(), call.view.image());
     let endpoint = theirs.and_then(|theirs| theirs.own.endpoints.first());
     let address = endpoint.map(|endpoint| Address { host: endpoint.host.to_string(), port: endpoint.port }.to_string());
-    let is_here = |member: &&Voter| is_same_place(member, &own);
+    let is_here = |member: &&Voter| is_same_place(member, &ours.own);
     let foreign = ForeignClusterCall {
         cluster,
         address: address.unwrap_or_else(|| format!("{}:PORT", call.connection.peer.ip())),
         node: theirs.and_then(|theirs| theirs.members().find(is_here)).map(|member| member.node.0),
+        has_leader: theirs.is_some_and(|theirs| theirs.standing.has_leader),
     };
-    let has_topics = call.view.image().topics().iter().any(|topic| !is_internal(&topic.name));
-    call.node.cluster.peers.foreign_calls().note(&foreign, has_topics, call.node.clock.monotonic());
+    let mut nodes = ours.members().map(|member| member.node).chain(image.brokers().map(|broker| broker.id));
+    let own = match (nodes.any(|node| node != ours.own.node), has_topics_of_users(image)) {
+        (true, _) => OwnClusterUse::HasNodes,
+        (false, true) => OwnClusterUse::HasTopics,
+        (false, false) => OwnClusterUse::Unused,
+    };
+    call.node.cluster.peers.foreign_calls().note(&foreign, own, call.node.clock.monotonic());
 }

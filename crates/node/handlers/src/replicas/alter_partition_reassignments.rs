@@ -31,7 +31,8 @@ pub fn handle(call: &Call<'_>, request: AlterPartitionReassignmentsRequest<'_>, 
             return HandlerResult::Done;
         }
     };
-    let intent = MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor });
+    let chooses_factor = request.chooses_replication_factor;
+    let intent = MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor, chooses_factor });
     let (responder, control) = (call.responder(), call.node.cluster.control.within(request.timeout_ms));
     HandlerResult::later(async move {
         let results = match control.ask(intent).await {

@@ -7,6 +7,7 @@ use access::{Operation, Resource};
 use api::call::{Call, HandlerResult, Responder};
 use api::node::Node;
 use config::describe::{ConfigLayers, DescribedConfig};
+use controller_runtime::control::ControllerCommandError;
 use controller_runtime::peers::is_client_id;
 use controller_runtime::{default_replication_factor, peers};
 use metadata::decide::{CreateTopics, CreatedTopic, NewTopic, ReplicaAssignment, TopicCreationResult};
@@ -48,12 +49,19 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
         }
     }
     let creation = CreateTopics { topics: allowed, ..call.node.topic_creation(request.validate_only) };
-    let creation = default_replication_factor::decided_here(creation, &call.node.config, call.view.image());
+    // Another node asks again. Its request must not wait here, because those of joining nodes would queue behind it.
+    let is_too_early = is_client_id(call.client_id) && call.node.cluster.peers.first_nodes().are_awaited();
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     let control = node.cluster.control.within(request.timeout_ms);
     HandlerResult::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
-        let results = control.create_topics(creation).await;
+        let results = if is_too_early {
+            Err(ControllerCommandError::NotController)
+        } else {
+            node.cluster.peers.first_nodes().joined().await;
+            let creation = default_replication_factor::decided_here(creation, &node.config, node.view().image());
+            control.create_topics(creation).await
+        };
         move |outbox: &mut Outbox| {
             let view = node.view();
             let layers = ConfigLayers::new(&node.config, view.image().as_ref());

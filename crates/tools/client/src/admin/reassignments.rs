@@ -22,6 +22,8 @@ const REQUEST_MAX: usize = 1000;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ReplicaCount {
     MayChange,
+    /// The number is the user's choice for the whole topic.
+    Chosen,
     /// The controller refuses another number, unless the broker is older than the KIP.
     Stays,
 }
@@ -65,6 +67,19 @@ impl Admin {
         targets: &[(TopicPartition, Vec<BrokerId>)],
     ) -> Result<Vec<Refusal>, RequestError> {
         self.begin_all(targets, ReplicaCount::MayChange).await
+    }
+
+    /// Starts moves like [`Admin::reassign_all`], and tells a cluster of Ottla that they set the replication factor of
+    /// their topics. Such a topic no longer grows by itself. With three or more replicas in sync it gets
+    /// `min.insync.replicas=2`, unless somebody has chosen a value.
+    ///
+    /// # Errors
+    /// The cluster refused a whole request, or nobody responded. Some of the moves may have begun.
+    pub async fn set_replication_factor(
+        &self,
+        targets: &[(TopicPartition, Vec<BrokerId>)],
+    ) -> Result<Vec<Refusal>, RequestError> {
+        self.begin_all(targets, ReplicaCount::Chosen).await
     }
 
     /// Starts moves like [`Admin::reassign_all`], which must not change the number of replicas.
@@ -129,7 +144,8 @@ impl Admin {
         let is_older = connection.version_of::<AlterPartitionReassignmentsRequest<'_>>(i16::MAX)? == 0;
         let request = AlterPartitionReassignmentsRequest {
             timeout_ms: self.timeout_ms(),
-            allow_replication_factor_change: count == ReplicaCount::MayChange || is_older,
+            allow_replication_factor_change: count != ReplicaCount::Stays || is_older,
+            chooses_replication_factor: count == ReplicaCount::Chosen,
             topics: topics.map(|(name, all)| ReassignableTopic { name, partitions: all.into() }).collect(),
         };
         let frame = self.client.call_any(&request).await?;

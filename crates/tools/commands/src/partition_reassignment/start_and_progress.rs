@@ -1,11 +1,11 @@
-//! Begins moves of replicas to other brokers, and waits for them with a progress bar.
+//! Runs moves of replicas to other brokers, and waits for them with a progress bar.
 
 use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
 use admin::cluster::move_progress::{POLL_INTERVAL, ReassignmentProgress, ReplicaCopyProgress};
 use admin::escape::{KeptControlChars, escaped};
-use client::{Admin, BalanceError, BalanceProgress, BalanceRun, BrokerId, RequestError, TopicPartition};
+use client::{Admin, BalanceError, BalanceProgress, BalanceRun, RequestError, TopicPartition};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressFinish, ProgressStyle};
 use tokio::time::{Instant, sleep};
 
@@ -13,11 +13,6 @@ use crate::command_error::CommandError;
 
 /// The time for which a waiting command tolerates that nobody answers, for example while another controller takes over.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
-
-/// Starts to move partitions to other brokers. If the cluster refuses one of the moves, cancels those that have begun.
-pub async fn begin(admin: &Admin, targets: &[(TopicPartition, Vec<BrokerId>)]) -> Result<(), CommandError> {
-    CommandError::of_all(admin.reassign_all(targets).await?.into_iter().map(CommandError::from))
-}
 
 /// Waits until none of these partitions is moving any more. Shows the progress if stderr is a terminal and `json` is
 /// false.

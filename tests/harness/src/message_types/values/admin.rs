@@ -52,7 +52,7 @@ structs! {
     }
 
     alter_partition_reassignments::AlterPartitionReassignmentsRequest<'static> {
-        timeout_ms, allow_replication_factor_change, topics,
+        timeout_ms, allow_replication_factor_change, topics; chooses_replication_factor = false
     }
     alter_partition_reassignments::ReassignableTopic<'static> { name, partitions }
     alter_partition_reassignments::ReassignablePartition<'static> { partition_index, replicas }

@@ -22,7 +22,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .obeyed(|c: &mut Config, v| put(&mut c.default_replication_factor, bounded(v, 1, 32_767)))
         .doc(
             "The number of replicas of a topic that is created with -1. The cluster needs as many brokers. Without this \
-             key, a topic gets as many replicas as there are brokers, up to three.",
+             key, a topic gets as many replicas as there are brokers, and more as brokers join, up to three.",
         ),
     flag("delete.topic.enable")
         .default("true")

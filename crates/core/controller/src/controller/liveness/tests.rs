@@ -209,7 +209,7 @@ fn creation(partitions: &[&[i32]], validate_only: bool) -> Request {
         assignments: (0..).zip(partitions).map(assignment).collect(),
         configs: Vec::new(),
     };
-    let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
+    let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1, grows: false };
     let creation =
         CreateTopics { topics: vec![topic], validate_only, unfit: Vec::new(), defaults, check_configs: |_| Ok(()) };
     Request::Change(MetadataOp::CreateTopics(creation))

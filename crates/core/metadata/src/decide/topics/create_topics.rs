@@ -13,6 +13,7 @@ use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assign
 use crate::decide::decision::ControllerDecision;
 use crate::decide::tiering;
 use crate::records::{ConfigRecord, ConfigResource, TopicRecord};
+use crate::topic_growth::{self, Growth, SAFE_REPLICAS};
 use crate::{Image, Record, Refusal, check_topic_name, mirror_rules};
 
 /// The maximum number of partitions that one request may create, which limits the size of its batch in the metadata
@@ -44,6 +45,8 @@ pub struct TopicDefaults {
     pub num_partitions: i32,
     /// The number of replicas of topics whose request has -1.
     pub replication_factor: i16,
+    /// `true` if nobody has chosen `replication_factor`, so that these topics grow to three replicas as brokers join.
+    pub grows: bool,
 }
 
 /// A function that checks the configs of a new topic, with their values by key. Returns the reason if they are invalid.
@@ -182,6 +185,10 @@ impl<'a> TopicCreator<'a> {
         self.names.collisions.extend(Some(collision_entry(&topic.name)).filter(|(_, name)| may_collide(name)));
         self.record(topic, partitions);
         self.records.extend(remote_log);
+        let is_unchosen = self.intent.defaults.grows && topic.replication_factor == -1 && topic.assignments.is_empty();
+        if is_unchosen && (created.replication_factor as usize) < SAFE_REPLICAS {
+            self.records.extend(topic_growth::mark(self.image, topic.id, Some(Growth::Automatic)));
+        }
         Ok(created)
     }
 

@@ -10,7 +10,7 @@
 //! The last step belongs to the change of the in-sync replicas that makes it possible
 //! ([`PartitionChangeRules::change`]).
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use record::{BrokerId, PartitionIndex};
@@ -21,6 +21,7 @@ use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::{
     PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults, without,
 };
+use crate::topic_growth::{self, Growth, SAFE_REPLICAS};
 use crate::{Image, MAX_TOPIC_NAME_LEN, Partition, Record, Refusal};
 
 /// A request to move replicas of partitions to other brokers.
@@ -30,6 +31,8 @@ pub struct ReassignReplicas {
     pub partitions: Vec<Reassignment>,
     /// `true` if a partition may get another number of replicas (KIP-860).
     pub may_change_factor: bool,
+    /// `true` if the request chooses the replication factor of its topics, also where no partition gets another one.
+    pub chooses_factor: bool,
 }
 
 /// The brokers that shall have the replicas of one partition.
@@ -59,7 +62,7 @@ pub(crate) fn decide(
     intent: &ReassignReplicas,
 ) -> ControllerDecision<Vec<ReassignmentOutcome>> {
     let rules = PartitionChangeRules::new(image, defaults);
-    let (mut records, mut seen) = (Vec::new(), HashSet::new());
+    let (mut records, mut seen, mut marks) = (Vec::new(), HashSet::new(), BTreeMap::new());
     let reassign = |wanted: &Reassignment| {
         // Both entries would be decided from one image, and the second record would contradict the first.
         let known = match seen.insert((Arc::clone(&wanted.topic), wanted.index)) {
@@ -73,11 +76,25 @@ pub(crate) fn decide(
             };
             Ok((known, next?))
         });
-        let result = next.map(|(known, next)| records.extend(rules.change(known, next).map(Record::from)));
+        let result = next.map(|(known, next)| {
+            let count = wanted.replicas.as_ref().map(Vec::len);
+            // A topic whose replication factor somebody has chosen no longer grows by itself.
+            if let Some(count) = count.filter(|count| intent.chooses_factor || *count != factor(known.partition)) {
+                let is_requested = intent.chooses_factor && count >= SAFE_REPLICAS;
+                marks.insert(known.topic.id, is_requested.then_some(Growth::Requested));
+            }
+            records.extend(rules.change(known, next).map(Record::from));
+        });
         ReassignmentOutcome { topic: Arc::clone(&wanted.topic), index: wanted.index, result }
     };
     let reply = intent.partitions.iter().map(reassign).collect();
+    records.extend(marks.into_iter().filter_map(|(topic, growth)| topic_growth::mark(image, topic, growth)));
     ControllerDecision { records, reply }
+}
+
+/// Returns the replication factor of a partition. During a reassignment it is that of the target (KIP-860).
+fn factor(partition: &Partition) -> usize {
+    partition.replicas.len().saturating_sub(partition.removing_replicas().len())
 }
 
 fn find<'a>(image: &'a Image, wanted: &Reassignment) -> Result<PartitionRef<'a>, Refusal> {
@@ -98,8 +115,7 @@ fn change(
     may_change_factor: bool,
 ) -> Result<TargetPartitionState, Refusal> {
     replica_placement::check_replicas(image, target, None)?;
-    // During a reassignment the factor is that of its target (KIP-860).
-    let factor = partition.replicas.len().saturating_sub(partition.removing_replicas().len());
+    let factor = factor(partition);
     if !may_change_factor && factor != target.len() {
         let text = format!("The replication factor is changed from {factor} to {}", target.len());
         return Err(Refusal::InvalidReplicationFactor(text));

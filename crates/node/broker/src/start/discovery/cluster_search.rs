@@ -55,6 +55,8 @@ pub struct ClusterPlacement {
     pub controllers: Vec<Address>,
     /// `true` if the settings name another node than this one.
     pub names_others: bool,
+    /// The number of other nodes that wait for this one to bootstrap the cluster.
+    pub waiting_nodes: usize,
     /// `true` if the node fetches the controllers' decisions and takes no part in them: they are those of Apache Kafka,
     /// or may have no access to this node's listeners.
     pub only_follows: bool,
@@ -93,6 +95,7 @@ impl ClusterPlacement {
             directory,
             controllers: Vec::new(),
             names_others,
+            waiting_nodes: starting.waiting_nodes(),
             only_follows: false,
             continues_kafka: false,
         }
@@ -111,6 +114,7 @@ impl ClusterPlacement {
             directory,
             controllers,
             names_others,
+            waiting_nodes: 0,
             only_follows: false,
             continues_kafka: false,
         }

@@ -1,12 +1,14 @@
 //! `ottla topic replicas`: changes the number of replicas of topics.
 
+use std::cmp::Ordering;
 use std::io::{self, Write as _};
 
 use admin::cluster::placement::ReplicaPlacer;
 use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::plural;
 use admin::min_isr_warning;
-use client::{Admin, BrokerId, Client, Topic, TopicPartition};
+use admin::topics::replication::Moves;
+use client::{Admin, BrokerId, Client, Partition, Topic, TopicPartition};
 use serde_json::json;
 
 use crate::command_error::CommandError;
@@ -21,7 +23,8 @@ Examples:
   ottla topic replicas 3 orders payments
   ottla topic replicas 1 scratch --no-wait
 
-New replicas go to the brokers that have the fewest. Ctrl-C ends the command, but not the change.")]
+New replicas go to the brokers that have the fewest. Ctrl-C ends the command, but not the change.
+With three replicas in sync, a topic gets min.insync.replicas=2, unless somebody has chosen a value.")]
 pub struct TopicReplicasArgs {
     /// New number of replicas of each partition
     #[arg(value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
@@ -46,9 +49,18 @@ pub async fn run(args: &TopicReplicasArgs, client: &Client, output: OutputFormat
     let (count, admin) = (usize::from(args.count), &client.admin());
     let topics = chosen(args, admin).await?;
     let mut placement = ReplicaPlacer::load(admin).await?;
-    let mut targets: Vec<(TopicPartition, Vec<BrokerId>)> = Vec::new();
+    let moves = Moves::load(admin).await;
+    let (mut targets, mut unchanged) = (Vec::<(TopicPartition, Vec<BrokerId>)>::new(), Vec::new());
     for topic in &topics {
-        for partition in topic.partitions.iter().filter(|partition| is_changed(partition.replicas.len(), args)) {
+        let key = |partition: &Partition| TopicPartition { topic: topic.name.clone(), partition: partition.index };
+        let changes = |partition: &&Partition| {
+            is_changed(partition.replicas.len(), moves.of(&topic.name, partition).is_some(), args)
+        };
+        // The cluster must learn of the choice also if nothing moves, or it would go on adding replicas.
+        if !args.all && !topic.partitions.iter().any(|partition| changes(&partition)) {
+            unchanged.extend(topic.partitions.first().map(|first| (key(first), first.replicas.clone())));
+        }
+        for partition in topic.partitions.iter().filter(changes) {
             let Some(replicas) = placement.resized(partition, count) else {
                 let brokers = plural(placement.brokers_without(BrokerId::NONE) as u64, "broker");
                 let remedy = placement.remedy(BrokerId::NONE);
@@ -56,14 +68,15 @@ pub async fn run(args: &TopicReplicasArgs, client: &Client, output: OutputFormat
                     format!("{count} replicas need as many brokers, but only {brokers} can take replicas: {remedy}");
                 return Err(CommandError::failed(text));
             };
-            targets.push((TopicPartition { topic: topic.name.clone(), partition: partition.index }, replicas));
+            targets.push((key(partition), replicas));
         }
     }
     // Before the moves begin, so that the user has the warning when producers get the errors.
     if let Some(warning) = min_isr_warning::warning(&topics, &targets, admin).await {
         let _ = writeln!(io::stderr(), "warning: {warning}");
     }
-    start_and_progress::begin(admin, &targets).await?;
+    let refusals = admin.set_replication_factor(&[&targets[..], &unchanged].concat()).await?;
+    CommandError::of_all(refusals.into_iter().map(CommandError::from))?;
     let partitions: Vec<TopicPartition> = targets.into_iter().map(|(partition, _)| partition).collect();
     if !args.no_wait {
         start_and_progress::wait(admin, &partitions, output.json).await?;
@@ -82,10 +95,14 @@ pub async fn run(args: &TopicReplicasArgs, client: &Client, output: OutputFormat
     Ok(output.line(&text, &json)?)
 }
 
-/// Returns whether a partition that has `present` replicas gets another number.
-fn is_changed(present: usize, args: &TopicReplicasArgs) -> bool {
-    let wanted = usize::from(args.count);
-    if args.all { present < wanted } else { present != wanted }
+/// Returns whether the command changes a partition that lists `present` replicas. Those of a partition that `is_moving`
+/// include the ones that are still being copied, or are about to leave.
+fn is_changed(present: usize, is_moving: bool, args: &TopicReplicasArgs) -> bool {
+    match present.cmp(&usize::from(args.count)) {
+        Ordering::Less => true,
+        Ordering::Equal => is_moving,
+        Ordering::Greater => !args.all,
+    }
 }
 
 async fn chosen(args: &TopicReplicasArgs, admin: &Admin) -> Result<Vec<Topic>, CommandError> {

@@ -43,7 +43,7 @@ fn check_configs(configs: &BTreeMap<&str, &str>) -> Result<(), ConfigRefusal> {
 }
 
 fn intent(topics: Vec<NewTopic>) -> CreateTopics {
-    let defaults = TopicDefaults { num_partitions: 3, replication_factor: 1 };
+    let defaults = TopicDefaults { num_partitions: 3, replication_factor: 1, grows: false };
     CreateTopics { topics, validate_only: false, unfit: Vec::new(), defaults, check_configs }
 }
 

@@ -14,7 +14,11 @@ fn reassigned(
     let mut image = brokers(&[0, 1, 2, 3, 4], &[]);
     add_described(&mut image, &[before]);
     let reassignment = Reassignment { topic: "t".into(), index: PartitionIndex(0), replicas: replicas.map(ids) };
-    let decision = decide(&image, defaults, &ReassignReplicas { partitions: vec![reassignment], may_change_factor });
+    let decision = decide(
+        &image,
+        defaults,
+        &ReassignReplicas { partitions: vec![reassignment], may_change_factor, chooses_factor: false },
+    );
     match &decision.reply[0].result {
         Err(refusal) => format!("{refusal}"),
         Ok(()) if decision.records.is_empty() => "unchanged".to_owned(),
@@ -90,7 +94,8 @@ fn each_partition_has_its_own_result() {
         replicas: Some(ids(&[1])),
     };
     let partitions = vec![wanted("t", 0), wanted("t", 7), wanted("u", 0), wanted("t", 0)];
-    let decision = decide(&image, &DEFAULTS, &ReassignReplicas { partitions, may_change_factor: true });
+    let decision =
+        decide(&image, &DEFAULTS, &ReassignReplicas { partitions, may_change_factor: true, chooses_factor: false });
     let texts = decision.reply.iter().map(|outcome| match &outcome.result {
         Ok(()) => "moves".to_owned(),
         Err(refusal) => refusal.to_string(),
