@@ -1,7 +1,7 @@
 //! The topics that are on their way to three replicas, and get `min.insync.replicas=2` when they have them (ADR 16).
 //!
-//! Each has the mark `growth.TOPIC_ID` among the configs of the broker -2, like the [balancer's](crate::balance::marks).
-//! A topic without a mark never changes by itself.
+//! Each has the mark `growth.TOPIC_ID` among the configs of the broker -2, like the
+//! [balancer's](crate::balance::marks). A topic without a mark never changes by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

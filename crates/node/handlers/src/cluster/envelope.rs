@@ -19,16 +19,12 @@ use wire::{Api as _, ErrorCode};
 pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let responder = call.responder();
     // An envelope is never forwarded again: its sender looks for the active controller.
-    if !call.node.cluster.quorum.state().is_active {
+    if !call.node.cluster.quorum.state().is_active || is_too_early(call, request.request_data) {
         return refuse(responder, ErrorCode::NOT_CONTROLLER, outbox);
     }
     let Ok((header, body)) = wire::decode_request_header(request.request_data) else {
         return refuse(responder, ErrorCode::INVALID_REQUEST, outbox);
     };
-    // The sender asks again. The request must not wait here, because those of joining nodes would queue behind it.
-    if header.api_key == CreateTopicsRequest::API_KEY.0 && call.node.cluster.peers.first_nodes().are_awaited() {
-        return refuse(responder, ErrorCode::NOT_CONTROLLER, outbox);
-    }
     // As in Apache Kafka, an envelope carries only the APIs that need the active controller (KIP-590).
     let is_meant =
         |api: &&Api| api.key.0 == header.api_key && api.versions.contains(header.api_version) && api.is_decision;
@@ -87,6 +83,13 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         })),
         Err(_) => refuse(responder, ErrorCode::INVALID_REQUEST, outbox),
     }
+}
+
+/// Returns whether the request in `frame` creates topics while a new cluster waits for its first nodes. The sender then
+/// asks again. The request must not wait here, because those of the joining nodes would queue behind it.
+fn is_too_early(call: &Call<'_>, frame: &[u8]) -> bool {
+    call.node.cluster.peers.first_nodes().are_awaited()
+        && wire::decode_request_header(frame).is_ok_and(|(header, _)| header.api_key == CreateTopicsRequest::API_KEY.0)
 }
 
 /// Decodes the principal of the client, and whether the client has logged in with a delegation token; `None` if it is
