@@ -9,8 +9,9 @@ use api::clients::activity::tracker::ConnectionTracker;
 use api::cluster_authorization;
 use net::{DeferredResponse, Outbox};
 use security::authentication::LoginState;
-use wire::ErrorCode;
+use wire::messages::create_topics::CreateTopicsRequest;
 use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse};
+use wire::{Api as _, ErrorCode};
 
 /// Handles the request in the envelope as if its client had sent it here, and responds with the whole response in an
 /// envelope. If the client must pause, the response says so, and the other node sees to it. The connection between the
@@ -18,7 +19,7 @@ use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeRe
 pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let responder = call.responder();
     // An envelope is never forwarded again: its sender looks for the active controller.
-    if !call.node.cluster.quorum.state().is_active {
+    if !call.node.cluster.quorum.state().is_active || is_too_early(call, request.request_data) {
         return refuse(responder, ErrorCode::NOT_CONTROLLER, outbox);
     }
     let Ok((header, body)) = wire::decode_request_header(request.request_data) else {
@@ -82,6 +83,13 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         })),
         Err(_) => refuse(responder, ErrorCode::INVALID_REQUEST, outbox),
     }
+}
+
+/// Returns whether the request in `frame` creates topics while a new cluster waits for its first nodes. The sender then
+/// asks again. The request must not wait here, because those of the joining nodes would queue behind it.
+fn is_too_early(call: &Call<'_>, frame: &[u8]) -> bool {
+    call.node.cluster.peers.first_nodes().are_awaited()
+        && wire::decode_request_header(frame).is_ok_and(|(header, _)| header.api_key == CreateTopicsRequest::API_KEY.0)
 }
 
 /// Decodes the principal of the client, and whether the client has logged in with a delegation token; `None` if it is
