@@ -41,8 +41,10 @@ ottla.console.allow.insecure: {{ .Values.console.allowInsecure }}
 
 {{/* The broker configs that `config` may replace. */}}
 {{- define "ottla.defaultSettings" -}}
-{{- /* Without this key, a topic that is created before all pods have joined gets fewer replicas. */}}
-default.replication.factor: {{ min 3 .Values.replicas }}
+{{- /* With fewer pods the key stays unset, so that topics gain replicas when the cluster grows. */}}
+{{- if ge (int .Values.replicas) 3 }}
+default.replication.factor: 3
+{{- end }}
 {{- if .Values.auth.secret }}
 authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
 {{- end }}

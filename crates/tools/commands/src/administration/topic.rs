@@ -67,7 +67,8 @@ pub struct TopicCreateArgs {
     /// Number of partitions [default: the broker's num.partitions]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// Number of replicas of each partition [default: default.replication.factor, or one for each broker, up to three]
+    /// Number of replicas of each partition [default: default.replication.factor, or one for each broker, up to three,
+    /// also as brokers join]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
     /// Set a config of the topic, by Kafka's key

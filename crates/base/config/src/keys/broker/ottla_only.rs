@@ -43,9 +43,9 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         ),
     // `effective_settings::flag` reads the value.
     flag(AUTO_MIN_IN_SYNC).default("true").scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
-        "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody \
-             has set that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run \
-             time turns this off.",
+        "Gives a topic min.insync.replicas=2 as its own config when it is created with three or more replicas, \
+             grows to three, or gets them from ottla topic replicas, unless somebody has set that key for the topic \
+             or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
     ),
     balancer(text(balance::MODE)).one_of(&["off", "join", "continuous"]).doc(
         "When the controller moves replicas and leaders to balance the cluster: never, after a node has joined or \
