@@ -2,12 +2,11 @@
 
 use std::process::{Child, Stdio};
 
-use harness::Broker;
-use harness::calls::topic_name;
 use harness::connection::Connection;
 use harness::tools::output_of;
+use harness::{Broker, signal};
 use kafka_protocol::messages::MetadataRequest;
-use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use rustix::process::Signal;
 
 use super::cluster_of;
 use super::status::http;
@@ -25,24 +24,32 @@ impl Drop for Running {
     }
 }
 
+#[track_caller]
+fn assert_serves_no_client(node: &Broker) {
+    let ready = || get(&http(node), "/ready");
+    assert_eventually!(matches!(ready(), (503, text) if text.contains("--set node.id=1")), "{}", node.stderr());
+    assert!(Connection::open(node).try_call(12, &MetadataRequest::default()).is_none());
+    // A supervisor would restart the node, which takes clients until the next call.
+    assert_eq!(get(&http(node), "/health").0, 200);
+}
+
 #[test]
 fn a_first_node_with_a_new_disk_serves_no_client() {
     let mut nodes = Nodes::start_with(3, &["--metrics", "127.0.0.1:0"]);
     let topic = nodes.create("orders", &[]);
     nodes.node_mut(1).kill();
     std::fs::remove_dir_all(nodes.node(1).data_dir()).unwrap();
+    // A client of the old cluster may be quicker than its nodes.
+    [2, 3].into_iter().for_each(|id| signal(nodes.node(id), Signal::STOP));
+    nodes.node_mut(1).start_again_there();
+    output_of(&mut ottla(nodes.node(1), &["topic", "create", &topic, "--replication-factor", "1"]), b"");
+    [2, 3].into_iter().for_each(|id| signal(nodes.node(id), Signal::CONT));
+    assert_serves_no_client(nodes.node(1));
+    nodes.node_mut(1).stop();
     nodes.node_mut(1).start_again_there();
     let (first, second) = (nodes.node(1), nodes.node(2));
-    // A client of the old cluster may be quicker than its nodes.
-    let wanted = MetadataRequestTopic::default().with_name(Some(topic_name(&topic)));
-    Connection::open(first).try_call(12, &MetadataRequest::default().with_topics(Some(vec![wanted])));
-    assert_eventually!(first.stderr().contains("but it is in a new cluster"), "{}", first.stderr());
+    assert_serves_no_client(first);
 
-    assert!(Connection::open(first).try_call(12, &MetadataRequest::default()).is_none());
-    for path in ["/ready", "/health"] {
-        let (status, text) = get(&http(first), path);
-        assert!(status == 503 && text.contains("--set node.id=1"), "{path}: {status} {text}");
-    }
     let both = Broker::at(format!("{},{}", first.bootstrap(), second.bootstrap()));
     output_of(&mut ottla(&both, &["produce", &topic]), b"kept\n");
     assert_eq!(output_of(&mut ottla(second, &["consume", &topic]), b""), b"kept\n");

@@ -38,7 +38,6 @@ use controller_runtime::control::{ControllerThread, QuorumWatch};
 use controller_runtime::events::EventFilesThread;
 use controller_runtime::features;
 use controller_runtime::log_dir_moves::LogDirMoves;
-use controller_runtime::membership::accidental_bootstrap_detection::has_topics_of_users;
 use controller_runtime::membership::advertised_addresses::endpoints;
 use controller_runtime::membership::joining_node_ids::UnregisteredJoinedNodes;
 use controller_runtime::membership::peer_admission::PeerAdmission;
@@ -462,7 +461,6 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let (metrics, clock, rng) = (Arc::clone(&observed.metrics), observed.metrics.clock.clone(), Rng::os());
     let joined = metadata_source::open((&disk, &config, &rng, &clock), placement, &mut directories, addresses)?;
     let (cluster, directory, stored) = (joined.cluster, joined.directory, joined.source.image());
-    let is_unused = !has_topics_of_users(&stored);
     let registration = registration(&config, addresses, cluster, directories.log_dir_ids(), &rng);
     let published = Arc::new(ArcSwap::from_pointee(first_view(&config, &stored)));
     let NodeSecurity { encryption, certificates, authentication, between_brokers, to_controllers: protection } =
@@ -480,9 +478,6 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let audit = open_audit_log(&disk, &config, &metrics)?;
     let started = start_threads(&disk, &config, observed, &trash, parts)?;
     let cluster = cluster_of(&config, &started, (cluster, directory), (addresses, placement), &published)?;
-    if is_unused {
-        cluster.peers.foreign_calls().start_without_topics(clock.monotonic());
-    }
     let partitions = Partitions {
         published,
         log_dirs: started.log_dirs,

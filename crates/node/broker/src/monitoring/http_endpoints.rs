@@ -228,7 +228,6 @@ impl MonitoredNode {
         if self.dirs.get().is_some_and(|dirs| dirs.have_all_failed()) {
             problems.push("all log directories have failed after I/O errors: restart the broker".to_owned());
         }
-        problems.extend(serving.peers.foreign_calls().advice(self.metrics.clock.monotonic()));
         for (index, ping) in pings.into_iter().enumerate() {
             match tokio::time::timeout_at(deadline, ping).await {
                 Ok(true) => {}

@@ -3,12 +3,9 @@
 //!
 //! A first node that starts on an empty disk can't know that it had a cluster, unless its settings name other nodes.
 //! The nodes of that cluster keep calling its address. But so does a node that was left over from an earlier cluster,
-//! which must not stop one that is in use. So a node gives way only if it is alone in its cluster, the caller has a
-//! member at its address, and one of these holds:
-//!
-//! - Its cluster has no topics.
-//! - It had none when it started a moment ago, and the caller's cluster has an active controller. The clients of that
-//!   cluster may be quicker than its nodes, and create topics here.
+//! which must not stop one that is in use. So a node gives way only if it is alone in its cluster, and the caller has a
+//! member at its address. A node with topics also demands that the caller's cluster has an active controller: the
+//! clients of a running cluster may be quicker than its nodes, and create topics here.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -21,8 +18,6 @@ use replica_runtime::internal_topics::is_internal;
 
 /// The time after the last call at which the other cluster counts as gone. Its nodes call at least once a second.
 const MEMORY: Duration = Duration::from_secs(10);
-/// The time after a start without topics in which new topics don't show that the cluster is meant to exist.
-const PROBATION: Duration = Duration::from_secs(60);
 
 /// The calls of nodes that belong to another cluster and take this node for one of theirs.
 #[derive(Debug, Default)]
@@ -35,7 +30,6 @@ pub struct ForeignClusterCalls {
 /// The times in this state are on the monotonic clock.
 #[derive(Debug, Default)]
 struct ForeignCallState {
-    probation_end: Duration,
     /// The time before which another call causes no warning.
     quiet_until: Duration,
     verdict: Option<WrongCluster>,
@@ -76,18 +70,13 @@ pub enum OwnClusterUse {
 }
 
 impl ForeignClusterCalls {
-    /// Notes that the node starts at the time `now`, and that its cluster has no topics of clients.
-    pub fn start_without_topics(&self, now: Duration) {
-        self.state(now).probation_end = now + PROBATION;
-    }
-
     /// Notes a call at the time `now`.
     pub fn note(&self, call: &ForeignClusterCall, own: OwnClusterUse, now: Duration) {
         let mut state = self.state(now);
         let ForeignClusterCall { cluster, address, node, has_leader } = call;
         let gives_way = match own {
             OwnClusterUse::Unused => true,
-            OwnClusterUse::HasTopics => *has_leader && now < state.probation_end,
+            OwnClusterUse::HasTopics => *has_leader,
             OwnClusterUse::HasNodes => {
                 state.verdict = None;
                 false
@@ -100,8 +89,9 @@ impl ForeignClusterCalls {
         } else if let Some(node) = node.filter(|_| gives_way) {
             let advice = format!(
                 "the nodes of the cluster {cluster} take this node for one of theirs, but it is in a new cluster, so it \
-                 serves no client. If it has lost its disk, stop it, empty its data directory, and start it with --join \
-                 {address} --set node.id={node}. Otherwise stop the node at {address} and the others of its cluster"
+                 serves no client. If the new cluster is the right one, stop the node at {address} and the others of \
+                 its cluster. If this node has lost its disk, stop it, empty its data directory, and start it with \
+                 --join {address} --set node.id={node}"
             );
             tracing::error!("{advice}");
             state.verdict = Some(WrongCluster { callers: *cluster, until: now + MEMORY, advice });
@@ -147,27 +137,23 @@ mod tests {
     }
 
     #[test]
-    fn only_a_new_single_node_at_the_address_of_a_member_gives_way() {
-        for (own, call, seconds, gives_way) in [
-            (Unused, call(Some(1), false), 1000, true),
-            (Unused, call(None, true), 0, false),
-            (HasTopics, call(Some(1), true), 59, true),
-            (HasTopics, call(Some(1), true), 60, false),
-            (HasTopics, call(Some(1), false), 0, false),
-            (HasNodes, call(Some(1), true), 0, false),
+    fn only_a_single_node_at_the_address_of_a_member_gives_way() {
+        for (own, call, gives_way) in [
+            (Unused, call(Some(1), false), true),
+            (Unused, call(None, true), false),
+            (HasTopics, call(Some(1), true), true),
+            (HasTopics, call(Some(1), false), false),
+            (HasNodes, call(Some(1), true), false),
         ] {
-            let (calls, now) = (ForeignClusterCalls::default(), Duration::from_secs(seconds));
-            calls.start_without_topics(Duration::ZERO);
+            let (calls, now) = (ForeignClusterCalls::default(), Duration::ZERO);
             calls.note(&call, own, now);
-            assert_eq!(calls.advice(now).is_some(), gives_way, "{own:?}, {call:?} after {seconds} s");
+            assert_eq!(calls.advice(now).is_some(), gives_way, "{own:?}, {call:?}");
         }
     }
 
     #[test]
     fn a_node_gives_way_only_while_it_is_called() {
         let (calls, at) = (ForeignClusterCalls::default(), Duration::from_secs);
-        calls.note(&call(Some(1), true), HasTopics, at(0));
-        assert_eq!(calls.advice(at(0)), None, "the node has started with topics");
         calls.note(&call(Some(1), false), Unused, at(0));
         calls.note(&call(None, false), HasTopics, at(9));
         assert!(calls.advice(at(18)).unwrap().contains("--join two:9092 --set node.id=1"));
