@@ -1,7 +1,7 @@
 //! Tests that no group skips the new records which get the offsets of lost ones. A power failure is a killed node whose
 //! segment lacks its end, while all commits have reached the disk.
 
-use std::fs::File;
+use std::fs::{self, File};
 
 use client::{ConsumerConfig, Reset, Start};
 use harness::Broker;
@@ -48,6 +48,8 @@ impl Node {
     fn lose_power(&mut self) {
         self.broker.kill();
         cut(&self.broker, TOPIC, self.synced_bytes);
+        // The session no longer names this boot of the machine.
+        fs::write(self.broker.data_dir().join(".ottla-session"), "0\nnone\n").unwrap();
         self.broker.start_again_there();
     }
 
@@ -165,6 +167,33 @@ fn a_consumer_that_outlives_the_failure_cannot_commit_lost_records() {
     produce(&node.broker, TOPIC, 40);
     commit(&node.broker, "assigned", TOPIC, 30, 0);
     assert_eq!(["member", "assigned", "ahead"].map(|group| node.committed(group)), [10, 10, 30]);
+}
+
+#[test]
+fn a_late_commit_is_set_back_although_no_earlier_one_has_shown_the_loss() {
+    let mut node = Node::start();
+    node.lose_power();
+    produce(&node.broker, TOPIC, 40);
+    for (group, epoch) in [("late", 0), ("late", 0), ("current", 2)] {
+        commit(&node.broker, group, TOPIC, 30, epoch);
+    }
+    assert_eq!([node.committed("late"), node.committed("current")], [10, 30]);
+    assert!(reports_loss(&node.broker));
+}
+
+#[test]
+fn the_death_of_the_process_sets_no_offset_back() {
+    let mut node = Node::start();
+    node.broker.kill();
+    node.broker.start_again_there();
+    produce(&node.broker, TOPIC, 10);
+    let mut member = Member::open(&node.broker, "off-by-one");
+    member.join();
+    member.sync(&[]).unwrap();
+    assert_eq!(member.commit(TOPIC, 0, 41), "None");
+    commit(&node.broker, "always-zero", TOPIC, 40, 0);
+    assert_eq!([node.committed("off-by-one"), node.committed("always-zero")], [41, 40]);
+    assert!(!reports_loss(&node.broker));
 }
 
 #[test]

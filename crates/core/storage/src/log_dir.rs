@@ -92,6 +92,8 @@ pub struct LogDir {
     is_foreign: AtomicBool,
     /// The epoch in which the last broker shut down gracefully, -1 if it didn't.
     last_broker_epoch: AtomicI64,
+    /// `true` if the page cache of the last process may be gone with writes that were not synced.
+    may_have_lost_writes: AtomicBool,
     /// The epoch in which this process's broker is registered, -1 without a registration.
     broker_epoch: AtomicI64,
     /// `true` if each log that is opened gets the mark that it counts even if another log directory, which is missing
@@ -147,6 +149,7 @@ impl LogDir {
             is_trusted: AtomicBool::new(false),
             is_foreign: AtomicBool::new(false),
             last_broker_epoch: AtomicI64::new(NO_EPOCH),
+            may_have_lost_writes: AtomicBool::new(false),
             broker_epoch: AtomicI64::new(NO_EPOCH),
             claims_logs: AtomicBool::new(false),
             unopened: Mutex::default(),
@@ -379,6 +382,8 @@ impl LogDir {
     pub fn last_use(&self) -> io::Result<LastDirUse> {
         let last = self.watch(last_shutdown::last_use(&self.disk, &self.path))?;
         self.last_broker_epoch.store(last.broker_epoch, Ordering::Release);
+        let may_have_lost = matches!(last.stop, LastShutdown::PowerFailure | LastShutdown::Unknown);
+        self.may_have_lost_writes.store(may_have_lost, Ordering::Release);
         Ok(last)
     }
 
@@ -414,6 +419,11 @@ impl LogDir {
     /// did, or if the broker wasn't registered.
     pub fn last_broker_epoch(&self) -> i64 {
         self.last_broker_epoch.load(Ordering::Acquire)
+    }
+
+    /// Returns whether a power failure may have preceded the start of this process.
+    pub fn may_have_lost_writes(&self) -> bool {
+        self.may_have_lost_writes.load(Ordering::Acquire)
     }
 
     /// Sets the epoch in which the broker is registered. The mark of a clean shutdown contains it, and proves to the

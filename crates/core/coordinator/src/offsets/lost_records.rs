@@ -128,17 +128,23 @@ impl Shard {
         let (epoch, has_epoch) = (partition.last_led_epoch().0, commit.leader_epoch >= 0);
         let was_read = match step.logs.and_then(|logs| Some((logs, logs.log(id, index)?))) {
             None => committer.is_member || has_epoch,
-            Some((_, log)) if commit.offset <= log.end.0 => true,
             Some((logs, log)) => {
-                // A follower may have left the ISR without knowing it, so its end proves less than the leader's.
-                let is_late = !log.was_closed
-                    && (has_epoch || committer.is_member && log.is_leader)
+                let is_within = commit.offset <= log.end.0;
+                // Either sign alone has other causes too, so it counts only after a power failure.
+                let is_suspect = match (has_epoch, is_within) {
+                    (true, false) => !log.was_closed,
+                    (true, true) => log.may_have_lost,
+                    // A follower may have left the ISR without knowing it, so its end proves less than the leader's.
+                    (false, false) => log.may_have_lost && committer.is_member && log.is_leader,
+                    (false, true) => false,
+                };
+                let is_late = is_suspect
                     && commit.leader_epoch.max(0) < epoch - 1
                     && step.now.monotonic < self.offsets.loaded_at + LATE_COMMITS;
                 // Not the end of the client's epoch: some clients commit 0 for all records.
                 let end = is_late.then(|| logs.end_of_epoch(id, index, LeaderEpoch(epoch - 1))).flatten();
                 let end = end.filter(|end| end.0 < commit.offset);
-                end.inspect(|end| set_back(step, &committer.group, index, commit, *end)).is_some()
+                end.inspect(|end| set_back(step, &committer.group, index, commit, *end)).is_some() || is_within
             }
         };
         if was_read {

@@ -21,6 +21,8 @@ pub struct LocalLog {
     pub is_leader: bool,
     /// `true` if a graceful shutdown preceded the start of the node, so that the log has lost nothing.
     pub was_closed: bool,
+    /// `true` if a power failure may have preceded the start of the node. The death of a process loses no records.
+    pub may_have_lost: bool,
 }
 
 /// Records that a group had read, and that their partition has lost.

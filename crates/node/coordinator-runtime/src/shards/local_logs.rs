@@ -15,7 +15,8 @@ impl LocalLogs for HostedLogs<'_> {
         let open = self.view.topic_by_id(topic)?.open_partition(index)?;
         let is_in_sync = self.view.image().topic_by_id(topic)?.partition(index)?.isr.contains(&self.broker);
         let was_closed = open.dir().last_broker_epoch() >= 0;
-        is_in_sync.then(|| LocalLog { end: open.reader().end().offset, is_leader: open.is_led_here(), was_closed })
+        let (end, may_have_lost) = (open.reader().end().offset, open.dir().may_have_lost_writes());
+        is_in_sync.then(|| LocalLog { end, is_leader: open.is_led_here(), was_closed, may_have_lost })
     }
 
     fn end_of_epoch(&self, topic: TopicId, index: PartitionIndex, epoch: LeaderEpoch) -> Option<Offset> {

@@ -41,9 +41,10 @@ impl Consumer {
         let is_it = |reader: &PartitionReader| reader.token == changed.token;
         let Some(index) = self.partitions.iter().position(is_it) else { return Ok(()) };
         self.partitions[index].busy = false;
-        let has_read = self.partitions[index].last_epoch() != LeaderEpoch::NONE;
+        // A log may not know an epoch in which nothing was written, and in which the reader has only waited.
+        let has_only_waited = self.partitions[index].epoch_to_validate() != self.partitions[index].last_epoch();
         match end {
-            Ok(Some(UNKNOWN_EPOCH)) if has_read => self.reset_all(index),
+            Ok(Some(UNKNOWN_EPOCH)) if !has_only_waited => self.reset_all(index),
             Ok(Some(end)) if end != UNKNOWN_EPOCH && end < self.partitions[index].fetch_offset() => {
                 self.truncate(index, end)
             }
