@@ -86,6 +86,7 @@ impl Config {
         }
         // The finest unit takes precedence whatever the order of the keys, so all must be read first.
         loaded.config.resolve_times();
+        loaded.config.check_local_retention()?;
         loaded.config.limit_group_records();
         loaded.warnings.extend(GroupBounds::new(&loaded.config).check_defaults()?);
         // The listeners are resolved with the protection of the options, and all later checks need them.
@@ -148,6 +149,18 @@ impl Config {
     fn check_cordoned(&self) -> Result<(), ConfigError> {
         cordoned_log_dirs::check(&self.cordoned_log_dirs, &self.log_dirs)
             .map_err(|reason| ConfigError::invalid(cordoned_log_dirs::KEY, &self.cordoned_log_dirs.join(","), reason))
+    }
+
+    /// Refuses defaults for tiered topics that contradict each other, as Kafka does if tiered storage is on.
+    fn check_local_retention(&self) -> Result<(), ConfigError> {
+        let Some(url) = &self.tiering.url else { return Ok(()) };
+        keys::topic::check_local_retention(&self.topic_defaults).map_err(|reason| {
+            ConfigError::invalid(
+                "ottla.tier.url",
+                url,
+                format!("log.local.retention.* exceeds log.retention.*: {reason}"),
+            )
+        })
     }
 
     /// Limits the size of the record that stores a consumer group: it must fit into a batch and into a segment of

@@ -102,7 +102,11 @@ impl Node {
     /// Returns the rules for configs that are set at run time.
     pub fn config_rules(&self) -> Arc<DynamicConfigValidator> {
         let (bounds, log_dirs) = (config::GroupBounds::new(&self.config), self.config.log_dirs.clone());
-        Arc::new(DynamicConfigValidator { bounds, log_dirs, topic_defaults: self.topic_defaults(self.view().image()) })
+        let (view, defaults_at_start) = (self.view(), self.config.topic_defaults.clone());
+        let of_cluster = view.image().default_broker_configs().iter().map(|(key, value)| (&**key, &**value));
+        let defaults_of_cluster = effective_settings::topic_defaults(&defaults_at_start, of_cluster);
+        let topic_defaults = self.topic_defaults(view.image());
+        Arc::new(DynamicConfigValidator { bounds, log_dirs, topic_defaults, defaults_at_start, defaults_of_cluster })
     }
 
     /// Returns a topic to be created, with this name, a new id, and defaults for everything else.

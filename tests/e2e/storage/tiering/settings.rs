@@ -100,3 +100,23 @@ fn a_local_retention_beyond_the_default_retention_is_refused() {
     succeed(&broker, "topic alter t --set local.retention.ms=2592000000 --set retention.ms=-1");
     assert_refused(&broker, "topic alter t --unset retention.ms", 1, "must not be more than retention.ms");
 }
+
+#[test]
+fn a_default_local_retention_beyond_the_default_retention_is_refused() {
+    let store = DirectoryStore::new();
+    let mut broker = store.broker(&["log.retention.ms=604800000"]);
+    let month = "log.local.retention.ms=2592000000";
+    for brokers in ["--broker 1", "--broker-defaults"] {
+        assert_refused(
+            &broker,
+            &format!("config alter {brokers} --set {month}"),
+            1,
+            "must not be more than retention.ms",
+        );
+    }
+    succeed(&broker, "config alter --broker-defaults --set log.retention.ms=-1");
+    succeed(&broker, &format!("config alter --broker 1 --set {month}"));
+    broker.stop();
+    let refused = run(broker.command().args(["--set", month]), b"");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("exceeds log.retention."), "{refused:?}");
+}

@@ -12,6 +12,7 @@ use crate::definition::key::{ConfigKeyInfo, ConfigUpdateMode};
 use crate::definition::key_support_level::ConfigValueRejection;
 use crate::definition::unsupported_reasons::NO_LISTENER_KEYS;
 use crate::definition::validator::ConfigType;
+use crate::dynamic::effective_settings;
 use crate::error::HIDDEN;
 use crate::keys;
 use crate::keys::BrokerConfigKey;
@@ -32,6 +33,10 @@ pub struct DynamicConfigValidator {
     pub log_dirs: Vec<PathBuf>,
     /// The settings of topics without own values.
     pub topic_defaults: TopicConfig,
+    /// The settings of topics by the node's start, which the configs for all brokers change.
+    pub defaults_at_start: TopicConfig,
+    /// The settings of topics after the configs for all brokers, which those of one broker change.
+    pub defaults_of_cluster: TopicConfig,
 }
 
 impl ConfigRules for DynamicConfigValidator {
@@ -44,8 +49,14 @@ impl ConfigRules for DynamicConfigValidator {
                     configs.iter().map(|(key, value)| (*key, Some(*value))),
                 )?;
             }
-            ConfigResource::Broker(_) => check_broker(configs, false)?,
-            ConfigResource::DefaultBroker => check_broker(configs, true)?,
+            ConfigResource::Broker(_) => {
+                check_broker(configs, false)?;
+                check_retention(&self.defaults_of_cluster, configs)?;
+            }
+            ConfigResource::DefaultBroker => {
+                check_broker(configs, true)?;
+                check_retention(&self.defaults_at_start, configs)?;
+            }
             ConfigResource::ClientMetrics(_) => client_metrics::check(configs)?,
             ConfigResource::Group(_) => self.bounds.check(configs)?,
         }
@@ -103,6 +114,16 @@ fn check_broker(configs: &BTreeMap<&str, &str>, for_all: bool) -> Result<(), Con
         configs.keys().copied().filter(|name| for_all && is_of_one(name)).collect(),
         "Cannot update these configs at default cluster level, broker id must be specified",
     )
+}
+
+/// Rejects `configs` of brokers that leave the default local retention above the default retention, as Kafka's
+/// `DynamicLogConfig` does. `below` has the settings that they change.
+fn check_retention(below: &TopicConfig, configs: &BTreeMap<&str, &str>) -> Result<(), ConfigRefusal> {
+    if !configs.keys().any(|key| key.starts_with("log.retention.") || key.starts_with("log.local.retention.")) {
+        return Ok(());
+    }
+    let defaults = effective_settings::topic_defaults(below, configs.iter().map(|(key, value)| (*key, *value)));
+    topic::check_local_retention(&defaults).map_err(|reason| ConfigRefusal::InvalidRequest(reason.to_string()))
 }
 
 /// Rejects limits on connections with which nobody could connect any more, not even to change them back.

@@ -360,6 +360,11 @@ fn check_tiered(config: &TopicConfig) -> Result<(), InvalidConfigValue> {
             "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.",
         ));
     }
+    check_local_retention(config)
+}
+
+/// Checks that the retention deletes no records which the local retention promises to keep.
+pub(crate) fn check_local_retention(config: &TopicConfig) -> Result<(), InvalidConfigValue> {
     let by_size = ("bytes", config.tiering.local_retention_bytes, config.retention_bytes);
     for (unit, local, total) in [by_size, ("ms", config.tiering.local_retention_ms, config.retention_ms)] {
         let rule = match local {

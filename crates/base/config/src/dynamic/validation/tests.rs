@@ -21,6 +21,8 @@ fn rules() -> DynamicConfigValidator {
     DynamicConfigValidator {
         bounds: GroupBounds::new(&config),
         log_dirs: Vec::new(),
+        defaults_at_start: config.topic_defaults.clone(),
+        defaults_of_cluster: config.topic_defaults.clone(),
         topic_defaults: config.topic_defaults,
     }
 }
