@@ -8,6 +8,7 @@ pub mod create_topics;
 pub mod delete_topics;
 pub mod describe_topic_partitions;
 pub mod discard_deleted_topic;
+mod kept_topic_access;
 mod kept_topics_forwarding;
 pub mod list_deleted_topics;
 pub mod metadata;

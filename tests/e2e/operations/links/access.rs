@@ -125,6 +125,23 @@ fn a_copied_allow_opens_only_mirrors() {
 }
 
 #[test]
+fn a_copied_allow_opens_no_deleted_topic_of_the_same_name() {
+    let (source, _, profiles) = pair_with_acls(&["orders"]);
+    let target = profiles.broker(&["--set", AUTHORIZER, "--set", "allow.everyone.if.no.acl.found=true"]);
+    on(&target, "topic create orders");
+    on(&target, "topic delete orders");
+    on(&source, "acl add --user ANONYMOUS --do all --topic *");
+    on(&target, &format!("{CREATE} --acls"));
+    catch_up(&target);
+    on(&target, "acl add --user ANONYMOUS --do alter,describe --cluster");
+    for line in ["topic undelete orders mine", "topic discard orders"] {
+        assert_refused(&target, line, "CLUSTER_AUTHORIZATION_FAILED");
+    }
+    on(&target, "acl add --user ANONYMOUS --do all --cluster");
+    on(&target, "topic undelete orders mine");
+}
+
+#[test]
 fn a_failover_without_the_source_names_the_narrowed_patterns_that_no_operator_has_granted() {
     let (mut source, mut target, _profiles) = pair_with_acls(&["orders"]);
     on(&source, "acl add --user etl --do read --topic *");

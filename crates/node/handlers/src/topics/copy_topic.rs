@@ -86,7 +86,7 @@ fn check(call: &Call<'_>, request: &CopyTopicRequest<'_>) -> Result<CheckedCopy,
         authorization.check(Operation::Read, Resource::topic(source))?;
         // An undelete uses up the deleted topic, as a discard does.
         if request.is_undelete {
-            authorization.check_topic_or_cluster(Operation::Delete, source)?;
+            super::kept_topic_access::check_delete(call, source)?;
         }
     }
     let invalid = |text: &'static str| Err(KafkaError::new(ErrorCode::INVALID_REQUEST, text));

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use access::Operation;
 use api::call::{Call, HandlerResult, Responder};
 use api::schema_ids;
 use metadata::MetadataOp;
@@ -14,6 +13,7 @@ use security::audit::AuditedChange;
 use wire::messages::discard_deleted_topic::{DiscardDeletedTopicRequest, DiscardDeletedTopicResponse};
 use wire::{ErrorCode, KafkaError};
 
+use super::kept_topic_access;
 use super::kept_topics_forwarding::forward_to_active;
 
 /// Responds when the topic can no longer be undeleted. The brokers then remove its logs and its groups' offsets.
@@ -73,7 +73,7 @@ fn check_controller(call: &Call<'_>, request: &DiscardDeletedTopicRequest) -> Re
 /// Returns the name of the deleted topic if the client may delete a topic of that name.
 fn check(call: &Call<'_>, request: &DiscardDeletedTopicRequest) -> Result<Arc<str>, ErrorCode> {
     let kept = call.view.image().deleted_topics().by_id(request.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
-    call.authorization().check_topic_or_cluster(Operation::Delete, &kept.name)?;
+    kept_topic_access::check_delete(call, &kept.name)?;
     Ok(Arc::clone(&kept.name))
 }
 
