@@ -102,14 +102,14 @@ fn files_that_properties_name_are_found_from_any_directory() {
     ));
 }
 
-/// Starts a web server that gives `token` to the client `shop` with the secret `right`. Returns its URL, and the number
-/// of tokens that it has issued.
+/// Starts a web server that gives `token` to the client `shop` with the secret `right`, but fails the first request.
+/// Returns its URL, and the number of tokens that it has issued.
 fn token_endpoint(token: String) -> (String, Arc<AtomicUsize>) {
     let (listener, issued) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::new(AtomicUsize::new(0)));
     let (url, count) = (format!("http://{}/token", listener.local_addr().unwrap()), Arc::clone(&issued));
     // Ends with the process of the tests.
     std::thread::spawn(move || {
-        for stream in listener.incoming() {
+        for (number, stream) in listener.incoming().enumerate() {
             let mut stream = BufReader::new(stream.unwrap());
             let head = Vec::from_iter((&mut stream).lines().map(Result::unwrap).take_while(|line| !line.is_empty()));
             let length = head.iter().find_map(|line| line.strip_prefix("content-length: ")).unwrap();
@@ -118,8 +118,9 @@ fn token_endpoint(token: String) -> (String, Arc<AtomicUsize>) {
             let is_known = head[0] == "POST /token HTTP/1.1"
                 && head.contains(&"authorization: Basic c2hvcDpyaWdodA==".to_owned())
                 && form == b"grant_type=client_credentials&scope=kafka+read";
-            count.fetch_add(is_known.into(), Ordering::SeqCst);
+            count.fetch_add((is_known && number > 0).into(), Ordering::SeqCst);
             let (status, body) = match is_known {
+                _ if number == 0 => (503, String::new()),
                 true => (200, format!(r#"{{"access_token": "{token}", "expires_in": 600}}"#)),
                 false => (401, r#"{"error": "invalid_client"}"#.to_owned()),
             };

@@ -145,9 +145,8 @@ impl Sasl {
         match &self.0 {
             LoginSource::Fixed(login) => Ok(Arc::clone(login)),
             LoginSource::Tokens { source, extensions } => {
-                let source = Arc::clone(source);
-                let token = tokio::task::spawn_blocking(move || source.token()).await.map_err(LoginError::new)?;
-                Ok(Arc::new(Login::Token { token: token.map_err(LoginError::new)?, extensions: extensions.to_vec() }))
+                let token = source.token().await.map_err(LoginError::new)?;
+                Ok(Arc::new(Login::Token { token, extensions: extensions.to_vec() }))
             }
         }
     }

@@ -2,13 +2,13 @@
 
 use std::io::{self, Read};
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use host::{Clock, Disk};
 use http::{Request, header};
 use sasl::jaas::LoginModule;
-use sasl::{ClientCredentials, IssuedToken, Password};
+use sasl::{ClientCredentials, IssuedToken, NoTokenIssued, Password};
 
 use super::http_client::{Url, WebService};
 use super::tls_client::{Tls, TlsError};
@@ -16,6 +16,7 @@ use super::tls_client::{Tls, TlsError};
 const URL: &str = "sasl.oauthbearer.token.endpoint.url";
 /// The longest time for a request to an identity provider.
 const TIME_LIMIT: Duration = Duration::from_secs(10);
+const RETRY_PAUSES_MS: [u64; 5] = [100, 200, 400, 800, 1600];
 const RESPONSE_BYTES_MAX: u64 = 1 << 20;
 
 /// The origin of a client's tokens.
@@ -86,17 +87,37 @@ impl TokenSource {
         Ok(TokenSource::Provider(Box::new(IdentityProvider { url, service, credentials, latest: Mutex::default() })))
     }
 
-    /// Returns a token for a login. Blocks.
-    pub fn token(&self) -> io::Result<Password> {
+    /// Returns a token for a login. Retries a few times if an identity provider fails, as Kafka's clients do.
+    pub async fn token(self: &Arc<Self>) -> io::Result<Password> {
+        let mut pauses = RETRY_PAUSES_MS.into_iter().map(Duration::from_millis);
+        loop {
+            let source = Arc::clone(self);
+            match (tokio::task::spawn_blocking(move || source.try_token()).await?, pauses.next()) {
+                (Err(error), Some(pause)) if self.may_recover(&error) => tokio::time::sleep(pause).await,
+                (result, _) => return result.map_err(|error| io::Error::other(self.explain(&error))),
+            }
+        }
+    }
+
+    fn try_token(&self) -> io::Result<Password> {
         match self {
             TokenSource::File(path) => {
-                let text = Disk::real().read(path).and_then(|bytes| String::from_utf8(bytes).map_err(io::Error::other));
-                let failed = |error| io::Error::other(format!("cannot read the token in {}: {error}", path.display()));
-                Ok(Password::new(text.map_err(failed)?.trim()))
+                Ok(Password::new(String::from_utf8(Disk::real().read(path)?).map_err(io::Error::other)?.trim()))
             }
-            TokenSource::Provider(provider) => provider
-                .token()
-                .map_err(|error| io::Error::other(format!("cannot get a token from {}: {error}", provider.url))),
+            TokenSource::Provider(provider) => provider.token(),
+        }
+    }
+
+    fn may_recover(&self, error: &io::Error) -> bool {
+        let refusal = error.get_ref().and_then(|error| error.downcast_ref::<NoTokenIssued>());
+        let is_temporary = refusal.map_or(error.kind() != io::ErrorKind::TimedOut, NoTokenIssued::is_temporary);
+        is_temporary && matches!(self, TokenSource::Provider(_))
+    }
+
+    fn explain(&self, error: &io::Error) -> String {
+        match self {
+            TokenSource::File(path) => format!("cannot read the token in {}: {error}", path.display()),
+            TokenSource::Provider(provider) => format!("cannot get a token from {}: {error}", provider.url),
         }
     }
 }

@@ -58,6 +58,13 @@ impl ClientCredentials {
     }
 }
 
+impl NoTokenIssued {
+    /// Returns whether the provider is overloaded or failing, so that a retry may succeed.
+    pub fn is_temporary(&self) -> bool {
+        matches!(self.status, 429 | 500..)
+    }
+}
+
 impl IssuedToken {
     /// Reads the response to a request for a token.
     pub fn parse(status: u16, body: &[u8]) -> Result<IssuedToken, NoTokenIssued> {
