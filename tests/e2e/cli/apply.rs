@@ -198,6 +198,8 @@ fn an_existing_password_is_set_only_on_request() {
     apply(&broker, "{}", &[file.to_str().unwrap(), "--set-passwords"], 0);
     assert_eq!([PASSWORD, "second"].map(logs_in), [false, true]);
     assert_eq!(apply(&broker, "{}", &[file.to_str().unwrap()], 0), ["nothing to change\n", ""]);
+    fs::write(broker.home().join("alice.txt"), "").unwrap();
+    assert!(apply(&broker, "{}", &[file.to_str().unwrap()], 1)[1].contains("alice.txt has no password"));
     fs::remove_file(broker.home().join("alice.txt")).unwrap();
     assert_eq!(apply(&broker, "{}", &[file.to_str().unwrap(), "--check"], 0), ["nothing to change\n", ""]);
 }

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use admin::access::users::{self, PasswordCheck};
 use admin::escape::on_one_line;
+use admin::invalid_input::InvalidInput;
 use client::{Admin, Password, RequestError};
 
 use crate::state::ClusterState;
@@ -29,14 +30,15 @@ pub async fn compare(
     admin: &Admin,
     wanted: &Wanted,
     state: &ClusterState,
-    read: impl Fn(&PasswordSource) -> Option<Password>,
+    read: impl Fn(&PasswordSource) -> Result<Option<Password>, InvalidInput>,
 ) -> Result<UserFindings, RequestError> {
     let (mut passwords, mut unstored, mut findings) = (HashMap::new(), Vec::new(), UserFindings::default());
-    for (name, (_, user)) in &wanted.users {
+    for (name, (at, user)) in &wanted.users {
         match (user, state.users.contains(name)) {
-            (Some(user), true) => {
-                passwords.extend(user.password.as_ref().and_then(&read).map(|one| (name.clone(), one)))
-            }
+            (Some(user), true) => match user.password.as_ref().map_or(Ok(None), &read) {
+                Ok(password) => passwords.extend(password.map(|one| (name.clone(), one))),
+                Err(error) => findings.conflicts.push(at.error(error.to_string())),
+            },
             (None, false) => unstored.push((name.as_str(), None)),
             _ => {}
         }

@@ -209,7 +209,7 @@ fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs(
         on(&source, &format!("topic create {topic}"));
     }
     write(&source, "gone", "a b");
-    on(&target, "link create old --topics gone,cut --checkpoint-interval 1h");
+    on(&target, "link create old --topics gone.cut --checkpoint-interval 1h");
     assert_refused(&target, "link wait old", "no topic");
     on(&target, "link alter old --topics gone|cut");
     catch_up(&target);

@@ -11,8 +11,11 @@ use crate::schemas::Registry;
 
 /// The signs that people put between the names of a list.
 const SEPARATORS: [char; 3] = [',', ';', '\n'];
+const QUOTES: [char; 6] = ['"', '\'', '“', '”', '‘', '’'];
 /// The way to give a rule a legal name that looks like a mistake.
 const WAY_OUT: &str = "If the name is right, give the command --verbatim, or the entry of a file `verbatim: true`";
+const SUBJECT_WAY_OUT: &str =
+    "For a schema's subject, give the command --verbatim, or the entry of a file `verbatim: true`";
 
 /// The kind of thing that a name in a rule stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +72,8 @@ pub fn check(kind: NameKind, name: &str, reach: Reach) -> Result<(), InvalidInpu
             (_, Ok(())) => return Ok(()),
             (_, Err(TopicNameError::Dots)) if reach == Reach::Prefix => return Ok(()),
             (Some(reason), _) => format!("no topic can match `{shown}`: {reason}"),
-            (None, Err(error)) => format!("no topic can match `{shown}`: {error}"),
+            // The ACLs of topics also protect the registry's subjects, such as `common/money.proto`.
+            (None, Err(error)) => format!("no topic can match `{shown}`: {error}. {SUBJECT_WAY_OUT}"),
         },
         (_, None) => return Ok(()),
         (NameKind::Subject, Some(reason)) => format!("the {noun} `{shown}` looks mistyped: {reason}"),
@@ -129,6 +133,9 @@ pub fn check_regex(pattern: &str) -> Result<(), InvalidInput> {
 
 /// Returns the mistake in `name` with what was probably meant; `None` if the name looks intended.
 fn typing_error(kind: NameKind, name: &str, reach: Reach) -> Option<String> {
+    if kind == NameKind::User && name.is_empty() {
+        return Some("it is empty, as the subject of a certificate rarely is; a variable may not be set".to_owned());
+    }
     let bare = trimmed(name);
     // The subject of a certificate has commas, and can have a wildcard: CN=*.example.com,O=Example.
     let has_attributes = kind != NameKind::Topic && name.contains('=');
@@ -140,7 +147,7 @@ fn typing_error(kind: NameKind, name: &str, reach: Reach) -> Option<String> {
     if bare != name {
         return Some(format!("it begins or ends with white space; you probably mean `{}`", on_one_line(bare)));
     }
-    if let Some(inner) = ['"', '\''].iter().find_map(|quote| name.strip_prefix(*quote)?.strip_suffix(*quote)) {
+    if let Some(inner) = name.strip_prefix(QUOTES).and_then(|rest| rest.strip_suffix(QUOTES)) {
         return Some(format!("the quotes count as a part of it; you probably mean `{}`", on_one_line(inner)));
     }
     if name.ends_with('*') || name.contains('*') && !has_attributes {
@@ -199,14 +206,17 @@ mod tests {
             (Group, "*", One, "a whole name"),
             (ClientId, "etl-*", OneOrAll, "`*` alone"),
             (User, "alice ", One, "mean `alice`"),
+            (User, "", OneOrAll, "it is empty"),
             (User, "'alice'", One, "mean `alice`"),
+            (User, "“alice”", One, "mean `alice`"),
+            (Topic, "common/money.proto", Literal, "For a schema's subject"),
             (User, "User:alice", One, "mean `alice`"),
             (User, "a;User:b", OneOrAll, "not as a list"),
             (User, "CN=app-*", OneOrAll, "no wildcard"),
             (User, "Group:ops", OneOrAll, "each member"),
         ] {
             let error = check(kind, name, reach).expect_err(name).to_string();
-            assert!(error.contains(advice) && error.contains("--verbatim") == (kind != Topic), "{error}");
+            assert!(error.contains(advice) && error.contains(WAY_OUT) == (kind != Topic), "{error}");
         }
     }
 
@@ -219,7 +229,6 @@ mod tests {
             (User, "CN=Alice Smith,OU=R\\, D,O=Example", OneOrAll),
             (User, "CN=*.example.com, O=Example", OneOrAll),
             (User, "system:serviceaccount:shop:web", One),
-            (User, "", OneOrAll),
         ] {
             assert_eq!(check(kind, name, reach), Ok(()));
         }

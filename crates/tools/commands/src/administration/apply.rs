@@ -71,8 +71,7 @@ pub async fn run(args: ApplyArgs, connect: &ConnectionArgs, output: OutputFormat
     let client = connect.client().await?;
     let state = ClusterState::read(&client.admin(), &wanted).await?;
     let mut plan = args.plan(&wanted, &state);
-    // A run needs only the passwords that it sets, so one that is out of reach is no error.
-    let read = |source: &_| if args.set_passwords { None } else { inputs::read_unchecked(source).ok() };
+    let read = |source: &_| if args.set_passwords { Ok(None) } else { inputs::read_if_reachable(source) };
     let findings = users::compare(&client.admin(), &wanted, &state, read).await?;
     plan.conflicts.extend(findings.conflicts);
     report::warn(&findings.warnings);

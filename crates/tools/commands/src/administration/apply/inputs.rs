@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use admin::access::users::check_text;
 use admin::formatting::size;
+use admin::invalid_input::InvalidInput;
 use apply::change::{Action, Change};
 use apply::wanted::{PasswordSource, Wanted};
 use client::Password;
@@ -57,8 +58,20 @@ fn read_password(source: &PasswordSource) -> Result<Password, CommandError> {
     Ok(password)
 }
 
+/// Returns the password in `source` for a comparison; `None` if it is out of reach, because a run needs only the
+/// passwords that it sets.
+///
+/// # Errors
+/// The file can be opened, but has no password.
+pub fn read_if_reachable(source: &PasswordSource) -> Result<Option<Password>, InvalidInput> {
+    match (read_unchecked(source), source) {
+        (Err(error), PasswordSource::File(path)) if file::open(path).is_ok() => Err(InvalidInput::new(error)),
+        (read, _) => Ok(read.ok()),
+    }
+}
+
 /// Returns the password in `source`, even if no new user could get it.
-pub fn read_unchecked(source: &PasswordSource) -> Result<Password, CommandError> {
+fn read_unchecked(source: &PasswordSource) -> Result<Password, CommandError> {
     match source {
         PasswordSource::File(path) => password::read(path),
         // The error lacks the name: a shell may have replaced `env: $NAME` with the password itself.
