@@ -736,7 +736,9 @@ fn older_metadata_takes_no_topic_from_a_backup_and_no_offsets_from_an_undelete()
 
 #[test]
 fn lists_of_groups_and_transactions_say_that_coordinators_are_missing() {
-    let mut nodes = Nodes::start(2);
+    // Otherwise the topics would soon get a replica on the node that stays.
+    let single = ["offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1"];
+    let mut nodes = Nodes::start_with(2, &single.map(|setting| ["--set", setting]).concat());
     for topic in ["__consumer_offsets", "__transaction_state"] {
         Connection::open(nodes.node(2)).create_topic_on(topic, &[2], &[]);
     }
