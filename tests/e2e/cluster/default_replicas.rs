@@ -8,7 +8,7 @@ use kafka_protocol::messages::AlterPartitionReassignmentsRequest;
 use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use serde_json::{Value, json};
 
-use super::{cluster_of, shown, until};
+use super::{cluster_of, ended, shown, until};
 use crate::cli::ottla;
 
 /// Waits until each partition of `topic` has `count` replicas, and none is moving.
@@ -118,4 +118,19 @@ fn topic_replicas_sets_min_insync_replicas_and_a_plain_reassignment_does_not() {
     }
     on_first("topic replicas 3 moved");
     assert_eq!(own_min_in_sync(&nodes[0], "moved"), json!("2"));
+    let (code, said) = ended(&nodes[0], &["topic", "replicas", "2", "moved"]);
+    assert!(code == Some(0) && said.contains("ottla topic alter moved --set min.insync.replicas=1"), "{said}");
+}
+
+#[test]
+fn a_topic_that_a_restore_has_given_fewer_replicas_grows_again() {
+    let (nodes, new, backup) = (cluster_of(2), Broker::own(&[]), tempfile::tempdir().unwrap());
+    let run = |node: &Broker, line: &str| output_of(ottla(node, &[]).args(line.split(' ')), b"");
+    run(&nodes[0], "topic create two --replication-factor 2");
+    run(&nodes[0], "topic create one --replication-factor 1");
+    run(&nodes[0], &format!("backup {}", backup.path().display()));
+    run(&new, &format!("restore {}", backup.path().display()));
+    let _second = Broker::own(&["--join", new.bootstrap()]);
+    until_replicas(&new, "two", 2);
+    until_replicas(&new, "one", 1);
 }

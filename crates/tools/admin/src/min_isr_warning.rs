@@ -25,6 +25,24 @@ pub async fn exempt_replicas(admin: &Admin) -> HashMap<TopicPartition, usize> {
     moving.into_iter().map(|found| (found.partition, found.adding.len())).collect()
 }
 
+/// Returns a warning if some of `topics` lose replicas, and need all the `count` that remain for a write; `None`
+/// otherwise. The cluster may have set `min.insync.replicas` for the higher number.
+pub async fn warning_of_fewer(topics: &[Topic], count: usize, admin: &Admin) -> Option<String> {
+    let lowered = topics.iter().filter(|topic| topic.partitions.iter().any(|one| one.replicas.len() > count));
+    let names: Vec<&str> = lowered.map(|topic| topic.name.as_str()).collect();
+    // A single replica has no spare with any setting.
+    if names.is_empty() || count == 1 {
+        return None;
+    }
+    let configured = admin.min_in_sync_replicas(&names).await.ok()?;
+    let name = names.iter().find(|name| configured.get(**name).is_some_and(|min| *min >= count))?;
+    Some(format!(
+        "topics such as `{name}` will refuse records with acks=all while any of their {count} replicas is down. To \
+         keep producing then, run `ottla topic alter {name} --set min.insync.replicas={}`",
+        count - 1
+    ))
+}
+
 /// Returns a warning if partitions of `topics` will refuse records while they move to `targets`; `None` otherwise.
 pub async fn warning(topics: &[Topic], targets: &[(TopicPartition, Vec<BrokerId>)], admin: &Admin) -> Option<String> {
     if targets.is_empty() || exempts_adding(admin).await {

@@ -76,8 +76,8 @@ pub enum PruneTarget {
     /// The files of current topics whose records all lie below the log start offset in the cluster.
     Expired,
     /// The files of topics without compaction whose records are all older than this time, and the superseded copies
-    /// that were last read before it. Unlike the log start offsets, the time needs no run, for which a full disk has no
-    /// space.
+    /// that no restore until this time or a later one needs. Unlike the log start offsets, the time needs no run, for
+    /// which a full disk has no space.
     RecordsBefore(Timestamp),
     /// The copies with these labels.
     Copies(Vec<String>),
@@ -99,7 +99,9 @@ impl Pruning {
                 losses.extend(current.filter_map(drop_expired_files));
             }
             PruneTarget::RecordsBefore(time) => {
-                let superseded = pruned.topics.extract_if(.., |copy| copy.is_superseded && copy.time < *time);
+                // A restore until `time` takes the copies of the last run before it.
+                let needed = manifest.last_run_before(*time).map_or(*time, |run| run.time);
+                let superseded = pruned.topics.extract_if(.., |copy| copy.is_superseded && copy.time < needed);
                 removed.extend(superseded.map(|copy| (copy.label(), copy.bytes())));
                 let uncompacted = pruned.topics.iter_mut().filter(|topic| !topic.is_compacted());
                 losses.extend(uncompacted.filter_map(|topic| drop_older_files(topic, *time)));

@@ -263,6 +263,13 @@ impl Manifest {
         mirrors.try_fold(self.time, |oldest, mirror| Some(oldest.min(mirror.time?)))
     }
 
+    /// Returns the run whose state a restore until `time` brings; `None` if no such run is left.
+    pub fn last_run_before(&self, time: Timestamp) -> Option<EarlierRun> {
+        let mut runs = [&self.earlier_runs[..], &[self.latest_run()]].concat().into_iter();
+        // A run that was still reading at that time may have seen the accident. Its own start time names a run, too.
+        runs.rfind(|run| run.read_by <= time || run.time == time)
+    }
+
     /// Returns the entry for the latest run in the `earlier_runs` of the next one.
     pub(crate) fn latest_run(&self) -> EarlierRun {
         EarlierRun { run: self.run, time: self.time, read_by: self.read_by.unwrap_or(self.time) }

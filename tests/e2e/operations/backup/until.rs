@@ -138,7 +138,10 @@ fn until_takes_the_copy_that_a_compacted_topic_had_then_and_fails_once_that_is_p
     assert_warns(&backup.restore(&broker, &["--topic", "table", "--to", "a", "--until", &first]), "may lack keys");
     assert_eq!(values(&broker, "a"), ["first", "first"]);
 
-    assert_eq!(prune("--records-before", &second), ["table@1", "table@2"]);
+    assert_eq!(prune("--records-before", &second), ["table@1"]);
+    backup.restore(&broker, &["--topic", "table", "--to", "b", "--until", &second]);
+    assert_eq!(values(&broker, "b"), ["second", "second"]);
+    assert_eq!(prune("--records-before", &third), ["table@2"]);
     assert_gone(&["--until", &second]);
     assert_gone(&["--until", &second, "--topic", "table"]);
     assert_eq!(Connection::open(&target).topics(), [""; 0]);

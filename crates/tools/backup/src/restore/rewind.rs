@@ -42,9 +42,8 @@ impl Rewind {
     /// Reads the state of the last run of `manifest` before `until`.
     pub(super) fn read(repository: &Repository, manifest: &Manifest, until: Timestamp) -> Result<Rewind, BackupError> {
         let runs = [&manifest.earlier_runs[..], &[manifest.latest_run()]].concat();
-        // A run that was still reading at that time may have seen the accident. Its own start time names a run, too.
-        let before = runs.iter().rfind(|run| run.read_by <= until || run.time == until);
-        let run = before.unwrap_or(&runs[0]).run;
+        let before = manifest.last_run_before(until);
+        let run = before.as_ref().unwrap_or(&runs[0]).run;
         let state = if run == manifest.run { manifest.clone() } else { repository.read_run(run)? };
         // Without that state the plan only warns of more.
         let next = runs.iter().find(|next| next.time > until).and_then(|next| repository.read_run(next.run).ok());

@@ -23,6 +23,8 @@ pub struct PlannedTopic {
     pub target: NewTopic,
     /// The first value of the topic's config `ottla.unfinished.restore`, by which a later attempt knows the topic.
     pub restore_id: String,
+    /// The number of replicas with which the topic begins.
+    pub replicas: i16,
     /// The id of the topic if an earlier attempt has created it.
     pub unfinished: Option<TopicId>,
     /// The number of records that are restored, and of the expired ones in the same files.
@@ -71,6 +73,12 @@ pub async fn plan(
             }
             target.replication_factor = topic.partitions.first().and_then(|one| one.replicas.len().try_into().ok());
         }
+        let replicas = target.replication_factor.unwrap_or(1);
+        // Nobody has chosen the lower number, so the topic shall grow as brokers join.
+        let is_capped = options.replication_factor.is_none() && replicas < copy.replication_factor;
+        if is_capped && unfinished.is_none() && default_replicas(admin, &target).await? == Some(replicas) {
+            target.replication_factor = None;
+        }
         keep_defaults(&mut target, &copy, &configs, options);
         configs.extend(target.configs.iter().cloned());
         risks.extend(risks::of_configs(&copy, &configs, now, |index, file| repository.headers(copy.id, index, file)));
@@ -81,6 +89,7 @@ pub async fn plan(
             copy,
             target,
             restore_id,
+            replicas,
             unfinished,
             records,
             bytes,
@@ -95,6 +104,12 @@ pub async fn plan(
     } else {
         Err(BackupError::TopicsExist(existing))
     }
+}
+
+/// Returns the number of replicas that the cluster would choose for `topic`; `None` if its default doesn't fit.
+async fn default_replicas(admin: &Admin, topic: &NewTopic) -> Result<Option<i16>, BackupError> {
+    let mut outcomes = admin.validate_topics(&[NewTopic { replication_factor: None, ..topic.clone() }]).await?;
+    Ok(outcomes.pop().and_then(|(_, created)| created.ok()?.replication_factor?.try_into().ok()))
 }
 
 async fn present_configs(admin: &Admin, topic: &Topic) -> Result<BTreeMap<String, String>, BackupError> {

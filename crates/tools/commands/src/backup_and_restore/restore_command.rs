@@ -151,9 +151,9 @@ fn times(plan: &RestorePlan) -> (Option<Timestamp>, Option<Timestamp>) {
 fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()> {
     let head = ["TOPIC", "COPY", "PARTITIONS", "REPLICAS", "RECORDS", "SIZE", "GROUPS", "AS OF", "AGE"];
     let mut rows = table(&head, &[2, 3, 4, 5, 6, 8]);
-    for PlannedTopic { copy, target, unfinished, records, bytes, lacks, risks, .. } in topics {
+    for PlannedTopic { copy, target, replicas, unfinished, records, bytes, lacks, risks, .. } in topics {
         let groups: BTreeSet<&str> = copy.offsets.iter().map(|of_group| of_group.group.as_str()).collect();
-        let (partitions, replicas) = (copy.partitions.len(), target.replication_factor.unwrap_or(1));
+        let partitions = copy.partitions.len();
         if output.json {
             let configs = target.configs.iter().filter(|(key, _)| key != UNFINISHED_RESTORE);
             let configs: serde_json::Map<_, _> = configs.map(|(key, value)| (key.clone(), json!(value))).collect();

@@ -104,14 +104,18 @@ pub fn of_plan(plan: &RestorePlan) -> Vec<String> {
     let lacks = plan.topics.iter().flat_map(|of| of.lacks.iter().map(|lack| (of.target.name.clone(), lack.clone())));
     warnings.extend(of_lacks(&lacks.collect::<Vec<_>>()));
     for topic in &plan.topics {
-        let (PlannedTopic { copy, target, risks, .. }, name) = (topic, &topic.target.name);
+        let (PlannedTopic { copy, replicas, risks, .. }, name) = (topic, &topic.target.name);
         warnings.extend(risks.iter().map(|risk| of_risk(topic, risk)));
-        if let Some(replicas) = target.replication_factor.filter(|replicas| *replicas < copy.replication_factor) {
+        if *replicas < copy.replication_factor {
             warnings.push(format!("`{name}` gets a replication factor of {replicas}, not {}", copy.replication_factor));
         }
     }
     warnings.extend(of_lacks(&plan.lacks));
-    let schemas = |name| format!("records may need schemas that this cluster lacks; --topic {name} restores them");
+    let schemas = |name| {
+        format!(
+            "records may need schemas that this cluster lacks; --topic {name} restores them. Do that first, or new schemas take their ids"
+        )
+    };
     warnings.extend(plan.schemas_left_out.as_ref().map(schemas));
     let other_ids = |name| format!("records may be decoded with wrong schemas, because this cluster's `{name}` stays");
     warnings.extend(plan.schemas_in_the_way.as_ref().map(other_ids));

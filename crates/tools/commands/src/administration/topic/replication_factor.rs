@@ -72,7 +72,8 @@ pub async fn run(args: &TopicReplicasArgs, client: &Client, output: OutputFormat
         }
     }
     // Before the moves begin, so that the user has the warning when producers get the errors.
-    if let Some(warning) = min_isr_warning::warning(&topics, &targets, admin).await {
+    let of_fewer = if args.all { None } else { min_isr_warning::warning_of_fewer(&topics, count, admin).await };
+    for warning in min_isr_warning::warning(&topics, &targets, admin).await.into_iter().chain(of_fewer) {
         let _ = writeln!(io::stderr(), "warning: {warning}");
     }
     let refusals = admin.set_replication_factor(&[&targets[..], &unchanged].concat()).await?;
