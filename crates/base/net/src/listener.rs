@@ -33,8 +33,8 @@ const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 
 /// Opens a non-blocking socket that listens on `addr`. After a restart the address can be used again at once.
 ///
-/// As in Java, and so in Kafka, both `0.0.0.0` and `::` stand for all addresses of IPv4 and IPv6. The socket's own
-/// address is then `::`, unless the machine lacks IPv6.
+/// Both `0.0.0.0` and `::` stand for all addresses of IPv4 and IPv6, as in Kafka. The socket's own address is then
+/// `::`, unless the machine lacks IPv6.
 ///
 /// # Errors
 /// The address cannot be listened on. The message says what to do about it.

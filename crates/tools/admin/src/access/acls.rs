@@ -103,7 +103,7 @@ fn meant_hosts(text: &str) -> Option<String> {
 /// Checks the names in a new ACL.
 ///
 /// # Errors
-/// Those of [`check_principal`], [`check_resource`] and [`check_host`].
+/// The principal, the resource or the host can never match, or is plainly mistyped.
 pub fn check_new(acl: &Acl) -> Result<(), InvalidInput> {
     check_principal(&acl.principal)?;
     check_resource(acl)?;

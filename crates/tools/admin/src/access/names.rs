@@ -91,7 +91,7 @@ pub(super) fn mistyped(noun: &str, text: &str, meant: &str) -> InvalidInput {
 /// Checks the name of a subject that gets a setting. A subject with a version may have any name.
 ///
 /// # Errors
-/// Those of [`check`].
+/// The name is plainly mistyped, and the registry has no such subject.
 pub async fn check_subject(registry: &Registry, subject: &str) -> Result<(), InvalidInput> {
     match check(NameKind::Subject, subject, Reach::One) {
         Err(error) if registry.versions(subject, true).await.is_err_and(|error| error.is_not_found()) => Err(error),

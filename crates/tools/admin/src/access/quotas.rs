@@ -30,7 +30,7 @@ pub fn property<'o>(owner: &'o QuotaOwner, kind: &str) -> Option<&'o str> {
 /// Checks the names of clients that get their first quota. Brokers check an IP address themselves.
 ///
 /// # Errors
-/// Those of [`names::check`].
+/// The user or the client id is plainly mistyped.
 pub fn check_new(owner: &QuotaOwner) -> Result<(), InvalidInput> {
     [(USER, NameKind::User), (CLIENT_ID, NameKind::ClientId)].into_iter().try_for_each(|(key, kind)| {
         property(owner, key).map_or(Ok(()), |name| names::check(kind, name, Reach::OneOrAll))

@@ -41,7 +41,7 @@ pub fn check_text(what: &str, text: &str) -> Result<(), InvalidInput> {
 /// Checks the name of a new user.
 ///
 /// # Errors
-/// Those of [`names::check`].
+/// The name is plainly mistyped.
 pub fn check_new(name: &str) -> Result<(), InvalidInput> {
     names::check(NameKind::User, name, Reach::One)
 }
