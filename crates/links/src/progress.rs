@@ -1,11 +1,12 @@
 //! The progress of links on this broker. It lives in memory, and outlasts the tasks that write it.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metadata::image::Links;
+use parking_lot::{Mutex, MutexGuard};
 use record::{Offset, PartitionIndex, TopicId, Uuid};
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -186,7 +187,7 @@ pub fn age_ms(at: Option<Instant>) -> i64 {
 
 /// Locks `mutex`, whose value is valid also after a panic.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::io;
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
 
 use api::links::{LinkFigures, LinkReply, LinkService};
@@ -12,6 +12,7 @@ use coordinator_runtime::group_lag::FirstRecordFinder;
 use futures_util::future::join_all;
 use metadata::Image;
 use metadata::records::LinkRecord;
+use parking_lot::Mutex;
 use record::Uuid;
 use replica_runtime::broker_connections::BrokerConnections;
 use tokio::runtime::Builder;

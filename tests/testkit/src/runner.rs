@@ -1,10 +1,10 @@
 //! The main function of a test program: selects the tests, runs each in a process of its own, and reports the results.
 
 use std::process::ExitCode;
-use std::sync::{Mutex, PoisonError};
 use std::{env, thread};
 
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
+use parking_lot::Mutex;
 
 use crate::registry::Test;
 use crate::test_process::{self, Outcome};
@@ -28,7 +28,7 @@ pub fn main() -> ExitCode {
     arguments.ignored = false;
     let trials = tests.into_iter().map(|test| trial(test, suite, &arguments)).collect();
     let conclusion = libtest_mimic::run(&arguments, trials);
-    let unable = UNABLE.lock().unwrap_or_else(PoisonError::into_inner);
+    let unable = UNABLE.lock();
     if !unable.is_empty() {
         println!("not run, because they can't run here:\n{}\n", unable.join("\n"));
     }
@@ -93,7 +93,7 @@ fn run(test: &Test, captures: bool) -> Result<Completion, Failed> {
             Err(format!("with CI=true every test must run, and this one can't: {reason}").into())
         }
         Outcome::CannotRun { reason } => {
-            UNABLE.lock().unwrap_or_else(PoisonError::into_inner).push(format!("    {}: {reason}", test.name()));
+            UNABLE.lock().push(format!("    {}: {reason}", test.name()));
             Ok(not_run(&reason))
         }
     }

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use record::Offset;
 
 use crate::dir_kind::log_of;
@@ -113,7 +113,7 @@ impl RecentDeletions {
 }
 
 fn recent() -> MutexGuard<'static, RecentDeletions> {
-    RECENT.lock().unwrap_or_else(PoisonError::into_inner)
+    RECENT.lock()
 }
 
 /// Returns the topic of the log whose directory or file `path` is.

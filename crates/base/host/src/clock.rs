@@ -7,9 +7,11 @@ mod source;
 mod trust;
 
 use std::mem::discriminant;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::os_filesystem::boot_id;
 use source::TimeSource;
@@ -133,7 +135,7 @@ impl Clock {
     /// follows; `None` if the clock has no checks.
     fn evaluate<T>(&self, work: impl FnOnce(&mut ClockTrust, Reading) -> T) -> Option<(T, Option<ClockDoubt>)> {
         let check = self.check.as_ref()?;
-        let mut state = check.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = check.state.lock();
         // Read under the lock, so that readings are judged in their order.
         let (now, (trust, known)) = (self.reading(), &mut *state);
         trust.evaluate(now);

@@ -26,8 +26,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IoSlice};
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use rustix::io::Errno;
 
 use crate::filesystem_types::{DirEntry, OpenMode, mix};
@@ -172,10 +173,8 @@ impl SimDisk {
         self.state().faults.plan(fault);
     }
 
-    /// Locks the state of the disk, even a poisoned one: whatever can fail comes before [`SimDiskState::perform`], so a
-    /// panic never leaves a change half done.
     fn state(&self) -> MutexGuard<'_, SimDiskState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn file(&self, inode: Inode, how: OpenMode) -> SimFile {

@@ -3,8 +3,10 @@
 use std::collections::VecDeque;
 use std::io;
 use std::panic::{self, AssertUnwindSafe};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread::{self, JoinHandle};
+
+use parking_lot::{Condvar, Mutex, MutexGuard};
 
 /// A fixed number of threads that run queued tasks. Dropping the pool calls [`Pool::stop`].
 #[derive(Debug)]
@@ -40,7 +42,7 @@ impl Pool {
             let shared = shared.clone();
             let thread = thread::Builder::new().name(format!("{name}-{index}")).spawn(move || shared.work())?;
             if let ThreadPoolBackend::Threads { threads, .. } = &mut pool.0 {
-                threads.get_mut().unwrap_or_else(PoisonError::into_inner).push(thread);
+                threads.get_mut().push(thread);
             }
         }
         Ok(pool)
@@ -78,7 +80,7 @@ impl Pool {
         let ThreadPoolBackend::Threads { shared, threads } = &self.0 else { return };
         shared.close();
         // Taken out of the lock before the wait, so that a task may call this, too.
-        let threads = std::mem::take(&mut *threads.lock().unwrap_or_else(PoisonError::into_inner));
+        let threads = std::mem::take(&mut *threads.lock());
         let here = thread::current().id();
         // A thread that waited for itself would never end.
         for thread in threads.into_iter().filter(|thread| thread.thread().id() != here) {
@@ -112,7 +114,8 @@ struct TaskQueue {
 impl SharedTaskQueue {
     fn push(&self, task: Task) {
         let full = |queue: &mut TaskQueue| queue.tasks.len() >= Pool::QUEUED_MAX && !queue.closed;
-        let mut queue = self.taken.wait_while(self.lock(), full).unwrap_or_else(PoisonError::into_inner);
+        let mut queue = self.lock();
+        self.taken.wait_while(&mut queue, full);
         if queue.closed {
             // The task is dropped after the lock, because dropping what it holds may use the pool.
             drop(queue);
@@ -150,14 +153,14 @@ impl SharedTaskQueue {
     fn pop(&self) -> Option<Task> {
         // A stopped pool still runs its queued tasks, so only an empty queue ends a thread.
         let idle = |queue: &mut TaskQueue| queue.tasks.is_empty() && !queue.closed;
-        let mut queue = self.filled.wait_while(self.lock(), idle).unwrap_or_else(PoisonError::into_inner);
+        let mut queue = self.lock();
+        self.filled.wait_while(&mut queue, idle);
         self.taken.notify_one();
         queue.tasks.pop_front()
     }
 
-    /// Locks the queue, even a poisoned one: no task runs under the lock, so the queue is always intact.
     fn lock(&self) -> MutexGuard<'_, TaskQueue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 }
 

@@ -17,12 +17,13 @@ pub mod prometheus_text;
 pub mod replica_fetchers;
 pub mod requests;
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use host::Clock;
+use parking_lot::{Mutex, MutexGuard};
 
 use groups::GroupCounters;
 use histogram::Histogram;
@@ -155,7 +156,7 @@ impl Metrics {
         flush();
         let took = self.clock.monotonic().saturating_sub(began);
         // All flush threads share the histogram, which takes one writer at a time.
-        self.flushes.lock().unwrap_or_else(PoisonError::into_inner).observe(took);
+        self.flushes.lock().observe(took);
     }
 
     /// Records how many logs are open while the node starts. Does nothing once the start has opened all logs.
@@ -189,11 +190,11 @@ impl Metrics {
 
     /// Returns the last hour of the node. Only its sampler and DescribeHistory take the lock.
     pub fn lock_history(&self) -> MutexGuard<'_, History> {
-        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+        self.history.lock()
     }
 
     /// Returns the counters of all event loops.
     pub fn lock_loops(&self) -> MutexGuard<'_, Vec<Arc<EventLoopCounters>>> {
-        self.loops.lock().unwrap_or_else(PoisonError::into_inner)
+        self.loops.lock()
     }
 }

@@ -6,13 +6,14 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use host::Clock;
 use net::Counter;
+use parking_lot::Mutex;
 use wire::{ApiKey, ErrorCode};
 
 use crate::acl_denials::AclDenialCounters;
@@ -144,7 +145,7 @@ pub fn answered(api_key: ApiKey, arrival: Duration, bytes: u64, errors: &[ErrorC
             api.seconds.observe(counters.clock.monotonic().saturating_sub(arrival));
         }
         if !errors.is_empty() {
-            let mut table = counters.errors.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut table = counters.errors.lock();
             errors.iter().for_each(|error| *table.entry((api_key.0, error.0)).or_default() += 1);
         }
     });
@@ -165,7 +166,7 @@ pub fn refused() {
 pub fn denied(api: ApiKey, resource_type: &'static str) -> Option<u64> {
     let mut unlogged = None;
     with_counters(|counters| {
-        let mut denials = counters.denials.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut denials = counters.denials.lock();
         unlogged = denials.count(api, resource_type, counters.clock.monotonic());
     });
     unlogged

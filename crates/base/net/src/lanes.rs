@@ -5,9 +5,10 @@
 
 use std::fmt;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 
+use parking_lot::Mutex;
 use tokio::runtime::RuntimeMetrics;
 
 use crate::EventLoopStats;
@@ -90,7 +91,7 @@ impl SideLoops {
     /// # Errors
     /// The lane has no event loop and the system refuses one, or the server is ending.
     pub fn slot_in(self: &Arc<Self>, lane: Lane) -> io::Result<LoopSlot> {
-        let mut running = self.lock();
+        let mut running = self.0.lock();
         let RunningSideLoops { start, loops_per_lane, loops } =
             running.as_mut().ok_or_else(|| io::Error::other("the broker is shutting down"))?;
         let of_lane = || loops.iter().filter(|one| one.lane == lane);
@@ -110,17 +111,13 @@ impl SideLoops {
 
     /// Returns the result of `describe` for each side loop, in the order in which they were started.
     pub fn map<T>(&self, describe: impl Fn(&EventLoopHandle) -> T) -> Vec<T> {
-        self.lock().iter().flat_map(|running| &running.loops).map(|one| describe(&one.handle)).collect()
+        self.0.lock().iter().flat_map(|running| &running.loops).map(|one| describe(&one.handle)).collect()
     }
 
     /// Returns all side loops, for the caller to end them. No further one is started.
     pub fn close(&self) -> Vec<EventLoopHandle> {
-        let running = self.lock().take();
+        let running = self.0.lock().take();
         running.into_iter().flat_map(|running| running.loops).map(|one| one.handle).collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<RunningSideLoops>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

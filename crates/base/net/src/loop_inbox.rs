@@ -3,9 +3,10 @@
 use std::any::Any;
 use std::cell::RefCell;
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::task::AbortHandle;
 
@@ -83,7 +84,7 @@ impl EventLoopInbox {
 
     /// Drops all messages to the event loop, those that come later included, because the loop has ended.
     pub fn close(&self) {
-        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queue = self.0.lock();
         queue.is_closed = true;
         // Dropped outside the lock: closing a connection or dropping a waker runs foreign code.
         let left = (std::mem::take(&mut queue.messages), queue.reader.take());
@@ -94,7 +95,7 @@ impl EventLoopInbox {
     /// Has `add` put messages into the queue, and wakes the event loop, unless earlier messages have woken it and still
     /// wait in the queue.
     pub fn post(&self, add: impl FnOnce(&mut EventLoopMessages)) {
-        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queue = self.0.lock();
         if queue.is_closed {
             drop(queue);
             // The message is dropped, which closes a new connection and tells the sender of a ping that the loop has
@@ -118,7 +119,7 @@ impl EventLoopInbox {
     /// Returns whether the event loop has been blocked since the previous call, and if so ends the connections that
     /// wait for it.
     pub fn turn_away_if_blocked(&self) -> bool {
-        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queue = self.0.lock();
         if !std::mem::replace(&mut queue.is_overdue, true) {
             drop(queue);
             // A loop that runs takes even an empty message.
@@ -137,7 +138,7 @@ impl EventLoopInbox {
     /// Waits for messages from other threads and swaps them into `messages`, which must be empty. So the memory of its
     /// vectors is used again.
     pub fn poll_take(&self, cx: &Context<'_>, messages: &mut EventLoopMessages) -> Poll<()> {
-        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queue = self.0.lock();
         if !queue.is_loop_woken {
             // Stored under the lock under which `post` sets the flag, so no message slips in between.
             if !queue.reader.as_ref().is_some_and(|reader| reader.will_wake(cx.waker())) {

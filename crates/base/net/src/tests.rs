@@ -16,12 +16,13 @@ use std::future::Future;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use host::{Disk, FileSlice, OpenMode};
+use parking_lot::Mutex;
 use testkit::Random;
 use tokio::time::Instant;
 
@@ -80,7 +81,7 @@ impl Service for TestService {
                 b'e' | b'0'..=b'9' => echo(outbox, frame),
                 b'b' => {
                     self.gate.waiting.fetch_add(1, Ordering::SeqCst);
-                    until(|| self.gate.state.lock().unwrap().0);
+                    until(|| self.gate.state.lock().0);
                     echo(outbox, frame);
                 }
                 b'f' => self.send_file(frame, outbox),
@@ -173,7 +174,7 @@ impl ResponseGate {
     }
 
     fn open(&self) {
-        let mut state = self.state.lock().unwrap();
+        let mut state = self.state.lock();
         state.0 = true;
         state.1.drain(..).for_each(Wake::wake);
     }
@@ -184,7 +185,7 @@ impl Future for GatedEcho {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<DeferredResponse> {
         let gate = Arc::clone(&self.gate);
-        let mut state = gate.state.lock().unwrap();
+        let mut state = gate.state.lock();
         if state.0 {
             let frame = std::mem::take(&mut self.frame);
             return Poll::Ready(DeferredResponse::write(move |outbox| echo(outbox, &frame)));

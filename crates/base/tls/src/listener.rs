@@ -2,10 +2,11 @@
 
 pub(crate) mod in_memory_handshake;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use host::Disk;
+use parking_lot::Mutex;
 use rustls::ClientConfig;
 
 use crate::certificate::Certificate;
@@ -127,7 +128,7 @@ impl Listener {
     ///
     /// Files that cannot be used are reported once, not at every call.
     pub fn reload(&self, now_ms: i64) -> Option<Result<Vec<TlsConfigWarning>, TlsReloadError>> {
-        let mut replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut replacing = self.replacing.lock();
         let files = match KeystoreFiles::read(&replacing.settings, &self.disk) {
             Ok(files) => files,
             // A hash of zeros records that the files could not be read, which has been reported.
@@ -148,7 +149,7 @@ impl Listener {
 
     /// Checks whether the listener could use `settings` now, as [`Listener::replace`] does, and changes nothing.
     pub fn check(&self, settings: &Settings, now_ms: i64) -> Result<(), TlsReloadError> {
-        let replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
+        let replacing = self.replacing.lock();
         let files = KeystoreFiles::read(settings, &self.disk)?;
         self.prepare(&replacing, settings, &files, now_ms).map(drop)
     }
@@ -156,7 +157,7 @@ impl Listener {
     /// Uses `settings` for new connections from now on, if Kafka's rules for changes while running allow it. Returns
     /// warnings to log.
     pub fn replace(&self, settings: Settings, now_ms: i64) -> Result<Vec<TlsConfigWarning>, TlsReloadError> {
-        let mut replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut replacing = self.replacing.lock();
         let files = KeystoreFiles::read(&settings, &self.disk)?;
         let warnings = self.replace_with(&mut replacing, settings, &files, now_ms)?;
         replacing.hash = files.hash();

@@ -4,8 +4,10 @@
 //! A thread that logs waits a short time for its line. So while stderr works, a crash loses no line.
 
 use std::io::{self, Write};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex, MutexGuard};
 
 /// The time that a thread waits for its line. After that, no thread waits until all lines are written.
 const TIMEOUT: Duration = Duration::from_millis(500);
@@ -20,7 +22,7 @@ static STARTED: OnceLock<Arc<LineQueue>> = OnceLock::new();
 /// Waits a limited time until the lines that were logged are written. The process calls this before it ends.
 pub fn await_last_lines() {
     if let Some(queue) = STARTED.get() {
-        drop(queue.has_written.wait_timeout_while(queue.lock(), LAST_TIMEOUT, |state| state.written < state.added));
+        queue.has_written.wait_while_for(&mut queue.lock(), |state| state.written < state.added, LAST_TIMEOUT);
     }
 }
 
@@ -58,8 +60,8 @@ impl LineQueue {
 
     /// Waits for lines, and writes them to `target`.
     fn write_next(&self, target: &mut impl Write) {
-        let waited = self.has_lines.wait_while(self.lock(), |state| state.waiting.is_empty());
-        let mut state = waited.unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.lock();
+        self.has_lines.wait_while(&mut state, |state| state.waiting.is_empty());
         let (lines, added, dropped) =
             (std::mem::take(&mut state.waiting), state.added, std::mem::take(&mut state.dropped));
         // This thread must not wait for a line of its own.
@@ -77,7 +79,7 @@ impl LineQueue {
     }
 
     fn lock(&self) -> MutexGuard<'_, QueueState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 
@@ -92,9 +94,8 @@ impl Write for &LineQueue {
         state.added += 1;
         self.has_lines.notify_one();
         let own = state.added;
-        let waited =
-            self.has_written.wait_timeout_while(state, TIMEOUT, |state| state.written < own && !state.is_stalled);
-        let (mut state, wait) = waited.unwrap_or_else(PoisonError::into_inner);
+        let wait =
+            self.has_written.wait_while_for(&mut state, |state| state.written < own && !state.is_stalled, TIMEOUT);
         state.is_stalled |= wait.timed_out();
         Ok(line.len())
     }

@@ -18,12 +18,13 @@ mod segments;
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use deletion::{DirKind, Reason, delete_end, delete_file};
 use host::{Disk, FileSlice, OpenMode};
 use metadata::rollback::AppliedPosition;
 use metadata::{LogEnd, Voter};
+use parking_lot::{Mutex, MutexGuard};
 use record::{Batch, LeaderEpoch, Offset};
 
 pub use file_names::DIR;
@@ -242,7 +243,7 @@ impl MetadataLogReader {
 }
 
 fn lock(retained: &Mutex<RetainedSegments>) -> MutexGuard<'_, RetainedSegments> {
-    retained.lock().unwrap_or_else(PoisonError::into_inner)
+    retained.lock()
 }
 
 #[cfg(test)]

@@ -38,10 +38,11 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use host::{Disk, Filesystem, coarse_monotonic_ms};
+use parking_lot::{Mutex, MutexGuard};
 use record::{Offset, Uuid};
 
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
@@ -682,7 +683,7 @@ impl LogDir {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }
 
 #[cfg(test)]

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::ArcSwap;
+use parking_lot::{Mutex, MutexGuard};
 use record::Offset;
 
 use crate::files::open_files::LogFiles;
@@ -99,7 +100,7 @@ impl SharedLog {
 
     /// Locks the names of the log's sealed segments. See [`SealedSegmentsLock`].
     pub(crate) fn sealed(&self) -> MutexGuard<'_, SealedSegmentsLock> {
-        self.sealed.lock().unwrap_or_else(PoisonError::into_inner)
+        self.sealed.lock()
     }
 
     /// Sets the position below which the log is durable to the start of the segment that holds `recovery_point`, or of

@@ -4,8 +4,8 @@
 use std::cell::{Cell, OnceCell, RefCell};
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use access::{Operation, Principal, Resource};
@@ -14,6 +14,7 @@ use controller_runtime::peers::ForwardedClient;
 use host::FileSlice;
 use metrics::requests;
 use net::{DeferredResponse, Lane, Outbox};
+use parking_lot::Mutex;
 use replica_runtime::fetch::FullFetchPartitions;
 use replica_runtime::view::View;
 use security::authentication::{LoginState, SaslAnswer};

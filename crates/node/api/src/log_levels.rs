@@ -6,7 +6,9 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
 
 /// The name of the logger from which all others inherit their level.
 pub const ROOT: &str = "root";
@@ -185,7 +187,7 @@ impl LogLevels {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, LoggerLevel>> {
-        self.0.levels.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.levels.lock()
     }
 }
 
@@ -231,7 +233,7 @@ mod tests {
         let applied = Arc::new(Mutex::new(String::new()));
         let copy = Arc::clone(&applied);
         let apply = Box::new(move |filter: &str| {
-            *copy.lock().unwrap() = filter.to_owned();
+            *copy.lock() = filter.to_owned();
             Ok(())
         });
         (LogLevels::new(filter, apply), applied)
@@ -282,10 +284,10 @@ mod tests {
     fn a_changed_level_is_applied_and_can_be_removed() {
         let (levels, applied) = levels("info,odd[span]=trace");
         levels.change([("ottla_net", Some(LoggerLevel::Trace)), ("no.such", Some(LoggerLevel::Trace))]).unwrap();
-        assert_eq!(*applied.lock().unwrap(), "odd[span]=trace,ottla_net=trace,info");
+        assert_eq!(*applied.lock(), "odd[span]=trace,ottla_net=trace,info");
         assert_eq!(of(&levels, "ottla_net::connection"), "TRACE");
         levels.change([("ottla_net", None), ("root", Some(LoggerLevel::Fatal))]).unwrap();
-        assert_eq!(*applied.lock().unwrap(), "odd[span]=trace,error");
+        assert_eq!(*applied.lock(), "odd[span]=trace,error");
         assert_eq!(of(&levels, "ottla_net"), "FATAL");
     }
 }

@@ -7,10 +7,11 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use host::Pool;
+use parking_lot::{Mutex, MutexGuard};
 use record::{PartitionIndex, Uuid};
 use replica_runtime::hosting::{FinishedFutureLog, LogDirMove};
 use replica_runtime::log_dirs::LogDirs;
@@ -203,11 +204,11 @@ impl SharedLogDirMoves {
     }
 
     fn lock(&self) -> MutexGuard<'_, UnfinishedMoves> {
-        self.moves.lock().unwrap_or_else(PoisonError::into_inner)
+        self.moves.lock()
     }
 
     fn lock_pool(&self) -> MutexGuard<'_, Option<Pool>> {
-        self.pool.lock().unwrap_or_else(PoisonError::into_inner)
+        self.pool.lock()
     }
 }
 

@@ -17,7 +17,7 @@ mod stall_reports;
 mod thread;
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -26,6 +26,7 @@ use host::Clock;
 use metadata::records::RegisterControllerRecord;
 use metadata::{Image, Voter};
 use net::outgoing::{Address, ClientSecurity, ConnectOptions, Links};
+use parking_lot::Mutex;
 use record::{BrokerId, Uuid};
 use replica_runtime::leadership_lease::BrokerLease;
 use replica_runtime::metadata_freshness::MetadataFreshness;
@@ -207,7 +208,7 @@ impl Peers {
     /// Sets the handle to this node's own controller. Must be called before messages arrive.
     pub fn set_control(&self, control: MetadataControlHandle) {
         // Locked so that a start at the same time either finds the handle or has ended.
-        let _thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
+        let _thread = self.0.thread.lock();
         let _ = self.0.control.set(control);
         self.begin_probes();
     }
@@ -254,10 +255,10 @@ impl Peers {
     /// already, because a controller that starts again answers the others at once.
     pub fn set_lifecycle(&self, lifecycle: BrokerLifecycleContext) {
         // Locked so that a start at the same time either finds the lifecycle or has ended.
-        let _thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
+        let _thread = self.0.thread.lock();
         match self.0.running.get() {
             Some(_) => self.keep_registered(lifecycle),
-            None => *self.0.lifecycle.lock().unwrap_or_else(PoisonError::into_inner) = Some(lifecycle),
+            None => *self.0.lifecycle.lock() = Some(lifecycle),
         }
     }
 
@@ -313,7 +314,7 @@ impl Peers {
 
     /// Ends the thread `peers` and all its connections.
     pub fn stop(&self) {
-        let thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let thread = self.0.thread.lock().take();
         let Some(PeersThread { stop, thread }) = thread else { return };
         let _ = stop.send(());
         if thread.join().is_err() {

@@ -1,8 +1,8 @@
 //! Allocates ids to idempotent producers, from a block that the cluster metadata gave to this node (KIP-730).
 
 use std::ops::Range;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use record::ProducerId;
 use wire::ErrorCode;
 
@@ -14,7 +14,7 @@ pub struct ProducerIdAllocator(Mutex<Range<i64>>);
 impl ProducerIdAllocator {
     /// Returns an unused producer id; `None` when the node's block is used up.
     pub fn take(&self) -> Option<ProducerId> {
-        self.block().next().map(ProducerId)
+        self.0.lock().next().map(ProducerId)
     }
 
     /// Returns an unused producer id. Gets a new block by means of `allocate` when the present one is used up.
@@ -33,11 +33,7 @@ impl ProducerIdAllocator {
             // No lock is held meanwhile. If two requests get a block each, the rest of one is lost, but no id is given
             // twice.
             let block = allocate().await?;
-            *self.block() = block;
+            *self.0.lock() = block;
         }
-    }
-
-    fn block(&self) -> MutexGuard<'_, Range<i64>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

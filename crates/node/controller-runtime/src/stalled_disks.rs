@@ -2,10 +2,10 @@
 //! a controller tell operators in its place.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use controller::StallLevel;
+use parking_lot::Mutex;
 use record::BrokerId;
 
 /// The time for which a report holds. A broker repeats it several times meanwhile.
@@ -32,19 +32,19 @@ pub struct StalledDisks {
 impl StalledDisks {
     /// Takes a report that has arrived at the time `now`.
     pub fn note(&self, disk: StalledDisk, now: Duration) {
-        let mut reports = self.disks.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reports = self.disks.lock();
         reports.retain(|_, (_, at)| now < *at + HOLDS_FOR);
         reports.insert(disk.broker, (disk, now));
     }
 
     /// Takes the report, at the time `now`, that another node has no file descriptor left.
     pub fn note_shortage(&self, now: Duration) {
-        *self.shortage.lock().unwrap_or_else(PoisonError::into_inner) = Some(now);
+        *self.shortage.lock() = Some(now);
     }
 
     /// Returns whether another node has no file descriptor left at the time `now`.
     pub fn has_shortage(&self, now: Duration) -> bool {
-        self.shortage.lock().unwrap_or_else(PoisonError::into_inner).is_some_and(|at| now < at + HOLDS_FOR)
+        self.shortage.lock().is_some_and(|at| now < at + HOLDS_FOR)
     }
 
     /// Returns whether `broker` has a disk that hangs at the time `now`.
@@ -54,7 +54,7 @@ impl StalledDisks {
 
     /// Returns the disks whose reports hold at the time `now`.
     pub fn at(&self, now: Duration) -> Vec<StalledDisk> {
-        let reports = self.disks.lock().unwrap_or_else(PoisonError::into_inner);
+        let reports = self.disks.lock();
         reports.values().filter(|(_, at)| now < *at + HOLDS_FOR).map(|(disk, _)| disk.clone()).collect()
     }
 }

@@ -1,10 +1,10 @@
 //! The losses of records that have shown on this node because a group had read beyond what a log still has.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use coordinator::LostRecords;
+use parking_lot::Mutex;
 use record::{Offset, PartitionIndex, TopicId};
 
 /// The time for which a loss is reported. The broker has done all that can be done, so no operator has to end that.
@@ -26,18 +26,14 @@ pub struct NoticedLoss {
 impl NoticedLosses {
     /// Remembers a loss, which replaces an earlier one of its partition.
     pub fn add(&self, lost: &LostRecords, now: Duration) {
-        self.lock().insert((lost.topic, lost.index), (lost.offsets.start, now));
+        self.0.lock().insert((lost.topic, lost.index), (lost.offsets.start, now));
     }
 
     /// Returns the losses of the last hour.
     pub fn recent(&self, now: Duration) -> Vec<NoticedLoss> {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         all.retain(|_, (_, noticed)| now < *noticed + REPORTED_FOR);
         all.iter().map(|(&(topic, index), &(from, _))| NoticedLoss { topic, index, from }).collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(TopicId, PartitionIndex), (Offset, Duration)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

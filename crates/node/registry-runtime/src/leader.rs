@@ -4,12 +4,13 @@
 //! writing before it asks for `state`. So a replay never queues for `state` behind a long decision, and lookups, which
 //! take only `state`, never wait for one.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use api::node::RegistryFigures;
 use host::Clock;
+use parking_lot::Mutex;
 use record::{BatchBuilder, Compression, Offset, Timestamp};
 use registry::{NewId, RequestKind, Response};
 use replica_runtime::error_codes::append_failure;
@@ -135,7 +136,7 @@ impl Leader {
 
     /// Returns the figures for the metrics; `None` before the first replay has ended.
     pub fn figures(&self) -> Option<RegistryFigures> {
-        *self.figures.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.figures.lock()
     }
 
     /// Decides on a lookup without waiting; `None` if the state lacks committed records or is being changed.
@@ -300,7 +301,7 @@ impl Leader {
         let counts = state.registry.counts();
         let (subjects, versions, is_incomplete) = (counts.subjects, counts.versions, state.flaw().is_some());
         let figures = RegistryFigures { subjects, versions, is_incomplete };
-        *self.figures.lock().unwrap_or_else(PoisonError::into_inner) = Some(figures);
+        *self.figures.lock() = Some(figures);
         self.highest_id.store(state.registry.highest_id(), Ordering::Relaxed);
         self.has_damage.store(state.has_damage(), Ordering::Relaxed);
         if self.applied_end.swap(state.end.0, Ordering::AcqRel) == NO_OFFSET && self.is_current() {

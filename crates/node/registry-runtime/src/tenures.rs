@@ -1,9 +1,10 @@
 //! Keeps a [`Leader`] for as long as this node leads the registry's topic.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::node::Node;
+use parking_lot::Mutex;
 use record::PartitionIndex;
 use tokio::time::sleep;
 use wire::KafkaError;
@@ -38,7 +39,7 @@ impl Tenures {
         if partition.is_being_restored() {
             return Err(unavailable(format!("the topic `{name}` is being restored from a backup")));
         }
-        let mut latest = self.lock();
+        let mut latest = self.latest.lock();
         if let Some(leader) = latest.as_ref().filter(|one| Arc::ptr_eq(one.partition(), partition) && one.is_current())
         {
             return Ok(Some(Arc::clone(leader)));
@@ -51,12 +52,12 @@ impl Tenures {
 
     /// Returns the state of the present tenure; `None` if no request has begun one.
     pub fn current(&self) -> Option<Arc<Leader>> {
-        self.lock().clone().filter(|leader| leader.is_current())
+        self.latest.lock().clone().filter(|leader| leader.is_current())
     }
 
     /// Ends the present tenure and the threads. Waits for the work that has begun.
     pub fn stop(&self) {
-        let latest = self.lock().take();
+        let latest = self.latest.lock().take();
         latest.inspect(|leader| leader.dismiss());
         self.threads.stop();
     }
@@ -72,13 +73,9 @@ impl Tenures {
             damaged_ticks += u32::from(leader.has_damage());
         }
         leader.dismiss();
-        self.lock().take_if(|latest| Arc::ptr_eq(latest, &leader));
+        self.latest.lock().take_if(|latest| Arc::ptr_eq(latest, &leader));
         // On another thread, because many schemas take long to free.
         let queue = leader.threads().checks.clone();
         let _ = queue.run(move || drop(leader)).await;
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<Arc<Leader>>> {
-        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

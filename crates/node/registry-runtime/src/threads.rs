@@ -1,9 +1,10 @@
 //! The threads `registry-N`, which start with the first request that needs them.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use host::Pool;
 use net::BlockingPool;
+use parking_lot::Mutex;
 use wire::KafkaError;
 
 use crate::errors::{stopping, unavailable};
@@ -38,7 +39,7 @@ impl LazyThreads {
     /// # Errors
     /// The node is stopping, or the operating system refuses another thread.
     pub fn started(&self) -> Result<Threads, KafkaError> {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         match &*state {
             ThreadsState::NotStarted => {}
             ThreadsState::Running(threads) => return Ok(threads.clone()),
@@ -53,13 +54,9 @@ impl LazyThreads {
 
     /// Waits for the work that has begun, and ends the threads permanently.
     pub fn stop(&self) {
-        let state = std::mem::replace(&mut *self.lock(), ThreadsState::Stopped);
+        let state = std::mem::replace(&mut *self.0.lock(), ThreadsState::Stopped);
         if let ThreadsState::Running(threads) = state {
             threads.log.stop();
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, ThreadsState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -8,10 +8,10 @@
 use std::collections::HashMap;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use host::Clock;
+use parking_lot::Mutex;
 use record::{Offset, PartitionIndex, Uuid};
 use tokio::sync::Notify;
 
@@ -78,7 +78,7 @@ impl BrokerLease {
     /// Lets the lease last until this time on the monotonic clock.
     pub fn renew(&self, until: Duration) {
         self.until_ms.store(until.as_millis() as u64, Relaxed);
-        *self.unconfirmed() = HashMap::new();
+        *self.unconfirmed.lock() = HashMap::new();
         self.renewals.notify_waiters();
     }
 
@@ -90,17 +90,13 @@ impl BrokerLease {
     /// Returns whether a partition takes further records without a lease, because its followers have copied the earlier
     /// ones in time.
     pub fn is_followed(&self, partition: (Uuid, PartitionIndex), ends: LeaderLogEnds, now: Duration) -> bool {
-        let mut unconfirmed = self.unconfirmed();
+        let mut unconfirmed = self.unconfirmed.lock();
         let (oldest, since) = unconfirmed.entry(partition).or_insert((ends.log_end, now));
         // The followers have copied the watched record, or lack none: the time starts again with the next one.
         if ends.copied > *oldest || ends.copied >= ends.log_end {
             (*oldest, *since) = (ends.log_end, now);
         }
         now < *since + FOLLOWERS_LOST
-    }
-
-    fn unconfirmed(&self) -> MutexGuard<'_, UnconfirmedAppends> {
-        self.unconfirmed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -12,10 +12,11 @@ mod trash;
 use std::collections::{BTreeSet, HashMap};
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use config::cordoned_log_dirs;
 use host::{Clock, absolute};
+use parking_lot::Mutex;
 use record::{PartitionIndex, Uuid};
 use storage::{LastShutdown, LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
@@ -136,7 +137,7 @@ impl LogDirs {
 
     /// Returns the `directory.id` of each cordoned log directory.
     pub fn cordoned_ids(&self) -> Vec<Uuid> {
-        self.lock_cordoned().iter().filter_map(|index| self.ids[*index]).collect()
+        self.cordoned.lock().iter().filter_map(|index| self.ids[*index]).collect()
     }
 
     /// Returns the epoch in which the last broker with these log directories was registered, if it closed all logs
@@ -191,7 +192,7 @@ impl LogDirs {
     /// All working directories are cordoned or full.
     pub fn check_new_logs(&self) -> Result<(), NoDirForNewLogs> {
         // A copy, so that the lock is not held while the disks are asked for their free space.
-        let cordoned = self.lock_cordoned().clone();
+        let cordoned = self.cordoned.lock().clone();
         if self.working().next().is_none() {
             return Ok(());
         }
@@ -243,11 +244,11 @@ impl LogDirs {
     /// last: the controller has assigned the replica to this node, for example before its disk was replaced, so it
     /// needs a log.
     pub fn choose(&self, name: &str, log_counts: &[usize]) -> Option<usize> {
-        let preferred = self.lock_preferred().take(name).filter(|index| !self.dirs[*index].failed());
+        let preferred = self.preferred.lock().take(name).filter(|index| !self.dirs[*index].failed());
         if preferred.is_some() {
             return preferred;
         }
-        let cordoned = self.lock_cordoned();
+        let cordoned = self.cordoned.lock();
         let rank = |index: usize, dir: &LogDir| (cordoned.contains(&index), dir.is_full(), log_counts[index], index);
         self.working().min_by_key(|&(index, dir)| rank(index, dir)).map(|(index, _)| index)
     }
@@ -258,26 +259,18 @@ impl LogDirs {
             entries.iter().any(|entry| entry == cordoned_log_dirs::ALL || dir.path().as_os_str() == entry.as_str())
         };
         let named = self.dirs.iter().enumerate().filter(|(_, dir)| is_named(dir)).map(|(index, _)| index);
-        *self.lock_cordoned() = named.collect();
+        *self.cordoned.lock() = named.collect();
     }
 
     /// Returns whether the log directory `dir` is cordoned, so that it gets no new logs (`cordoned.log.dirs`).
     pub fn is_cordoned(&self, dir: &Arc<LogDir>) -> bool {
-        self.lock_cordoned().contains(&self.index_of(dir))
-    }
-
-    fn lock_cordoned(&self) -> MutexGuard<'_, BTreeSet<usize>> {
-        self.cordoned.lock().unwrap_or_else(PoisonError::into_inner)
+        self.cordoned.lock().contains(&self.index_of(dir))
     }
 
     /// Stores a client's choice: the log `name`, which does not exist yet, is to be created in the directory with this
     /// index. Only the latest choices are kept, because some logs are never created.
     pub fn prefer(&self, name: String, index: usize) {
-        self.lock_preferred().add(name, index);
-    }
-
-    fn lock_preferred(&self) -> MutexGuard<'_, PreferredLogDirs> {
-        self.preferred.lock().unwrap_or_else(PoisonError::into_inner)
+        self.preferred.lock().add(name, index);
     }
 
     /// Finds logs that lie in two log directories. If a crash interrupted the move of such a log, renames the older

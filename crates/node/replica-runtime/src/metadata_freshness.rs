@@ -5,9 +5,9 @@
 //! records that are to be kept. The response to a heartbeat has the end of the controller's metadata: once the node has
 //! applied that much, it has every change that was confirmed before the heartbeat.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
@@ -46,7 +46,7 @@ impl MetadataFreshness {
     /// Returns whether retention and compaction may delete records by the present configs. If not, the caller asks
     /// again soon, and gets `true` after five minutes at the latest.
     pub fn allows_deletion(&self, now: Duration) -> bool {
-        let mut held_since = self.held_since();
+        let mut held_since = self.held_since.lock();
         if self.is_recent(now) {
             return true;
         }
@@ -62,16 +62,12 @@ impl MetadataFreshness {
     /// Notes at `now` that the node has applied all changes that were confirmed before `current_at`.
     pub fn confirm(&self, current_at: Duration, now: Duration) {
         self.current_at.send_replace(Some(current_at));
-        self.held_since().take_if(|_| self.is_recent(now));
+        self.held_since.lock().take_if(|_| self.is_recent(now));
     }
 
     /// Returns whether the node has had all confirmed changes a few seconds ago.
     pub fn is_recent(&self, now: Duration) -> bool {
         self.current_at.borrow().is_none_or(|at| now <= at + RECENT)
-    }
-
-    fn held_since(&self) -> MutexGuard<'_, Option<Duration>> {
-        self.held_since.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

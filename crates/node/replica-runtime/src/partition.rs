@@ -39,7 +39,7 @@ mod tiering;
 mod transactions;
 
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
@@ -394,7 +394,7 @@ impl Partition {
 
     /// Syncs all records of the log to the disk, without waking any request. Blocks.
     pub fn sync(&self) -> Result<(), CloseError> {
-        let _syncing = self.lock_syncing();
+        let _syncing = self.syncing.lock();
         self.sync_locked()
     }
 
@@ -412,10 +412,6 @@ impl Partition {
     /// Returns the time for a batch that the partition writes by itself.
     fn now(&self) -> Timestamp {
         Timestamp(self.flush_queue.clock().stamp_ms())
-    }
-
-    fn lock_syncing(&self) -> MutexGuard<'_, ()> {
-        self.syncing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Begins a flush of the log that a sync of the whole filesystem completes; `None` when the log has nothing to
@@ -457,7 +453,7 @@ impl Partition {
         // durable first.
         let becomes_durable = settings.log.flush_messages == 1 && self.settings.load().log.flush_messages != 1;
         // Other changes need not wait for a flush that is running.
-        let syncing = becomes_durable.then(|| self.lock_syncing());
+        let syncing = becomes_durable.then(|| self.syncing.lock());
         let mut flushed = if syncing.is_some() { self.sync_locked() } else { Ok(()) };
         // Fails only for a log that was taken away, which needs no settings.
         let _ = self.log.with(|log| {

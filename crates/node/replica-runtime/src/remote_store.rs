@@ -7,7 +7,7 @@ mod lazy_pool;
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::task::Waker;
 use std::thread;
 use std::time::Duration;
@@ -16,6 +16,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use config::{Config, TieringConfig, effective_settings};
 use host::{Clock, Disk};
 use metadata::Image;
+use parking_lot::Mutex;
 use record::{BrokerId, Uuid};
 use storage::LogDir;
 use store::{Location, Store};
@@ -121,7 +122,7 @@ impl RemoteStore {
     pub fn configure(&self, image: &Image, this: BrokerId) {
         self.id.store(image.remote_logs().store.map(Arc::new));
         if image.remote_logs().is_empty() {
-            *self.health() = Health::default();
+            *self.health.lock() = Health::default();
             if metadata::rollback::is_pending(image) {
                 self.wanted.notify_one();
             }
@@ -157,13 +158,13 @@ impl RemoteStore {
     /// Checks the store, and keeps the result. If the cluster has no store yet, writes a marker with the id `new`, and
     /// returns the id that the controller must record. Blocks.
     pub fn check(&self, new: Uuid) -> Option<Uuid> {
-        self.health().checking_since = Some(self.clock.monotonic());
+        self.health.lock().checking_since = Some(self.clock.monotonic());
         let result = match self.is_in_use() {
             true => self.checked_objects().map(|_| None),
             false => self.create_marker(new).map(Some),
         };
         let before = std::mem::replace(
-            &mut *self.health(),
+            &mut *self.health.lock(),
             Health { result: Some(result.clone().map(drop)), checking_since: None },
         );
         match (&result, before.result.is_some_and(|before| before.is_err())) {
@@ -186,12 +187,12 @@ impl RemoteStore {
     /// Checks the claim of this process, after [`RemoteStore::check`]. Blocks.
     pub fn check_claim(&self, claimant: &Claimant) {
         let (before, now) = (self.claim(), || self.clock.monotonic());
-        self.health().checking_since = Some(now());
+        self.health.lock().checking_since = Some(now());
         let next = match self.objects() {
             Ok(objects) if self.works() => claimant.check(objects, before.clone(), now),
             _ => before.clone().after_outage(now()),
         };
-        self.health().checking_since = None;
+        self.health.lock().checking_since = None;
         if let Some(problem) = next.problem().filter(|_| before.problem().is_none()) {
             tracing::error!("{problem}");
         }
@@ -214,12 +215,12 @@ impl RemoteStore {
 
     /// Returns whether the cluster has a store, and the latest check has found it.
     pub fn works(&self) -> bool {
-        self.is_in_use() && self.health().result == Some(Ok(()))
+        self.is_in_use() && self.health.lock().result == Some(Ok(()))
     }
 
     /// Returns the reason why the store can't be used, if one is known.
     pub fn problem(&self) -> Option<String> {
-        let health = self.health();
+        let health = self.health.lock();
         let waited = health.checking_since.map_or(Duration::ZERO, |since| self.clock.monotonic().saturating_sub(since));
         let silent = || format!("{} has not responded for {} s", self.location.display(), waited.as_secs());
         match &health.result {
@@ -229,10 +230,6 @@ impl RemoteStore {
             Some(Err(error)) => Some(error.to_string()),
             _ => (waited >= SLOW_CHECK).then(silent),
         }
-    }
-
-    fn health(&self) -> MutexGuard<'_, Health> {
-        self.health.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits until the rate of `transfers` allows more, and counts `bytes`.

@@ -41,9 +41,10 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
+use parking_lot::Mutex;
 use record::BrokerId;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
@@ -100,7 +101,7 @@ impl ReplicaFetchers {
         if partitions.is_empty() {
             return;
         }
-        let mut threads = self.0.threads.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut threads = self.0.threads.lock();
         let Some(threads) = &mut *threads else { return };
         let per_dir = self.0.context.appender.settings.threads.max(1);
         for followed in partitions {
@@ -127,7 +128,7 @@ impl ReplicaFetchers {
     /// Ends the copying of all partitions. Must be called before their logs are closed.
     pub fn stop(&self) {
         // Taken out permanently, so that a later `follow` starts no thread.
-        let threads = self.0.threads.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let threads = self.0.threads.lock().take();
         for FetcherThread { stop, thread, .. } in threads.into_iter().flat_map(HashMap::into_values) {
             let _ = stop.send(());
             if thread.join().is_err() {

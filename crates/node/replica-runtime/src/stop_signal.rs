@@ -1,7 +1,8 @@
 //! Ends threads that sleep most of the time.
 
-use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex};
 
 /// A signal for threads that sleep most of the time.
 #[derive(Default)]
@@ -13,14 +14,14 @@ pub struct StopSignal {
 impl StopSignal {
     /// Tells the threads to end.
     pub fn set(&self) {
-        *self.is_set.lock().unwrap_or_else(PoisonError::into_inner) = true;
+        *self.is_set.lock() = true;
         self.changed.notify_all();
     }
 
     /// Waits for `time`. Returns `true`, at once, if the threads have to end.
     pub fn wait(&self, time: Duration) -> bool {
-        let is_set = self.is_set.lock().unwrap_or_else(PoisonError::into_inner);
-        let waited = self.changed.wait_timeout_while(is_set, time, |is_set| !*is_set);
-        *waited.unwrap_or_else(PoisonError::into_inner).0
+        let mut is_set = self.is_set.lock();
+        self.changed.wait_while_for(&mut is_set, |is_set| !*is_set, time);
+        *is_set
     }
 }

@@ -1,7 +1,8 @@
 //! Wakes a thread that sleeps most of the time, because there is work for it.
 
-use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex};
 
 /// A signal for one thread. It is kept until the thread looks for it.
 #[derive(Default)]
@@ -13,14 +14,14 @@ pub struct WakeSignal {
 impl WakeSignal {
     /// Ends the present wait of the thread, or its next one.
     pub fn wake(&self) {
-        *self.is_set.lock().unwrap_or_else(PoisonError::into_inner) = true;
+        *self.is_set.lock() = true;
         self.changed.notify_one();
     }
 
     /// Waits for `time`. Returns `true`, at once, if [`WakeSignal::wake`] was called since the last wait.
     pub fn wait(&self, time: Duration) -> bool {
-        let is_set = self.is_set.lock().unwrap_or_else(PoisonError::into_inner);
-        let waited = self.changed.wait_timeout_while(is_set, time, |is_set| !*is_set);
-        std::mem::take(&mut *waited.unwrap_or_else(PoisonError::into_inner).0)
+        let mut is_set = self.is_set.lock();
+        self.changed.wait_while_for(&mut is_set, |is_set| !*is_set, time);
+        std::mem::take(&mut *is_set)
     }
 }

@@ -17,7 +17,7 @@ mod rate_limiter;
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use config::QuotaWindows;
@@ -26,6 +26,7 @@ use metadata::decide::{
     CONNECTION_CREATION_RATE, CONSUMER_BYTE_RATE, CONTROLLER_MUTATION_RATE, PRODUCER_BYTE_RATE, REQUEST_PERCENTAGE,
 };
 use metadata::image::ClientQuotas;
+use parking_lot::Mutex;
 
 pub use client_rate_limiters::{CachedClientQuotas, ClientQuotaAllowances};
 pub use controller_mutations::ControllerMutationQuota;
@@ -128,7 +129,7 @@ impl Quotas {
     }
 
     fn shared(&self, owner: QuotaEntity, burst: Duration, limit: f64) -> Arc<QuotaAllowance> {
-        let mut allowances = self.allowances.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut allowances = self.allowances.lock();
         allowances.remove_unused(self.clock.monotonic());
         let allowance = allowances.by_owner.entry(owner).or_insert_with(|| Arc::new(QuotaAllowance::new(burst)));
         // A changed quota keeps its allowance, so clients that are connected already get the new limit.

@@ -9,10 +9,11 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::hash::{BuildHasher, RandomState};
 use std::net::{IpAddr, Ipv6Addr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use access::{Operation, Resource, ResourceType};
 use host::Clock;
+use parking_lot::{Mutex, MutexGuard};
 use wire::ApiKey;
 use wire::messages::describe_refusals::{DENIED_REQUEST, FAILED_HANDSHAKE, REFUSED_LOGIN};
 
@@ -178,7 +179,7 @@ impl RecentRefusals {
     }
 
     fn lock(&self) -> MutexGuard<'_, Entries> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+        self.entries.lock()
     }
 }
 

@@ -21,12 +21,13 @@ mod state;
 mod state_reads;
 mod state_writes;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 
 use coordinator::share_state::SharePartitionKey;
 use metadata::Image;
+use parking_lot::Mutex;
 use record::{LeaderEpoch, Offset};
 use replica_runtime::partition::{LeadershipTenure, OffsetWaiterId, Partition, ReadUpperBound};
 use share::{GroupSettings, SharePartition};

@@ -3,8 +3,9 @@
 //! A session ends with its final request or with the connection that opened it. Its member's records are then released.
 
 use std::cell::RefCell;
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Weak};
 
+use parking_lot::{Mutex, MutexGuard};
 use replica_runtime::view::View;
 use share::{Acknowledgements, FINAL_EPOCH, SessionError, ShareSessions};
 use wire::{ErrorCode, KafkaError};

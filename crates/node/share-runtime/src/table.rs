@@ -3,11 +3,12 @@
 //! An entry stays only if the share coordinator has a state for it, so names that clients invent take no memory beyond
 //! their sessions.
 
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use coordinator::share_state::SharePartitionKey;
 use foldhash::HashMap;
+use parking_lot::Mutex;
 use record::{PartitionIndex, TopicId};
 use replica_runtime::partition::Partition;
 use replica_runtime::view::View;

@@ -6,10 +6,11 @@
 use std::collections::VecDeque;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 
 use net::wake::Wake;
+use parking_lot::{Mutex, MutexGuard};
 
 /// Wakes the fetch of one share session.
 #[derive(Default)]
@@ -167,7 +168,7 @@ impl std::task::Wake for LogStartListener {
 
 /// Locks a mutex whose value no panic leaves half changed.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }
 
 #[cfg(test)]

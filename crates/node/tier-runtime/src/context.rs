@@ -1,11 +1,12 @@
 //! The parts of a node that the background work needs.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use host::Rng;
+use parking_lot::Mutex;
 use record::Uuid;
 use replica_runtime::log_dirs::Trash;
 use replica_runtime::metadata_freshness::MetadataFreshness;
@@ -49,8 +50,7 @@ impl Tiering {
             return Ok(false);
         }
         let now = self.store.clock.monotonic();
-        let since =
-            *self.unknown_holders.lock().unwrap_or_else(PoisonError::into_inner).entry(holder.log).or_insert(now);
+        let since = *self.unknown_holders.lock().entry(holder.log).or_insert(now);
         match now >= since + BRANCH_TIME_MAX {
             true if holder.cluster != self.store.cluster => Err(TierError::Held(holder.hold_name())),
             is_old => Ok(is_old),

@@ -16,10 +16,11 @@ mod objects;
 
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use deletion::{DirKind, Reason};
 use host::Rng;
+use parking_lot::Mutex;
 use record::{PartitionIndex, TopicId};
 use store::{Condition, Store, StoreError, Version};
 
@@ -106,7 +107,7 @@ impl BackupBucket {
 
     fn write_manifest(&self, manifest: &Manifest, run: u32) -> Result<(), BackupError> {
         self.check_lease()?;
-        let mut stored = self.stored();
+        let mut stored = self.stored.lock();
         let claim = Claim { run, ..stored.1 };
         let bytes = manifest.encode_checked(Some(claim), &self.store.name_of(MANIFEST))?;
         let written = self.store.put(MANIFEST, &bytes, Condition::Unchanged(&stored.0));
@@ -189,10 +190,6 @@ impl BackupBucket {
     }
 
     fn claimed_run(&self) -> u32 {
-        self.stored().1.run
-    }
-
-    fn stored(&self) -> MutexGuard<'_, (Version, Claim)> {
-        self.stored.lock().unwrap_or_else(PoisonError::into_inner)
+        self.stored.lock().1.run
     }
 }

@@ -1,11 +1,12 @@
 //! The [`Client`]: connections to brokers, and the metadata of the cluster.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use host::{Clock, Rng};
 use net::outgoing::{Backoff, ClientSecurity, ConnectOptions, Connection, Impersonation, ResponseFrame};
+use parking_lot::{Mutex, MutexGuard};
 use record::{BrokerId, PartitionIndex, TopicId};
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::{Instant, sleep};
@@ -14,7 +15,6 @@ use wire::{ErrorCode, Message, Request, Text};
 
 use crate::boxed_future::BoxedFuture;
 use crate::metadata::{self, ClusterMetadata};
-use crate::mutex_poison_recovery::lock;
 use crate::{Address, AddressError, CallError, ClientConfig, ConnectError, Refusal, RequestError, Sasl, Tls, Topic};
 
 /// The number of requests for the metadata of an unknown topic before the client reports it as missing. A broker may
@@ -507,7 +507,7 @@ impl Client {
 
     /// Returns the broker that has given the latest response of the schema registry; `None` after a failure.
     pub(crate) fn registry_leader(&self) -> MutexGuard<'_, Option<Address>> {
-        lock(&self.shared.registry_leader)
+        self.shared.registry_leader.lock()
     }
 
     /// Returns the connection to the broker at `address` for `purpose`, and opens it if necessary.
@@ -517,7 +517,7 @@ impl Client {
         purpose: ConnectionPurpose,
     ) -> Result<Arc<Connection>, ConnectError> {
         // The map's lock ends with this line, so that a slow connect delays only the users of this slot.
-        let slot = Arc::clone(lock(&self.shared.slots).entry((address.clone(), purpose)).or_default());
+        let slot = Arc::clone(self.shared.slots.lock().entry((address.clone(), purpose)).or_default());
         let begun = Instant::now();
         let mut slot = slot.lock().await;
         match &*slot {
@@ -543,7 +543,7 @@ impl Client {
     }
 
     fn known(&self) -> MutexGuard<'_, MetadataCache> {
-        lock(&self.shared.known)
+        self.shared.known.lock()
     }
 }
 

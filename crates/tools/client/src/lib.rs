@@ -53,7 +53,6 @@ mod error;
 mod group;
 mod isolation_level;
 mod metadata;
-mod mutex_poison_recovery;
 mod own_api_probe;
 mod producer;
 mod schema_registry;

@@ -1,10 +1,12 @@
 //! The sources of the time: the system, or a simulation.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant, SystemTime};
+
+use parking_lot::Mutex;
 
 /// The source from which a clock reads the time.
 #[derive(Clone, Debug)]
@@ -102,7 +104,7 @@ impl SimClock {
         // Computed from the totals, so that steps below a millisecond add up.
         let passed_ms = (before_ns + by_ns) / NS_PER_MS - before_ns / NS_PER_MS;
         self.0.wall_ms.fetch_add(passed_ms.cast_signed(), Relaxed);
-        let (mut sleepers, now) = (self.sleepers(), self.monotonic());
+        let (mut sleepers, now) = (self.0.sleepers.lock(), self.monotonic());
         while let Some(due) = sleepers.first_entry().filter(|first| *first.key() <= now) {
             due.remove().into_iter().for_each(Waker::wake);
         }
@@ -113,7 +115,7 @@ impl SimClock {
         if self.monotonic() >= due {
             return Poll::Ready(());
         }
-        self.sleepers().entry(due).or_default().push(cx.waker().clone());
+        self.0.sleepers.lock().entry(due).or_default().push(cx.waker().clone());
         Poll::Pending
     }
 
@@ -121,10 +123,6 @@ impl SimClock {
     /// monotonic time stays.
     pub fn set_wall_ms(&self, wall_ms: i64) {
         self.0.wall_ms.store(wall_ms, Relaxed);
-    }
-
-    fn sleepers(&self) -> MutexGuard<'_, BTreeMap<Duration, Vec<Waker>>> {
-        self.0.sleepers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

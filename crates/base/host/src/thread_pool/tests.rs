@@ -63,8 +63,8 @@ fn a_full_queue_makes_the_caller_wait() {
 fn the_inline_pool_has_run_the_task_when_run_returns() {
     let here = Arc::new(Mutex::new(None));
     let there = here.clone();
-    Pool::inline().run(Box::new(move || *there.lock().unwrap() = Some(std::thread::current().id())));
-    assert_eq!(*here.lock().unwrap(), Some(std::thread::current().id()));
+    Pool::inline().run(Box::new(move || *there.lock() = Some(std::thread::current().id())));
+    assert_eq!(*here.lock(), Some(std::thread::current().id()));
 }
 
 #[test]

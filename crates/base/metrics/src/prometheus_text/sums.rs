@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt::Write as _;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 /// The sums of counters at the last scrape, by series.
 ///
@@ -21,7 +23,7 @@ struct CounterSum {
 impl CounterSums {
     /// Stores the plain sum of `series`, and returns a value that never falls.
     fn rising(&self, series: &str, sum: f64) -> f64 {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         let known = all.entry(series.to_owned()).or_default();
         known.fallen += (known.last - sum).max(0.0);
         known.last = sum;

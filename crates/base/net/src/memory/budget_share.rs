@@ -7,10 +7,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::wake::Wake;
@@ -80,7 +80,7 @@ impl MemoryShare {
     /// this much memory, or more was first found charged than the share has. Zero without a shortage, and when a
     /// shortage is first found.
     pub fn shortage(&self, now: Instant) -> Duration {
-        let mut queue = self.queue();
+        let mut queue = self.queue.lock();
         let oldest = queue.waiting.first_key_value().map(|(&age, waiting)| (age, waiting.bytes));
         // The frame with the overdraft may exceed the share, which harms nobody while no other frame waits.
         let is_exceeded = self.free.load(Ordering::Relaxed) < 0 && queue.overdraft.is_none();
@@ -116,7 +116,7 @@ impl MemoryShare {
         // sees the other, so no wake-up is lost.
         self.free.fetch_add(bytes as i64, Ordering::SeqCst);
         if self.is_short.load(Ordering::SeqCst) {
-            self.queue().wake_oldest();
+            self.queue.lock().wake_oldest();
         }
     }
 
@@ -126,7 +126,7 @@ impl MemoryShare {
         if self.try_reserve(bytes) {
             return Poll::Ready(());
         }
-        let mut queue = self.queue();
+        let mut queue = self.queue.lock();
         // The flag is set before the second attempt. So a release in between either is seen by that attempt or wakes
         // the queue.
         self.is_short.store(true, Ordering::SeqCst);
@@ -155,7 +155,7 @@ impl MemoryShare {
         if !self.is_short() {
             return;
         }
-        let mut queue = self.queue();
+        let mut queue = self.queue.lock();
         if queue.overdraft == Some(age) {
             queue.overdraft = None;
         }
@@ -175,10 +175,6 @@ impl MemoryShare {
         let bytes = bytes as i64;
         let take = |free: i64| (free >= bytes).then(|| free - bytes);
         self.free.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok()
-    }
-
-    fn queue(&self) -> MutexGuard<'_, FrameMemoryWaitQueue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

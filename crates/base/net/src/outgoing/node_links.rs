@@ -1,8 +1,9 @@
 //! [`Links`]: the links to all other nodes of a cluster.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
 use super::address::Address;
@@ -26,7 +27,7 @@ impl Links {
     /// Replaces the nodes and their addresses by those of newer metadata. Links to nodes that remain continue; those to
     /// other nodes end, and their requests fail.
     pub fn replace_nodes(&self, nodes: impl IntoIterator<Item = (i32, Vec<Address>)>) {
-        let mut links = self.links();
+        let mut links = self.links.lock();
         let mut before = std::mem::take(&mut *links);
         for (node, addresses) in nodes {
             let link = match before.remove(&node) {
@@ -48,15 +49,11 @@ impl Links {
     /// The cluster has no node with this id.
     pub fn get(&self, node: i32) -> Result<Arc<Link>, LinkError> {
         let unknown = || LinkError::Call(CallError::Connect(ConnectError::UnknownBroker { id: node }));
-        self.links().get(&node).cloned().ok_or_else(unknown)
+        self.links.lock().get(&node).cloned().ok_or_else(unknown)
     }
 
     /// Returns the state of the link to each node, in the order of their ids.
     pub fn states(&self) -> Vec<(i32, LinkState)> {
-        self.links().iter().map(|(&node, link)| (node, link.state())).collect()
-    }
-
-    fn links(&self) -> MutexGuard<'_, BTreeMap<i32, Arc<Link>>> {
-        self.links.lock().unwrap_or_else(PoisonError::into_inner)
+        self.links.lock().iter().map(|(&node, link)| (node, link.state())).collect()
     }
 }

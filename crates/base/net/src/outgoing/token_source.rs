@@ -2,11 +2,12 @@
 
 use std::io::{self, Read};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use host::{Clock, Disk};
 use http::{Request, header};
+use parking_lot::Mutex;
 use sasl::jaas::LoginModule;
 use sasl::{ClientCredentials, IssuedToken, NoTokenIssued, Password};
 
@@ -125,7 +126,7 @@ impl TokenSource {
 impl IdentityProvider {
     fn token(&self) -> io::Result<Password> {
         // Held during the request, so that connections which open together share one token.
-        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut latest = self.latest.lock();
         let now = Clock::real().monotonic();
         if let Some((token, _)) = latest.as_ref().filter(|(_, until)| now < *until) {
             return Ok(token.clone());

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 use std::ops::Deref;
-use std::sync::{self, LockResult, MutexGuard, TryLockError, atomic};
+use std::sync::{self, LockResult, TryLockError, atomic};
 
 /// The scheduler of a checker that runs all of its threads as coroutines on one real thread.
 #[derive(Clone, Copy, Debug)]
@@ -28,24 +28,47 @@ fn scheduler() -> Option<Scheduler> {
     SCHEDULER.get().filter(|_| !std::thread::panicking())
 }
 
-/// A [`sync::Mutex`] that never blocks the real thread of a scheduler.
+/// Lets the scheduler, if there is one, run other threads until `is_locked` returns false.
+fn await_turn(is_locked: impl Fn() -> bool) {
+    if let Some(Scheduler { preempt, wait }) = scheduler() {
+        preempt();
+        while is_locked() {
+            wait();
+        }
+    }
+}
+
+/// A [`parking_lot::Mutex`] that never blocks the real thread of a scheduler.
 #[derive(Debug, Default)]
-pub struct Mutex<T>(sync::Mutex<T>);
+pub struct Mutex<T>(parking_lot::Mutex<T>);
 
 impl<T> Mutex<T> {
     /// Creates an unlocked mutex.
     pub fn new(value: T) -> Mutex<T> {
-        Mutex(sync::Mutex::new(value))
+        Mutex(parking_lot::Mutex::new(value))
+    }
+
+    /// Works like [`parking_lot::Mutex::lock`].
+    pub fn lock(&self) -> parking_lot::MutexGuard<'_, T> {
+        await_turn(|| self.0.is_locked());
+        self.0.lock()
+    }
+}
+
+/// A [`sync::Mutex`] that never blocks the real thread of a scheduler. It is for state that a panic may leave half
+/// changed.
+#[derive(Debug)]
+pub struct PoisoningMutex<T>(sync::Mutex<T>);
+
+impl<T> PoisoningMutex<T> {
+    /// Creates an unlocked mutex.
+    pub fn new(value: T) -> PoisoningMutex<T> {
+        PoisoningMutex(sync::Mutex::new(value))
     }
 
     /// Works like [`sync::Mutex::lock`].
-    pub fn lock(&self) -> LockResult<MutexGuard<'_, T>> {
-        if let Some(Scheduler { preempt, wait }) = scheduler() {
-            preempt();
-            while matches!(self.0.try_lock(), Err(TryLockError::WouldBlock)) {
-                wait();
-            }
-        }
+    pub fn lock(&self) -> LockResult<sync::MutexGuard<'_, T>> {
+        await_turn(|| matches!(self.0.try_lock(), Err(TryLockError::WouldBlock)));
         self.0.lock()
     }
 }

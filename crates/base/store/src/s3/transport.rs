@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::io::Read as _;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, UNIX_EPOCH};
 use std::{fmt, io};
@@ -19,6 +19,7 @@ use object_store::ClientOptions;
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpResponseBody, HttpService,
 };
+use parking_lot::Mutex;
 
 use super::refusal::refusal;
 use crate::error::StoreError;
@@ -56,7 +57,7 @@ impl Transport {
     }
 
     pub fn skew_seconds(&self) -> Option<u64> {
-        self.state().skew_seconds
+        self.state.lock().skew_seconds
     }
 
     fn send(&self, head: Parts, body: &[u8]) -> Result<HttpResponse, StoreError> {
@@ -70,7 +71,7 @@ impl Transport {
         let response = self.service(&server)?.exchange(Request::from_parts(head.clone(), body), bytes_max, time_limit);
         let response = response.map_err(|error| explain(&server, &error, time_limit))?;
         let skew_seconds = skew_seconds(&response);
-        self.state().skew_seconds = skew_seconds;
+        self.state.lock().skew_seconds = skew_seconds;
         if response.status() == StatusCode::PARTIAL_CONTENT && head.headers.contains_key(header::RANGE) {
             return Ok(response.map(|body| HttpResponseBody::new(Pieces { body, server, time_limit })));
         }
@@ -81,7 +82,7 @@ impl Transport {
     }
 
     fn service(&self, server: &str) -> Result<Arc<WebService>, StoreError> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if let Some(service) = state.services.get(server) {
             return Ok(Arc::clone(service));
         }
@@ -92,10 +93,6 @@ impl Transport {
         let service = Arc::new(service.map_err(|error| StoreError::Settings(error.to_string()))?);
         state.services.insert(server.to_owned(), Arc::clone(&service));
         Ok(service)
-    }
-
-    fn state(&self) -> MutexGuard<'_, TransportState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -25,11 +25,12 @@ use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use arc_swap::ArcSwapOption;
 use config_types::log::LogConfig;
 use host::{Disk, File, OpenMode, PageCacheMissCounter};
+use parking_lot::{Mutex, MutexGuard};
 use record::Offset;
 
 use super::SegmentFileKind;
@@ -226,7 +227,7 @@ impl OpenFiles {
     }
 
     fn lock(&self) -> MutexGuard<'_, OpenFileEvictionQueues> {
-        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queues.lock()
     }
 }
 

@@ -5,11 +5,12 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use config_types::log::LogConfig;
 use host::OpenMode;
+use parking_lot::Mutex;
 use record::Uuid;
 
 use super::{CloseError, Log};
@@ -255,7 +256,7 @@ fn side_by_side<T: Send, R: Send>(items: Vec<T>, threads: usize, work: impl Fn(T
     let helpers = threads.min(items.len()).saturating_sub(1);
     let left = Mutex::new(items.into_iter().enumerate());
     // The lock is released before the work begins.
-    let next = || left.lock().unwrap_or_else(PoisonError::into_inner).next();
+    let next = || left.lock().next();
     let run = || {
         let mut done = Vec::new();
         while let Some((index, item)) = next() {

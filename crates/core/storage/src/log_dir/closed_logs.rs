@@ -14,10 +14,10 @@
 use std::collections::HashMap;
 use std::io;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
+use parking_lot::Mutex;
 use record::{LeaderEpoch, Offset, Timestamp, Uuid};
 
 use crate::files;
@@ -77,7 +77,7 @@ impl ClosedLogSummaries {
         let Some(bytes) = files::read_if_there(disk, &path)? else { return Ok(()) };
         // The descriptions are wrong as soon as a log changes, so no later start may find them.
         delete_file(disk, DirKind::Data, &path, &Reason::Outdated)?;
-        *self.lock() = crate::files::checkpoint::without_checksum(&bytes).and_then(decode).unwrap_or_default();
+        *self.0.lock() = crate::files::checkpoint::without_checksum(&bytes).and_then(decode).unwrap_or_default();
         Ok(())
     }
 
@@ -86,14 +86,14 @@ impl ClosedLogSummaries {
     pub(crate) fn topic_id(&self, disk: &Disk, dir: &Path, name: &str) -> Option<Uuid> {
         let log = self.take(disk, dir, name)?;
         let id = log.topic_id;
-        self.lock().insert(name.to_owned(), ClosedLogSummaryEntry { log, is_checked: true });
+        self.0.lock().insert(name.to_owned(), ClosedLogSummaryEntry { log, is_checked: true });
         id
     }
 
     /// Removes the description of the log `name`, and returns it if the log's files are unchanged. It can't be used
     /// again, because the caller opens the log and changes it.
     pub(crate) fn take(&self, disk: &Disk, dir: &Path, name: &str) -> Option<ClosedLogSummary> {
-        let ClosedLogSummaryEntry { log, is_checked } = self.lock().remove(name)?;
+        let ClosedLogSummaryEntry { log, is_checked } = self.0.lock().remove(name)?;
         let bases = log.segments.iter().map(|segment| segment.base_offset);
         let holds = is_checked || fingerprint(disk, &dir.join(name), bases).is_ok_and(|found| found == log.fingerprint);
         holds.then_some(log)
@@ -101,15 +101,11 @@ impl ClosedLogSummaries {
 
     /// Drops the description of the log `name`, whose directory is renamed. Another log may get that name.
     pub(crate) fn forget(&self, name: &str) {
-        self.lock().remove(name);
+        self.0.lock().remove(name);
     }
 
     pub(crate) fn clear(&self) {
-        *self.lock() = HashMap::new();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<String, ClosedLogSummaryEntry>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock() = HashMap::new();
     }
 }
 

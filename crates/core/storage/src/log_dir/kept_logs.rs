@@ -9,10 +9,11 @@
 use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, MutexGuard};
 
 use deletion::{DirKind, Reason, delete_file};
+use parking_lot::MutexGuard;
 use record::{PartitionIndex, Timestamp, Uuid};
 
 use super::kept_topic_file::{self, KeptLog, KeptTopic};

@@ -10,10 +10,10 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
+use parking_lot::{Mutex, MutexGuard};
 use record::Offset;
 
 use crate::files::checkpoint::{with_checksum, without_checksum};
@@ -196,7 +196,7 @@ impl OffsetCheckpointFile {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }
 
 fn encode(offsets: &BTreeMap<String, Offset>) -> Vec<u8> {

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::PoisonError;
 
 use record::Offset;
 
@@ -18,7 +17,7 @@ use crate::shared_log::SegmentList;
 
 /// Returns the first offset of such a transaction that is open in front of the damaged segment with the number `index`.
 pub(super) fn returned_from(list: &SegmentList, index: usize, mode: ReadMode) -> io::Result<Option<Offset>> {
-    let cache = || list.returned_from.lock().unwrap_or_else(PoisonError::into_inner);
+    let cache = || list.returned_from.lock();
     if let Some(known) = cache().get(&index) {
         return Ok(*known);
     }

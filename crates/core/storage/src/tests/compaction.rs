@@ -7,9 +7,9 @@ mod truncations;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 use host::SimDisk;
+use parking_lot::Mutex;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use record::{
@@ -397,7 +397,7 @@ fn readers_and_appends_continue_while_the_log_is_compacted() {
     const KEYS: i64 = 7;
     let sim = SimDisk::new();
     let log = Mutex::new(create(&sim, small()));
-    let lock = || log.lock().unwrap_or_else(PoisonError::into_inner);
+    let lock = || log.lock();
     let (reader, is_done) = (lock().reader(), AtomicBool::new(false));
     let write = |from: i64| {
         for index in from..from + 40 {

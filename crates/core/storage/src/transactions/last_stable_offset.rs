@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use record::Offset;
 
 use crate::log_position::LogPosition;
@@ -36,7 +36,7 @@ struct EndedTransaction {
 impl UnstableTransactions {
     /// Notes that a transaction begins at `start`. Must be called before readers see the batch there.
     pub(crate) fn begin(&self, start: LogPosition) {
-        let mut transactions = self.lock();
+        let mut transactions = self.transactions.lock();
         transactions.open.insert(start.offset, start);
         // The flag changes only under the lock, so `first` can't clear it for a transaction that has just begun.
         self.has_any.store(true, Ordering::Release);
@@ -45,7 +45,7 @@ impl UnstableTransactions {
     /// Notes that the marker at the offset `marker` ends the transaction that began at `first`. Returns the last stable
     /// offset that follows once the marker is committed.
     pub(crate) fn end(&self, first: Offset, marker: Offset) -> Offset {
-        let mut transactions = self.lock();
+        let mut transactions = self.transactions.lock();
         if let Some(start) = transactions.open.remove(&first) {
             transactions.ended.insert(first, EndedTransaction { start, marker });
         }
@@ -54,7 +54,7 @@ impl UnstableTransactions {
 
     /// Replaces all transactions by open ones that begin at `starts`.
     pub(crate) fn replace(&self, starts: impl Iterator<Item = LogPosition>) {
-        let mut transactions = self.lock();
+        let mut transactions = self.transactions.lock();
         let open: BTreeMap<_, _> = starts.map(|start| (start.offset, start)).collect();
         self.has_any.store(!open.is_empty(), Ordering::Release);
         *transactions = TransactionFirstOffsets { open, ended: BTreeMap::new() };
@@ -69,7 +69,7 @@ impl UnstableTransactions {
     }
 
     fn first_of_some(&self, high_watermark: Offset) -> Option<LogPosition> {
-        let mut transactions = self.lock();
+        let mut transactions = self.transactions.lock();
         let TransactionFirstOffsets { open, ended } = &mut *transactions;
         // Until its marker is committed, a new leader may lack the marker, and the transaction would be open again.
         while ended.first_entry().is_some_and(|entry| entry.get().marker < high_watermark) {
@@ -79,10 +79,6 @@ impl UnstableTransactions {
         let first = open.values().next().copied().into_iter().chain(first_ended).min_by_key(|start| start.offset);
         self.has_any.store(first.is_some(), Ordering::Release);
         first
-    }
-
-    fn lock(&self) -> MutexGuard<'_, TransactionFirstOffsets> {
-        self.transactions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,11 +1,12 @@
 //! [`DynamicConnectionLimits`]: the limits on connections that apply now, by the settings of the start and the configs
 //! that clients have stored.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use config::{Config, ListenerLimits, effective_settings};
 use metadata::Image;
 use metadata::image::Configs;
+use parking_lot::Mutex;
 
 /// The limits on connections that apply now. They are computed again when the stored configs of brokers have changed.
 #[derive(Debug, Default)]
@@ -25,7 +26,7 @@ impl DynamicConnectionLimits {
     /// Returns the limits that apply to the listeners of `config` by the cluster metadata `image`.
     pub fn of(&self, config: &Config, image: &Image) -> Arc<net::ConnectionLimits> {
         let (of_all, own) = (image.default_broker_configs(), image.broker_configs(config.node_id));
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         // Stored configs never change in place, and the cache keeps them alive, so equal addresses mean equal configs.
         if let Some(known) = &*known
             && Arc::ptr_eq(&known.of_all, of_all)

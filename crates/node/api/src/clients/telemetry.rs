@@ -4,12 +4,13 @@
 mod subscription;
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use metadata::ConfigsByResourceName;
+use parking_lot::Mutex;
 use record::Uuid;
 use wire::ErrorCode;
 
@@ -122,7 +123,7 @@ impl ClientTelemetryRegistry {
     }
 
     fn with_instance<T>(&self, client: Uuid, now: Duration, work: impl FnOnce(&mut ClientMetricsInstance) -> T) -> T {
-        let mut instances = self.instances.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut instances = self.instances.lock();
         // Clients can make up any number of ids, so the map needs a limit.
         if instances.len() >= INSTANCES_MAX && !instances.contains_key(&client) {
             remove_inactive(&mut instances, now);

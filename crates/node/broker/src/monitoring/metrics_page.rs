@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use api::links::LinkFigures;
@@ -360,10 +360,10 @@ fn requests(text: &mut PrometheusText, metrics: &Metrics) {
         for (sum, api) in apis.iter_mut().zip(TABLE) {
             counts.api(api.key.0).into_iter().for_each(|counts| sum.add(counts));
         }
-        for (key, count) in counts.errors.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+        for (key, count) in counts.errors.lock().iter() {
             *errors.entry(*key).or_insert(0) += count;
         }
-        for (key, count) in &counts.denials.lock().unwrap_or_else(PoisonError::into_inner).counts {
+        for (key, count) in &counts.denials.lock().counts {
             *denials.entry(*key).or_insert(0) += count;
         }
     }
@@ -402,7 +402,7 @@ fn requests(text: &mut PrometheusText, metrics: &Metrics) {
 
 fn logs(text: &mut PrometheusText, metrics: &Metrics) {
     let mut flushes = HistogramSnapshot::default();
-    metrics.flushes.lock().unwrap_or_else(PoisonError::into_inner).add_to(&mut flushes);
+    metrics.flushes.lock().add_to(&mut flushes);
     text.metric(
         "ottla_log_flush_seconds",
         MetricType::Histogram,

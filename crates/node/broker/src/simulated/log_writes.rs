@@ -1,10 +1,11 @@
 //! Changes the logs of a simulated broker: the work of transaction coordinators, and compactions.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use config::CleanerConfig;
 use host::Rng;
+use parking_lot::Mutex;
 use record::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use replica_runtime::maintenance::cleaner::Cleaner;
 use replica_runtime::partition::{AckCondition, Partition};

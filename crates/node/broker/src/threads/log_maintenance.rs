@@ -1,10 +1,11 @@
 //! Starts and stops the threads that work on logs beside requests: periodic tasks, the log cleaner, and the scrubber.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender};
-use std::sync::{Arc, Mutex};
 
 use api::node::Node;
+use parking_lot::Mutex;
 use replica_runtime::broker_connections::BrokerConnectOptions;
 use replica_runtime::maintenance::cleaner::{Cleaner, CleanerThreads};
 use replica_runtime::maintenance::periodic_tasks::{

@@ -1,11 +1,12 @@
 //! The inbox of the thread `hosting`. It merges what waits: only the newest cluster metadata count, so a slow disk
 //! never delays the thread `controller`, and the inbox stays small.
 
+use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metadata::Image;
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use record::Uuid;
 use replica_runtime::hosting::FinishedFutureLog;
 
@@ -91,7 +92,7 @@ impl MetadataApplierReceiver {
                 waiting.taken_image = orders.image.clone().or(waiting.taken_image.take());
                 return orders;
             }
-            waiting = self.0.arrived.wait(waiting).unwrap_or_else(PoisonError::into_inner);
+            self.0.arrived.wait(&mut waiting);
         }
     }
 }
@@ -109,6 +110,6 @@ impl Drop for MetadataApplierReceiver {
 
 impl SharedMetadataApplierInbox {
     fn lock(&self) -> MutexGuard<'_, PendingApplierOrders> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 }

@@ -1,12 +1,13 @@
 //! The latest events of a node in memory, in a bounded size.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use host::Clock;
 use metadata::events::Event;
+use parking_lot::{Condvar, Mutex};
 use tokio::sync::watch;
 
 use super::repeats::Repeats;
@@ -70,7 +71,7 @@ impl EventJournal {
 
     /// Keeps an event that has a line in the log already, and that may be routine: its repeats are summed up.
     pub fn keep_routine(&self, event: Event) {
-        let first = self.lock().repeats.add(TimedEvent { time_ms: self.now_ms(), event });
+        let first = self.0.state.lock().repeats.add(TimedEvent { time_ms: self.now_ms(), event });
         first.into_iter().for_each(|first| self.push(first));
     }
 
@@ -83,7 +84,7 @@ impl EventJournal {
     pub async fn all(&self) -> KeptEvents {
         // The sender lives as long as this handle.
         let _ = self.0.is_loaded.subscribe().wait_for(|is_loaded| *is_loaded).await;
-        let state = self.lock();
+        let state = self.0.state.lock();
         let kept = state.events.iter().map(|(event, _)| Arc::clone(event));
         let mut events: Vec<_> = kept.chain(state.repeats.sums().map(Arc::new)).collect();
         let kept_since_ms = events.first().filter(|_| state.has_dropped).map(|oldest| oldest.time_ms);
@@ -94,7 +95,7 @@ impl EventJournal {
 
     /// Puts the events of earlier processes, each with its size in a file, before those of this one.
     pub(super) fn load(&self, earlier: Vec<(TimedEvent, usize)>, has_dropped: bool) {
-        let mut state = self.lock();
+        let mut state = self.0.state.lock();
         for (event, bytes) in earlier.into_iter().rev() {
             state.events.push_front((Arc::new(event), bytes));
             state.bytes += bytes;
@@ -108,26 +109,26 @@ impl EventJournal {
     /// whether the node stops.
     pub(super) fn unwritten(&self, known: usize, time_limit: Duration) -> (Vec<Arc<TimedEvent>>, bool) {
         let is_idle = |state: &mut JournalState| state.unwritten <= known && !state.is_stopping;
-        let waited = self.0.changed.wait_timeout_while(self.lock(), time_limit, is_idle);
-        let mut state = waited.unwrap_or_else(PoisonError::into_inner).0;
+        let mut state = self.0.state.lock();
+        self.0.changed.wait_while_for(&mut state, is_idle, time_limit);
         let is_stopping = state.is_stopping;
         let sums = state.repeats.end(if is_stopping { i64::MAX } else { self.now_ms() });
         drop(state);
         sums.into_iter().for_each(|sum| self.push(sum));
-        let state = self.lock();
+        let state = self.0.state.lock();
         let new = state.events.range(state.events.len() - state.unwritten..);
         (new.map(|(event, _)| Arc::clone(event)).collect(), is_stopping)
     }
 
     /// Notes that the oldest `count` events that were in no file are in one now.
     pub(super) fn written(&self, count: usize) {
-        let mut state = self.lock();
+        let mut state = self.0.state.lock();
         state.unwritten = state.unwritten.saturating_sub(count);
     }
 
     /// Ends all waiting in [`EventJournal::unwritten`].
     pub(super) fn stop(&self) {
-        self.lock().is_stopping = true;
+        self.0.state.lock().is_stopping = true;
         self.0.changed.notify_one();
     }
 
@@ -137,15 +138,11 @@ impl EventJournal {
 
     fn push(&self, event: TimedEvent) {
         let bytes = event.line().len();
-        let mut state = self.lock();
+        let mut state = self.0.state.lock();
         state.events.push_back((Arc::new(event), bytes));
         (state.bytes, state.unwritten) = (state.bytes + bytes, state.unwritten + 1);
         state.drop_oldest();
         self.0.changed.notify_one();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, JournalState> {
-        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -8,11 +8,11 @@
 //! clients of a running cluster may be quicker than its nodes, and create topics here.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use host::Clock;
 use metadata::Image;
+use parking_lot::{Mutex, MutexGuard};
 use record::Uuid;
 use replica_runtime::internal_topics::is_internal;
 
@@ -115,7 +115,7 @@ impl ForeignClusterCalls {
 
     /// Returns the state at the time `now`, without a verdict that has expired.
     fn state(&self, now: Duration) -> MutexGuard<'_, ForeignCallState> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         state.verdict.take_if(|verdict| now >= verdict.until);
         self.has_verdict.store(state.verdict.is_some(), Ordering::Relaxed);
         state

@@ -1,10 +1,10 @@
 //! Gives ids to nodes that join the cluster, and remembers them until the nodes register.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use metadata::decide::RegisterBroker;
 use metadata::{Broker, Endpoint, Image, Voter};
+use parking_lot::Mutex;
 use quorum::QuorumStatus;
 use record::{BrokerId, Uuid};
 
@@ -44,7 +44,7 @@ impl UnregisteredJoinedNodes {
             return Err(ClusterJoinError::Removed);
         }
         // Held until the node is listed, so that two nodes that join at once get different ids.
-        let mut pending = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pending = self.0.lock();
         pending.retain(|node| now < node.until && image.broker(node.id).is_none() && !was_removed(&node.directories));
         let has_broker = |id| image.broker(id).is_some() && !image.is_only_controller(id);
         let is_known = |id| has_broker(id) || pending.iter().any(|node| node.id == id);

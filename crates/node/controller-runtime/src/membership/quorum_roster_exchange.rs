@@ -7,7 +7,7 @@
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use access::Acl;
@@ -15,6 +15,7 @@ use config::Config;
 use host::Disk;
 use metadata::Voter;
 use net::outgoing::{Address, ConnectOptions, Connection, LinkFailure, greeting_refusal};
+use parking_lot::Mutex;
 use quorum::{Roster, RosterComparisonResult};
 use record::Uuid;
 use tokio::sync::watch;
@@ -88,7 +89,7 @@ impl QuorumRosterExchange {
 
     /// Returns the ACLs on the cluster that this node has last got from a member that it called.
     pub fn cluster_acls(&self) -> Vec<Arc<Acl>> {
-        self.cluster_acls.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.cluster_acls.lock().clone()
     }
 
     /// Acts on the roster of another node of the cluster. Returns whether this node may continue.
@@ -177,7 +178,7 @@ impl QuorumRosterExchange {
             QuorumRosterAnswer::Roster(theirs, acls) => {
                 // A member that is starting itself sends none.
                 if !acls.is_empty() {
-                    self.cluster_acls.lock().unwrap_or_else(PoisonError::into_inner).clone_from(acls);
+                    self.cluster_acls.lock().clone_from(acls);
                 }
                 self.meet(theirs)
             }

@@ -4,11 +4,11 @@
 //! are the majority's time if there is a majority.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use host::{Clock, ClusterTime};
 use metadata::Image;
+use parking_lot::Mutex;
 use record::BrokerId;
 use wire::messages::broker_heartbeat::{NO_TIME, TIME_PENDING};
 
@@ -37,7 +37,7 @@ impl ClockReports {
         image: &Image,
     ) -> [i64; 2] {
         let (own_ms, arrived) = (clock.accepted_ms(), clock.monotonic());
-        let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reports = self.0.lock();
         reports.retain(|_, report| arrived.saturating_sub(report.arrived) < REPORT_LIFETIME);
         reports.insert(broker, ClockReport { clock_ms, arrived });
         reports.insert(own, ClockReport { clock_ms: own_ms, arrived });

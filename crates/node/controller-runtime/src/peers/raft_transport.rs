@@ -2,10 +2,11 @@
 //! one request.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use metadata::Voter;
 use net::outgoing::{Address, Link, LinkOptions};
+use parking_lot::Mutex;
 use quorum::MemberId;
 use record::{BrokerId, Uuid};
 use tokio::runtime::Handle;
@@ -60,7 +61,7 @@ impl RaftTransport {
 
     /// Queues messages for their receivers.
     pub(super) fn send(&self, messages: Vec<quorum::RaftMessage>) {
-        let mut members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut members = self.members.lock();
         for message in messages {
             let to = MemberId::from(message.to());
             let addresses = addresses(&message.to().endpoints, &self.sender.listener);
@@ -80,7 +81,7 @@ impl RaftTransport {
     /// Connects to other members, so that they connect to this node, too. They may have tried for so long that they
     /// make long pauses.
     pub(super) fn greet<'m>(&self, others: impl Iterator<Item = &'m Voter>) {
-        let mut members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut members = self.members.lock();
         for member in others {
             let to = MemberId::from(member);
             let addresses = addresses(&member.endpoints, &self.sender.listener);
@@ -92,7 +93,7 @@ impl RaftTransport {
 
     /// Connects to the node `node` at once when there is a message for it, also after failed attempts.
     pub(super) fn retry(&self, node: BrokerId) {
-        let members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
+        let members = self.members.lock();
         members.iter().filter(|(member, _)| member.node == node).for_each(|(_, queue)| queue.link.retry());
     }
 

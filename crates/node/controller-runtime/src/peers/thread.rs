@@ -1,6 +1,6 @@
 //! Starts the thread `peers`, with the tasks that run on it.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{io, thread};
 
@@ -30,7 +30,7 @@ impl Peers {
     /// The operating system refuses the thread.
     pub fn start(&self) -> io::Result<()> {
         // Held to the end: several threads may call this, and `set_lifecycle` must not fall between the steps.
-        let mut thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut thread = self.0.thread.lock();
         if self.0.running.get().is_some() {
             return Ok(());
         }
@@ -70,7 +70,7 @@ impl Peers {
         if let Some(controller) = self.0.controller.get() {
             handle.spawn(self.clone().register_controller(controller.clone()));
         }
-        if let Some(lifecycle) = self.0.lifecycle.lock().unwrap_or_else(PoisonError::into_inner).take() {
+        if let Some(lifecycle) = self.0.lifecycle.lock().take() {
             self.keep_registered(lifecycle);
         }
         Ok(())

@@ -1,8 +1,9 @@
 //! The share groups that have partitions to initialize, on their way to the task that does it.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use record::PartitionIndex;
 use tokio::sync::Notify;
 
@@ -25,13 +26,13 @@ pub struct InitializationQueue {
 impl InitializationQueue {
     /// Adds groups, and wakes [`InitializationQueue::next`].
     pub fn add(&self, groups: InitializingGroups) {
-        self.groups.lock().unwrap_or_else(PoisonError::into_inner).insert(groups);
+        self.groups.lock().insert(groups);
         self.added.notify_one();
     }
 
     /// Waits until groups were added, and takes all. The result may be empty.
     pub async fn next(&self) -> BTreeSet<InitializingGroups> {
         self.added.notified().await;
-        std::mem::take(&mut *self.groups.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.groups.lock())
     }
 }

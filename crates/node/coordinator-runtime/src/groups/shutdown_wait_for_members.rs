@@ -5,10 +5,10 @@
 //! Java's client would wait for a coordinator for 30 s.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use host::Clock;
+use parking_lot::{Condvar, Mutex};
 
 /// The longest time for which a stopping node waits for group members to leave. It waits that long for members that
 /// keep consuming, and for those whose process was killed.
@@ -29,7 +29,7 @@ impl MembersLeftSignal {
     pub fn groups_changed(&self) {
         // Counting members takes the lock of the shard too. So if the flag is not set yet, the count sees this change.
         if self.is_awaited.load(Ordering::SeqCst) {
-            *self.changes.lock().unwrap_or_else(PoisonError::into_inner) += 1;
+            *self.changes.lock() += 1;
             self.changed.notify_one();
         }
     }
@@ -40,15 +40,14 @@ impl MembersLeftSignal {
         let deadline = clock.monotonic() + WAIT_MAX;
         loop {
             // Read before the members are counted, so that a change in between ends the wait below at once.
-            let seen = *self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+            let seen = *self.changes.lock();
             let left = deadline.saturating_sub(clock.monotonic());
             // `members` locks shards, so it must run without the lock on `changes`: a thread that holds a shard may
             // wait for that one.
             if left.is_zero() || members() == 0 {
                 return;
             }
-            let changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
-            drop(self.changed.wait_timeout_while(changes, left, |changes| *changes == seen));
+            self.changed.wait_while_for(&mut self.changes.lock(), |changes| *changes == seen, left);
         }
     }
 }

@@ -1,10 +1,10 @@
 //! The slot for the response to a request that waits for a later step, such as JoinGroup.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
 use coordinator::Response;
 use net::wake::Wake;
+use parking_lot::Mutex;
 use replica_runtime::partition::AckCondition;
 use wire::ErrorCode;
 
@@ -40,7 +40,7 @@ impl<A> Default for ResponseSlot<A> {
 impl<A> ResponseSlot<A> {
     /// Stores the response to the waiting request, or its error, and wakes the connection, which sends it.
     pub fn fill(&self, result: SlotResult<A>) {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         state.result = Some(result);
         let wake = state.wake.take();
         // The woken task locks the slot first.
@@ -50,13 +50,13 @@ impl<A> ResponseSlot<A> {
 
     /// Removes and returns the response to the waiting request, if there is one by now.
     pub fn take(&self) -> Option<SlotResult<A>> {
-        self.lock().result.take()
+        self.0.lock().result.take()
     }
 
     /// Polls for the response to the waiting request, and has [`ResponseSlot::fill`] wake the task of `cx` if there is
     /// none yet.
     pub fn poll(&self, cx: &Context<'_>) -> Poll<SlotResult<A>> {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         match state.result.take() {
             Some(result) => Poll::Ready(result),
             None => {
@@ -65,9 +65,5 @@ impl<A> ResponseSlot<A> {
                 Poll::Pending
             }
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, ResponseSlotState<A>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

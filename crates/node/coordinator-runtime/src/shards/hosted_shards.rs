@@ -1,9 +1,10 @@
 //! The shards of an internal topic, such as `__consumer_offsets`, that this node leads.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 use coordinator::{CoordinatorStateMachine, Shard, shard_of};
+use parking_lot::Mutex;
 use record::{PartitionIndex, Uuid};
 use replica_runtime::partition::{LeadershipTenure, Partition};
 use replica_runtime::view::HostedTopic;
@@ -99,7 +100,7 @@ impl<S: CoordinatorStateMachine> HostedShards<S> {
     /// is the present topic; `None` if it doesn't exist.
     pub fn host(&self, topic: Option<&HostedTopic>) {
         // Held to the end, so that no shard is opened after `unload` has taken them all.
-        let is_stopped = self.is_stopped.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_stopped = self.is_stopped.lock();
         if *is_stopped {
             return;
         }
@@ -130,7 +131,7 @@ impl<S: CoordinatorStateMachine> HostedShards<S> {
 
     /// Takes all shards out of service permanently, because the node is stopping.
     pub fn unload(&self) {
-        let mut is_stopped = self.is_stopped.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut is_stopped = self.is_stopped.lock();
         *is_stopped = true;
         // Unpublished first, so that new requests find no shard.
         let hosted = self.hosted.swap(None);

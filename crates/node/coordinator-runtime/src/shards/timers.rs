@@ -5,12 +5,13 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::io;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use host::Clock;
 use metrics::{Metrics, ThreadExitFlagGuard};
+use parking_lot::{Condvar, Mutex};
 
 /// The timers of many owners of type `T`, such as the shards of `__consumer_offsets`. Each owner is registered under an
 /// id.
@@ -37,7 +38,7 @@ impl<T> Default for ShardTimers<T> {
 impl<T> ShardTimers<T> {
     /// Registers an owner of timers and returns its id, with which the owner sets timers.
     pub fn register(&self, owner: &Weak<T>) -> u64 {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let id = state.next_id;
         state.next_id += 1;
         state.owners.insert(id, Weak::clone(owner));
@@ -46,14 +47,14 @@ impl<T> ShardTimers<T> {
 
     /// Removes an owner of timers and all timers that it has set.
     pub fn remove(&self, id: u64) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.owners.remove(&id);
         state.due.retain(|(_, owner)| *owner != id);
     }
 
     /// Sets a timer for the owner `id`. It expires at `at` on the monotonic clock.
     pub fn set(&self, id: u64, at: Duration) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let is_first = state.due.first().is_none_or(|first| at < first.0);
         state.due.insert((at, id));
         drop(state);
@@ -64,13 +65,13 @@ impl<T> ShardTimers<T> {
     }
 
     fn stop(&self) {
-        self.lock().is_stopped = true;
+        self.state.lock().is_stopped = true;
         self.changed.notify_one();
     }
 
     /// Waits until a timer expires, and returns its owner; `None` once the timers are stopped.
     fn next(&self, clock: &Clock) -> Option<Weak<T>> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         loop {
             if state.is_stopped {
                 return None;
@@ -78,7 +79,7 @@ impl<T> ShardTimers<T> {
             let now = clock.monotonic();
             let wait = state.due.first().map(|(at, _)| at.saturating_sub(now));
             match wait {
-                None => state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner),
+                None => self.changed.wait(&mut state),
                 Some(Duration::ZERO) => {
                     let due = state.due.pop_first();
                     let owner = due.and_then(|(_, id)| state.owners.get(&id).map(Weak::clone));
@@ -87,15 +88,10 @@ impl<T> ShardTimers<T> {
                     }
                 }
                 Some(wait) => {
-                    state = self.changed.wait_timeout(state, wait).unwrap_or_else(PoisonError::into_inner).0;
+                    self.changed.wait_for(&mut state, wait);
                 }
             }
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, TimerQueue<T>> {
-        // A panic under this lock leaves the collections in order.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

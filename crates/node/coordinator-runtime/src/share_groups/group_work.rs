@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 use std::sync::atomic::AtomicUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 /// The work that is under way for one share group. It exists while a task or a heartbeat refers to it.
@@ -44,7 +45,7 @@ impl WorkByGroup {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<Arc<str>, Weak<GroupWork>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

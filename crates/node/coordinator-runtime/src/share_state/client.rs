@@ -6,12 +6,13 @@
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::future::Future;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::share_state::{
     SharePartitionKey, StateOperation, StateOutcome, StateSummary, StateUpdate, StoredState,
 };
+use parking_lot::{Mutex, MutexGuard};
 use record::{BrokerId, LeaderEpoch, Offset};
 use replica_runtime::internal_topics::SHARE_STATE_TOPIC;
 use tokio::sync::oneshot;
@@ -266,7 +267,7 @@ impl Router {
 
     fn queues(&self) -> MutexGuard<'_, HashMap<SharePartitionKey, VecDeque<QueuedCall>>> {
         // A panic under this lock leaves the queues in order.
-        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queues.lock()
     }
 }
 

@@ -5,9 +5,10 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::mem::discriminant;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use coordinator::share_state::{SharePartitionKey, StateOperation};
+use parking_lot::Mutex;
 use record::BrokerId;
 use replica_runtime::broker_connections::BrokerConnections;
 use tokio::sync::oneshot;
@@ -70,7 +71,7 @@ impl RemoteCoordinators {
 
     /// Adds a call to those that wait. Returns a connection that was free and is busy now, if there is one.
     fn add(&self, broker: BrokerId, call: RemoteCall) -> Option<usize> {
-        let mut brokers = self.brokers();
+        let mut brokers = self.brokers.lock();
         let calls = brokers.entry(broker).or_default();
         calls.waiting.push_back(call);
         let free = calls.is_busy.iter().position(|is_busy| !is_busy)?;
@@ -94,7 +95,7 @@ impl RemoteCoordinators {
     /// Removes and returns the calls of the next request: the oldest one, and others of its group and its API. Without
     /// calls, frees the connection and returns `None`.
     fn take_request(&self, broker: BrokerId, connection: usize) -> Option<Vec<RemoteCall>> {
-        let mut brokers = self.brokers();
+        let mut brokers = self.brokers.lock();
         let calls = brokers.get_mut(&broker)?;
         let mut taken: Vec<RemoteCall> = Vec::new();
         for call in std::mem::take(&mut calls.waiting).into_iter().filter(|call| !call.result.is_closed()) {
@@ -110,9 +111,5 @@ impl RemoteCoordinators {
         // A request names each topic once.
         taken.sort_unstable_by_key(|call| call.key.topic);
         (!taken.is_empty()).then_some(taken)
-    }
-
-    fn brokers(&self) -> MutexGuard<'_, HashMap<BrokerId, BrokerCalls>> {
-        self.brokers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

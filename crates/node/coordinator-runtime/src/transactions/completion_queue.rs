@@ -1,8 +1,8 @@
 //! The shards with transactions whose result is decided, on their way to the thread that ends them.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use record::PartitionIndex;
 use tokio::sync::Notify;
 
@@ -17,7 +17,7 @@ pub struct TxnCompletionQueue {
 impl TxnCompletionQueue {
     /// Adds a partition, and wakes [`TxnCompletionQueue::next`].
     pub fn add(&self, partition: PartitionIndex) {
-        self.partitions.lock().unwrap_or_else(PoisonError::into_inner).insert(partition);
+        self.partitions.lock().insert(partition);
         // `notify_one` stores a permit, so a wake-up between the check in `next` and its wait is not lost.
         self.added.notify_one();
     }
@@ -25,7 +25,7 @@ impl TxnCompletionQueue {
     /// Waits until there are partitions, and takes them all.
     pub async fn next(&self) -> BTreeSet<PartitionIndex> {
         loop {
-            let partitions = std::mem::take(&mut *self.partitions.lock().unwrap_or_else(PoisonError::into_inner));
+            let partitions = std::mem::take(&mut *self.partitions.lock());
             if !partitions.is_empty() {
                 return partitions;
             }

@@ -4,11 +4,12 @@
 //! producers that had a transaction open then.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::Image;
 use metadata::decide::{has_outlived_a_quorum, skipped_epoch};
+use parking_lot::{Mutex, MutexGuard};
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId};
 use tokio::time::Instant;
 
@@ -52,7 +53,7 @@ impl InheritedTransactions {
             image.topic_by_id(id).and_then(|topic| topic.partition(index)).is_some_and(|now| now.leader_epoch == epoch)
         };
         self.lock().retain(|tenure, _| is_present(tenure));
-        self.denied().retain(|tenure, _| is_present(tenure));
+        self.denied.lock().retain(|tenure, _| is_present(tenure));
     }
 
     pub(super) fn doubt(
@@ -71,13 +72,13 @@ impl InheritedTransactions {
             tenure,
             leader: partition.leader,
             skipped_epoch: skipped_epoch(image, partition),
-            end: self.denied().get(&tenure).and_then(|denial| denial.end),
+            end: self.denied.lock().get(&tenure).and_then(|denial| denial.end),
         })
     }
 
     /// Takes the producers whose transactions are `open` now. Returns whether that of `producer` hangs.
     pub(super) fn resolve(&self, doubt: &Doubt, producer: ProducerId, open: &HashSet<ProducerId>) -> bool {
-        self.denied().remove(&doubt.tenure);
+        self.denied.lock().remove(&doubt.tenure);
         let mut all = self.lock();
         let inherited = all.entry(doubt.tenure).or_insert_with(|| open.iter().map(|id| (*id, false)).collect());
         inherited.retain(|id, _| open.contains(id));
@@ -96,7 +97,7 @@ impl InheritedTransactions {
 
     /// Notes that a producer waits because the leader denies the check. Warns once in each leader epoch.
     pub(super) fn note_denial(&self, doubt: &Doubt, end: Option<Offset>, now: Instant) {
-        if self.denied().insert(doubt.tenure, Denial { last: now, end }).is_none() {
+        if self.denied.lock().insert(doubt.tenure, Denial { last: now, end }).is_none() {
             tracing::warn!(
                 topic = &*doubt.topic,
                 partition = doubt.tenure.1.0,
@@ -108,14 +109,10 @@ impl InheritedTransactions {
     }
 
     pub(super) fn recent_denials(&self, now: Instant) -> usize {
-        self.denied().values().filter(|denial| now - denial.last < WAITING_TIME).count()
-    }
-
-    fn denied(&self) -> MutexGuard<'_, HashMap<Tenure, Denial>> {
-        self.denied.lock().unwrap_or_else(PoisonError::into_inner)
+        self.denied.lock().values().filter(|denial| now - denial.last < WAITING_TIME).count()
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<Tenure, Producers>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+        self.open.lock()
     }
 }

@@ -6,8 +6,7 @@
 //! while it blocks on the disk: it checks the partitions out ([`FetchSession::check_out`]), and other requests of the
 //! session are rejected meanwhile.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
+use parking_lot::{Mutex, MutexGuard};
 use wire::ErrorCode;
 
 use super::partition_read::TOPIC_IDS_FROM;
@@ -129,7 +128,7 @@ impl FetchSession {
 
     fn lock(&self) -> MutexGuard<'_, FetchSessionState> {
         // After a panic the queue may lack a partition, which is no reason to end the session.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

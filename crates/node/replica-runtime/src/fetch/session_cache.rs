@@ -5,10 +5,11 @@
 //! Without a session, each fetch of a follower names all its partitions, and every acknowledgement waits for that.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use foldhash::HashMap;
 use host::Rng;
+use parking_lot::Mutex;
 
 use super::session::FetchSession;
 use super::session_partitions::{FetchSessionSize, NewSessionPartition, SessionPartitions};
@@ -105,13 +106,13 @@ impl FetchSessions {
     ) -> i32 {
         // Checked first, because building the partitions costs more than the check.
         let largest = SessionPartitions::size_of_new(partitions.clone());
-        if self.lock().of(owner).victims(now_ms, RequiredSessionCapacity::by_new(largest)).is_none() {
+        if self.0.lock().of(owner).victims(now_ms, RequiredSessionCapacity::by_new(largest)).is_none() {
             return 0;
         }
         // Built without the lock, so the room is checked again below.
         let partitions = SessionPartitions::new(partitions);
         let size = partitions.size();
-        let mut tables = self.lock();
+        let mut tables = self.0.lock();
         // A follower that restarts leaves its session behind, and that table is too large to wait until it is full.
         let _abandoned = tables.followers.remove_unused(now_ms);
         let evicted = tables.of(owner).make_room(now_ms, RequiredSessionCapacity::by_new(size));
@@ -128,14 +129,14 @@ impl FetchSessions {
 
     /// Returns the fetch session with this id; `None` when it was closed or evicted.
     pub fn find(&self, id: i32) -> Option<Arc<FetchSession>> {
-        self.lock().with(id).entries.get(&id).map(|entry| Arc::clone(&entry.session))
+        self.0.lock().with(id).entries.get(&id).map(|entry| Arc::clone(&entry.session))
     }
 
     /// Removes the fetch session with this id, if there is one.
     pub fn close(&self, id: i32) {
         if id != 0 {
             // Bound to a name, so that the session is dropped after the lock: it withdraws from its partitions.
-            let closed = self.lock().with(id).remove(id);
+            let closed = self.0.lock().with(id).remove(id);
             drop(closed);
         }
     }
@@ -143,7 +144,7 @@ impl FetchSessions {
     /// Records that a fetch session was used and has `size` now. Returns `false` when the session is gone, also if it
     /// was removed because its new size has no room.
     pub fn touch(&self, id: i32, now_ms: i64, size: FetchSessionSize) -> bool {
-        let mut tables = self.lock();
+        let mut tables = self.0.lock();
         let table = tables.with(id);
         let evicted = table.touch(id, now_ms, size);
         let exists = table.entries.contains_key(&id);
@@ -151,10 +152,6 @@ impl FetchSessions {
         drop(tables);
         drop(evicted);
         exists
-    }
-
-    fn lock(&self) -> MutexGuard<'_, FetchSessionTables<Arc<FetchSession>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,12 +1,13 @@
 //! Opens and creates the logs of many partitions at once, in all log directories at the same time.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use host::Clock;
 use metrics::{Metrics, RecoveryProgress};
+use parking_lot::Mutex;
 use record::Uuid;
 use storage::{LastShutdown, Log, LogConfig, LogLoadProgress, NewLog, OpenError};
 
@@ -240,7 +241,7 @@ impl LogLoadingProgress<'_> {
     /// Counts one more open log. Returns the progress, and whether a log message about it is due.
     fn add_one(&self) -> (RecoveryProgress, bool) {
         let logs_done = self.done.fetch_add(1, Ordering::Relaxed) + 1;
-        let mut interval = self.interval.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut interval = self.interval.lock();
         (RecoveryProgress { logs_done, logs: self.logs }, interval.is_over(self.clock.monotonic()))
     }
 }

@@ -9,10 +9,11 @@
 //! registration.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use metadata::Image;
 use metadata::decide::{RefutedElection, ReplicaLogs, may_have_moved};
+use parking_lot::{Mutex, MutexGuard};
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
 use storage::{FlushEveryMessageTopics, LastShutdown, LogDir, ReplicaDurabilityMarker};
 
@@ -50,7 +51,7 @@ impl PossiblyIncompleteReplicas {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeSet<PartitionKey>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use record::{Offset, PartitionIndex, TopicId};
 
 type PartitionKey = (TopicId, PartitionIndex);
@@ -25,12 +25,12 @@ impl LostLogs {
     /// Returns the partitions that wait, each with the offset up to which it is known to have had records. A partition
     /// stays in the list if its topic is deleted.
     pub fn waiting(&self) -> Vec<(PartitionKey, Offset)> {
-        self.lock().iter().map(|(key, lost)| (*key, lost.known_end)).collect()
+        self.waiting.lock().iter().map(|(key, lost)| (*key, lost.known_end)).collect()
     }
 
     /// Lets `partition` continue with an empty log when it is opened next. Does nothing unless the partition waits.
     pub fn accept(&self, partition: PartitionKey) {
-        self.lock().get_mut(&partition).into_iter().for_each(|lost| lost.is_accepted = true);
+        self.waiting.lock().get_mut(&partition).into_iter().for_each(|lost| lost.is_accepted = true);
     }
 
     /// Notes whether the disks of a starting node are in an older state than the cluster has seen, or may be.
@@ -43,22 +43,18 @@ impl LostLogs {
     }
 
     pub(crate) fn is_accepted(&self, partition: PartitionKey) -> bool {
-        self.lock().get(&partition).is_some_and(|lost| lost.is_accepted)
+        self.waiting.lock().get(&partition).is_some_and(|lost| lost.is_accepted)
     }
 
     /// Adds a partition that waits. Returns `false` if it has waited before.
     pub(crate) fn add(&self, partition: PartitionKey, known_end: Offset) -> bool {
-        let mut all = self.lock();
+        let mut all = self.waiting.lock();
         let is_new = !all.contains_key(&partition);
         all.entry(partition).or_insert(LostLog { known_end, is_accepted: false });
         is_new
     }
 
     pub(crate) fn remove(&self, partition: PartitionKey) {
-        self.lock().remove(&partition);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<PartitionKey, LostLog>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock().remove(&partition);
     }
 }

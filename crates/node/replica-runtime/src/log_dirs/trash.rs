@@ -3,12 +3,13 @@
 use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use deletion::{DirKind, Reason, delete_dir, delete_file};
 use host::{Disk, Pool};
+use parking_lot::Mutex;
 
 /// Renamed files and directories of deleted logs, which are removed from the disk when they are due. A clone is another
 /// handle to the same files.
@@ -35,7 +36,7 @@ impl Trash {
 
     /// Adds the directory of a log that is deleted for `reason`, which is removed at `due` or soon after.
     pub fn add_log(&self, path: PathBuf, reason: Reason, due: Duration) {
-        let mut waiting = self.lock();
+        let mut waiting = self.waiting.lock();
         // Topics have few different delays, so the new path nearly always belongs at the end.
         let index = waiting.partition_point(|(other, ..)| *other <= due);
         waiting.insert(index, (due, path, reason));
@@ -44,7 +45,7 @@ impl Trash {
     /// Begins to remove the files of deleted logs that are due at `now`, in the background. Uses one thread of the pool
     /// at a time, because other work needs the pool too.
     pub fn remove_due(&self, now: Duration) {
-        let is_due = self.lock().front().is_some_and(|(due, ..)| *due <= now);
+        let is_due = self.waiting.lock().front().is_some_and(|(due, ..)| *due <= now);
         if !is_due || self.is_removing.swap(true, Ordering::AcqRel) {
             return;
         }
@@ -66,12 +67,8 @@ impl Trash {
     }
 
     fn next(&self, now: Duration) -> Option<(PathBuf, Reason)> {
-        let mut waiting = self.lock();
+        let mut waiting = self.waiting.lock();
         waiting.pop_front_if(|(due, ..)| *due <= now).map(|(_, path, reason)| (path, reason))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, VecDeque<(Duration, PathBuf, Reason)>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -7,8 +7,8 @@
 mod log_selection;
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use arc_swap::ArcSwap;
 use config::{CleanerConfig, effective_settings};
 use host::{Clock, Rng};
 use metrics::{Metrics, ThreadExitFlagGuard};
+use parking_lot::{Mutex, MutexGuard};
 use record::{BrokerId, Timestamp};
 use storage::{CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, DirtyLogRange};
 
@@ -106,7 +107,7 @@ impl Cleaner {
     }
 
     fn lock_threads(&self) -> MutexGuard<'_, Vec<JoinHandle<()>>> {
-        self.threads.lock().unwrap_or_else(PoisonError::into_inner)
+        self.threads.lock()
     }
 
     /// Runs the thread `cleaner-<index>`, which compacts one log after the other until the node stops. The thread

@@ -1,10 +1,10 @@
 //! Collects the partitions of one client that have changed since its latest read attempt, and wakes the fetch that
 //! waits for a change. The client is a fetch session (KIP-227), or a connection with full fetches.
 
-use std::sync::{MutexGuard, PoisonError};
 use std::task::Context;
 
 use net::wake::Wake;
+use parking_lot::MutexGuard;
 use record::sync::Mutex;
 
 /// The partitions of one client that have changed, with the waiting fetch that the next change wakes.
@@ -34,7 +34,7 @@ impl ChangedPartitions {
     /// Adds the partition that the client knows as `number` to the changed ones, and wakes the fetch that waits for
     /// such a change.
     pub fn add(&self, number: u32, change: PartitionChangeKind) {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         state.changed.push((number, change));
         let wake = if state.is_update(change) { state.wake.take() } else { None };
         // The task is woken without the lock, because it takes the changes first.
@@ -46,7 +46,7 @@ impl ChangedPartitions {
     /// may be at once. With `responds_soon`, higher high watermarks wake nobody.
     /// If another task was waiting for these changes, that task is replaced and woken.
     pub fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool) {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         state.responds_soon = responds_soon;
         if state.changed.iter().any(|(_, change)| state.is_update(*change)) {
             cx.waker().wake_by_ref();
@@ -56,7 +56,7 @@ impl ChangedPartitions {
 
     /// Returns the number of a partition whose high watermark has risen, if all collected changes are of that kind.
     pub fn only_high_watermarks(&self) -> Option<u32> {
-        let changed = &self.lock().changed;
+        let changed = &self.0.lock().changed;
         let (first, _) = changed.first()?;
         changed.iter().all(|(_, change)| *change == PartitionChangeKind::HighWatermark).then_some(*first)
     }
@@ -64,12 +64,7 @@ impl ChangedPartitions {
     /// Removes the collected changes, and calls `note` with each and the number of its partition. `note` runs under a
     /// lock that partitions take while they hold their waiters, so it must not register or withdraw anything.
     pub fn take(&self, mut note: impl FnMut(u32, PartitionChangeKind)) {
-        self.lock().changed.drain(..).for_each(|(number, change)| note(number, change));
-    }
-
-    fn lock(&self) -> MutexGuard<'_, CollectedPartitionChanges> {
-        // No statement under this lock can panic half-way through a change.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().changed.drain(..).for_each(|(number, change)| note(number, change));
     }
 }
 

@@ -2,9 +2,9 @@
 
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use record::Timestamp;
 use storage::{CompactionError, LogReader, UncleanableSegment};
 
@@ -95,7 +95,7 @@ impl CleanerState {
 
     /// Returns whether no failed compaction forbids another attempt. Forgets a failure whose reason is gone.
     fn is_due(&self, log: &LogReader, now: Duration) -> bool {
-        let mut failure = self.lock_failure();
+        let mut failure = self.failure.lock();
         if failure.as_ref().and_then(|failure| failure.obstacle.as_ref()).is_some_and(|obstacle| !obstacle.is_in(log)) {
             *failure = None;
         }
@@ -106,7 +106,7 @@ impl CleanerState {
     /// follows after a pause that grows with each failure, or as soon as the log has changed. Returns whether the
     /// reason is a new one.
     pub fn set_aside(&self, error: &CompactionError, log: &LogReader, now: Duration) -> bool {
-        let (mut failure, reason) = (self.lock_failure(), error.to_string());
+        let (mut failure, reason) = (self.failure.lock(), error.to_string());
         let before = failure.take();
         let pause = before.as_ref().map_or(PAUSE_MIN, |before| (before.pause * 2).min(PAUSE_MAX));
         let is_new = before.is_none_or(|before| before.reason != reason);
@@ -155,7 +155,7 @@ impl CleanerState {
 
     /// Lets the log be compacted again, because a part of it was repaired. That part `had_given_up` offsets, or not.
     pub fn note_repaired(&self, had_given_up: bool) {
-        *self.lock_failure() = None;
+        *self.failure.lock() = None;
         self.returns.fetch_add(had_given_up.into(), SeqCst);
     }
 
@@ -172,11 +172,7 @@ impl CleanerState {
 
     /// Returns the kind of the error that keeps the log from being compacted, if there is one.
     pub fn uncleanable_because(&self) -> Option<&'static str> {
-        self.lock_failure().as_ref().map(|failure| failure.kind)
-    }
-
-    fn lock_failure(&self) -> MutexGuard<'_, Option<FailedCompaction>> {
-        self.failure.lock().unwrap_or_else(PoisonError::into_inner)
+        self.failure.lock().as_ref().map(|failure| failure.kind)
     }
 
     /// Stores how many bytes a compaction would read for their keys now.
@@ -191,7 +187,7 @@ impl CleanerState {
 
     /// Stores the end of a complete compaction.
     pub fn note_compacted(&self, at: Timestamp) {
-        *self.lock_failure() = None;
+        *self.failure.lock() = None;
         self.compacted_at_ms.store(at.0, Relaxed);
     }
 

@@ -6,10 +6,11 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use host::{Clock, Pool};
 use metrics::Metrics;
+use parking_lot::MutexGuard;
 use record::sync::{AtomicU8, Mutex};
 
 /// The largest number of partitions that are flushed at the same time in one log directory.
@@ -132,7 +133,7 @@ impl<P> SharedFlushQueue<P> {
 
     fn lock(&self) -> MutexGuard<'_, PendingFlushes<P>> {
         // No flush runs under this lock, so a panic leaves the queue in order.
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 }
 

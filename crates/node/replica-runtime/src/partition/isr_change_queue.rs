@@ -2,8 +2,9 @@
 //! from it and sends AlterPartition.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// A queue of partitions (`P`) whose leader may want to change the ISR. A clone is another handle to the same queue.
@@ -33,7 +34,7 @@ impl<P> IsrChangeQueue<P> {
     /// Adds a partition, unless the queue has it already.
     pub fn add(&self, partition: &Arc<P>) {
         let address = Arc::as_ptr(partition) as usize;
-        let mut partitions = self.0.partitions.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut partitions = self.0.partitions.lock();
         partitions.entry(address).or_insert_with(|| Arc::clone(partition));
         drop(partitions);
         // `notify_one` stores a permit, so a wake-up between the check in `take` and its wait is not lost.
@@ -43,7 +44,7 @@ impl<P> IsrChangeQueue<P> {
     /// Removes and returns all partitions. Waits until there are any. A caller that stops waiting loses none.
     pub async fn take(&self) -> Vec<Arc<P>> {
         loop {
-            let taken = std::mem::take(&mut *self.0.partitions.lock().unwrap_or_else(PoisonError::into_inner));
+            let taken = std::mem::take(&mut *self.0.partitions.lock());
             if !taken.is_empty() {
                 return taken.into_values().collect();
             }

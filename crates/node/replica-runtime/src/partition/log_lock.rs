@@ -10,7 +10,7 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard};
 
-use record::sync::{AtomicU8, Mutex};
+use record::sync::{AtomicU8, PoisoningMutex};
 use storage::{EpochReader, Log, LogDir};
 
 use super::errors::PartitionAppendError;
@@ -18,7 +18,7 @@ use super::errors::PartitionAppendError;
 /// The log of a partition for appends, behind a lock. It is gone once the partition is out of service.
 pub struct LogLock {
     /// The log of the partition; `Some` in the state `LogState::InUse` and in no other.
-    log: Mutex<Option<Log>>,
+    log: PoisoningMutex<Option<Log>>,
     /// The state of the partition's log, as the number of a `LogState`. It changes only while `log` is locked.
     state: AtomicU8,
     epochs: EpochReader,
@@ -59,7 +59,7 @@ impl LogLock {
     /// Puts `log` behind a lock, in the state [`LogState::InUse`].
     pub fn new(log: Log) -> LogLock {
         let (epochs, dir) = (log.epoch_reader(), Arc::clone(log.dir()));
-        LogLock { log: Mutex::new(Some(log)), state: AtomicU8::new(LogState::InUse as u8), epochs, dir }
+        LogLock { log: PoisoningMutex::new(Some(log)), state: AtomicU8::new(LogState::InUse as u8), epochs, dir }
     }
 
     /// Returns the state of the partition's log without taking the lock.

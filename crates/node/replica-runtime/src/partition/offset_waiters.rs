@@ -4,11 +4,12 @@
 //! waiters. Each side stores before it loads, with a full fence between, so at least one of them sees the other and no
 //! wake-up is lost. An append that wakes nobody reads `wake_at` and skips the lock.
 
+use std::sync::Arc;
 use std::sync::atomic::{Ordering, fence};
-use std::sync::{Arc, MutexGuard, PoisonError};
 use std::task::Waker;
 
 use net::wake::Wake;
+use parking_lot::MutexGuard;
 use record::Offset;
 use record::sync::{AtomicI64, Mutex};
 
@@ -173,7 +174,7 @@ impl Waiters {
 
     fn lock(&self) -> MutexGuard<'_, RegisteredOffsetWaiters> {
         // A panic under this lock leaves the waiters in order.
-        self.registered.lock().unwrap_or_else(PoisonError::into_inner)
+        self.registered.lock()
     }
 }
 

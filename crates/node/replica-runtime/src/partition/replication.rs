@@ -7,9 +7,9 @@
 mod follower_state;
 
 use std::sync::atomic::{AtomicI32, Ordering};
-use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::MutexGuard;
 use record::sync::Mutex;
 use record::{BrokerId, LeaderEpoch, Offset, invariant};
 use replica::{Leader, PartitionState};
@@ -52,7 +52,7 @@ impl ReplicationState {
 
     /// Returns the state of this replica as a follower. A caller that changes it holds the lock of the log.
     pub fn follower_state(&self) -> MutexGuard<'_, FollowerState> {
-        self.copy.lock().unwrap_or_else(PoisonError::into_inner)
+        self.copy.lock()
     }
 
     /// Returns the high watermark, as far as this node knows it. Takes no lock.
@@ -145,7 +145,7 @@ impl ReplicationState {
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Leader>> {
-        self.leader.lock().unwrap_or_else(PoisonError::into_inner)
+        self.leader.lock()
     }
 }
 

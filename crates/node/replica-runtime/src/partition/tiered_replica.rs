@@ -1,10 +1,11 @@
 //! The state of a tiered replica: the records that it knows to be in the store, and its work there.
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 use storage::LogReader;
@@ -109,12 +110,12 @@ impl TieredReplica {
     }
 
     pub(super) fn known(&self) -> MutexGuard<'_, RemoteRecords> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock()
     }
 
     /// Locks the state of the background work. Nobody holds the lock during I/O.
     pub fn work(&self) -> MutexGuard<'_, TierWork> {
-        self.work.lock().unwrap_or_else(PoisonError::into_inner)
+        self.work.lock()
     }
 
     /// Pauses the removal of local segments for `SKIP_TIME`, so that a follower can fetch from the local start offset.
@@ -135,7 +136,7 @@ impl TieredReplica {
 
     /// Makes what the replica knows durable in `log`, with a start of at least `start`, unless the file has that.
     pub fn write_note(&self, log: &LogReader, start: Offset) -> io::Result<()> {
-        let mut noted = self.noted.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut noted = self.noted.lock();
         let RemoteRecords { start: known, is_known, manifest } = self.records();
         // DeleteRecords notes a start before it applies it. Only a truncation below a start takes it back.
         let promised = noted.as_ref().map_or(start, |(noted, _)| start.max(*noted));

@@ -6,7 +6,7 @@
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::task::Wake;
 use std::time::Duration;
 
@@ -198,7 +198,7 @@ impl Partition {
         this: BrokerId,
         now: Duration,
     ) {
-        let mut deferred = tiered.deferred.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut deferred = tiered.deferred.lock();
         let (before, next) = (self.leadership.load(), Leadership::of(assignment, this));
         let waits =
             next.is_here && !before.is_here && (deferred.is_some() || self.may_lack_uploads(tiered, assignment));
@@ -226,14 +226,14 @@ impl Partition {
 
     /// Returns the leader epoch, and whether this broker is elected in it, even if it doesn't serve clients yet.
     pub fn elected(&self, tiered: &TieredReplica) -> (LeaderEpoch, bool) {
-        let deferred = tiered.deferred.lock().unwrap_or_else(PoisonError::into_inner);
+        let deferred = tiered.deferred.lock();
         let Leadership { epoch, is_here } = self.leadership.load();
         (epoch, is_here || deferred.is_some())
     }
 
     /// Begins to lead in `epoch`, after the log was compared with the store.
     pub fn assume_deferred(self: &Arc<Self>, tiered: &TieredReplica, epoch: LeaderEpoch) {
-        let mut deferred = tiered.deferred.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut deferred = tiered.deferred.lock();
         if let Some((assignment, this)) = deferred.take_if(|(assignment, _)| assignment.leader_epoch == epoch) {
             self.assume(Leadership::of(&assignment, this), &assignment, this, tiered.store.clock.monotonic());
             tiered.work().is_deferred = false;

@@ -5,11 +5,11 @@
 //! each other down, but don't take away each other's parts.
 
 use std::collections::HashMap;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 use std::time::Duration;
 
 use host::Clock;
+use parking_lot::{Condvar, Mutex};
 use tier::{Loaded, Part, TierError};
 
 use super::lazy_pool::LazyPool;
@@ -80,7 +80,7 @@ impl Cache {
 
     /// Notes that a reader wants `part`. `waker` is woken when a download for which the reader waits has ended.
     pub fn request(&self, part: Part, demand: Demand, waker: &Waker) -> Request {
-        let (now, state) = (self.clock.monotonic(), &mut *self.lock());
+        let (now, state) = (self.clock.monotonic(), &mut *self.state.lock());
         if !state.entries.contains_key(&part) && !self.admits(state, part, demand) {
             return Request::Noted;
         }
@@ -114,7 +114,7 @@ impl Cache {
     }
 
     pub fn result(&self, part: Part) -> Result<Loaded, TierError> {
-        let state = self.lock();
+        let state = self.state.lock();
         let result = state.entries.get(&part).and_then(|entry| entry.result.as_ref());
         result.map_or(Err(TierError::Pending), |(result, _)| result.clone())
     }
@@ -123,7 +123,7 @@ impl Cache {
     pub fn await_room(&self, part: Part, weight: u64) {
         // Declared first, so that their files are closed after the lock is released.
         let mut evicted = Vec::new();
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         while state.weight > 0 && state.weight.saturating_add(weight) > self.capacity {
             let now = self.clock.monotonic();
             let may_go = |entry: &Entry| match &entry.result {
@@ -134,7 +134,7 @@ impl Cache {
             let spare = state.entries.iter().filter(|(_, entry)| may_go(entry));
             match spare.min_by_key(|(_, entry)| (!entry.is_consumed, entry.used_at)) {
                 Some((&victim, _)) => evicted.push(state.remove(victim)),
-                None => state = self.freed.wait_timeout(state, ROOM_POLL).unwrap_or_else(PoisonError::into_inner).0,
+                None => _ = self.freed.wait_for(&mut state, ROOM_POLL),
             }
         }
         state.queued_entry(part).weight = weight;
@@ -142,7 +142,7 @@ impl Cache {
     }
 
     pub fn finish(&self, part: Part, result: Result<Loaded, TierError>) {
-        let (now, mut state) = (self.clock.monotonic(), self.lock());
+        let (now, mut state) = (self.clock.monotonic(), self.state.lock());
         let entry = state.queued_entry(part);
         let freed = if result.is_ok() { 0 } else { std::mem::take(&mut entry.weight) };
         (entry.result, entry.is_queued, entry.used_at) = (Some((result, now)), false, now);
@@ -154,17 +154,17 @@ impl Cache {
     }
 
     pub fn note_consumed(&self, part: Part) {
-        self.lock().entries.entry(part).and_modify(|entry| entry.is_consumed = true);
+        self.state.lock().entries.entry(part).and_modify(|entry| entry.is_consumed = true);
         self.freed.notify_one();
     }
 
     pub fn was_read_ahead(&self, part: Part) -> bool {
-        self.lock().entries.get(&part).is_some_and(|entry| entry.is_ahead)
+        self.state.lock().entries.get(&part).is_some_and(|entry| entry.is_ahead)
     }
 
     /// Frees the idle parts.
     pub fn trim(&self) {
-        let (now, mut state) = (self.clock.monotonic(), self.lock());
+        let (now, mut state) = (self.clock.monotonic(), self.state.lock());
         let patience = |one: &Entry| if one.is_consumed || one.weight == 0 { IDLE } else { UNREAD_IDLE };
         let idle: Vec<_> =
             state.entries.extract_if(|_, one| !one.is_queued && now >= one.used_at + patience(one)).collect();
@@ -174,11 +174,7 @@ impl Cache {
     }
 
     pub fn bytes(&self) -> u64 {
-        self.lock().entries.iter().filter(|(_, entry)| entry.weight > 0).map(|(part, _)| part.bytes()).sum()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().entries.iter().filter(|(_, entry)| entry.weight > 0).map(|(part, _)| part.bytes()).sum()
     }
 }
 

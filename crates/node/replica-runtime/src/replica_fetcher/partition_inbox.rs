@@ -1,8 +1,8 @@
 //! Passes partitions from the thread `hosting` to the task that copies them.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::followed_partition::{FollowedPartition, PartitionKey};
@@ -24,7 +24,7 @@ struct FetcherPartitionInboxState {
 impl FetcherPartitionInbox {
     /// Adds a partition, or replaces it by one of a later leader epoch. Gives it back if the task has ended.
     pub fn add(&self, followed: FollowedPartition) -> Result<(), FollowedPartition> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.is_closed {
             return Err(followed);
         }
@@ -37,25 +37,21 @@ impl FetcherPartitionInbox {
 
     /// Removes and returns all partitions.
     pub fn take(&self) -> Vec<FollowedPartition> {
-        std::mem::take(&mut self.lock().partitions).into_values().collect()
+        std::mem::take(&mut self.state.lock().partitions).into_values().collect()
     }
 
     /// Waits until there are partitions.
     pub async fn filled(&self) {
-        while self.lock().partitions.is_empty() {
+        while self.state.lock().partitions.is_empty() {
             self.added.notified().await;
         }
     }
 
     /// Closes the inbox if it is empty, because the task ends. Returns whether it is closed.
     pub fn close_if_empty(&self) -> bool {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         // Checked and closed under one lock, so that no partition is added to an inbox that nobody reads.
         state.is_closed |= state.partitions.is_empty();
         state.is_closed
-    }
-
-    fn lock(&self) -> MutexGuard<'_, FetcherPartitionInboxState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,8 +1,7 @@
 //! [`RequestAclDenials`]: the operations that one request could not use, so that the audit log gets few lines for it.
 
-use std::sync::{Mutex, PoisonError};
-
 use access::{AuthorizationDecision, Operation, Resource, ResourceType};
+use parking_lot::Mutex;
 
 /// The largest number of resources that one line of the audit log names.
 const NAMES_MAX: usize = 10;
@@ -49,7 +48,7 @@ impl AuditedAclDecision {
 impl RequestAclDenials {
     /// Adds the denial of `operation` on `resource`.
     pub fn add(&self, operation: Operation, resource: Resource<'_>, decision: &AuthorizationDecision<'_>) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         match all.iter_mut().find(|refused| (refused.operation, refused.kind) == (operation, resource.kind)) {
             Some(refused) => refused.add(resource.name),
             None => all.push(AuditedAclDecision::new(operation, resource, false, decision.to_string())),
@@ -58,7 +57,7 @@ impl RequestAclDenials {
 
     /// Removes all denials and returns them, one for each operation and type of resources.
     pub fn take(&self) -> Vec<AuditedAclDecision> {
-        std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.0.lock())
     }
 }
 

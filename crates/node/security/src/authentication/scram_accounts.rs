@@ -1,11 +1,10 @@
 //! [`ScramAccounts`]: the users of SCRAM, as the server's side of a login needs them.
 
-use std::sync::{Mutex, PoisonError};
-
 use host::Rng;
 use metadata::Image;
 use metadata::image::ScramIterationsAndSaltLen;
 use metadata::records::UserScramCredentialRecord;
+use parking_lot::Mutex;
 use record::Uuid;
 use sasl::{Password, ScramAccount, ScramCredential, ScramHash, ScramKeys, ScramPublicParameters};
 
@@ -91,7 +90,7 @@ impl ScramAccounts {
             ScramHash::Sha256 => &self.node_keys[0],
             ScramHash::Sha512 => &self.node_keys[1],
         };
-        let mut latest = latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut latest = latest.lock();
         if let Some(known) = latest.as_ref()
             && (&*known.salt, known.iterations) == (&*account.salt, account.iterations)
         {

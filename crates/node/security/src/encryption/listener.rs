@@ -3,12 +3,13 @@
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, PoisonError};
 
 use config::Config;
 use host::Disk;
+use parking_lot::Mutex;
 use tls::{ClientAuth, Settings, TlsConfigWarning, TlsReloadError};
 
 use super::dynamic_configs::ListenerConfigs;
@@ -226,7 +227,7 @@ impl EncryptedListener {
     /// `stored` returns. Logs and counts certificates that cannot be used, once for each change; the old ones then
     /// stay.
     pub fn update(&self, disk: &Disk, stored: &dyn Fn() -> ListenerConfigs, now_ms: i64) {
-        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut latest = self.latest.lock();
         // Under the lock, so that a thread with older configs does not undo the work of another one.
         let wanted = self.source.settings(disk, &self.name, &stored());
         let wanted = match wanted {
@@ -275,7 +276,7 @@ impl EncryptedListener {
             let truststore = files.settings.truststore_location.iter();
             return truststore.chain([&files.certificate, &files.key]).cloned().collect();
         }
-        let latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let latest = self.latest.lock();
         let stores = [&latest.settings.keystore_location, &latest.settings.truststore_location];
         stores.into_iter().flatten().cloned().collect()
     }

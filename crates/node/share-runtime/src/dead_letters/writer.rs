@@ -1,7 +1,7 @@
 //! Produces dead letters to their topic, on this node or another, and tells the operator why that fails.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -10,6 +10,7 @@ use config::{Config, TopicConfig};
 use coordinator_runtime::background::Background;
 use host::{Clock, Pool};
 use net::BlockingPool;
+use parking_lot::Mutex;
 use record::{BrokerId, Offset, Timestamp};
 use replica_runtime::broker_connections::BrokerConnections;
 use replica_runtime::error_codes::{append_failure, invalid_batch};
@@ -202,7 +203,7 @@ impl DeadLetterWriter {
     /// Returns whether the log may get a warning about a group now. If so, the next one must wait.
     fn may_warn(&self, group: &Arc<str>) -> bool {
         let now = self.clock.monotonic();
-        let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut warned_at = self.warned_at.lock();
         warned_at.retain(|_, at| now < *at + WARNING_PAUSE);
         !warned_at.contains_key(group) && warned_at.insert(Arc::clone(group), now).is_none()
     }

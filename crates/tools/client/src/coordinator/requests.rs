@@ -1,16 +1,14 @@
 //! Requests to the broker that coordinates a group or a transactional producer, and the lookup of that broker with
 //! FindCoordinator.
 
-use std::sync::Mutex;
-
 use net::outgoing::ResponseFrame;
+use parking_lot::Mutex;
 use record::BrokerId;
 use tokio::time::Instant;
 use wire::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
 use wire::{ErrorCode, Message, Request};
 
 use super::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
-use crate::mutex_poison_recovery::lock;
 use crate::{Address, Broker, Client, Refusal, RequestError};
 
 /// The key type that stands for groups in FindCoordinator requests.
@@ -53,7 +51,7 @@ impl CoordinatorClient {
 
     /// Returns the broker that coordinates the group, from the cache or with one FindCoordinator request.
     pub(crate) async fn find(&self) -> Result<Broker, RequestError> {
-        if let Some(known) = lock(&self.known).clone() {
+        if let Some(known) = self.known.lock().clone() {
             return Ok(known);
         }
         let request = FindCoordinatorRequest {
@@ -64,7 +62,7 @@ impl CoordinatorClient {
         let frame = self.client.call_any(&request).await?;
         let response = frame.read::<FindCoordinatorResponse<'_>>()?;
         let found = read_found(&response, &self.name, || self.subject())?;
-        *lock(&self.known) = Some(found.clone());
+        *self.known.lock() = Some(found.clone());
         Ok(found)
     }
 
@@ -82,7 +80,7 @@ impl CoordinatorClient {
 
     /// Removes the coordinator from the cache, because another broker may coordinate the group.
     pub(crate) fn forget(&self) {
-        *lock(&self.known) = None;
+        *self.known.lock() = None;
     }
 
     /// Removes the coordinator from the cache if the error means that another broker may coordinate the group.

@@ -1,15 +1,15 @@
 //! The state that a group member's caller and tasks share, with the means to wait for its changes.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::config::GroupConfig;
 use super::member_state::MemberState;
 use crate::Client;
 use crate::coordinator::CoordinatorClient;
-use crate::mutex_poison_recovery::lock;
 
 /// The [`MemberState`] of a group member, and the means to wait for its changes.
 pub(super) struct SharedMemberState {
@@ -42,7 +42,7 @@ impl SharedMemberState {
     /// Calls `look` with the member's state and returns its result. Wakes no task, so `look` must not make a condition
     /// true that others wait for.
     pub(super) fn with_state<T>(&self, look: impl FnOnce(&mut MemberState) -> T) -> T {
-        look(&mut lock(&self.state))
+        look(&mut self.state.lock())
     }
 
     /// Changes the member's state with `change`, wakes all tasks that wait for a condition of the state, and returns

@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 use std::pin::pin;
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 
 use net::outgoing::{Connection, PendingResponse};
+use parking_lot::MutexGuard;
 use record::{BrokerId, PartitionIndex, ProducerEpoch, ProducerId, TopicId};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};

@@ -1,14 +1,14 @@
 //! The state that the clones of a producer and their background task share.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, Semaphore};
 
 use super::ProducerConfig;
 use super::accumulator::RecordAccumulator;
 use super::transaction::ProducerTransactionState;
 use crate::Client;
-use crate::mutex_poison_recovery::lock;
 
 pub(super) struct SharedProducerState {
     pub(super) client: Client,
@@ -24,6 +24,6 @@ pub(super) struct SharedProducerState {
 
 impl SharedProducerState {
     pub(super) fn queues(&self) -> MutexGuard<'_, RecordAccumulator> {
-        lock(&self.queues)
+        self.queues.lock()
     }
 }

@@ -1,7 +1,6 @@
 //! The state that a share consumer's caller and tasks share, with the means to wake each other.
 
-use std::sync::{Mutex, MutexGuard};
-
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
@@ -9,7 +8,6 @@ use super::config::ShareConfig;
 use super::record::{Acknowledgement, ShareRecord};
 use super::state::ShareState;
 use crate::coordinator::{CoordinatorClient, random_member_id};
-use crate::mutex_poison_recovery::lock;
 use crate::{Client, GroupError};
 
 /// The [`ShareState`] of a consumer. Each `Notify` has one waiter, for which it keeps a wake-up that comes early.
@@ -44,7 +42,7 @@ impl SharedShareState {
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, ShareState> {
-        lock(&self.state)
+        self.state.lock()
     }
 
     /// Returns the next record or error for the caller. Without one, has records fetched.

@@ -3,10 +3,11 @@
 //! A session stays on the node where it began. Other nodes ask there for each request, so none can miss a logout.
 
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::BrokerId;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, timeout};
 
 use super::session::{Session, SessionKey};
@@ -79,5 +80,5 @@ impl Sessions {
 }
 
 fn lock(store: &Mutex<SessionStore>) -> MutexGuard<'_, SessionStore> {
-    store.lock().unwrap_or_else(PoisonError::into_inner)
+    store.lock()
 }

@@ -3,10 +3,10 @@
 //! (KAFKA-13727).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
 
 use host::sim::PowerLossOutcome;
 use host::{Disk, SimDisk};
+use parking_lot::Mutex;
 use proptest::prelude::*;
 use record::{BatchBuilder, Compression, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionResult};
 
@@ -127,7 +127,7 @@ fn compact_and_delete(log: &mut Log, now: Timestamp, start: Offset) {
     let part = reader.dirty_part(compacted_to, stable, &RULES, now).unwrap();
     let log = Mutex::new(Some(log));
     let pace = |_| {
-        log.lock().unwrap().take().into_iter().for_each(|log| _ = log.advance_start(start).unwrap());
+        log.lock().take().into_iter().for_each(|log| _ = log.advance_start(start).unwrap());
         Ok(())
     };
     if part.dirty_bytes > 0 {

@@ -1,12 +1,13 @@
 //! The facts about one connection that other threads may read. Only the connection writes them.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use access::Principal;
 use metrics::history::Traffic;
 use net::Counter;
+use parking_lot::{Mutex, MutexGuard};
 use record::Timestamp;
 use wire::messages::describe_clients::{ConnectionCounts, TopicCounts};
 use wire::{ApiKey, ErrorCode, MESSAGE_BYTES_MAX};
@@ -139,7 +140,7 @@ impl ConnectionRecord {
 
     /// Locks the facts about the connection that seldom change.
     pub fn details(&self) -> MutexGuard<'_, ConnectionDetails> {
-        self.details.lock().unwrap_or_else(PoisonError::into_inner)
+        self.details.lock()
     }
 
     /// Returns the time of the latest request; [`Timestamp::NONE`] if there was none.

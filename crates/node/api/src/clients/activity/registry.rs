@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use access::Principal;
 use host::Clock;
 use metrics::history::topic_traffic::TopicTraffic;
+use parking_lot::{Mutex, MutexGuard};
 use record::Timestamp;
 use tokio::sync::Semaphore;
 
@@ -95,7 +96,7 @@ impl ConnectionRegistry {
         let details = record.details();
         let (is_silent, topics, has_error) =
             (record.is_silent(&details), details.topics.len(), details.last_error().is_some());
-        let mut traffic = self.closed_traffic.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut traffic = self.closed_traffic.lock();
         details.topics.iter().for_each(|topic| traffic.add(&topic.name, topic.take_traffic()));
         drop((traffic, details));
         let mut state = self.lock();
@@ -132,7 +133,7 @@ impl ConnectionRegistry {
     }
 
     fn lock(&self) -> MutexGuard<'_, RegistryState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

@@ -3,8 +3,6 @@
 //! The sum comes from the connections and not from the partitions, whose counters include replication and internal
 //! topics, and of which a node may have far more.
 
-use std::sync::PoisonError;
-
 use metrics::history::topic_traffic::TopicTraffic;
 use net::YieldPace;
 
@@ -12,7 +10,7 @@ use super::registry::ConnectionRegistry;
 
 /// Returns the traffic of all connections since the previous call, including those that have ended meanwhile.
 pub async fn take(registry: &ConnectionRegistry) -> TopicTraffic {
-    let mut sum = std::mem::take(&mut *registry.closed_traffic.lock().unwrap_or_else(PoisonError::into_inner));
+    let mut sum = std::mem::take(&mut *registry.closed_traffic.lock());
     let mut pace = YieldPace::default();
     for record in registry.snapshot().open {
         let topics = {

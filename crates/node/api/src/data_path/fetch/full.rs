@@ -1,9 +1,10 @@
 //! Makes a full fetch, which names every partition that it reads, and may open a fetch session.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::Context;
 
 use net::Outbox;
+use parking_lot::{Mutex, MutexGuard};
 use replica_runtime::fetch::{
     FetchLimits, FetchRequester, FetchSessionOwner, FullFetchPartitions, FullFetchRead, TOPIC_IDS_FROM,
 };
@@ -97,8 +98,7 @@ impl FullFetch {
     }
 
     fn partitions(&self) -> MutexGuard<'_, FullFetchPartitions> {
-        // A panic under the lock ends the connection, so only `drop` finds it poisoned.
-        self.partitions.lock().unwrap_or_else(PoisonError::into_inner)
+        self.partitions.lock()
     }
 }
 

@@ -6,7 +6,7 @@
 
 use std::future::pending;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use api::call::Responder;
 use api::login::is_from_node;
@@ -17,6 +17,7 @@ use handlers::table;
 use host::Clock;
 use metadata::Image;
 use net::{ConnectedClient, Frames, Outbox, RequestHandlingResult, Server, Service};
+use parking_lot::Mutex;
 use record::{BrokerId, Uuid};
 use security::authentication::{Authentication, LoginContext, LoginState, RequestAuthenticationCheck, SaslListener};
 use wire::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
@@ -60,11 +61,11 @@ impl AwaitingClusterService {
 
     /// Sets the node that this one expects to bootstrap the cluster, by its `directory.id`.
     pub fn expect_first_node(&self, first_node: Option<Uuid>) {
-        *self.first_node.lock().unwrap_or_else(PoisonError::into_inner) = first_node;
+        *self.first_node.lock() = first_node;
     }
 
     fn answer(&self, header: &RequestHeader<'_>, outbox: &mut Outbox) {
-        let first_node = *self.first_node.lock().unwrap_or_else(PoisonError::into_inner);
+        let first_node = *self.first_node.lock();
         let response = NodeStateResponse {
             min_protocol_version: *PROTOCOL_VERSIONS.start(),
             max_protocol_version: *PROTOCOL_VERSIONS.end(),

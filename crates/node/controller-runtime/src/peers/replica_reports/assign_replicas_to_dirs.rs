@@ -1,7 +1,7 @@
 //! Reports the log directories of this broker's replicas to the active controller, which may be this node's own.
 
 use std::io;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::decide::{AssignReplicasToDirs, DirAssignment};
@@ -28,7 +28,7 @@ impl Peers {
     /// The operating system refuses the thread.
     pub fn start_reports(&self) -> io::Result<()> {
         // The thread has taken the broker's lifecycle if it runs. It then reports by itself.
-        let lifecycle = self.0.lifecycle.lock().unwrap_or_else(PoisonError::into_inner);
+        let lifecycle = self.0.lifecycle.lock();
         let replicas = lifecycle.as_ref().map(|lifecycle| lifecycle.replicas.clone());
         // `start` takes this lock, too.
         drop(lifecycle);

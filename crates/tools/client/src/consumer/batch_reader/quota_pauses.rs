@@ -2,9 +2,10 @@
 //! during a pause, so a request would time out as if the broker were down.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use record::BrokerId;
 use tokio::time::Instant;
 use wire::ErrorCode;
@@ -19,20 +20,16 @@ impl QuotaPauses {
     /// Notes the pause that a response of `broker` has just announced.
     pub(super) fn note(&self, broker: BrokerId, throttle_time_ms: i32) {
         let pause = Duration::from_millis(u64::try_from(throttle_time_ms).unwrap_or(0));
-        self.ends().insert(broker, Instant::now() + pause);
+        self.0.lock().insert(broker, Instant::now() + pause);
     }
 
     /// Fails with THROTTLING_QUOTA_EXCEEDED if the rest of the pause at `broker` is longer than `timeout`.
     pub(super) fn check(&self, broker: BrokerId, timeout: Duration) -> Result<(), Refusal> {
-        let rest = self.ends().get(&broker).map_or(Duration::ZERO, |end| end.duration_since(Instant::now()));
+        let rest = self.0.lock().get(&broker).map_or(Duration::ZERO, |end| end.duration_since(Instant::now()));
         if rest <= timeout {
             return Ok(());
         }
         let message = Some(format!("a quota pauses this client's reads for {} s", rest.as_secs()));
         Err(Refusal { subject: format!("broker {broker}"), code: ErrorCode::THROTTLING_QUOTA_EXCEEDED, message })
-    }
-
-    fn ends(&self) -> MutexGuard<'_, BTreeMap<BrokerId, Instant>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -3,11 +3,12 @@
 
 use std::future::Future;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, mpsc};
 use std::task::{Wake, Waker};
 use std::thread::{self, ThreadId};
 
 use host::Pool;
+use parking_lot::Mutex;
 
 use super::*;
 
@@ -43,13 +44,13 @@ impl ScriptedFetch {
 
     /// Wakes the fetch, as the change of one of its partitions does.
     fn change_partition(&self) {
-        let registered = self.0.lock().unwrap().registered.take();
+        let registered = self.0.lock().registered.take();
         registered.expect("the fetch is registered").wake();
     }
 
     /// Returns the number of scripted read attempts that were not made yet: from the page cache, and from the disk.
     fn attempts_left(&self) -> (usize, usize) {
-        let script = self.0.lock().unwrap();
+        let script = self.0.lock();
         (script.cached.len(), script.from_disk.len())
     }
 }
@@ -59,7 +60,7 @@ impl ParkableFetch for ScriptedFetch {
     type Context = ();
 
     fn attempt(&self, is_expired: bool, mode: ReadMode) -> FetchAttemptResult<u32> {
-        let mut script = self.0.lock().unwrap();
+        let mut script = self.0.lock();
         let attempt = match mode {
             ReadMode::CachedOnly => script.cached.remove(0),
             ReadMode::MayBlock => {
@@ -76,7 +77,7 @@ impl ParkableFetch for ScriptedFetch {
     }
 
     fn wake_on_change(&self, cx: &Context<'_>, _responds_soon: bool) {
-        let mut script = self.0.lock().unwrap();
+        let mut script = self.0.lock();
         script.registered = Some(cx.waker().clone());
         if script.has_changed {
             cx.waker().wake_by_ref();
@@ -119,7 +120,7 @@ fn a_parked_fetch_that_needs_the_disk_reads_on_another_thread() {
         fetch.change_partition();
         assert_eq!(completed.await, Some(7));
     });
-    assert!(fetch.0.lock().unwrap().blocked_threads.iter().all(|thread| *thread != thread::current().id()));
+    assert!(fetch.0.lock().blocked_threads.iter().all(|thread| *thread != thread::current().id()));
     assert_eq!(fetch.attempts_left(), (0, 0));
 }
 
@@ -129,7 +130,7 @@ fn a_change_during_a_read_from_the_disk_is_not_missed() {
         vec![FetchAttemptResult::NeedsDisk, FetchAttemptResult::Complete(2)],
         vec![FetchAttemptResult::Incomplete],
     );
-    fetch.0.lock().unwrap().changes_while_reading = true;
+    fetch.0.lock().changes_while_reading = true;
     assert_eq!(on_a_loop(completed(&fetch, LONG)), Some(2));
 }
 
@@ -145,7 +146,7 @@ fn after_a_read_from_the_disk_only_a_change_leads_to_another_attempt() {
         let mut completed = pin!(completed(&fetch, LONG));
         let mut cx = Context::from_waker(&waker);
         assert!(completed.as_mut().poll(&mut cx).is_pending());
-        while fetch.0.lock().unwrap().registered.is_none() {
+        while fetch.0.lock().registered.is_none() {
             woken.recv_timeout(LONG).expect("the read from the disk ends");
             assert!(completed.as_mut().poll(&mut cx).is_pending());
         }

@@ -1,8 +1,0 @@
-//! Locking of mutexes whose data stays valid when a thread panics.
-
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
-/// Locks a mutex even if a thread has panicked while it held the lock, because the data is valid after each change.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
