@@ -34,8 +34,6 @@ use broker_pair::BrokerPair;
 use player::Transcript;
 use steps::Sequence;
 
-const SEQUENCES_IN_CI: u64 = 40;
-const SHARE_SEQUENCES_IN_CI: u64 = 12;
 /// The number of sequences after which both brokers start again.
 /// The topics of finished sequences slow down the log cleaners.
 const SEQUENCES_PER_START: usize = 300;
@@ -46,12 +44,12 @@ const SIDE_BY_SIDE: usize = 12;
 fn random_sequences_have_the_same_results_in_kafka_and_ottla() {
     let number = |name| std::env::var(name).ok().map(|value| value.parse::<u64>().expect("a number"));
     let seed = number("OTTLA_SEED");
-    let seeds = |name, in_ci| -> Vec<u64> {
-        let count = number(name).unwrap_or(if seed.is_some() { 1 } else { in_ci });
+    let seeds = |name, by_default| -> Vec<u64> {
+        let count = number(name).unwrap_or(if seed.is_some() { 1 } else { by_default });
         (seed.unwrap_or(1)..).take(count as usize).collect()
     };
-    let (seeds, share_seeds) =
-        (seeds("OTTLA_SEQUENCES", SEQUENCES_IN_CI), seeds("OTTLA_SHARE_SEQUENCES", SHARE_SEQUENCES_IN_CI));
+    let share_seeds = seeds("OTTLA_SHARE_SEQUENCES", testkit::slice_or_full(4, 12));
+    let seeds = seeds("OTTLA_SEQUENCES", testkit::slice_or_full(11, 40));
     let mut differing = Vec::new();
     for start in 0..seeds.len().max(share_seeds.len()).div_ceil(SEQUENCES_PER_START) {
         let of_start = |seeds: &[u64]| seeds.chunks(SEQUENCES_PER_START).nth(start).unwrap_or_default().to_vec();

@@ -19,7 +19,7 @@ const LOAD_MS_SPREAD: u64 = 300;
 const PROGRESS_NS: u64 = 30_000_000_000;
 
 #[test(long)]
-fn a_hundred_kills_under_load_lose_duplicate_or_move_no_record() {
+fn kills_under_load_lose_duplicate_or_move_no_record() {
     let seed = seed("kill");
     let (mut random, home) = (Random::new(seed), tempfile::tempdir().unwrap());
     let ledgers = home.path().join("ledgers");

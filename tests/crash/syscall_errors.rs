@@ -57,7 +57,7 @@ fn a_failed_sync_is_logged_and_acknowledges_no_record_in_durable_mode() {
     campaign("inject-durable", &["--durable"], SYNCS, SYNC_CASES);
 }
 
-fn campaign(name: &str, options: &[&str], calls: SystemCalls, in_ci: usize) {
+fn campaign(name: &str, options: &[&str], calls: SystemCalls, in_full: usize) {
     // A container may have strace but forbid tracing.
     testkit::require(Command::new("strace").args(["-o", "/dev/null", "true"]));
     let seed = seed(name);
@@ -71,7 +71,7 @@ fn campaign(name: &str, options: &[&str], calls: SystemCalls, in_ci: usize) {
     assert_eq!(topic.create(&mut FallibleConnection::to(&node.address()).unwrap(), SMALL_SEGMENTS).unwrap(), 0);
     let load = Load::start(&node, &ledger_dir, &topic, LoadShape::FEW, 1, seed);
     let (mut not_started, mut injected) = (0, 0);
-    for _ in 0..cycles(in_ci) {
+    for _ in 0..cycles(in_full) {
         node.kill(Kind::Kill);
         let (case, trace) = (InjectedError::choose(calls, &mut random), home.path().join("trace"));
         let started = node.try_start(&case.wrapper(&trace)).is_ok();
@@ -102,7 +102,7 @@ fn campaign(name: &str, options: &[&str], calls: SystemCalls, in_ci: usize) {
     node.assert_no_panic();
     expect_valid(name, &ledgers, &Options::default());
     eprintln!("{name}: {injected} faults injected, {not_started} starts failed because of them");
-    assert!(injected > 0 || cycles(in_ci) < in_ci, "strace made no call fail, so nothing was tested");
+    assert!(injected > 0, "strace made no call fail, so nothing was tested");
 }
 
 /// Finds the system call that strace made fail in its output, and returns it with its arguments. If calls of other

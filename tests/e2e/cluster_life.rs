@@ -41,9 +41,9 @@ use faults::Fault;
 use life::Life;
 use site::{MACHINES, Site};
 
-/// The seed and the seconds of a run without `OTTLA_LIFE_SECONDS`. It begins with a pause, a fourth node, late
-/// metadata, a cut and a full disk.
-const SLICE: (u64, u64) = (3, 180);
+/// The seed of a run without `OTTLA_LIFE_SECONDS`. It begins with a pause, a fourth node, late metadata, a cut and a
+/// full disk.
+const SEED: u64 = 3;
 
 /// One step of the thread that has the machines. Only one node is harmed at a time, so all promises hold.
 #[derive(Clone, Copy, Debug)]
@@ -59,7 +59,8 @@ enum Step {
 fn a_cluster_keeps_its_promises_all_its_life() {
     let seconds = std::env::var("OTTLA_LIFE_SECONDS").map(|text| text.parse().expect("a number"));
     Network::run(MACHINES, |network| {
-        let (seed, seconds) = seconds.map_or(SLICE, |seconds| (seed("cluster-life"), seconds));
+        let (seed, seconds) =
+            seconds.map_or((SEED, testkit::slice_or_full(40, 180)), |seconds| (seed("cluster-life"), seconds));
         let mut random = Random::new(seed);
         let life = Life::new(seed);
         let mut site = Site::found(network, &life);

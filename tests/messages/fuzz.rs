@@ -15,23 +15,8 @@ fn targets() -> Vec<(&'static MessageType, i16)> {
 }
 
 #[test]
-fn a_few_mutated_messages_and_headers_are_accepted_or_rejected() {
-    decode_messages(5_000);
-    decode_request_headers(2_000);
-}
-
-#[test(long)]
 fn mutated_messages_are_accepted_or_rejected() {
-    decode_messages(100_000);
-}
-
-#[test(long)]
-fn mutated_request_headers_are_accepted_or_rejected() {
-    decode_request_headers(50_000);
-}
-
-fn decode_messages(cases: usize) {
-    let (run, targets) = (Run::new("decode", cases), targets());
+    let (run, targets) = (Run::new("decode", testkit::slice_or_full(5_000, 100_000)), targets());
     let mut taken = 0;
     for mut case in run.each() {
         let (subject, version) = targets[(case.seed % targets.len() as u64) as usize];
@@ -57,8 +42,9 @@ fn judge(subject: &MessageType, version: i16, bytes: &[u8]) -> bool {
     accepted
 }
 
-fn decode_request_headers(cases: usize) {
-    let (run, targets) = (Run::new("header", cases), targets());
+#[test]
+fn mutated_request_headers_are_accepted_or_rejected() {
+    let (run, targets) = (Run::new("header", testkit::slice_or_full(2_000, 50_000)), targets());
     for mut case in run.each() {
         let (subject, version) = targets[(case.seed % targets.len() as u64) as usize];
         let mut random = Random::new(case.seed);

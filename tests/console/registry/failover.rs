@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use harness::connection::Connection;
 use harness::signal;
@@ -101,9 +100,7 @@ fn status_in(connection: &mut Connection) -> Option<u16> {
 
 #[test]
 fn each_acknowledged_id_keeps_its_schema_while_nodes_are_killed() {
-    let seed =
-        variable("OTTLA_SEED").unwrap_or_else(|| SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs());
-    eprintln!("OTTLA_SEED={seed} repeats the choices of this run");
+    let seed = harness::campaign::seed("registry-failover");
     let (mut site, mut random, ledger) = (Site::single(), Random::new(seed), Ledger::default());
     // The topic begins with one replica, and gets more as nodes join.
     ledger.lock().unwrap().insert(register(&site.http(), "first", "AVRO", &schema("first")), "first".to_owned());

@@ -48,7 +48,7 @@ fn no_response_after_a_kill_denies_a_record_or_a_commit() {
             .for_each(|partition| _ = scope.spawn(move || shared.on_connections(|it| shared.write(it, partition))));
         (0..CHECKERS)
             .for_each(|checker| _ = scope.spawn(move || shared.on_connections(|it| shared.check_all(it, checker))));
-        for _ in 0..kills() {
+        for _ in 0..harness::campaign::cycles(KILLS) {
             shared.await_rounds();
             broker.kill();
             broker.start_again_there();
@@ -61,11 +61,6 @@ fn no_response_after_a_kill_denies_a_record_or_a_commit() {
         "{requested} responses, {} of them from coordinators that were not ready",
         shared.not_ready.load(Ordering::Relaxed)
     );
-}
-
-fn kills() -> usize {
-    let given = std::env::var("OTTLA_CRASH_CYCLES").ok();
-    given.map_or(KILLS, |kills| kills.parse().expect("OTTLA_CRASH_CYCLES must be a number"))
 }
 
 /// A guard that stops all clients of the test when it is dropped, so that they also stop if the test fails.

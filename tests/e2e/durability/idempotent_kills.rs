@@ -7,8 +7,9 @@ mod load;
 use std::collections::HashSet;
 use std::sync::mpsc;
 use std::thread;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
+use harness::campaign::{cycles, seed};
 use harness::connection::Connection;
 use harness::{Broker, batch, unique};
 use testkit::Random;
@@ -21,10 +22,9 @@ const MAX_ANSWERS_BEFORE_KILL: u64 = 400;
 const MAX_MICROS_BEFORE_KILL: u64 = 2_000;
 
 #[test(long)]
-fn every_record_is_there_once_after_twenty_kills_under_load() {
+fn every_record_is_there_once_after_kills_under_load() {
     let mut broker = Broker::own(&[]);
-    let seed = seed();
-    eprintln!("seed {seed}: OTTLA_SEED={seed} repeats the choices of this run");
+    let seed = seed("idempotent-kills");
     let mut random = Random::new(seed);
     let topic = unique("crash");
     let mut connection = Connection::open(&broker);
@@ -32,7 +32,7 @@ fn every_record_is_there_once_after_twenty_kills_under_load() {
     let mut load = IdempotentLoad::new(&topic, PARTITIONS, connection.init_producer_id());
     let mut producer_ids = HashSet::from([load.producer_id()]);
 
-    for _ in 0..KILLS {
+    for _ in 0..cycles(KILLS) {
         let mut connection = Connection::open(&broker);
         assert!(
             producer_ids.insert(connection.init_producer_id().producer_id),
@@ -97,11 +97,6 @@ fn verify(load: &IdempotentLoad, connection: &mut Connection, topic: &str, parti
         assert_eq!(offset, n as i64, "offsets of partition {partition}");
         assert_eq!(record, IdempotentLoad::record(partition, n), "partition {partition} at offset {offset}");
     }
-}
-
-fn seed() -> u64 {
-    let given = std::env::var("OTTLA_SEED").ok().map(|seed| seed.parse().expect("OTTLA_SEED must be a number"));
-    given.unwrap_or_else(|| SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as u64)
 }
 
 /// Waits for `time` without yielding the core, so that the process can be killed between any two of its instructions.

@@ -41,9 +41,9 @@ const SESSION_MS: u32 = 2000;
 #[test(long, needs_tools)]
 fn no_partition_has_two_owners_while_members_and_broker_crash() {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
-    let now = || SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-    let first = number("OTTLA_SEED").unwrap_or_else(now);
-    for seed in first..first + number("OTTLA_GROUP_RUNS").unwrap_or(RUNS) {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+    let first = number("OTTLA_SEED").unwrap_or(testkit::slice_or_full(1, now));
+    for seed in first..first + number("OTTLA_GROUP_RUNS").unwrap_or(testkit::slice_or_full(1, RUNS)) {
         let kind = KINDS[usize::try_from(seed).unwrap() % KINDS.len()];
         kind.require();
         eprintln!("seed {seed}, {kind:?}: OTTLA_SEED={seed} OTTLA_GROUP_RUNS=1 repeats the choices of this run");

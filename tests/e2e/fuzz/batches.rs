@@ -32,7 +32,7 @@ const TOPICS: [Topic; 7] = [
 
 #[test(long)]
 fn accepted_damaged_batches_can_be_read() {
-    let run = Run::new("batches", 8_000);
+    let run = Run::new("batches", testkit::slice_or_full(1_000, 8_000));
     let (mut taken, mut cases) = (0, run.each());
     while cases.len() > 0 {
         let scene = FuzzFixture::start();

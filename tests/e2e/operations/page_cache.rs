@@ -7,12 +7,12 @@ use bytes::Bytes;
 use harness::batch::{self, Identity, Record};
 use harness::connection::Connection;
 use harness::tools::output_of;
-use harness::{Broker, unique};
+use harness::{Broker, BrokerPlacement, unique};
 use kafka_protocol::messages::DescribeLogDirsRequest;
 use rustix::fs::{Advice, fadvise};
 use serde_json::Value;
 
-use super::http::{get, observed};
+use super::http::{address_in, get};
 use super::prometheus_format::Exposition;
 use crate::cli::ottla;
 
@@ -59,7 +59,11 @@ fn filled(connection: &mut Connection) -> String {
 
 #[test]
 fn cache_figures_follow_eviction_and_reads() {
-    let (broker, address) = observed(&[]);
+    // /tmp may be a tmpfs, whose pages can't be evicted.
+    let data = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let place = BrokerPlacement { log_dirs: vec![data.path().to_owned()], network: None };
+    let broker = Broker::own_at(place, &["--metrics", "127.0.0.1:0"]);
+    let address = address_in(&broker.stderr()).unwrap();
     let mut connection = Connection::open(&broker);
     let topic = filled(&mut connection);
     let scrape = || Partition { scraped: Exposition::parse(&get(&address, "/metrics").1), topic: &topic };

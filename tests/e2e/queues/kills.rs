@@ -22,8 +22,8 @@ use load::Load;
 use queue::{GROUP, Queue, QueuePartition};
 
 const NAME: &str = "share-groups";
-/// The number of killed nodes in CI: each role once for a moment, and once until another node has taken over.
-const IN_CI: usize = 6;
+/// The number of killed nodes in a full campaign: each role once for a moment, and once until another node has taken over.
+const KILLS: usize = 6;
 
 /// The settings with which locks, sessions, segments and the state's snapshots turn over within seconds.
 const SETTINGS: [&str; 13] = [
@@ -59,7 +59,7 @@ fn each_record_is_accepted_or_a_dead_letter_while_workers_leaders_and_coordinato
     let ledgers = tempfile::tempdir().unwrap();
     let mut load = Load::start(Queue::create(&nodes), ledgers.path(), seed);
     load.await_progress();
-    for round in 0..cycles(IN_CI) {
+    for round in 0..cycles(KILLS) {
         let victim = [Victim::Leader, Victim::GroupCoordinator, Victim::ShareCoordinator][round % 3];
         let partitions = &load.queue().partitions;
         let id = node_of(&nodes, victim, &partitions[random.index(partitions.len())]);

@@ -163,7 +163,9 @@ fn segments_beyond_the_size_limit_are_deleted() {
     let topic = unique("by-size");
     connection.create_topic_with(&topic, 1, &[("segment.bytes", "1048576"), ("retention.bytes", "2000000")]);
     (0..20).for_each(|offset| assert_eq!(connection.produce(&topic, 0, large_batch()), Ok(offset)));
-    let start = await_start(&mut connection, &topic, 12);
+    // A segment has two batches, and the last three segments are the fewest that reach the limit.
+    let start = await_start(&mut connection, &topic, 14);
+    assert_eq!(start, 14);
     assert_eq!(connection.fetch(&topic, 0, 0, 1 << 20).error, "OffsetOutOfRange");
     assert_eq!(connection.fetch(&topic, 0, start, 1 << 20).error, "None");
     assert_eventually!(

@@ -39,13 +39,13 @@ enum Victim {
     GroupCoordinator,
 }
 
-fn kill(mut nodes: Nodes, name: &str, in_ci: usize) {
+fn kill(mut nodes: Nodes, name: &str, in_full: usize) {
     use Victim::{Coordinator, GroupCoordinator, Leader, Library, Librdkafka};
     let seed = seed(name);
     let mut random = Random::new(seed);
     let mut load = Load::start(&nodes, seed);
     load.await_progress();
-    let (kills, has_others) = (cycles(in_ci), nodes.others(1).len() > 1);
+    let (kills, has_others) = (cycles(in_full), nodes.others(1).len() > 1);
     for round in 0..kills {
         let victim = [Library, Librdkafka, Leader, Coordinator, GroupCoordinator][random.below(5) as usize];
         let processor = [LIBRARY, LIBRDKAFKA][random.below(2) as usize];

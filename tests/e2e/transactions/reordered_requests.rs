@@ -65,7 +65,7 @@ fn transactions_are_whole_whatever_the_network_does_to_their_requests() {
     let number = |name: &str| std::env::var(name).ok().map(|number| number.parse::<u64>().expect("a number"));
     let (first, schedules) = match number("OTTLA_SEED") {
         Some(seed) => (seed, number("OTTLA_TRANSACTION_SCHEDULES").unwrap_or(1)),
-        None => (1, number("OTTLA_TRANSACTION_SCHEDULES").unwrap_or(SCHEDULES)),
+        None => (1, number("OTTLA_TRANSACTION_SCHEDULES").unwrap_or(testkit::slice_or_full(200, SCHEDULES))),
     };
     let partitions = format!("offsets.topic.num.partitions={OFFSETS_PARTITIONS}");
     let settings = ["--set", &partitions, "--set", "transaction.state.log.num.partitions=8"];

@@ -3,20 +3,23 @@
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use testkit::slice_or_full;
 use verdict::{Ledger, Options, Verdict, judge};
 
-/// Returns the number of faults in a campaign, such as kills or flipped bits: `OTTLA_CRASH_CYCLES`, or `in_ci` if that
-/// isn't set.
-pub fn cycles(in_ci: usize) -> usize {
+/// Returns the number of faults in a campaign, such as kills or flipped bits: `OTTLA_CRASH_CYCLES`, or else `full` in a
+/// full campaign, and a fifth of that in a slice.
+pub fn cycles(full: usize) -> usize {
     let given = std::env::var("OTTLA_CRASH_CYCLES").ok();
-    given.map_or(in_ci, |cycles| cycles.parse().expect("OTTLA_CRASH_CYCLES is a number"))
+    given
+        .map_or(slice_or_full(full.div_ceil(5), full), |cycles| cycles.parse().expect("OTTLA_CRASH_CYCLES is a number"))
 }
 
-/// Returns the seed for the random choices of this run, and prints it: `OTTLA_SEED`, or the current time if that isn't
-/// set.
+/// Returns the seed for the random choices of this run, and prints it: `OTTLA_SEED`, or else the current time
+/// in a full campaign, and 1 in a slice.
 pub fn seed(campaign: &str) -> u64 {
     let given = std::env::var("OTTLA_SEED").ok().map(|seed| seed.parse().expect("OTTLA_SEED is a number"));
-    let seed = given.unwrap_or_else(|| SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as u64);
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as u64;
+    let seed = given.unwrap_or(slice_or_full(1, now));
     eprintln!("{campaign}: seed {seed}: OTTLA_SEED={seed} repeats the choices of this run");
     seed
 }

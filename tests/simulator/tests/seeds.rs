@@ -15,6 +15,7 @@ use std::thread;
 use ottla_simulator::{
     Bug, Operation, ProtocolRule, SimulationReport, Violation, balance, operate, simulate, tier_records, with, without,
 };
+use testkit::slice_or_full;
 
 type Outcome = Result<SimulationReport, Violation>;
 
@@ -92,13 +93,8 @@ fn one_cluster_forks_and_undeletes_topics() {
 }
 
 #[test]
-fn a_few_tiered_partitions_survive_a_failing_store() {
-    campaign("a_few_tiered", 3, tier_records);
-}
-
-#[test(long, needs_optimized)]
 fn tiered_partitions_keep_their_records_and_leave_no_objects() {
-    campaign("leave_no_objects", 48, tier_records);
+    campaign("leave_no_objects", slice_or_full(3, 48), tier_records);
 }
 
 #[test(long)]
@@ -118,14 +114,14 @@ fn every_bug_planted_in_tiered_storage_is_found() {
     for_each(&bugs, |&bug| find(bug, 1, |seed| with(bug, || tier_records(seed)), tier_records));
 }
 
-#[test(long, needs_optimized)]
+#[test(long)]
 fn clusters_keep_their_promises_whatever_happens() {
-    campaign("promises", CLUSTERS, simulate);
+    campaign("promises", slice_or_full(4, CLUSTERS), simulate);
 }
 
-#[test(long, needs_optimized)]
+#[test(long)]
 fn clusters_follow_what_operators_do() {
-    campaign("operators", CLUSTERS, |seed| operate(seed, None));
+    campaign("operators", slice_or_full(4, CLUSTERS), |seed| operate(seed, None));
 }
 
 /// Longer campaigns have found these: a failed sync, a moved segment, and twice a high watermark above the log's end.
@@ -136,14 +132,14 @@ fn clusters_survive_rare_sequences_of_faults() {
     });
 }
 
-#[test(long, needs_optimized)]
+#[test(long)]
 fn clusters_balance_themselves_while_nodes_die() {
-    campaign("balance", 16, balance);
+    campaign("balance", slice_or_full(1, 16), balance);
 }
 
-#[test(long, needs_optimized)]
+#[test(long)]
 fn equal_seeds_give_equal_clusters() {
-    for seed in 1..5 {
+    for seed in 1..=slice_or_full(1, 4) {
         assert_eq!(simulate(seed), simulate(seed));
         assert_eq!(operate(seed, None), operate(seed, None));
     }

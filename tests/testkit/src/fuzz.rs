@@ -10,11 +10,11 @@ pub struct Run {
 }
 
 impl Run {
-    /// Creates a series of `in_ci` test cases from seed 1. The variables `OTTLA_FUZZ_CASES` and `OTTLA_SEED` change
+    /// Creates a series of `cases` test cases from seed 1. The variables `OTTLA_FUZZ_CASES` and `OTTLA_SEED` change
     /// both.
-    pub fn new(name: &'static str, in_ci: usize) -> Run {
+    pub fn new(name: &'static str, cases: usize) -> Run {
         let seed = given("OTTLA_SEED").unwrap_or(1);
-        let cases = given("OTTLA_FUZZ_CASES").map_or(in_ci, |cases| usize::try_from(cases).expect("64 bits"));
+        let cases = given("OTTLA_FUZZ_CASES").map_or(cases, |cases| usize::try_from(cases).expect("64 bits"));
         let run = Run { name, seed, cases };
         run.say();
         run

@@ -21,6 +21,8 @@
 //! - `OTTLA_SUITE` selects the tests that run: `quick`, which is the default, `extended` or `all`. A test whose whole
 //!   name is given as the filter runs in any case. The flags `--ignored` and `--include-ignored` stand for `extended`
 //!   and `all`.
+//! - `OTTLA_CAMPAIGNS=full` runs campaigns in full instead of their slices, and adds the tests that need an optimized
+//!   build to the extended ones. `tests/extended --full` sets it.
 //! - `--skip crate=NAME` leaves out all tests of the program with that crate name.
 //! - `CI=true` makes a test fail if it can't run.
 #![allow(
@@ -30,6 +32,7 @@
     reason = "the runner uses real files and clocks, and prints its report"
 )]
 
+mod campaign;
 mod counting_allocator;
 pub mod fuzz;
 mod random;
@@ -41,6 +44,7 @@ pub mod slow_line;
 mod test_process;
 mod wait;
 
+pub use campaign::{is_full_campaign, slice_or_full};
 pub use counting_allocator::{CountingAllocator, counted};
 #[doc(hidden)]
 pub use inventory::submit;

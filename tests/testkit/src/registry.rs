@@ -13,7 +13,7 @@ pub struct Test {
 inventory::collect!(Test);
 
 /// A reason why a test is an extended one.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Mark {
     /// A campaign, or a test with much data or long waits.
     Long,
@@ -21,7 +21,7 @@ pub enum Mark {
     NeedsRoot,
     /// A test that needs foreign clients or tools.
     NeedsTools,
-    /// A test that needs an optimized build.
+    /// A test that needs an optimized build, or is too slow without one.
     NeedsOptimized,
 }
 

@@ -6,7 +6,8 @@ use std::{env, thread};
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
 use parking_lot::Mutex;
 
-use crate::registry::Test;
+use crate::campaign::is_full_campaign;
+use crate::registry::{Mark, Test};
 use crate::test_process::{self, Outcome};
 
 /// The selected tests that could not run on this machine, each with its reason.
@@ -23,6 +24,8 @@ pub fn main() -> ExitCode {
     assert!(!tests.is_empty(), "no test is registered: the root file lacks `#[macro_use] extern crate testkit;`");
     // This lets `tests/extended` leave out the programs that it runs by other calls of cargo.
     tests.retain(|test| !arguments.skip.contains(&format!("crate={}", test.crate_name())));
+    // A long test that started last would leave the cores idle.
+    tests.sort_by_key(|test| !test.marks.contains(&Mark::Long));
     let suite = Suite::selected_by(&arguments);
     // With this flag the library would drop all tests, because none is ignored before it begins.
     arguments.ignored = false;
@@ -38,8 +41,8 @@ pub fn main() -> ExitCode {
 /// Returns the number of tests that run at the same time unless an argument gives it.
 fn default_threads() -> usize {
     let given = env::var("RUST_TEST_THREADS").ok().and_then(|threads| threads.parse().ok());
-    // Most tests wait for other processes, so two more than there are cores keep the cores busy.
-    given.unwrap_or_else(|| thread::available_parallelism().map_or(1, usize::from) + 2)
+    // Most tests wait for other processes most of the time, so it takes more tests than cores to keep the cores busy.
+    given.unwrap_or_else(|| thread::available_parallelism().map_or(1, usize::from) + 6)
 }
 
 /// The kinds of tests that run.
@@ -65,6 +68,9 @@ impl Suite {
     /// Returns the reason why `test` is no part of this suite; `None` if it is.
     fn excludes(self, test: &Test) -> Option<String> {
         match self {
+            Suite::Quick | Suite::Extended if test.marks.contains(&Mark::NeedsOptimized) && !is_full_campaign() => {
+                Some(format!("{}; tests/extended --full runs it", Mark::NeedsOptimized.text()))
+            }
             Suite::Quick if test.is_extended() => {
                 let marks: Vec<&str> = test.marks.iter().map(|mark| mark.text()).collect();
                 Some(format!("{}; tests/extended runs it", marks.join(", ")))

@@ -14,10 +14,6 @@ use crate::settings::Config;
 use crate::settings::topic::TopicConfig;
 use crate::sources::StartupConfigSources;
 
-const QUICK_CASES: usize = 3_000;
-const LONG_FILE_CASES: usize = 30_000;
-const LONG_TOPIC_CASES: usize = 200_000;
-
 /// Values at the limits of the types that keys have, and values of the keys with a syntax of their own.
 const VALUES: [&str; 32] = [
     "",
@@ -61,25 +57,7 @@ fn value(random: &mut Random, key: &ConfigKeyInfo) -> &'static str {
 
 #[test]
 fn damaged_configuration_files_are_used_or_refused() {
-    load_damaged_files(QUICK_CASES);
-}
-
-#[test(long)]
-fn many_damaged_configuration_files_are_used_or_refused() {
-    load_damaged_files(LONG_FILE_CASES);
-}
-
-#[test]
-fn odd_settings_of_topics_are_used_or_refused() {
-    check_odd_topic_configs(QUICK_CASES);
-}
-
-#[test(long)]
-fn many_odd_settings_of_topics_are_used_or_refused() {
-    check_odd_topic_configs(LONG_TOPIC_CASES);
-}
-
-fn load_damaged_files(cases: usize) {
+    let cases = testkit::slice_or_full(3_000, 30_000);
     let (run, keys) = (Run::new("configuration files", cases), keys::all().map(|key| key.info()).collect::<Vec<_>>());
     let mut used = 0;
     for mut case in run.each() {
@@ -106,8 +84,9 @@ fn load_damaged_files(cases: usize) {
     assert!(run.cases() < 1_000 || (run.cases() / 10..run.cases()).contains(&used), "{used} files were used");
 }
 
-fn check_odd_topic_configs(cases: usize) {
-    let run = Run::new("settings of topics", cases);
+#[test]
+fn odd_settings_of_topics_are_used_or_refused() {
+    let run = Run::new("settings of topics", testkit::slice_or_full(3_000, 200_000));
     let mut used = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);

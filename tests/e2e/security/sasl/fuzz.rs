@@ -28,7 +28,7 @@ const WHO: i32 = 77_777;
 
 #[test(long)]
 fn damaged_logins_let_nobody_in_and_disturb_nobody() {
-    let run = Run::new("logins", 6_000);
+    let run = Run::new("logins", testkit::slice_or_full(600, 6_000));
     let mut scene = SaslFixture::start(&[], &[]);
     let logins = Credentials::new(&scene);
     let neighbour = WellBehavedClient::start(&scene);

@@ -9,9 +9,6 @@ use super::*;
 use crate::authorizer::{AuthorizationDecision, Authorizer, AuthorizerSettings};
 use crate::principal::Principal;
 
-/// The number of random sets of ACLs. Each gets a few questions. `tests/extended` runs the optimized build.
-const SETS: usize = if cfg!(debug_assertions) { 10_000 } else { 100_000 };
-
 const NAMES: [&str; 12] = ["*", "a", "ab", "abc", "abd", "b", "ba", "é", "éa", "è", "hardcode", "ha"];
 const PRINCIPALS: [&str; 4] = ["User:*", "User:a", "User:b", "Group:a"];
 const HOSTS: [&str; 6] = ["*", "10.0.0.1", "10.0.0.2", "10.0.0.0/8", "::1", "localhost"];
@@ -94,7 +91,7 @@ fn naive_any(acls: &[Arc<Acl>], allows: bool, client: &Client<'_>, operation: Op
 fn decisions_are_those_of_an_evaluator_that_looks_at_every_rule() {
     let mut random = Random::new(1);
     let (mut allowed, mut questions) = (0, 0);
-    for _ in 0..SETS {
+    for _ in 0..testkit::slice_or_full(10_000, 100_000) {
         let acls: Vec<_> = (0..random.index(12)).map(|_| Arc::new(random_acl(&mut random))).collect();
         let allows = random.below(4) == 0;
         let settings = AuthorizerSettings { allows_everyone_without_acl: allows, ..AuthorizerSettings::default() };

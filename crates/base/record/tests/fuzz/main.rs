@@ -27,7 +27,7 @@ fn main() -> std::process::ExitCode {
 
 #[test(long)]
 fn mutated_batches_are_accepted_or_rejected() {
-    let run = Run::new("batch", 80_000);
+    let run = Run::new("batch", testkit::slice_or_full(4_000, 80_000));
     let (mut taken, mut decompressed) = (0, 0);
     for mut case in run.each() {
         let mut random = Random::new(case.seed);

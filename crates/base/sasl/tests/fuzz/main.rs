@@ -19,8 +19,6 @@ use testkit::Random;
 use testkit::fuzz::{Run, mutate};
 use testkit::sasl_messages::{self, MECHANISMS};
 
-/// The factor by which a run is shorter without optimization. `tests/extended` runs all cases.
-const SHORTER: usize = if cfg!(debug_assertions) { 10 } else { 1 };
 const NOW_MS: i64 = 1_800_000_000_000;
 const CLOCK_SKEW_S: i64 = 30;
 const PASSWORD: &str = "hunter2";
@@ -120,7 +118,7 @@ fn server(mechanism: &str) -> Server {
 
 #[test]
 fn damaged_messages_let_in_only_their_owner() {
-    let run = Run::new("messages of logins", 60_000 / SHORTER);
+    let run = Run::new("messages of logins", testkit::slice_or_full(6_000, 60_000));
     let (provider, stranger) = (TestIdentityProvider::new(), TestIdentityProvider::new());
     let (test_server, tokens) = (TestServer::new(&provider), [provider.token("EdDSA"), stranger.token("EdDSA")]);
     let mut let_in = 0;
@@ -163,7 +161,7 @@ fn damaged_messages_let_in_only_their_owner() {
 /// The token is signed after the damage, so that its content is read.
 #[test]
 fn damaged_tokens_are_accepted_only_for_their_claims() {
-    let run = Run::new("tokens", 12_000 / SHORTER);
+    let run = Run::new("tokens", testkit::slice_or_full(1_200, 12_000));
     let provider = TestIdentityProvider::new();
     let test_server = TestServer::new(&provider);
     let mut accepted = 0;
@@ -208,7 +206,7 @@ fn damaged_keys(random: &mut Random, provider: &TestIdentityProvider) -> Vec<u8>
 
 #[test]
 fn damaged_keys_accept_no_token_of_a_stranger() {
-    let run = Run::new("keys", 4_000 / SHORTER);
+    let run = Run::new("keys", testkit::slice_or_full(400, 4_000));
     let (provider, stranger) = (TestIdentityProvider::new(), TestIdentityProvider::new());
     let (mut test_server, token) = (TestServer::new(&provider), provider.token("EdDSA"));
     let foreign = ["EdDSA", "ES256", "RS256", "PS512", "none"].map(|algorithm| stranger.token(algorithm));
@@ -228,7 +226,7 @@ fn damaged_keys_accept_no_token_of_a_stranger() {
 /// one.
 #[test]
 fn clients_trust_no_damaged_server() {
-    let run = Run::new("messages of servers", 1_000 / SHORTER);
+    let run = Run::new("messages of servers", testkit::slice_or_full(100, 1_000));
     let (hash, password) = (ScramHash::Sha256, Password::new(PASSWORD));
     let account = ScramAccount::new(ScramCredential::new(hash, &password, 4096, [7; SALT_RANDOM_LEN]));
     let test_server =
@@ -264,7 +262,7 @@ fn damaged_login_configurations_are_read_or_refused() {
     const JAAS: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required // a comment\n username=\"admin\" \
                         password='hunter2' user_alice=hunter2 /* another one */ user_bob=\"hun\\164er2\";";
     const ADDITION: &str = "SCRAM-SHA-512=[name=alice,password=\"hunter2\",iterations=8192,salt=c2FsdA==]";
-    let run = Run::new("login configurations", 60_000 / SHORTER);
+    let run = Run::new("login configurations", testkit::slice_or_full(6_000, 60_000));
     let mut read = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);

@@ -11,8 +11,6 @@ use testkit::Random;
 use testkit::fuzz::{Run, mutate};
 use tls::{ClientAuth, PrincipalMapper, Secret, Server, Settings};
 
-/// The factor by which a run is shorter without optimization. `tests/extended` runs all cases.
-const SHORTER: usize = if cfg!(debug_assertions) { 40 } else { 1 };
 const NOW_MS: i64 = 1_800_000_000_000;
 /// The password of all stores, except for the private key in the JKS store.
 const PASSWORD: &str = "secret-word";
@@ -44,7 +42,7 @@ const RULES: [&str; 6] = [
 
 #[test]
 fn damaged_stores_are_used_or_refused() {
-    let run = Run::new("store", 4_000 / SHORTER);
+    let run = Run::new("store", testkit::slice_or_full(100, 4_000));
     let disk = Disk::sim(SimDisk::new());
     let file = Path::new("/store");
     let mut used = 0;
@@ -78,7 +76,7 @@ fn damaged_stores_are_used_or_refused() {
 
 #[test]
 fn damaged_rules_are_applied_or_refused() {
-    let run = Run::new("rules", 10_000 / SHORTER);
+    let run = Run::new("rules", testkit::slice_or_full(250, 10_000));
     let mut applied = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);

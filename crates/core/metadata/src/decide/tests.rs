@@ -222,7 +222,7 @@ fn directory(broker: i32, nth: u8) -> Uuid {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 3_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(300, 3_000)))]
     #[test(long)]
     fn no_sequence_of_requests_breaks_the_metadata(
         has_elr: bool,

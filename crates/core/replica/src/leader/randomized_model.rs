@@ -53,14 +53,14 @@ fn run(seed: u64, broken: Option<SafetyRule>) -> Result<usize, SafetyViolation> 
 
 #[test(long)]
 fn no_committed_record_is_lost_and_all_replicas_recover() {
-    let mut committed = 0;
-    for seed in 0..5_000 {
+    let (mut committed, seeds) = (0, testkit::slice_or_full(200, 5_000));
+    for seed in 0..seeds {
         committed += run(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
     }
-    assert!(committed > 5_000 * 10, "the partitions are too idle to test anything: {committed} records");
+    assert!(committed as u64 > seeds * 10, "the partitions are too idle to test anything: {committed} records");
 }
 
-#[test(long)]
+#[test(long, needs_optimized)]
 fn every_rule_is_needed() {
     for (rule, known) in RULES {
         // After a change of the model, others may notice.

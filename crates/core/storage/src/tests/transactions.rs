@@ -131,7 +131,7 @@ impl TransactionModel {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(60))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(10, 60)))]
 
     #[test(long)]
     fn consumers_get_committed_records_only(actions in prop::collection::vec(action(), 1..80), flushed in 0..80_usize) {

@@ -60,7 +60,7 @@ fn any_damage() -> impl Strategy<Value = Vec<(Index, u8)>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(5_000))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(500, 5_000)))]
 
     #[test(long)]
     fn the_fast_check_changes_no_result(

@@ -71,7 +71,7 @@ fn memory_does_not_grow_with_the_records() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(30, 300)))]
 
     #[test(long)]
     fn compressed_records_get_the_same_checks(

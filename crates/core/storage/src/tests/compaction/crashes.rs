@@ -299,7 +299,8 @@ fn campaign(seed: u64) -> Result<usize, String> {
 
 #[test(long)]
 fn no_crash_of_a_compaction_loses_a_key_or_brings_one_back() {
-    let wanted = std::env::var("OTTLA_COMPACTION_STATES").ok().and_then(|count| count.parse().ok()).unwrap_or(200_000);
+    let wanted = std::env::var("OTTLA_COMPACTION_STATES").ok().and_then(|count| count.parse().ok());
+    let wanted = wanted.unwrap_or(testkit::slice_or_full(5_000, 200_000));
     let (mut visited, mut seed) = (0, 0);
     while visited < wanted {
         visited += campaign(seed).unwrap_or_else(|wrong| panic!("{wrong}"));

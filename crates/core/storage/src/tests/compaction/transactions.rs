@@ -151,7 +151,7 @@ fn assert_keys_differ(reader: &LogReader, end: Offset) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(30, 300)))]
 
     #[test(long)]
     fn consumers_get_the_last_committed_record_of_each_key(actions in prop::collection::vec(action(), 1..120)) {
@@ -187,7 +187,7 @@ fn check_crashes(sim: &SimDisk, model: &TransactionModel) -> Result<(), TestCase
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(24))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(3, 24)))]
 
     #[test(long)]
     fn no_crash_of_a_compaction_changes_what_is_committed(actions in prop::collection::vec(action(), 20..70)) {

@@ -332,7 +332,7 @@ fn campaign(seed: u64) -> Result<usize, String> {
 
 #[test(long)]
 fn no_crash_loses_anything_promised() {
-    let (wanted, mut visited, mut seed) = (states_wanted(200_000), 0, 0);
+    let (wanted, mut visited, mut seed) = (states_wanted(testkit::slice_or_full(5_000, 200_000)), 0, 0);
     while visited < wanted {
         visited += campaign(seed).unwrap();
         seed += 1;

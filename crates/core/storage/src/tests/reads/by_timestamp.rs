@@ -172,7 +172,8 @@ fn check_offsets(reader: &LogReader, log: &[ExpectedBatch]) -> Result<u64, TestC
 #[test(long)]
 fn every_look_up_is_the_brute_one() {
     let look_ups = std::cell::Cell::new(0);
-    let mut runner = TestRunner::new(ProptestConfig { source_file: Some(file!()), ..ProptestConfig::with_cases(500) });
+    let cases = ProptestConfig::with_cases(testkit::slice_or_full(50, 500));
+    let mut runner = TestRunner::new(ProptestConfig { source_file: Some(file!()), ..cases });
     let run = |case: Case| run(&case).map(|count| look_ups.set(look_ups.get() + count));
     runner.run(&case(), run).unwrap();
     assert!(look_ups.get() >= LOOK_UPS_MIN, "only {} look-ups", look_ups.get());

@@ -359,7 +359,7 @@ fn segments(node: &TestReplica) -> Vec<(std::path::PathBuf, Vec<u8>)> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(400))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(40, 400)))]
 
     #[test(long)]
     fn a_follower_ends_up_with_the_segments_and_the_state_of_its_leader(events in vec(any_event(), 1..60)) {

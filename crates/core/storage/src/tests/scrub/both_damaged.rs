@@ -383,7 +383,7 @@ fn a_needless_commit_marker_does_not_take_the_offset_of_an_abort_that_only_the_f
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases.max(200)))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(25, ProptestConfig::default().cases.max(200))))]
 
     #[test(long)]
     fn any_batches_may_be_lost(

@@ -147,7 +147,7 @@ pub(super) fn table(reader: &LogReader) -> BTreeMap<String, String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases.max(1_000)))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(50, ProptestConfig::default().cases.max(1_000))))]
 
     #[test(long)]
     fn a_repair_changes_no_key(actions in prop::collection::vec(action(), 1..150)) {

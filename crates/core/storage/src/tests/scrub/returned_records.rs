@@ -255,7 +255,7 @@ fn actions(len: usize, compacts: bool) -> impl Strategy<Value = Vec<Action>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases.max(200)))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(25, ProptestConfig::default().cases.max(200))))]
 
     #[test(long)]
     fn any_records_may_come_back(

@@ -178,7 +178,7 @@ fn a_transaction_stays_ended_if_its_records_are_deleted_and_its_marker_is_lost()
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(12))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(2, 12)))]
 
     #[test(long)]
     fn any_batches_may_come_back(actions in prop::collection::vec(action(), 20..50), start in 0..12_i64, len in 1..8_i64) {
