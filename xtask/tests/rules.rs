@@ -21,6 +21,7 @@ fn the_workspace_keeps_all_rules() {
         ("public types have doc comments", xtask::item_docs),
         ("a doc comment begins with a noun or a verb", xtask::wording),
         ("comments and documents are at most 120 columns wide", xtask::line_widths),
+        ("a cell of a table has at most 40 words", xtask::table_cells),
         ("links and paths in documents exist", xtask::links),
         ("only host and net have unsafe code, each time with its reason", xtask::unsafe_code),
         ("no test is skipped or sleeps, and no library code unwraps", xtask::banned),

@@ -1,4 +1,4 @@
-//! The one way to delete (ADR 34). `docs/reference/deletion.md` lists all places that use it.
+//! The one way to delete (ADR 34). `docs/reference/deletion.md` lists all reasons for a deletion.
 //!
 //! Whoever deletes names a [`Reason`]. [`delete_file`] and [`delete_dir`] remove only what has the name of a file that
 //! Ottla or Apache Kafka writes into that [`DirKind`]. Everything else stays, and is named in the node's log. Records

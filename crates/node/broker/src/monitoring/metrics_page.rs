@@ -148,7 +148,7 @@ fn process(text: &mut PrometheusText) {
         text.single("process_max_fds", Gauge, "Largest number of file descriptors that the process may open.", max);
     }
     let help = "The fields of /proc/self/io (KIP-1291). rchar and wchar are the bytes that system calls read and wrote, \
-                read_bytes and write_bytes those that the disk read and wrote. Bytes sent by sendfile that are not in read_bytes \
+                read_bytes and write_bytes those of the disk. Bytes sent by sendfile that are not in read_bytes \
                 came from the page cache.";
     text.metric("ottla_process_io_total", Counter, help);
     system::process_io().iter().for_each(|(field, value)| text.series(&[("field", field)], value));
