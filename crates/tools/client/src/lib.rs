@@ -93,6 +93,8 @@ pub use admin::{
 pub use admin::{CopiedPartition, CopiedTopic, DeletedTopic, KeptReplicas, TopicCopy};
 pub use admin::{HistoryStep, Latencies, NodeHistory, Standstill, TopicThroughput};
 pub use admin::{RefusedAttempt, RefusedAttempts, RefusedStep};
+#[doc(hidden)]
+pub use boxed_future::BoxedFuture;
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;
 pub use consumer::{BatchReader, BatchReaderConfig, BatchRequest, BatchSpan, PartitionBatches};

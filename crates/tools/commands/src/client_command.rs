@@ -59,30 +59,28 @@ impl ClientCommand {
         output: OutputFormat,
         recover: RecoverQuorum,
     ) -> Pin<Box<dyn Future<Output = Result<(), CommandError>> + '_>> {
-        Box::pin(async move {
-            match self {
-                ClientCommand::Topic(command) => topic::run(command, connect, output).await,
-                ClientCommand::Produce(args) => produce::run(args, connect, output).await,
-                ClientCommand::Consume(args) => consume::run(args, connect, output).await,
-                ClientCommand::Group(command) => group::run(command, connect, output).await,
-                ClientCommand::Schema(command) => schema::run(command, connect, output).await,
-                ClientCommand::Txn(command) => txn::run(command, connect, output).await,
-                ClientCommand::Tier(command) => tier::run(command, connect, output).await,
-                ClientCommand::Cluster(args) => cluster::run(args, connect, output, recover).await,
-                ClientCommand::Events(args) => events::run(args, connect, output).await,
-                ClientCommand::Clients(args) => clients::run(args, connect, output).await,
-                ClientCommand::Top(args) => top::run(args, connect, output).await,
-                ClientCommand::Config(command) => config::run(command, connect, output).await,
-                ClientCommand::Acl(command) => acl::run(command, connect, output).await,
-                ClientCommand::Quota(command) => quota::run(command, connect, output).await,
-                ClientCommand::User(command) => user::run(command, connect, output).await,
-                ClientCommand::Apply(args) => apply::run(args, connect, output).await,
-                ClientCommand::Export(args) => export::run(args, connect, output).await,
-                ClientCommand::Profile(command) => profile::run(command, connect, output),
-                ClientCommand::Backup(args) => backup_command::run(args, connect, output).await,
-                ClientCommand::Restore(args) => restore_command::run(args, connect, output).await,
-                ClientCommand::Link(command) => link::run(command, connect, output).await,
-            }
-        })
+        match self {
+            ClientCommand::Topic(command) => Box::pin(topic::run(command, connect, output)),
+            ClientCommand::Produce(args) => Box::pin(produce::run(args, connect, output)),
+            ClientCommand::Consume(args) => Box::pin(consume::run(args, connect, output)),
+            ClientCommand::Group(command) => Box::pin(group::run(command, connect, output)),
+            ClientCommand::Schema(command) => Box::pin(schema::run(command, connect, output)),
+            ClientCommand::Txn(command) => Box::pin(txn::run(command, connect, output)),
+            ClientCommand::Tier(command) => Box::pin(tier::run(command, connect, output)),
+            ClientCommand::Cluster(args) => Box::pin(cluster::run(args, connect, output, recover)),
+            ClientCommand::Events(args) => Box::pin(events::run(args, connect, output)),
+            ClientCommand::Clients(args) => Box::pin(clients::run(args, connect, output)),
+            ClientCommand::Top(args) => Box::pin(top::run(args, connect, output)),
+            ClientCommand::Config(command) => Box::pin(config::run(command, connect, output)),
+            ClientCommand::Acl(command) => Box::pin(acl::run(command, connect, output)),
+            ClientCommand::Quota(command) => Box::pin(quota::run(command, connect, output)),
+            ClientCommand::User(command) => Box::pin(user::run(command, connect, output)),
+            ClientCommand::Apply(args) => Box::pin(apply::run(args, connect, output)),
+            ClientCommand::Export(args) => Box::pin(export::run(args, connect, output)),
+            ClientCommand::Profile(command) => Box::pin(async move { profile::run(command, connect, output) }),
+            ClientCommand::Backup(args) => Box::pin(backup_command::run(args, connect, output)),
+            ClientCommand::Restore(args) => Box::pin(restore_command::run(args, connect, output)),
+            ClientCommand::Link(command) => Box::pin(link::run(command, connect, output)),
+        }
     }
 }

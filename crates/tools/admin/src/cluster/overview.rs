@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use client::{Address, BrokerId, Partition, RequestError, Topic};
+use client::{Address, BoxedFuture, BrokerId, Partition, RequestError, Topic};
 
 use super::disks::{self, NodeDisks};
 use super::feature_levels::ClusterFeatures;
@@ -74,7 +74,11 @@ impl PartitionHealthCounts {
 
 impl ClusterOverview {
     /// Asks the cluster for its topics and disks. Without a quorum, asks only what one node knows by itself.
-    pub async fn load(survey: &ClusterStatus) -> Result<ClusterOverview, RequestError> {
+    pub fn load(survey: &ClusterStatus) -> BoxedFuture<'_, Result<ClusterOverview, RequestError>> {
+        Box::pin(ClusterOverview::ask(survey))
+    }
+
+    async fn ask(survey: &ClusterStatus) -> Result<ClusterOverview, RequestError> {
         let (admin, status, outage) = (&survey.admin, survey.description.status.as_ref(), survey.outage());
         let is_waiting = outage.is_some() && status.is_some_and(|status| status.is_starting);
         let mut topics = if is_waiting { Vec::new() } else { admin.list_topics().await? };

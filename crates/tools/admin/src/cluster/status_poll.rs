@@ -7,8 +7,8 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use client::{
-    Address, Admin, BrokerId, CallError, Client, ConnectError, ErrorCode, NodeDescription, Quorum, Refusal,
-    RequestError,
+    Address, Admin, BoxedFuture, BrokerId, CallError, Client, ConnectError, ErrorCode, NodeDescription, Quorum,
+    Refusal, RequestError,
 };
 use tokio::sync::mpsc::{self, Sender};
 use tokio::task::JoinSet;
@@ -50,8 +50,8 @@ pub enum QuorumState {
 impl ClusterStatus {
     /// Asks the nodes until the state of the quorum is known, and each has the metadata that any had at first. Fails
     /// if no bootstrap address leads to a node.
-    pub async fn take(client: &Client) -> Result<ClusterStatus, RequestError> {
-        ClusterStatus::take_with(client, Vec::new()).await
+    pub fn take(client: &Client) -> BoxedFuture<'_, Result<ClusterStatus, RequestError>> {
+        Box::pin(ClusterStatus::take_with(client, Vec::new()))
     }
 
     /// Takes the status, but waits only briefly for the nodes that `were_silent`.

@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use client::{
-    Client, Compression, ConfigResource, Consumer, ConsumerConfig, ErrorCode, Header, Isolation, Offset,
+    BoxedFuture, Client, Compression, ConfigResource, Consumer, ConsumerConfig, ErrorCode, Header, Isolation, Offset,
     ProducerConfig, ProducerRecord, Reset, SendError, Start, Timestamp, TopicPartition, Transaction, TransactionConfig,
     TransactionalProducer,
 };
@@ -66,26 +66,36 @@ impl Redrive {
     ///
     /// # Errors
     /// There is no such topic, or a request has failed.
-    pub async fn plan(client: &Client, queue: &str, topic: Option<&str>) -> Result<Redrive, RedriveError> {
-        Redrive::new(client, queue, topic).await?.with_progress().await
+    pub fn plan<'a>(
+        client: &'a Client,
+        queue: &'a str,
+        topic: Option<&'a str>,
+    ) -> BoxedFuture<'a, Result<Redrive, RedriveError>> {
+        Box::pin(async move { Redrive::new(client, queue, topic).await?.with_progress().await })
     }
 
     /// Begins a pass that sends the jobs, and stops any other such pass for `queue`.
     ///
     /// # Errors
     /// Fails if [`Redrive::plan`] would fail, or if the user may not write transactions.
-    pub async fn start(client: &Client, queue: &str, topic: Option<&str>) -> Result<Redrive, RedriveError> {
-        let mut redrive = Redrive::new(client, queue, topic).await?;
-        // A job may have fitted into its topic only because it was compressed. All clients read gzip.
-        let producer = ProducerConfig {
-            compression: Compression::Gzip,
-            sends_oversized_records: true,
-            ..ProducerConfig::default()
-        };
-        let config = TransactionConfig { producer, ..TransactionConfig::default() };
-        // Before the progress is read, so that no other redrive sends anything afterwards.
-        redrive.producer = Some(client.transactional_producer(&redrive.name(), config).await?);
-        redrive.with_progress().await
+    pub fn start<'a>(
+        client: &'a Client,
+        queue: &'a str,
+        topic: Option<&'a str>,
+    ) -> BoxedFuture<'a, Result<Redrive, RedriveError>> {
+        Box::pin(async move {
+            let mut redrive = Redrive::new(client, queue, topic).await?;
+            // A job may have fitted into its topic only because it was compressed. All clients read gzip.
+            let producer = ProducerConfig {
+                compression: Compression::Gzip,
+                sends_oversized_records: true,
+                ..ProducerConfig::default()
+            };
+            let config = TransactionConfig { producer, ..TransactionConfig::default() };
+            // Before the progress is read, so that no other redrive sends anything afterwards.
+            redrive.producer = Some(client.transactional_producer(&redrive.name(), config).await?);
+            redrive.with_progress().await
+        })
     }
 
     /// Leaves out `letters`, such as one whose job the topic refuses.
@@ -103,18 +113,20 @@ impl Redrive {
     ///
     /// # Errors
     /// A request has failed, a job was refused, or another redrive has begun. Some jobs of the round may be stored.
-    pub async fn next_round(&mut self) -> Result<Option<Vec<HandledLetter>>, RedriveError> {
-        let Some(mut progress) = self.partitions.pop_front() else { return Ok(None) };
-        let round = self.read_round(&mut progress).await?;
-        self.send(&round.letters, &mut progress).await?;
-        progress.unread.start = round.end;
-        if self.producer.is_some() {
-            progress.store(&self.client.admin()).await?;
-        }
-        if !progress.unread.is_empty() {
-            self.partitions.push_front(progress);
-        }
-        Ok(Some(round.letters.into_iter().map(|(letter, _)| letter).collect()))
+    pub fn next_round(&mut self) -> BoxedFuture<'_, Result<Option<Vec<HandledLetter>>, RedriveError>> {
+        Box::pin(async move {
+            let Some(mut progress) = self.partitions.pop_front() else { return Ok(None) };
+            let round = self.read_round(&mut progress).await?;
+            self.send(&round.letters, &mut progress).await?;
+            progress.unread.start = round.end;
+            if self.producer.is_some() {
+                progress.store(&self.client.admin()).await?;
+            }
+            if !progress.unread.is_empty() {
+                self.partitions.push_front(progress);
+            }
+            Ok(Some(round.letters.into_iter().map(|(letter, _)| letter).collect()))
+        })
     }
 
     /// Returns whether the letter `id` was there when this pass began, and no finished redrive has handled it.
@@ -126,27 +138,30 @@ impl Redrive {
     ///
     /// # Errors
     /// No such letter waits, its job is gone, or a round would have failed.
-    pub async fn only(&mut self, id: LetterId) -> Result<HandledLetter, RedriveError> {
-        let found =
-            self.partitions.drain(..).find(|of| of.partition.partition == id.partition && of.is_waiting(id.offset));
-        let mut progress = found.ok_or(RedriveError::NotWaiting(id))?;
-        if progress.sent_alone.range(progress.unread.start..).count() >= LISTED_MAX && id.offset > progress.unread.start
-        {
-            return Err(RedriveError::TooManyAlone);
-        }
-        self.letters.assign(&self.topic, Some(&[id.partition]), Start::Offset(id.offset)).await?;
-        let letter = self.letters.next().await?.and_then(|record| Letter::read(record, &self.queue));
-        let letter = letter.filter(|letter| letter.id == id).ok_or(RedriveError::NotWaiting(id))?;
-        let decided = self.decide(letter, &mut progress).await?.ok_or(RedriveError::NotWaiting(id))?;
-        if decided.1.is_none() {
-            return Err(RedriveError::Gone(id, decided.0.source));
-        }
-        self.send(std::slice::from_ref(&decided), &mut progress).await?;
-        if self.producer.is_some() {
-            progress.finish_alone(id.offset);
-            progress.store(&self.client.admin()).await?;
-        }
-        Ok(decided.0)
+    pub fn only(&mut self, id: LetterId) -> BoxedFuture<'_, Result<HandledLetter, RedriveError>> {
+        Box::pin(async move {
+            let found =
+                self.partitions.drain(..).find(|of| of.partition.partition == id.partition && of.is_waiting(id.offset));
+            let mut progress = found.ok_or(RedriveError::NotWaiting(id))?;
+            if progress.sent_alone.range(progress.unread.start..).count() >= LISTED_MAX
+                && id.offset > progress.unread.start
+            {
+                return Err(RedriveError::TooManyAlone);
+            }
+            self.letters.assign(&self.topic, Some(&[id.partition]), Start::Offset(id.offset)).await?;
+            let letter = self.letters.next().await?.and_then(|record| Letter::read(record, &self.queue));
+            let letter = letter.filter(|letter| letter.id == id).ok_or(RedriveError::NotWaiting(id))?;
+            let decided = self.decide(letter, &mut progress).await?.ok_or(RedriveError::NotWaiting(id))?;
+            if decided.1.is_none() {
+                return Err(RedriveError::Gone(id, decided.0.source));
+            }
+            self.send(std::slice::from_ref(&decided), &mut progress).await?;
+            if self.producer.is_some() {
+                progress.finish_alone(id.offset);
+                progress.store(&self.client.admin()).await?;
+            }
+            Ok(decided.0)
+        })
     }
 
     /// Sends the jobs of `letters` in one transaction, unless this pass is only a plan.

@@ -14,8 +14,8 @@ use std::time::Duration;
 
 use client::links::MIRROR;
 use client::{
-    Admin, BatchReaderConfig, Client, Delivered, ErrorCode, Header, Isolation, OffsetSpec, Operation, Producer,
-    ProducerRecord, Refusal, RequestError, SendError, Topic, TopicConfig,
+    Admin, BatchReaderConfig, BoxedFuture, Client, Delivered, ErrorCode, Header, Isolation, OffsetSpec, Operation,
+    Producer, ProducerRecord, Refusal, RequestError, SendError, Topic, TopicConfig,
 };
 
 use crate::schemas::{Registry, Side};
@@ -49,29 +49,31 @@ impl KeyDeletion {
     ///
     /// # Errors
     /// Tombstones can't delete from the topic, or a part of it can't be searched.
-    pub async fn plan(
-        client: &Client,
-        registry: &Registry,
-        topic: &str,
-        keys: &[WantedKey],
-    ) -> Result<KeyDeletion, KeyDeletionError> {
-        let (admin, mut reader) = (client.admin(), client.batch_reader(topic, READER).await?);
-        let topic = reader.topic().clone();
-        check_access(&admin, &topic).await?;
-        let configs = visible_configs(&admin, &topic.name).await?;
-        let configs = configs.as_deref().map(TopicConfigs);
-        configs.map_or(Ok(()), |configs| check_configs(&topic.name, configs))?;
-        let found = search::find(&mut reader, registry, keys).await?;
-        key_types::check(registry, keys, &found).await?;
-        let matched: BTreeSet<usize> = found.iter().flat_map(|stored| &stored.matches).copied().collect();
-        let missing = keys.iter().enumerate().filter(|(index, _)| !matched.contains(index));
-        let missing = missing.map(|(_, key)| key.clone()).collect();
-        let mut plan = KeyDeletion { topic, found, missing, notes: Vec::new() };
-        if plan.live().next().is_some() {
-            plan.notes = plan.open_transactions(client).await?;
-            plan.notes.push(compaction_note(configs));
-        }
-        Ok(plan)
+    pub fn plan<'a>(
+        client: &'a Client,
+        registry: &'a Registry,
+        topic: &'a str,
+        keys: &'a [WantedKey],
+    ) -> BoxedFuture<'a, Result<KeyDeletion, KeyDeletionError>> {
+        Box::pin(async move {
+            let (admin, mut reader) = (client.admin(), client.batch_reader(topic, READER).await?);
+            let topic = reader.topic().clone();
+            check_access(&admin, &topic).await?;
+            let configs = visible_configs(&admin, &topic.name).await?;
+            let configs = configs.as_deref().map(TopicConfigs);
+            configs.map_or(Ok(()), |configs| check_configs(&topic.name, configs))?;
+            let found = search::find(&mut reader, registry, keys).await?;
+            key_types::check(registry, keys, &found).await?;
+            let matched: BTreeSet<usize> = found.iter().flat_map(|stored| &stored.matches).copied().collect();
+            let missing = keys.iter().enumerate().filter(|(index, _)| !matched.contains(index));
+            let missing = missing.map(|(_, key)| key.clone()).collect();
+            let mut plan = KeyDeletion { topic, found, missing, notes: Vec::new() };
+            if plan.live().next().is_some() {
+                plan.notes = plan.open_transactions(client).await?;
+                plan.notes.push(compaction_note(configs));
+            }
+            Ok(plan)
+        })
     }
 
     /// Returns the stored keys that need a tombstone.

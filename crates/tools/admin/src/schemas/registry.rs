@@ -1,9 +1,8 @@
 //! [`Registry`]: the requests of Confluent's API, to the cluster's own registry or to another one.
 
 use std::collections::HashSet;
-use std::pin::Pin;
 
-use client::{Client, RegistryResponse};
+use client::{BoxedFuture, Client, RegistryResponse};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use schema::{REFERENCES_MAX, Schema, SchemaId, Source, TOTAL_BYTES_MAX};
 use serde_json::{Value, json};
@@ -45,7 +44,7 @@ pub struct Setting {
 }
 
 /// A future whose type doesn't grow into the futures of its callers.
-type Pending<'a, T> = Pin<Box<dyn Future<Output = Result<T, RegistryError>> + Send + 'a>>;
+type Pending<'a, T> = BoxedFuture<'a, Result<T, RegistryError>>;
 
 impl Registry {
     /// Returns `remote`, or without one the registry of the cluster of `client`.

@@ -14,6 +14,7 @@ use wire::messages::incremental_alter_configs::{
 use wire::messages::list_config_resources::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 
 use super::Admin;
+use crate::boxed_future::BoxedFuture;
 use crate::{CallError, ConnectError, Outcomes, Refusal, RequestError};
 
 const SET: i8 = 0;
@@ -154,20 +155,28 @@ impl Admin {
     ///
     /// # Errors
     /// The resource does not exist, or a broker did not respond.
-    pub async fn describe_configs(&self, resource: &ConfigResource) -> Result<Vec<Config>, RequestError> {
-        let name = resource.name();
-        let asked =
-            DescribeConfigsResource { resource_type: resource.code(), resource_name: &name, configuration_keys: None };
-        let request = DescribeConfigsRequest { resources: vec![asked].into(), ..DescribeConfigsRequest::default() };
-        let frame = self.connection_for(resource).await?.call(&request).await?;
-        let response = frame.read::<DescribeConfigsResponse<'_>>()?;
-        let mut configs = Vec::new();
-        for result in response.results.iter() {
-            Refusal::check_with(result.error_code, words(result.error_message), || resource.to_string())?;
-            configs.extend(result.configs.iter().map(|config| Config::from_wire(&config)));
-        }
-        configs.sort_unstable_by(|a, b| a.key.cmp(&b.key));
-        Ok(configs)
+    pub fn describe_configs<'a>(
+        &'a self,
+        resource: &'a ConfigResource,
+    ) -> BoxedFuture<'a, Result<Vec<Config>, RequestError>> {
+        Box::pin(async move {
+            let name = resource.name();
+            let asked = DescribeConfigsResource {
+                resource_type: resource.code(),
+                resource_name: &name,
+                configuration_keys: None,
+            };
+            let request = DescribeConfigsRequest { resources: vec![asked].into(), ..DescribeConfigsRequest::default() };
+            let frame = self.connection_for(resource).await?.call(&request).await?;
+            let response = frame.read::<DescribeConfigsResponse<'_>>()?;
+            let mut configs = Vec::new();
+            for result in response.results.iter() {
+                Refusal::check_with(result.error_code, words(result.error_message), || resource.to_string())?;
+                configs.extend(result.configs.iter().map(|config| Config::from_wire(&config)));
+            }
+            configs.sort_unstable_by(|a, b| a.key.cmp(&b.key));
+            Ok(configs)
+        })
     }
 
     /// Sets the configs of a resource that have a value in `changes`, and resets those with `None` to their defaults.

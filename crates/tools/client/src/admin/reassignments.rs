@@ -13,6 +13,7 @@ use wire::messages::list_partition_reassignments::{
 };
 
 use super::Admin;
+use crate::boxed_future::BoxedFuture;
 use crate::{ErrorCode, Outcomes, Refusal, RequestError, Topic, TopicPartition};
 
 /// The largest number of partitions in one request to move replicas.
@@ -175,22 +176,24 @@ impl Admin {
     ///
     /// # Errors
     /// The cluster refused, or nobody responded.
-    pub async fn list_reassignments(&self) -> Result<Vec<Reassignment>, RequestError> {
-        let request = ListPartitionReassignmentsRequest { timeout_ms: self.timeout_ms(), topics: None };
-        let frame = self.client.call_any(&request).await?;
-        let response = frame.read::<ListPartitionReassignmentsResponse<'_>>()?;
-        Refusal::check_with(response.error_code, response.error_message, || "the moves of replicas".to_owned())?;
-        let brokers = |ids: &Array<'_, i32>| ids.iter().map(BrokerId).collect();
-        let mut moving = Vec::new();
-        for topic in &response.topics {
-            moving.extend(topic.partitions.iter().map(|partition| Reassignment {
-                partition: named(topic.name, partition.partition_index),
-                replicas: brokers(&partition.replicas),
-                adding: brokers(&partition.adding_replicas),
-                removing: brokers(&partition.removing_replicas),
-            }));
-        }
-        Ok(moving)
+    pub fn list_reassignments(&self) -> BoxedFuture<'_, Result<Vec<Reassignment>, RequestError>> {
+        Box::pin(async move {
+            let request = ListPartitionReassignmentsRequest { timeout_ms: self.timeout_ms(), topics: None };
+            let frame = self.client.call_any(&request).await?;
+            let response = frame.read::<ListPartitionReassignmentsResponse<'_>>()?;
+            Refusal::check_with(response.error_code, response.error_message, || "the moves of replicas".to_owned())?;
+            let brokers = |ids: &Array<'_, i32>| ids.iter().map(BrokerId).collect();
+            let mut moving = Vec::new();
+            for topic in &response.topics {
+                moving.extend(topic.partitions.iter().map(|partition| Reassignment {
+                    partition: named(topic.name, partition.partition_index),
+                    replicas: brokers(&partition.replicas),
+                    adding: brokers(&partition.adding_replicas),
+                    removing: brokers(&partition.removing_replicas),
+                }));
+            }
+            Ok(moving)
+        })
     }
 
     /// Makes the preferred replica the leader of each partition, or of all with `None`: the first in the list of

@@ -14,6 +14,7 @@ use wire::messages::describe_user_scram_credentials::{
 };
 
 use super::Admin;
+use crate::boxed_future::BoxedFuture;
 use crate::{Outcomes, Refusal, RequestError};
 
 /// One credential twice. The API has no `validate_only`, but all brokers refuse a repeated change (KIP-554), and Ottla
@@ -47,22 +48,24 @@ impl Admin {
     ///
     /// # Errors
     /// The broker refused or did not respond.
-    pub async fn list_scram_users(&self) -> Result<Vec<ScramUser>, RequestError> {
-        let frame = self.client.call_any(&DescribeUserScramCredentialsRequest { users: None }).await?;
-        let response = frame.read::<DescribeUserScramCredentialsResponse<'_>>()?;
-        Refusal::check_with(response.error_code, response.error_message, || "the users".to_owned())?;
-        let mut users = Vec::new();
-        for user in &response.results {
-            Refusal::check_with(user.error_code, user.error_message, || subject(user.user))?;
-            // Other mechanisms don't exist yet.
-            let credentials = user.credential_infos.iter().filter_map(|info| {
-                let mechanism = Mechanism::Scram(ScramHash::from_number(info.mechanism)?);
-                Some(ScramCredentialInfo { mechanism, iterations: info.iterations })
-            });
-            users.push(ScramUser { name: user.user.to_owned(), credentials: credentials.collect() });
-        }
-        users.sort_unstable_by(|a, b| a.name.cmp(&b.name));
-        Ok(users)
+    pub fn list_scram_users(&self) -> BoxedFuture<'_, Result<Vec<ScramUser>, RequestError>> {
+        Box::pin(async move {
+            let frame = self.client.call_any(&DescribeUserScramCredentialsRequest { users: None }).await?;
+            let response = frame.read::<DescribeUserScramCredentialsResponse<'_>>()?;
+            Refusal::check_with(response.error_code, response.error_message, || "the users".to_owned())?;
+            let mut users = Vec::new();
+            for user in &response.results {
+                Refusal::check_with(user.error_code, user.error_message, || subject(user.user))?;
+                // Other mechanisms don't exist yet.
+                let credentials = user.credential_infos.iter().filter_map(|info| {
+                    let mechanism = Mechanism::Scram(ScramHash::from_number(info.mechanism)?);
+                    Some(ScramCredentialInfo { mechanism, iterations: info.iterations })
+                });
+                users.push(ScramUser { name: user.user.to_owned(), credentials: credentials.collect() });
+            }
+            users.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+            Ok(users)
+        })
     }
 
     /// Sets the password with which a user logs in by SCRAM with these hash functions. Adds the user if there is none.

@@ -2,6 +2,7 @@
 
 use super::describe::GroupDescription;
 use super::streams::StreamsApplication;
+use crate::boxed_future::BoxedFuture;
 use crate::{Admin, CallError, ErrorCode, Outcomes, Refusal, RequestError};
 
 /// A group of any type, as [`Admin::describe_any_groups`] returns it.
@@ -48,20 +49,23 @@ impl Admin {
     }
 
     /// Describes a group of any type. The number has a bit for each authorized operation, if these are wanted.
-    pub(in crate::admin) async fn describe_any_group(
-        &self,
-        group: &str,
+    pub(in crate::admin) fn describe_any_group<'a>(
+        &'a self,
+        group: &'a str,
         with_operations: bool,
-    ) -> Result<Result<(AnyGroup, i32), Refusal>, RequestError> {
-        let missing = match self.describe_group(group, with_operations).await? {
-            Err(refusal) if refusal.code == ErrorCode::GROUP_ID_NOT_FOUND => refusal,
-            found => return Ok(found.map(|(found, operations)| (AnyGroup::Consumer(found), operations))),
-        };
-        if let Some(found) = of_this_type(self.describe_share_group(group, with_operations).await)? {
-            return Ok(found.map(|(found, operations)| (AnyGroup::Share(found), operations)));
-        }
-        let found = of_this_type(self.describe_streams_group(group, with_operations).await)?.unwrap_or(Err(missing));
-        Ok(found.map(|(found, application, operations)| (AnyGroup::Streams(found, application), operations)))
+    ) -> BoxedFuture<'a, Result<Result<(AnyGroup, i32), Refusal>, RequestError>> {
+        Box::pin(async move {
+            let missing = match self.describe_group(group, with_operations).await? {
+                Err(refusal) if refusal.code == ErrorCode::GROUP_ID_NOT_FOUND => refusal,
+                found => return Ok(found.map(|(found, operations)| (AnyGroup::Consumer(found), operations))),
+            };
+            if let Some(found) = of_this_type(self.describe_share_group(group, with_operations).await)? {
+                return Ok(found.map(|(found, operations)| (AnyGroup::Share(found), operations)));
+            }
+            let found =
+                of_this_type(self.describe_streams_group(group, with_operations).await)?.unwrap_or(Err(missing));
+            Ok(found.map(|(found, application, operations)| (AnyGroup::Streams(found, application), operations)))
+        })
     }
 }
 
