@@ -1,12 +1,47 @@
-//! The words for the events of a cluster, which the command and the console share.
+//! The words and the JSON for the events of a cluster, which the command and the console share.
+
+use std::collections::BTreeMap;
 
 use client::{BrokerId, ClusterEvent, Timestamp};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::invalid_input::InvalidInput;
 use crate::{datetime, formatting};
 
 /// The largest number of topics or partitions that a sentence names.
 const NAMES_MAX: usize = 8;
+
+/// Something that has happened in the cluster.
+#[derive(Serialize, JsonSchema)]
+pub struct EventRow {
+    /// The time on the clock of the node.
+    pub time_ms: i64,
+    /// The node that has seen the event.
+    pub node: i32,
+    /// The kind of the event, such as `leader`.
+    pub kind: String,
+    /// The event in words.
+    pub text: String,
+    /// The partitions that the event concerns, by topic. A topic without any is concerned as a whole.
+    pub topics: BTreeMap<String, Vec<i32>>,
+    /// The group that the event concerns.
+    pub group: Option<String>,
+    /// The cause in words.
+    pub cause: String,
+    /// The principal whose request has caused the event.
+    pub user: Option<String>,
+}
+
+impl EventRow {
+    /// Creates the row of `event`.
+    pub fn of(event: ClusterEvent) -> EventRow {
+        let text = sentence(&event);
+        let ClusterEvent { node, time, kind, topics, group, cause, user, .. } = event;
+        let topics = topics.into_iter().map(|(name, of)| (name, of.iter().map(|index| index.0).collect())).collect();
+        EventRow { time_ms: time.0, node: node.0, kind, text, topics, group, cause, user }
+    }
+}
 
 /// Returns the sentence of `event` without its cause.
 pub fn sentence(event: &ClusterEvent) -> String {

@@ -17,7 +17,7 @@ mod schema_text;
 
 pub use decoded::{Decoded, DecodedRecord, NotDecoded};
 pub use decoder::Decoder;
-pub use diff::{Change, DiffLine, differences};
+pub use diff::{Change, DiffLine, differences, near_changes};
 pub use encoder::Encoder;
 pub use error::RegistryError;
 pub use framed_record::{FramedRecord, Side, may_name_schemas};

@@ -1,4 +1,4 @@
-//! Turns the users, operations and resources that a person names into ACLs.
+//! Turns the users, operations and resources that a person names into ACLs, and ACLs into JSON.
 
 use std::net::IpAddr;
 
@@ -6,6 +6,8 @@ use access::{AclHosts, Resource};
 use client::{
     Acl, AclFilter, Admin, ErrorCode, Operation, Pattern, PatternFilter, Permission, RequestError, ResourceType,
 };
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::names::{self, NameKind, Reach};
 use crate::invalid_input::InvalidInput;
@@ -17,6 +19,44 @@ pub const CLUSTER_NAME: &str = Resource::CLUSTER.name;
 /// The advice for a cluster without an authorizer.
 pub const HOW_TO_SWITCH_ON: &str =
     "start the nodes with authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+/// One ACL. The fields are the parameters of the action `remove-acl`.
+#[derive(Serialize, JsonSchema)]
+pub struct AclRow {
+    /// The principal, such as `User:alice`; `User:*` stands for everybody.
+    pub principal: String,
+    /// `allow` or `deny`.
+    pub permission: &'static str,
+    /// The operation, such as `read`; `all` stands for all operations.
+    pub operation: &'static str,
+    /// The type of the resources, such as `topic`.
+    pub resource_type: &'static str,
+    /// The name of the resource, or the beginning of names; `*` stands for all resources of the type.
+    pub resource: String,
+    /// `literal` if `resource` is a whole name, and `prefixed` if it is the beginning of names.
+    pub pattern: &'static str,
+    /// The address from which the client connects: an IP address, a range, or `*` for any.
+    pub host: String,
+    /// The ACL that the fields describe.
+    #[serde(skip)]
+    pub acl: Acl,
+}
+
+impl AclRow {
+    /// Creates the row of `acl`.
+    pub fn of(acl: Acl) -> AclRow {
+        AclRow {
+            principal: acl.principal.to_string(),
+            permission: acl.permission.name(),
+            operation: acl.operation.name(),
+            resource_type: acl.resource_type.name(),
+            resource: acl.resource_name.to_string(),
+            pattern: acl.pattern.name(),
+            host: acl.host.to_string(),
+            acl,
+        }
+    }
+}
 
 /// The ACLs that a person asks for: one for each principal, operation and resource.
 pub struct WantedAcls<'a> {

@@ -3,14 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::{Admin, Broker, BrokerId, Features, RequestError};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 /// The feature of the quorum. Only controllers of Apache Kafka have a choice in it, and brokers of Ottla don't list it.
 const KRAFT_VERSION: &str = "kraft.version";
 /// The feature of eligible leader replicas (KIP-966). The controller switches it on when a second broker joins.
 const ELR_VERSION: &str = "eligible.leader.replicas.version";
 
-/// One feature of the cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// An ability that nodes use only when all of them have it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "ClusterFeature")]
 pub struct FeatureLevels {
     /// Kafka's name for the feature, such as `share.version`.
     pub name: String,
@@ -19,7 +22,7 @@ pub struct FeatureLevels {
     /// The highest level that all running brokers support.
     pub highest: i16,
     /// The brokers that support only `highest`, while others support more.
-    pub limited_by: Vec<BrokerId>,
+    pub limited_by: Vec<i32>,
 }
 
 /// The features of a cluster, sorted by name.
@@ -55,7 +58,7 @@ impl ClusterFeatures {
                 name: name.clone(),
                 level: newest.and_then(|answer| answer.levels.get(name)).copied().unwrap_or(0),
                 highest,
-                limited_by: limited_by.map(|(id, _)| *id).collect(),
+                limited_by: limited_by.map(|(id, _)| id.0).collect(),
             }
         };
         ClusterFeatures { features: names.into_iter().map(feature).collect(), is_single_broker: answers.len() == 1 }
@@ -92,12 +95,8 @@ mod tests {
         let new = answer(10, &[("metadata.version", 30, 33), ("share.version", 0, 2), ("group.version", 0, 1)]);
         let cluster = ClusterFeatures::of(&BTreeMap::from([(BrokerId(1), new), (BrokerId(2), old)]));
         let shown = cluster.features.iter().map(|of| (&*of.name, of.level, of.highest, of.limited_by.clone()));
-        let second = || vec![BrokerId(2)];
-        let expected = [
-            ("group.version", 0, 1, vec![]),
-            ("metadata.version", 30, 30, second()),
-            ("share.version", 0, 0, second()),
-        ];
+        let expected =
+            [("group.version", 0, 1, vec![]), ("metadata.version", 30, 30, vec![2]), ("share.version", 0, 0, vec![2])];
         assert_eq!(shown.collect::<Vec<_>>(), expected);
         assert_eq!(cluster.switched_off(), ["group.version"]);
     }

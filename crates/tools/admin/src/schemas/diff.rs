@@ -52,6 +52,17 @@ pub fn differences(old: &str, new: &str) -> Vec<DiffLine> {
     lines
 }
 
+/// Returns the changed lines with up to `context` equal lines before and after each. The flag of a line is `true` if
+/// the line before it is left out.
+pub fn near_changes(lines: &[DiffLine], context: usize) -> impl Iterator<Item = (&DiffLine, bool)> {
+    let is_near = move |index: usize| {
+        let around = &lines[index.saturating_sub(context)..lines.len().min(index + context + 1)];
+        around.iter().any(|line| line.change != Change::Same)
+    };
+    let near = (0..lines.len()).filter(move |index| is_near(*index));
+    near.map(move |index| (&lines[index], index > 0 && !is_near(index - 1)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

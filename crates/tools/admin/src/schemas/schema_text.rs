@@ -4,6 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use schema::Format;
+use schemars::JsonSchema;
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::invalid_input::InvalidInput;
@@ -19,14 +21,16 @@ pub struct SchemaText {
     pub references: Vec<Reference>,
 }
 
-/// A version of a subject that a schema refers to. The text form is `NAME=SUBJECT:VERSION`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A reference from one schema to another one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "SchemaReference")]
 pub struct Reference {
-    /// The name in the referring schema: a type in Avro, the path of an import in Protobuf, a `$ref` in JSON Schema.
+    /// The name under which the schema uses the other one: a type, the path of an import, or a `$ref`.
     pub name: String,
-    /// The subject of the referenced schema.
+    /// The subject of the other schema.
     pub subject: String,
-    /// The version of the referenced schema in its subject; -1 for the latest one.
+    /// The version of that subject.
+    // A request to register a schema may have -1 for the latest version.
     pub version: i32,
 }
 
@@ -42,15 +46,9 @@ pub struct Version {
 }
 
 impl SchemaText {
-    /// Returns the references as the JSON array of Confluent's API.
-    pub fn references_json(&self) -> Value {
-        let one = |one: &Reference| json!({"name": one.name, "subject": one.subject, "version": one.version});
-        self.references.iter().map(one).collect()
-    }
-
     /// Returns the body of a request that registers, looks up or checks the schema.
     pub(super) fn to_json(&self) -> Value {
-        json!({"schemaType": self.format.name(), "schema": self.text, "references": self.references_json()})
+        json!({"schemaType": self.format.name(), "schema": self.text, "references": self.references})
     }
 
     /// Reads the schema in a response; `None` if a field is missing or the format is unknown.

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use access::Resource;
-use admin::access::acls::{self, HOW_TO_SWITCH_ON, WantedAcls, hosts, principal};
+use admin::access::acls::{self, AclRow, HOW_TO_SWITCH_ON, WantedAcls, hosts, principal};
 use admin::access::lockouts::{self, AclChange};
 use admin::escape::on_one_line;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -376,13 +376,5 @@ fn explained(error: impl Into<RequestError>) -> CommandError {
 }
 
 fn fields(acl: &Acl) -> Value {
-    json!({
-        "principal": &*acl.principal,
-        "permission": acl.permission.name(),
-        "operation": acl.operation.name(),
-        "resource_type": acl.resource_type.name(),
-        "resource": &*acl.resource_name,
-        "pattern": acl.pattern.name(),
-        "host": &*acl.host,
-    })
+    json!(AclRow::of(acl.clone()))
 }

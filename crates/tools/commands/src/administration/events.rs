@@ -8,7 +8,7 @@ use admin::{events, formatting};
 use client::{ClusterEvent, ClusterEvents, EventFilter, Timestamp};
 use comfy_table::Table;
 use host::Clock;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -60,7 +60,7 @@ pub async fn run(args: EventsArgs, connect: &ConnectionArgs, output: OutputForma
         output.line(&events::kept_since(node, time), &object)?;
     }
     if output.json {
-        events.iter().try_for_each(|event| output.line("", &json_line(event)))?;
+        events.into_iter().try_for_each(|event| output.line("", &json_line(event)))?;
         let unknown_line = |node: i32, reason: String| json!({"type": "unknown", "node": node, "reason": reason});
         unknown.iter().try_for_each(|(node, error)| output.line("", &unknown_line(node.0, error.to_string())))?;
     } else if !events.is_empty() {
@@ -87,17 +87,8 @@ fn rows(events: &[ClusterEvent]) -> Table {
     table
 }
 
-fn json_line(event: &ClusterEvent) -> Value {
-    let topics = event.topics.iter().map(|(name, of)| (name.clone(), of.iter().map(|index| index.0).collect()));
-    json!({
-        "type": "event",
-        "time_ms": event.time.0,
-        "node": event.node.0,
-        "kind": event.kind,
-        "text": events::sentence(event),
-        "topics": topics.collect::<Map<_, _>>(),
-        "group": event.group,
-        "cause": event.cause,
-        "user": event.user,
-    })
+fn json_line(event: ClusterEvent) -> Value {
+    let mut line = json!(events::EventRow::of(event));
+    line["type"] = "event".into();
+    line
 }

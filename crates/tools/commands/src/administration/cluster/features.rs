@@ -69,11 +69,7 @@ pub async fn run(args: &FeaturesArgs, admin: &Admin, output: OutputFormat) -> Re
 
 fn describe(cluster: &ClusterFeatures, output: OutputFormat) -> Result<(), CommandError> {
     if output.json {
-        let feature = |feature: &FeatureLevels| {
-            let limited_by: Vec<i32> = feature.limited_by.iter().map(|id| id.0).collect();
-            json!({"name": feature.name, "level": feature.level, "highest": feature.highest, "limited_by": limited_by})
-        };
-        return Ok(output.line("", &json!({"features": cluster.features.iter().map(feature).collect::<Vec<_>>()}))?);
+        return Ok(output.line("", &json!({"features": cluster.features}))?);
     }
     let mut table = table(&["FEATURE", "LEVEL", "HIGHEST", "LIMITED BY"], &[1, 2]);
     for feature in &cluster.features {

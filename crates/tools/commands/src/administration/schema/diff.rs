@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use admin::escape::on_one_line;
-use admin::schemas::{Change, DiffLine, Registry, SchemaText, Version, differences, pretty};
+use admin::schemas::{Change, DiffLine, Registry, SchemaText, Version, differences, near_changes, pretty};
 use serde_json::{Value, json};
 
 use super::file::{format_of, read_text};
@@ -111,13 +111,9 @@ fn changed_line_json(line: &DiffLine) -> Option<Value> {
 
 /// Returns the changed lines and their context, each after a line end. A line with `@@` begins each run of lines.
 fn hunks(lines: &[DiffLine]) -> String {
-    let is_shown = |index: usize| {
-        let around = &lines[index.saturating_sub(CONTEXT_LINES)..lines.len().min(index + CONTEXT_LINES + 1)];
-        around.iter().any(|line| line.change != Change::Same)
-    };
     let mut text = String::new();
-    for (index, line) in lines.iter().enumerate().filter(|(index, _)| is_shown(*index)) {
-        if index == 0 || !is_shown(index - 1) {
+    for (line, follows_gap) in near_changes(lines, CONTEXT_LINES) {
+        if text.is_empty() || follows_gap {
             text += &format!("\n@@ line {} @@", line.new_number.unwrap_or(1));
         }
         text += match line.change {

@@ -139,7 +139,7 @@ pub async fn show(args: &SchemaShowArgs, registry: &Registry, output: OutputForm
     };
     if output.json {
         fields["format"] = schema.format.name().into();
-        fields["references"] = schema.references_json();
+        fields["references"] = json!(schema.references);
         fields["schema"] = schema.text.into();
         return Ok(output.line("", &fields)?);
     }
@@ -179,7 +179,7 @@ fn summary_json(found: &Version, is_deleted: bool) -> Value {
     let Version { subject, version, id, schema } = found;
     json!({
         "subject": subject, "version": version, "id": id, "format": schema.format.name(),
-        "references": schema.references_json(), "deleted": is_deleted,
+        "references": schema.references, "deleted": is_deleted,
     })
 }
 

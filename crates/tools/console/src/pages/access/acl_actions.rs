@@ -1,6 +1,6 @@
 //! The actions that add ACLs and remove one.
 
-use admin::access::acls::{self, EVERYBODY, WantedAcls, short_principal};
+use admin::access::acls::{self, AclRow, EVERYBODY, WantedAcls, short_principal};
 use admin::access::decision;
 use admin::access::lockouts::{self, AclChange};
 use admin::formatting::plural;
@@ -9,7 +9,7 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::acl_table::{self, AclRow};
+use super::acl_table;
 use super::fields::{self, NEW_OPERATIONS, PERMISSIONS, RESOURCE_TYPE};
 use super::shared::{self, CHANGE_DEADLINE};
 use crate::links;

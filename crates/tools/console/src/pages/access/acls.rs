@@ -1,12 +1,12 @@
 //! The page of ACLs: who may do what.
 
-use admin::access::acls::{EVERYBODY, short_principal};
+use admin::access::acls::{AclRow, EVERYBODY, short_principal};
 use client::{Acl, AclFilter, PatternFilter};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::acl_table::{self, AclRow};
+use super::acl_table;
 use super::fields::{self, ACL_OPERATIONS, PERMISSIONS, RESOURCE_TYPES};
 use super::shared;
 use crate::links;

@@ -2,13 +2,14 @@
 
 use std::net::IpAddr;
 
-use admin::access::{acls, decision};
+use admin::access::acls::{self, AclRow};
+use admin::access::decision;
 use client::{AccessQuestion, AclFilter, Operation, ResourceType};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::acl_table::{self, AclRow};
+use super::acl_table;
 use super::fields::{self, REQUEST_OPERATIONS, RESOURCE_TYPE};
 use super::shared;
 use crate::links;

@@ -1,10 +1,9 @@
 //! The page of events: what has happened in the cluster, when, and why.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use admin::events;
-use client::{ClusterEvent, EventFilter};
+use admin::events::{self, EventRow};
+use client::EventFilter;
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -36,27 +35,6 @@ pub struct EventsView {
     unknown_nodes: Vec<UnknownEventsNode>,
     /// A sentence for each reason why earlier events are missing.
     notes: Vec<String>,
-}
-
-/// Something that has happened in the cluster.
-#[derive(Serialize, JsonSchema)]
-struct EventRow {
-    /// The time on the clock of the node.
-    time_ms: i64,
-    /// The node that has seen the event.
-    node: i32,
-    /// The kind of the event, such as `leader`.
-    kind: String,
-    /// The event in words.
-    text: String,
-    /// The partitions that the event concerns, by topic. A topic without any is concerned as a whole.
-    topics: BTreeMap<String, Vec<i32>>,
-    /// The group that the event concerns.
-    group: Option<String>,
-    /// The cause in words.
-    cause: String,
-    /// The principal whose request has caused the event.
-    user: Option<String>,
 }
 
 /// A node whose events are unknown.
@@ -104,7 +82,7 @@ impl View for EventsView {
                     p { "Changes of topics, leaders, configs, nodes and disks appear here, if you may describe them." }
                 }))
             } @else {
-                (ui::table("Events", &columns, self.events.iter().map(EventRow::cells).collect()))
+                (ui::table("Events", &columns, self.events.iter().map(cells).collect()))
                 (ui::pager(call, &self.paging))
             }
             @for note in &self.notes { (ui::note(html! { "The list is incomplete: " (note) "." })) }
@@ -117,19 +95,10 @@ impl View for EventsView {
     }
 }
 
-impl EventRow {
-    fn of(event: ClusterEvent) -> EventRow {
-        let text = events::sentence(&event);
-        let ClusterEvent { node, time, kind, topics, group, cause, user, .. } = event;
-        let topics = topics.into_iter().map(|(name, of)| (name, of.iter().map(|index| index.0).collect())).collect();
-        EventRow { time_ms: time.0, node: node.0, kind, text, topics, group, cause, user }
-    }
-
-    fn cells(&self) -> Vec<Markup> {
-        let cause = html! {
-            (ui::text(&self.cause))
-            @if let Some(user) = &self.user { (ui::note(html! { "by " (ui::name(user)) })) }
-        };
-        vec![ui::time(self.time_ms), ui::text(&self.text), cause, html! { (self.node) }]
-    }
+fn cells(event: &EventRow) -> Vec<Markup> {
+    let cause = html! {
+        (ui::text(&event.cause))
+        @if let Some(user) = &event.user { (ui::note(html! { "by " (ui::name(user)) })) }
+    };
+    vec![ui::time(event.time_ms), ui::text(&event.text), cause, html! { (event.node) }]
 }

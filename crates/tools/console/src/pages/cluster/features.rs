@@ -3,46 +3,24 @@
 use admin::cluster::feature_levels::{ClusterFeatures, FeatureLevels};
 use admin::cluster::status_poll::ClusterStatus;
 use maud::{Markup, html};
-use schemars::JsonSchema;
-use serde::Serialize;
 
 use super::survey;
 use crate::ui::{self, Column, Tone};
 use crate::web::{Call, PART_DEADLINE, Problem, within};
 
-/// An ability that nodes use only when all of them have it.
-#[derive(Serialize, JsonSchema)]
-pub struct ClusterFeature {
-    /// Kafka's name for the feature, such as `share.version`.
-    name: String,
-    /// The level that is in force; 0 if the feature is off.
-    level: i16,
-    /// The highest level that all running brokers support.
-    highest: i16,
-    /// The brokers that support only `highest`, while others support more.
-    limited_by: Vec<i32>,
-}
-
 /// Asks the running brokers for their features.
-pub async fn load(status: &ClusterStatus) -> Result<Vec<ClusterFeature>, Problem> {
+pub async fn load(status: &ClusterStatus) -> Result<Vec<FeatureLevels>, Problem> {
     let brokers = status.description.brokers.iter().map(|registered| &registered.broker);
     let brokers: Vec<_> = brokers.filter(|broker| survey::is_serving(status, broker.id)).cloned().collect();
     if brokers.is_empty() {
         return Err(Problem::new(503, "No broker is in service."));
     }
-    let cluster = within(PART_DEADLINE, ClusterFeatures::load(&brokers, &status.admin)).await?;
-    let feature = |FeatureLevels { name, level, highest, limited_by }| ClusterFeature {
-        name,
-        level,
-        highest,
-        limited_by: survey::numbers(&limited_by),
-    };
-    Ok(cluster.features.into_iter().map(feature).collect())
+    Ok(within(PART_DEADLINE, ClusterFeatures::load(&brokers, &status.admin)).await?.features)
 }
 
 /// Shows the features in a table, and the command that tries to raise them.
-pub fn show(features: &[ClusterFeature], call: &Call) -> Markup {
-    let row = |feature: &ClusterFeature| {
+pub fn show(features: &[FeatureLevels], call: &Call) -> Markup {
+    let row = |feature: &FeatureLevels| {
         let level = if feature.level == 0 { ui::badge(Tone::Neutral, "Off") } else { ui::count(feature.level) };
         vec![ui::name(&feature.name), level, ui::count(feature.highest), ui::nodes(&feature.limited_by)]
     };

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use admin::cluster::feature_levels::FeatureLevels;
 use maud::html;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::balancer::BalancerState;
-use super::features::{self, ClusterFeature};
+use super::features;
 use super::health::ClusterHealth;
 use super::moves::RunningMoves;
 use super::nodes::{self, ClusterNode};
@@ -34,7 +35,7 @@ pub struct ClusterSummary {
     /// The quorum of the controllers.
     quorum: Part<MetadataQuorum>,
     /// The features, sorted by name.
-    features: Part<Vec<ClusterFeature>>,
+    features: Part<Vec<FeatureLevels>>,
     /// The setting with which a node finds the cluster again after the loss of its data; null for a single node.
     rejoin_setting: Option<String>,
 }

@@ -1,7 +1,7 @@
 //! [`SchemaDifferences`]: the lines in which two schemas differ, with the lines around them.
 
 use admin::formatting::plural;
-use admin::schemas::{Change, DiffLine, SchemaText, differences, pretty};
+use admin::schemas::{Change, DiffLine, SchemaText, differences, near_changes, pretty};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -54,12 +54,8 @@ impl SchemaDifferences {
     fn of(all: Vec<DiffLine>) -> SchemaDifferences {
         let count = |change: Change| all.iter().filter(|line| line.change == change).count() as u64;
         let (added, removed) = (count(Change::Added), count(Change::Removed));
-        let is_kept = |index: usize| {
-            let around = &all[index.saturating_sub(CONTEXT_LINES)..all.len().min(index + CONTEXT_LINES + 1)];
-            around.iter().any(|line| line.change != Change::Same)
-        };
         let (mut lines, mut is_complete) = (Vec::new(), true);
-        for (index, line) in all.iter().enumerate().filter(|(index, _)| is_kept(*index)) {
+        for (line, follows_gap) in near_changes(&all, CONTEXT_LINES) {
             is_complete &= lines.len() < LINES_MAX && line.text.len() <= LINE_BYTES_MAX;
             if lines.len() == LINES_MAX {
                 break;
@@ -68,7 +64,7 @@ impl SchemaDifferences {
                 old_number: line.old_number,
                 new_number: line.new_number,
                 text: line.text[..line.text.floor_char_boundary(LINE_BYTES_MAX)].to_owned(),
-                follows_gap: index > 0 && !is_kept(index - 1),
+                follows_gap,
             });
         }
         SchemaDifferences { added, removed, lines, is_complete }

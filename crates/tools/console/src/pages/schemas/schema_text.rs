@@ -2,7 +2,7 @@
 
 use admin::escape::{KeptControlChars, escaped};
 use admin::formatting::size;
-use admin::schemas::{SchemaText, pretty};
+use admin::schemas::{Reference, SchemaText, pretty};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -21,7 +21,7 @@ pub(super) struct ShownSchema {
     /// The text of the schema.
     text: String,
     /// The schemas that this one refers to directly.
-    references: Vec<SchemaReference>,
+    references: Vec<Reference>,
     /// The schema, and its references if it has some, as cards of a page.
     #[serde(skip)]
     pub(super) cards: Markup,
@@ -29,28 +29,14 @@ pub(super) struct ShownSchema {
     pub(super) format_name: &'static str,
 }
 
-/// A reference from one schema to another one.
-#[derive(Serialize, JsonSchema)]
-struct SchemaReference {
-    /// The name under which the schema uses the other one: a type, the path of an import, or a `$ref`.
-    name: String,
-    /// The subject of the other schema.
-    subject: String,
-    /// The version of that subject.
-    version: i32,
-}
-
 impl ShownSchema {
     /// Returns `schema` for JSON, and if `is_page` for a page too.
     pub(super) fn new(schema: SchemaText, is_page: bool) -> ShownSchema {
         let cards = if is_page { cards(&schema) } else { Markup::default() };
-        let references = schema.references.into_iter();
         ShownSchema {
             format: schema.format.name(),
             text: schema.text,
-            references: references
-                .map(|one| SchemaReference { name: one.name, subject: one.subject, version: one.version })
-                .collect(),
+            references: schema.references,
             cards,
             format_name: ui::format_name(schema.format),
         }
