@@ -34,6 +34,9 @@ impl AnyGroup {
     }
 }
 
+/// A group with a bit for each authorized operation, or the refusal to describe the group.
+type DescribedGroup = Result<(AnyGroup, i32), Refusal>;
+
 impl Admin {
     /// Describes groups of all types. Each has a result of its own.
     ///
@@ -48,12 +51,12 @@ impl Admin {
         Ok(outcomes)
     }
 
-    /// Describes a group of any type. The number has a bit for each authorized operation, if these are wanted.
+    /// Describes a group of any type. The authorized operations are known only `with_operations`.
     pub(in crate::admin) fn describe_any_group<'a>(
         &'a self,
         group: &'a str,
         with_operations: bool,
-    ) -> BoxedFuture<'a, Result<Result<(AnyGroup, i32), Refusal>, RequestError>> {
+    ) -> BoxedFuture<'a, Result<DescribedGroup, RequestError>> {
         Box::pin(async move {
             let missing = match self.describe_group(group, with_operations).await? {
                 Err(refusal) if refusal.code == ErrorCode::GROUP_ID_NOT_FOUND => refusal,
