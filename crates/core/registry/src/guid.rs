@@ -5,6 +5,7 @@ use std::fmt;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use md5::{Digest, Md5};
+use schema::SchemaId;
 
 /// An MD5 of a schema. Collisions can be made on purpose, so equal digests never prove that schemas are equal.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -13,11 +14,10 @@ pub(crate) struct Guid(pub [u8; 16]);
 impl Guid {
     /// Parses 32 hexadecimal digits with or without hyphens, or 16 bytes in base64.
     pub(crate) fn parse(text: &str) -> Option<Guid> {
-        let digits = text.replace('-', "");
-        if digits.len() == 32 && digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return u128::from_str_radix(&digits, 16).ok().map(|number| Guid(number.to_be_bytes()));
+        match SchemaId::parse(text) {
+            Some(SchemaId::Guid(bytes)) => Some(Guid(bytes)),
+            _ => STANDARD.decode(text).ok()?.try_into().ok().map(Guid),
         }
-        STANDARD.decode(text).ok()?.try_into().ok().map(Guid)
     }
 
     /// Returns another GUID, for the schema `id` whose own one is taken.
@@ -28,6 +28,6 @@ impl Guid {
 
 impl fmt::Display for Guid {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        schema::SchemaId::Guid(self.0).fmt(out)
+        SchemaId::Guid(self.0).fmt(out)
     }
 }

@@ -29,9 +29,7 @@ impl std::fmt::Display for SchemaId {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             SchemaId::Number(number) => write!(out, "{number}"),
-            SchemaId::Guid(bytes) => bytes.iter().enumerate().try_for_each(|(index, byte)| {
-                write!(out, "{}{byte:02x}", if matches!(index, 4 | 6 | 8 | 10) { "-" } else { "" })
-            }),
+            SchemaId::Guid(bytes) => write!(out, "{}", uuid::Uuid::from_bytes(*bytes)),
         }
     }
 }

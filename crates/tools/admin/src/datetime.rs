@@ -1,8 +1,19 @@
 //! Parsers for times and durations in arguments, in the formats of Kafka's tools and in shorter ones.
 
 use host::Clock;
+use time::OffsetDateTime;
+use time::format_description::BorrowedFormatItem;
+use time::macros::format_description;
+use time::parsing::Parsed;
 
 use crate::invalid_input::InvalidInput;
+
+/// A date with an optional time and zone. The formats of RFC 3339 and ISO 8601 in `time` each lack some of these forms.
+const FORMAT: &[BorrowedFormatItem<'_>] = format_description!(
+    version = 2,
+    "[year]-[month]-[day][optional [[first [T][ ]][hour]:[minute][optional [:[second]]][optional [.[subsecond]]]\
+     [optional [[first [Z][[optional [ ]][offset_hour sign:mandatory][optional [[optional [:]][offset_minute]]]]]]]]]"
+);
 
 /// Parses a time and returns it in milliseconds since 1970.
 ///
@@ -26,58 +37,17 @@ pub fn parse_or_ago(text: &str) -> Result<i64, InvalidInput> {
 /// Parses a date with an optional time, such as `2026-11-21T14:02:00.500+01:00`, and returns it in milliseconds
 /// since 1970. The time is in UTC unless an offset follows. Returns `None` for any other text.
 fn calendar(text: &str) -> Option<i64> {
-    let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, "00:00:00"));
-    let (time, offset_minutes) = zone(time)?;
-    let mut date = date.splitn(3, '-');
-    let (year, month, day) = (number(date.next()?, 4)?, number(date.next()?, 2)?, number(date.next()?, 2)?);
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    let days_of = [31, if is_leap { 29 } else { 28 }, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
-    let in_month = *usize::try_from(month).ok().and_then(|month| days_of.get(month.checked_sub(1)?))?;
-    let (time, fraction) = time.split_once('.').unwrap_or((time, "0"));
-    let mut time = time.splitn(3, ':');
-    let (hour, minute) = (number(time.next()?, 2)?, number(time.next()?, 2)?);
-    let second = time.next().map_or(Some(0), |second| number(second, 2))?;
-    let is_valid = (1..=in_month).contains(&day) && hour < 24 && minute < 60 && second < 60;
-    let ms = (!fraction.is_empty() && fraction.bytes().all(|digit| digit.is_ascii_digit()))
-        .then(|| format!("{fraction:0<3}")[..3].parse::<i64>().ok())??;
-    let seconds = (days(year, month, day) * 24 + hour) * 3_600 + (minute - offset_minutes) * 60 + second;
-    is_valid.then_some(seconds * 1_000 + ms)
+    let mut parsed = Parsed::new().with_hour_24(0)?.with_minute(0)?.with_second(0)?.with_offset_hour(0)?;
+    let rest = parsed.parse_items(text.as_bytes(), FORMAT).ok()?;
+    // `time` takes a sign before the year.
+    let is_whole = rest.is_empty() && !text.starts_with(['+', '-']);
+    let time = OffsetDateTime::try_from(parsed).ok().filter(|_| is_whole)?;
+    Some(time.unix_timestamp() * 1_000 + i64::from(time.millisecond()))
 }
 
 /// Returns the time that is `ago_ms` before `now_ms`, in milliseconds since 1970; 0 if that would be earlier.
 pub fn before(now_ms: i64, ago_ms: i64) -> i64 {
     now_ms.saturating_sub(ago_ms).max(0)
-}
-
-/// Parses a number that has exactly `digits` digits; returns `None` for other texts.
-fn number(text: &str, digits: usize) -> Option<i64> {
-    (text.len() == digits && text.bytes().all(|digit| digit.is_ascii_digit())).then(|| text.parse().ok())?
-}
-
-/// Splits a time such as `14:02:00+01:00` into the part before its zone, and the zone's offset from UTC in minutes.
-fn zone(time: &str) -> Option<(&str, i64)> {
-    if let Some(utc) = time.strip_suffix('Z') {
-        return Some((utc, 0));
-    }
-    let Some(at) = time.find(['+', '-']) else { return Some((time, 0)) };
-    let (time, zone) = (time[..at].trim_end(), &time[at..]);
-    let (sign, zone) = if let Some(zone) = zone.strip_prefix('-') { (-1, zone) } else { (1, &zone[1..]) };
-    let (hours, minutes) = match zone.split_once(':') {
-        Some((hours, minutes)) => (number(hours, 2)?, number(minutes, 2)?),
-        None if zone.len() == 4 => (number(zone.get(..2)?, 2)?, number(zone.get(2..)?, 2)?),
-        None => (number(zone, 2)?, 0),
-    };
-    Some((time, sign * (hours * 60 + minutes)))
-}
-
-/// Returns the number of days from 1970-01-01 to a date. The inverse is `date` in `formatting.rs`, which
-/// explains the computation.
-fn days(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let (cycle, year_of_cycle) = (year.div_euclid(400), year.rem_euclid(400));
-    let month_from_march = (month + 9) % 12;
-    let day_of_year = (153 * month_from_march + 2) / 5 + day - 1;
-    cycle * 146_097 + year_of_cycle * 365 + year_of_cycle / 4 - year_of_cycle / 100 + day_of_year - 719_468
 }
 
 /// Parses a duration such as `90s`, `15m`, `2h`, `7d`, or `P1DT2H30M` as in Kafka's tools, and returns it in
@@ -132,6 +102,9 @@ mod tests {
             ("2024-02-29T23:59:59.999", 1_709_251_199_999),
             ("2024-03-01T00:59:59.9+01:00", 1_709_251_199_900),
             ("2024-02-29T18:59:59-0500", 1_709_251_199_000),
+            ("2024-02-29 23:29:59 -00:30", 1_709_251_199_000),
+            ("2024-03-01T01:59+02", 1_709_251_140_000),
+            ("2024-02-29T23:59:59.9999999999Z", 1_709_251_199_999),
             ("1969-12-31T23:59:59Z", 0),
             ("1970-01-01T00:00+01:00", 0),
             ("@-1", 0),
@@ -146,6 +119,14 @@ mod tests {
         {
             assert!(parse(wrong).is_err(), "{wrong}");
         }
+    }
+
+    #[test]
+    fn a_part_of_a_time_is_not_enough() {
+        for wrong in ["T", "T14", "T14:00:", "T14:00:60", "T14:00+", "T14:00+01:", "T14:00+01:0", "T14:00Z+01", "Z"] {
+            assert!(parse(&format!("2024-01-01{wrong}")).is_err(), "{wrong}");
+        }
+        assert!(parse("-2024-01-01").is_err());
     }
 
     #[test]

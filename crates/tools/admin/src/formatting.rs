@@ -6,32 +6,19 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use client::Timestamp;
 use serde_json::{Map, Value};
+use time::UtcDateTime;
 
 /// Formats a timestamp as a UTC time such as `2026-11-21T03:00:00.123Z`. Returns `-` for [`Timestamp::NONE`].
 pub fn time(timestamp: Timestamp) -> String {
-    const DAY_MS: i64 = 86_400_000;
+    // `time` ends with the year 9999, but a record may have any timestamp. The calendar repeats after 400 years.
+    const CYCLE_MS: i64 = 146_097 * 86_400_000;
     if timestamp == Timestamp::NONE {
         return "-".to_owned();
     }
-    let (days, ms) = (timestamp.0.div_euclid(DAY_MS), timestamp.0.rem_euclid(DAY_MS));
-    let (year, month, day) = date(days);
-    let (hour, minute, second) = (ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60);
-    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{:03}Z", ms % 1000)
-}
-
-/// Returns year, month and day of the day that is `days` after 1970-01-01.
-///
-/// The computation lets years begin in March, so that a leap day is the last day of its year, and counts in cycles of
-/// 400 years, which have 146,097 days.
-fn date(days: i64) -> (i64, i64, i64) {
-    let from_march_0 = days + 719_468;
-    let (cycle, day_of_cycle) = (from_march_0.div_euclid(146_097), from_march_0.rem_euclid(146_097));
-    let year_of_cycle = (day_of_cycle - day_of_cycle / 1_460 + day_of_cycle / 36_524 - day_of_cycle / 146_096) / 365;
-    let day_of_year = day_of_cycle - (365 * year_of_cycle + year_of_cycle / 4 - year_of_cycle / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = if month_from_march < 10 { month_from_march + 3 } else { month_from_march - 9 };
-    (cycle * 400 + year_of_cycle + i64::from(month <= 2), month, day)
+    let at = UtcDateTime::UNIX_EPOCH + time::Duration::milliseconds(timestamp.0 % CYCLE_MS);
+    let year = i64::from(at.year()) + timestamp.0 / CYCLE_MS * 400;
+    let (month, day, (hour, minute, second, ms)) = (u8::from(at.month()), at.day(), at.as_hms_milli());
+    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z")
 }
 
 /// Formats a number of bytes with a binary unit, such as `1.5 MiB`.
@@ -100,6 +87,8 @@ mod tests {
             (1_709_251_199_999, "2024-02-29T23:59:59.999Z"),
             (4_107_542_400_000, "2100-03-01T00:00:00.000Z"),
             (-86_400_000, "1969-12-31T00:00:00.000Z"),
+            (i64::MAX, "292278994-08-17T07:12:55.807Z"),
+            (i64::MIN, "-292275055-05-16T16:47:04.192Z"),
             (-1, "-"),
         ];
         for (ms, text) in cases {

@@ -241,14 +241,8 @@ fn big_decimal_of(bytes: &[u8]) -> Result<Decimal, Fault> {
 }
 
 fn write_uuid(bytes: &[u8], out: &mut String) {
-    out.push('"');
-    for (index, &byte) in bytes.iter().enumerate() {
-        if matches!(index, 4 | 6 | 8 | 10) {
-            out.push('-');
-        }
-        write_hex(byte, out);
-    }
-    out.push('"');
+    let id = uuid::Uuid::from_slice(bytes).expect("only a `fixed` of 16 bytes has this logical type");
+    let _ = write!(out, "\"{id}\"");
 }
 
 fn write_duration(bytes: &[u8], out: &mut String) {

@@ -60,7 +60,9 @@ pub fn bytes_of(wanted: &Type, json: &Value<'_>, origin: Origin) -> Result<Vec<u
         {
             return Err(unexpected("a decimal as a number without quotes", json, origin));
         }
-        (Some(Logical::Uuid), Value::String(text)) if text.len() == 36 => uuid_of(text),
+        (Some(Logical::Uuid), Value::String(text)) if text.len() == 36 => {
+            uuid::Uuid::try_parse(text).ok().map(|id| id.as_bytes().to_vec())
+        }
         (Some(Logical::Duration), Value::Object(members)) if members.len() == DURATION_PARTS.len() => duration_of(json),
         (Some(_), Value::String(_)) if origin == Origin::Input => None,
         (_, Value::String(text)) => text.chars().map(|character| u8::try_from(character).ok()).collect(),
@@ -140,15 +142,6 @@ fn big_decimal_of(text: &str) -> Option<Vec<u8>> {
     write_bytes(&decimal.to_bytes(DIGITS_MAX, scale)?, &mut bytes);
     write_long(scale.into(), &mut bytes);
     Some(bytes)
-}
-
-fn uuid_of(text: &str) -> Option<Vec<u8>> {
-    let is_in_place = |(index, byte): (usize, u8)| match index {
-        8 | 13 | 18 | 23 => byte == b'-',
-        _ => byte.is_ascii_hexdigit(),
-    };
-    let number = u128::from_str_radix(&text.replace('-', ""), 16).ok()?;
-    (text.len() == 36 && text.bytes().enumerate().all(is_in_place)).then(|| number.to_be_bytes().to_vec())
 }
 
 fn duration_of(json: &Value<'_>) -> Option<Vec<u8>> {

@@ -1,4 +1,7 @@
 //! The resolution of relative URIs (RFC 3986, section 5). A URI is only a name here: nothing is ever opened.
+//!
+//! The crate `url` can't do this. It refuses a base that is relative or a URN, and the name of a reference may be any
+//! text.
 
 /// Returns the part of `uri` before `#`, and the fragment after it.
 pub fn split_fragment(uri: &str) -> (&str, &str) {

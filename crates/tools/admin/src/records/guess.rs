@@ -5,6 +5,7 @@ mod input;
 mod protobuf;
 
 use serde_json::Value;
+use uuid::{Uuid, Variant};
 
 pub use consumer_offsets::TOPIC as OFFSETS_TOPIC;
 
@@ -57,9 +58,8 @@ fn as_integer(bytes: &[u8]) -> Option<Guess> {
 
 /// Reads 16 bytes with a version and the variant of RFC 9562.
 fn uuid(bytes: &[u8]) -> Option<String> {
-    let hex = format!("{:032x}", u128::from_be_bytes(bytes.try_into().ok()?));
-    let is_valid = matches!(bytes[6] >> 4, 1..=8) && bytes[8] >> 6 == 0b10;
-    is_valid.then(|| [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-"))
+    let id = Uuid::from_slice(bytes).ok()?;
+    (matches!(id.get_version_num(), 1..=8) && id.get_variant() == Variant::RFC4122).then(|| id.to_string())
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::input::{Input, as_text};
+use crate::records::hex;
 
 /// The size of the largest message that is read, in bytes. Its JSON takes up to some hundred times the memory.
 const BYTES_MAX: usize = 64 << 10;
@@ -48,7 +49,7 @@ fn fixed(float: f64, integer: i64) -> Value {
 
 fn nested(bytes: &[u8], depth_left: u32) -> Value {
     let (text, as_message) = (as_text(bytes), || fields(bytes, depth_left.checked_sub(1)?));
-    let in_hex = || bytes.iter().fold("0x".to_owned(), |hex, byte| hex + &format!("{byte:02x}")).into();
+    let in_hex = || hex::literal(bytes).into();
     let plain = text.filter(|text| !text.starts_with('\n')).map(Value::from);
     plain.or_else(as_message).unwrap_or_else(|| text.map_or_else(in_hex, Value::from))
 }
