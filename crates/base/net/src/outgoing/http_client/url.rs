@@ -4,6 +4,8 @@ use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
+use http::Uri;
+
 use crate::outgoing::address::Address;
 
 /// The address of a document on a web server.
@@ -49,18 +51,8 @@ impl Url {
     /// # Errors
     /// The URL is malformed, or less protected than this one.
     pub(super) fn redirected(&self, location: &str) -> Result<Url, RedirectError> {
-        let (scheme, address) = (if self.is_encrypted { "https" } else { "http" }, &self.address);
-        let path = self.path.split('?').next().unwrap_or_default();
-        let has_scheme = location.split(['/', '?', '#']).next().is_some_and(|first| first.contains(':'));
-        let whole = match location.as_bytes() {
-            _ if has_scheme => location.to_owned(),
-            [b'/', b'/', ..] => format!("{scheme}:{location}"),
-            [b'/', ..] => format!("{scheme}://{address}{location}"),
-            [b'?', ..] => format!("{scheme}://{address}{path}{location}"),
-            _ => format!("{scheme}://{address}{}/{location}", path.rsplit_once('/').unwrap_or_default().0),
-        };
-        let mut next: Url = whole.parse().map_err(|_| RedirectError::Malformed)?;
-        next.path = without_dot_segments(&next.path);
+        let whole = url::Url::parse(&self.to_string()).and_then(|base| base.join(location)).ok();
+        let next: Url = whole.and_then(|whole| whole.as_str().parse().ok()).ok_or(RedirectError::Malformed)?;
         match next.is_encrypted || (!self.is_encrypted && next.is_local()) {
             true => Ok(next),
             false => Err(RedirectError::Unencrypted(next)),
@@ -73,24 +65,18 @@ impl FromStr for Url {
 
     fn from_str(text: &str) -> Result<Url, &'static str> {
         const EXPECTED: &str = "expected https://HOST/PATH";
-        let (scheme, rest) = text.trim().split_once("://").ok_or(EXPECTED)?;
-        let (is_encrypted, port) = match &*scheme.to_ascii_lowercase() {
-            "https" => (true, 443),
-            "http" => (false, 80),
+        // Not the parser of `url`, which repairs mistakes: it would take `keys` in `https:///keys` for the host.
+        let uri: Uri = text.trim().parse().ok().filter(|_| text.trim().is_ascii()).ok_or(EXPECTED)?;
+        let (is_encrypted, port) = match uri.scheme_str() {
+            Some("https") => (true, 443),
+            Some("http") => (false, 80),
             _ => return Err(EXPECTED),
         };
-        let (host, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-        let path = path.split('#').next().unwrap_or_default();
-        let path = if path.starts_with('/') { path.to_owned() } else { format!("/{path}") };
-        let is_safe = |byte: u8| byte.is_ascii_graphic();
-        let has_port = host.rsplit_once(':').is_some_and(|(_, port)| port.bytes().all(|digit| digit.is_ascii_digit()));
-        let address = if has_port { host.parse() } else { format!("{host}:{port}").parse() };
-        let address: Address = address.map_err(|_| EXPECTED)?;
-        // Spaces and line breaks could add headers to the request, and `@` could hide the real host.
-        match path.bytes().all(is_safe) && address.host.bytes().all(is_safe) && !host.contains('@') {
-            true => Ok(Url { is_encrypted, address, path }),
-            false => Err(EXPECTED),
-        }
+        // `@` could hide the real host.
+        let server = uri.authority().filter(|server| !server.as_str().contains('@')).ok_or(EXPECTED)?;
+        let address = if server.as_str() == server.host() { format!("{server}:{port}") } else { server.to_string() };
+        let path = uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));
+        Ok(Url { is_encrypted, address: address.parse().map_err(|_| EXPECTED)?, path })
     }
 }
 
@@ -98,20 +84,6 @@ impl fmt::Display for Url {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}://{}{}", if self.is_encrypted { "https" } else { "http" }, self.address, self.path)
     }
-}
-
-/// Resolves `.` and `..` in a path, which may have a query (RFC 3986, section 5.2.4).
-fn without_dot_segments(path: &str) -> String {
-    let (path, query) = path.split_at(path.find('?').unwrap_or(path.len()));
-    let mut segments = Vec::new();
-    for segment in path.split('/').skip(1) {
-        match segment {
-            "." => {}
-            ".." => drop(segments.pop()),
-            segment => segments.push(segment),
-        }
-    }
-    format!("/{}{query}", segments.join("/"))
 }
 
 #[cfg(test)]
@@ -125,6 +97,7 @@ mod tests {
             ("http://127.0.0.1:8080", "http://127.0.0.1:8080/"),
             ("https://[::1]/k", "https://[::1]:443/k"),
             ("https://h?x", "https://h:443/?x"),
+            (" HTTPS://h/a/../b ", "https://h:443/a/../b"),
         ] {
             assert_eq!(text.parse::<Url>().unwrap().to_string(), url, "{text}");
         }
@@ -141,6 +114,9 @@ mod tests {
             ["", "id.example/keys", "ftp://h/", "https:///keys", "https://a b/", "https://h/a\r\nX: y", "https://u@h/"]
         {
             assert!(text.parse::<Url>().is_err(), "{text:?}");
+        }
+        for port in ["", "x", "65536"] {
+            assert!(format!("https://h:{port}/").parse::<Url>().is_err(), "{port}");
         }
     }
 
