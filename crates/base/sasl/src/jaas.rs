@@ -64,6 +64,9 @@ pub enum JaasError {
     /// A value in a file has `${NAME}`, and Java has no such system property.
     #[error("a value has ${{NAME}}, but KAFKA_OPTS has no -DNAME=VALUE; config providers don't apply to JAAS files")]
     Property,
+    /// A name or value in the line with this number, from 1, has U+FFFD, which replaces bytes that are no text.
+    #[error("line {0}: this line is not UTF-8; save the file as UTF-8")]
+    NotText(usize),
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -78,7 +81,7 @@ enum Token {
 impl LoginModule {
     /// Parses a login configuration with one module.
     pub fn parse(text: &str) -> Result<LoginModule, JaasError> {
-        let mut tokens = tokens(text, ";=")?.into_iter();
+        let mut tokens = tokens(text, false)?.into_iter();
         let module = LoginModule::read(&mut tokens)?;
         tokens.next().map_or(Ok(module), |_| Err(JaasError::Several))
     }
@@ -128,7 +131,7 @@ impl LoginModule {
 impl JaasLoginSections {
     /// Parses a JAAS file. As in Java, `${NAME}` in a value stands for the system property NAME in `properties`.
     pub fn parse(text: &str, properties: &BTreeMap<String, String>) -> Result<JaasLoginSections, JaasError> {
-        let (mut tokens, mut sections) = (tokens(text, ";={}")?.into_iter().peekable(), Vec::new());
+        let (mut tokens, mut sections) = (tokens(text, true)?.into_iter().peekable(), Vec::new());
         while let Some(first) = tokens.next() {
             let (Token::Text(name), Some(Token::Open)) = (first, tokens.next()) else { return Err(JaasError::Section) };
             let mut modules = Vec::new();
@@ -182,8 +185,16 @@ fn is_flag(word: &str) -> bool {
     ["required", "requisite", "sufficient", "optional"].iter().any(|flag| flag.eq_ignore_ascii_case(word))
 }
 
-/// Splits `text` into words, quoted texts, and the characters in `signs`.
-fn tokens(text: &str, signs: &str) -> Result<Vec<Token>, JaasError> {
+/// Splits `text` into words, quoted texts and signs. Braces are signs only in a file.
+fn tokens(text: &str, is_file: bool) -> Result<Vec<Token>, JaasError> {
+    let signs = if is_file { ";={}" } else { ";=" };
+    let checked = |word: String, rest: &Peekable<Chars<'_>>| {
+        if is_file && word.contains(char::REPLACEMENT_CHARACTER) {
+            let rest_len: usize = rest.clone().map(char::len_utf8).sum();
+            return Err(JaasError::NotText(text[..text.len() - rest_len].lines().count()));
+        }
+        Ok(Token::Text(word))
+    };
     let (mut tokens, mut rest) = (Vec::new(), text.chars().peekable());
     while let Some(&next) = rest.peek() {
         match next {
@@ -200,14 +211,14 @@ fn tokens(text: &str, signs: &str) -> Result<Vec<Token>, JaasError> {
             '/' => skip_comment(&mut rest),
             '"' | '\'' => {
                 rest.next();
-                tokens.push(Token::Text(quoted(&mut rest, next)?));
+                tokens.push(checked(quoted(&mut rest, next)?, &rest)?);
             }
             _ => {
                 let mut word = String::new();
                 while let Some(letter) = rest.next_if(|c| *c > ' ' && !signs.contains(*c) && !"/\"'".contains(*c)) {
                     word.push(letter);
                 }
-                tokens.push(Token::Text(word));
+                tokens.push(checked(word, &rest)?);
             }
         }
     }
@@ -272,6 +283,16 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn only_the_comments_of_a_file_may_have_bytes_that_are_no_text() {
+        let parse = |value: &str| {
+            let text = format!("/*\n\u{fffd} */ KafkaServer {{\nM required password={value}; // \u{fffd}\n}};");
+            JaasLoginSections::parse(&text, &BTreeMap::new()).err()
+        };
+        assert_eq!(parse("a"), None);
+        assert_eq!([parse("a\u{fffd}"), parse("'\u{fffd}'")], [const { Some(JaasError::NotText(3)) }; 2]);
+    }
 
     #[test]
     fn the_configurations_of_kafkas_manual_are_read() {

@@ -10,6 +10,7 @@ use std::path::Path;
 
 use admin::access::{acls, quotas};
 use client::{Acl, Operation, Pattern, Permission, ResourceType};
+use config::text_encoding::{decode_with_comments, is_hash_comment};
 use record::topic_name::check_topic_name;
 
 use crate::config_values::{self, MARKS};
@@ -34,12 +35,7 @@ const SECTIONS: [(&str, EntryReader); 5] =
 /// The file is invalid or empty, or names something that `wanted` has already.
 pub fn read(wanted: &mut Wanted, path: &Path, bytes: &[u8]) -> Result<(), FileError> {
     let at = |line| Location { file: path.into(), line };
-    let text = config::text_encoding::decode(bytes).map_err(|error| at(error.line).error(error.reason))?;
-    // The decoder falls back to Latin-1. After a wrong guess, an ACL would be about another user.
-    if let (Err(error), false) = (std::str::from_utf8(bytes), matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..])) {
-        let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
-        return Err(at(line).error("this line is not UTF-8; save the file as UTF-8"));
-    }
+    let text = decode_with_comments(bytes, is_hash_comment).map_err(|error| at(error.line).error(error.reason))?;
     let documents = yaml::documents(path, &text)?;
     // A failed program before a pipe leaves no input, which must not count as a success.
     if documents.is_empty() {

@@ -4,7 +4,7 @@
 //! end of a line continues it on the next one, and other backslashes begin an escape.
 //!
 //! Java reads the bytes as Latin-1. [`read`] also accepts the encodings that editors write today, see
-//! [`text_encoding::decode`].
+//! [`text_encoding::decode_properties`].
 
 #[cfg(test)]
 mod tests;
@@ -25,13 +25,13 @@ pub fn read(file: &str, bytes: &[u8]) -> Result<Vec<(String, String)>, ConfigErr
     parse(file, &decode(file, bytes)?)
 }
 
-/// Decodes the bytes of the `.properties` file `file` to text, see [`text_encoding::decode`].
+/// Decodes the bytes of the `.properties` file `file` to text, see [`text_encoding::decode_properties`].
 ///
 /// # Errors
 /// The bytes can't be decoded. The error contains the name `file` and the line.
 pub fn decode(file: &str, bytes: &[u8]) -> Result<String, ConfigError> {
     let refused = |text_encoding::TextDecodeError { line, reason }| syntax(file, line, reason);
-    text_encoding::decode(bytes).map(|text| text.into_owned()).map_err(refused)
+    text_encoding::decode_properties(bytes).map(|text| text.into_owned()).map_err(refused)
 }
 
 /// Returns the keys and values of a `.properties` file whose `text` is decoded already, like [`read`].

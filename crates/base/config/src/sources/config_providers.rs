@@ -17,6 +17,7 @@ use regex::Regex;
 
 use crate::error::InvalidConfigValue;
 use crate::file_format::properties;
+use crate::file_format::text_encoding::decode_properties;
 use crate::settings::listener_addresses::entries;
 use crate::sources::StartupConfigSources;
 
@@ -136,7 +137,7 @@ impl<'s> ConfigProviders<'s> {
 
     fn in_file(&self, provider: &str, path: &str, key: &str) -> Result<String, InvalidConfigValue> {
         self.check_path(provider, path)?;
-        let text = self.sources.files.text(path).map_err(InvalidConfigValue::new)?;
+        let text = self.sources.files.text(path, decode_properties).map_err(InvalidConfigValue::new)?;
         let pairs = properties::parse(path, &text).map_err(InvalidConfigValue::new)?;
         // The last value of a repeated key counts.
         let found = pairs.into_iter().rev().find(|(other, _)| other == key);

@@ -1,5 +1,6 @@
 //! [`ConfigFileReader`]: access to the files that settings name, such as those with passwords.
 
+use std::borrow::Cow;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,11 +8,12 @@ use std::sync::Arc;
 use host::{Disk, OpenMode};
 
 use crate::error::ConfigFileError;
-use crate::file_format::text_encoding;
+use crate::file_format::text_encoding::{self, TextDecodeError};
 
 /// The size of the largest file that a setting may name, in bytes.
 const FILE_BYTES_MAX: usize = 16 << 20;
 
+type DecodeFn = fn(&[u8]) -> Result<Cow<'_, str>, TextDecodeError>;
 type ReadFileFn = dyn Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync;
 
 /// The files that settings may name. With the default, no file exists.
@@ -36,17 +38,17 @@ impl ConfigFileReader {
         !self.read(path).is_err_and(is_missing)
     }
 
-    /// Returns the text of a file.
-    pub(crate) fn text(&self, path: &str) -> Result<String, ConfigFileError> {
+    /// Returns the text of a file. `decode` is the function of [`text_encoding`] for the file's format.
+    pub(crate) fn text(&self, path: &str, decode: DecodeFn) -> Result<String, ConfigFileError> {
         let bytes = self.read(path).map_err(|error| ConfigFileError(format!("cannot read {path}: {error}")))?;
-        let text = text_encoding::decode(&bytes)
-            .map_err(|error| ConfigFileError(format!("{path}:{}: {}", error.line, error.reason)))?;
+        let text =
+            decode(&bytes).map_err(|error| ConfigFileError(format!("{path}:{}: {}", error.line, error.reason)))?;
         Ok(text.into_owned())
     }
 
     /// Returns the text of a file with a single value, without the line break at its end.
     pub(crate) fn value(&self, path: &str) -> Result<String, ConfigFileError> {
-        Ok(self.text(path)?.trim_end_matches(['\r', '\n']).to_owned())
+        Ok(self.text(path, text_encoding::decode)?.trim_end_matches(['\r', '\n']).to_owned())
     }
 
     fn read(&self, path: &str) -> io::Result<Vec<u8>> {

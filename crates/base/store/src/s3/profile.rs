@@ -58,19 +58,29 @@ fn read_text(disk: &Disk, path: &Path) -> Result<String, StoreError> {
         Ok(len) if len > FILE_BYTES_MAX => return Err(invalid("the file is too large".to_owned())),
         _ => disk.read(path).map_err(|error| invalid(error.to_string()))?,
     };
-    Ok(text_encoding::decode(&bytes).map_err(|error| invalid(error.to_string()))?.into_owned())
+    let text = text_encoding::decode_with_comments(&bytes, |line| is_comment(line) || comment_start(line).is_some());
+    Ok(text.map_err(|error| invalid(error.to_string()))?.into_owned())
+}
+
+fn is_comment(line: &str) -> bool {
+    line.trim_start().starts_with(['#', ';'])
+}
+
+/// Returns the index in `text` at which a comment follows a value.
+fn comment_start(text: &str) -> Option<usize> {
+    [" #", " ;", "\t#", "\t;"].iter().filter_map(|mark| text.find(mark)).min()
 }
 
 /// Returns the section `[name]` of `text`; `None` if there is none.
 fn section(text: &str, name: &str) -> Option<Section> {
     let (mut found, mut is_inside, mut parent) = (None::<Section>, false, None::<(usize, String)>);
-    for line in text_encoding::lines(text).filter(|line| !line.trim_start().starts_with(['#', ';'])) {
+    for line in text_encoding::lines(text).filter(|line| !is_comment(line)) {
         let indent = line.len() - line.trim_start().len();
         if let Some((head, _)) = line.trim().strip_prefix('[').and_then(|rest| rest.split_once(']')) {
             (is_inside, parent) = (head.replace('"', "").split_whitespace().eq(name.split_whitespace()), None);
             found = found.or(is_inside.then(Section::new));
         } else if let Some(((key, value), values)) = line.split_once('=').zip(found.as_mut()).filter(|_| is_inside) {
-            let comment = [" #", " ;", "\t#", "\t;"].iter().filter_map(|mark| value.find(mark)).min();
+            let comment = comment_start(value);
             let (key, value) = (key.trim().to_ascii_lowercase(), value[..comment.unwrap_or(value.len())].trim());
             parent = parent.filter(|(outer, _)| indent > *outer);
             let key = parent.as_ref().map_or(key.clone(), |(_, outer)| format!("{outer}.{key}"));

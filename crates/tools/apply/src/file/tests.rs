@@ -12,6 +12,7 @@ fn names_stay_text_in_each_encoding() {
         assert_eq!(Vec::from_iter(parsed(bytes).unwrap().groups.into_keys()), ["007", "1e3", "größe", "no"]);
     }
     assert!(parsed(b"groups:\n- name: gr\xf6").unwrap_err().starts_with("dir/f:2: this line is not UTF-8"));
+    assert_eq!(parsed(b"# gr\xf6\ngroups: [{name: g}]").unwrap().groups.len(), 1);
 }
 
 #[test]

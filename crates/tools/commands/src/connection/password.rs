@@ -1,10 +1,11 @@
 //! Reads passwords from files, variables and stdin. None is an argument, because other users see the arguments of a
 //! process.
 
-use std::io::{self, BufRead, BufReader};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
 use client::Password;
+use config::text_encoding;
 
 use crate::command_error::CommandError;
 use crate::input::file;
@@ -14,15 +15,21 @@ const LEN_MAX: u64 = 64 * 1024;
 
 /// Reads a password from the first line of a file, or from that of stdin if `path` is `-`.
 pub fn read(path: &Path) -> Result<Password, CommandError> {
-    let mut line = String::new();
     let cannot =
-        |error: io::Error| CommandError::failed(format!("cannot read the password in {}: {error}", path.display()));
-    let read = match path.as_os_str() == "-" {
-        true => io::Read::take(io::stdin().lock(), LEN_MAX).read_line(&mut line),
-        false => BufReader::new(io::Read::take(file::open(path)?.0, LEN_MAX)).read_line(&mut line),
+        |reason: String| CommandError::failed(format!("cannot read the password in {}: {reason}", path.display()));
+    let mut bytes = Vec::new();
+    // A pipe or a terminal, whose length is 0, may stay open after its first line.
+    let read = match (path.as_os_str() != "-").then(|| file::open(path)).transpose()? {
+        None => io::stdin().lock().take(LEN_MAX).read_until(b'\n', &mut bytes),
+        Some((pipe, 0)) => BufReader::new(pipe.take(LEN_MAX)).read_until(b'\n', &mut bytes),
+        Some((file, _)) => file.take(LEN_MAX).read_to_end(&mut bytes),
     };
-    read.map_err(cannot)?;
-    let password = line.trim_end_matches(['\r', '\n']);
+    read.map_err(|error| cannot(error.to_string()))?;
+    let text = text_encoding::decode_lossy(&bytes).map_err(|error| cannot(error.to_string()))?;
+    let password = text_encoding::lines(&text).next().unwrap_or_default();
+    if password.contains(char::REPLACEMENT_CHARACTER) {
+        return Err(cannot("the first line is not UTF-8; save it as UTF-8".to_owned()));
+    }
     match password.is_empty() {
         true if path.as_os_str() == "-" => {
             Err(CommandError::usage("standard input has no password: write it into the first line"))
@@ -84,5 +91,21 @@ mod tests {
         assert_eq!(read(" a b \r\nnext\n").as_deref(), Ok(" a b "));
         assert_eq!(read("secret").as_deref(), Ok("secret"));
         assert!(read("\nsecret").unwrap_err().ends_with("has no password in its first line"));
+    }
+
+    #[test]
+    fn a_byte_order_mark_names_the_encoding_and_is_no_part_of_the_password() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let read = |bytes: &[u8]| {
+            std::fs::write(file.path(), bytes).unwrap();
+            read(file.path()).map(|password| password.reveal().to_owned()).map_err(|failure| failure.to_string())
+        };
+        // In UTF-16, one of the two bytes of this character is that of LF.
+        let text = "\u{feff}上\nnext";
+        let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [utf16, [text.as_bytes(), b"\xfc"].concat()] {
+            assert_eq!(read(&bytes).as_deref(), Ok("上"));
+        }
+        assert!(read(b"gr\xfcn\n").unwrap_err().contains("the first line is not UTF-8"));
     }
 }

@@ -91,6 +91,7 @@ fn all_encodings_of_editors_are_read() {
     let files = [
         text.as_bytes().to_vec(),
         [b"\xef\xbb\xbf", text.as_bytes()].concat(),
+        [b"\xef\xbb\xbf! M\xfcller\n", text.as_bytes()].concat(),
         text.chars().map(|c| c as u8).collect(),
         utf16(b"\xff\xfe", u16::to_le_bytes),
         utf16(b"\xfe\xff", u16::to_be_bytes),
@@ -108,7 +109,7 @@ fn bytes_in_no_encoding_are_refused_with_their_line() {
         (b"\xff\xfea\0=\0\r\0b\0=", "f:2: the byte-order mark says UTF-16"),
         (b"\xfe\xff\0a\xdc\x00", "f:1: the byte-order mark says UTF-16"),
         (b"a=1\r\nb\0=\x002\0", "f:2: a NUL character"),
-        (b"\xff\xfe\0\0a\0\0\0", "f:1: the file is UTF-32"),
+        (b"\xff\xfe\0\0a\0\0\0", "f:1: a NUL character: the file is damaged, or it is UTF-32"),
     ] {
         let error = read("f", bytes).unwrap_err().to_string();
         assert!(error.starts_with(message), "{error}");

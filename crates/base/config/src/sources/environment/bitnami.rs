@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::ConfigError;
+use crate::file_format::text_encoding::decode_lossy;
 use crate::settings::initial_credentials::InitialScramUser;
 use crate::settings::listener_addresses::{RawListenerSettings, entries};
 use crate::sources::StartupConfigSources;
@@ -119,7 +120,9 @@ impl<'s> BitnamiScript<'s> {
         let password = self.variable("KAFKA_CERTIFICATE_PASSWORD")?;
         self.set("ssl.key.password", password.clone());
         if self.value("ssl.keystore.location").or(self.value("ssl.keystore.key")).is_none() {
-            let text = |name| file(name).map(|path| sources.files.text(&path)).transpose().map_err(ConfigError::File);
+            let text = |name| {
+                file(name).map(|path| sources.files.text(&path, decode_lossy)).transpose().map_err(ConfigError::File)
+            };
             match is_pem {
                 true => {
                     self.set("ssl.keystore.key", text("keystore.key")?);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::error::ConfigError;
+use crate::file_format::text_encoding::{decode_lossy, decode_properties};
 use crate::settings::listener_addresses::entries;
 use crate::sources::StartupConfigSources;
 
@@ -24,7 +25,7 @@ const OTHER_DIRS: [&str; 2] = ["/var/lib/kafka/data", "/bitnami/kafka/data"];
 pub fn mounted_file(sources: &StartupConfigSources) -> Result<Option<(String, String)>, ConfigError> {
     let is_wanted = sources.is_container && sources.file.is_none();
     let Some(path) = FILES.into_iter().find(|path| is_wanted && sources.files.exists(path)) else { return Ok(None) };
-    Ok(Some((path.to_owned(), sources.files.text(path).map_err(ConfigError::File)?)))
+    Ok(Some((path.to_owned(), sources.files.text(path, decode_properties).map_err(ConfigError::File)?)))
 }
 
 /// Returns whether the image that reads the mounted file at `path` ignores its variables then.
@@ -75,7 +76,7 @@ fn on_all_interfaces(advertised: &str) -> String {
 
 /// Returns the data directory of another image if it lies on a volume, which outlives the container.
 fn mounted_dir(sources: &StartupConfigSources) -> Option<&'static str> {
-    let mounts = sources.files.text("/proc/self/mountinfo").ok()?;
+    let mounts = sources.files.text("/proc/self/mountinfo", decode_lossy).ok()?;
     let points = || mounts.lines().filter_map(|line| line.split(' ').nth(4));
     let is_for_data = |point: &&str| point.contains("kafka") || point.contains("bitnami");
     OTHER_DIRS.into_iter().find(|dir| points().filter(is_for_data).any(|point| Path::new(dir).starts_with(point)))

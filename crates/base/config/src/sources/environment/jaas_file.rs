@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::file_format::text_encoding::decode_lossy;
 use crate::settings::initial_credentials::JaasFile;
 use crate::sources::StartupConfigSources;
 
@@ -17,7 +18,7 @@ pub fn login_file(sources: &StartupConfigSources, default: Option<String>) -> Op
     let named = properties.get(PROPERTY).map(|path| path.trim_start_matches('='));
     let named = named.map(|path| path.strip_prefix("file://").or(path.strip_prefix("file:")).unwrap_or(path));
     let path = named.map(str::to_owned).or(default)?;
-    Some(JaasFile { text: sources.files.text(&path), path, properties })
+    Some(JaasFile { text: sources.files.text(&path, decode_lossy), path, properties })
 }
 
 /// Returns the name of a variable that names a JAAS file; `None` if none does.

@@ -11,7 +11,7 @@ use admin::groups::reset_plan::{OffsetResetTarget, TopicPartitionSelection, from
 use admin::groups::{CommitResults, GroupChangeError, OffsetKind, StoredOffsets};
 use admin::invalid_input::InvalidInput;
 use client::{Admin, Offset, Timestamp};
-use config::text_encoding::decode;
+use config::text_encoding::{decode_with_comments, is_hash_comment};
 use serde_json::{Value, json};
 
 use crate::command_error::CommandError;
@@ -154,7 +154,8 @@ async fn targets(args: &GroupResetArgs, topics: &[String], admin: &Admin) -> Res
 fn targets_in_file(path: &Path, group: &str) -> Result<ResetTargets, CommandError> {
     let mut bytes = Vec::new();
     crate::input::file::open(path)?.0.read_to_end(&mut bytes)?;
-    let offsets = decode(&bytes).map_err(InvalidInput::new).and_then(|text| from_file(&text, group));
+    let text = decode_with_comments(&bytes, is_hash_comment).map_err(InvalidInput::new);
+    let offsets = text.and_then(|text| from_file(&text, group));
     Ok(reset::listed_targets(offsets.map_err(|wrong| CommandError::usage(format!("{}: {wrong}", path.display())))?))
 }
 
