@@ -7,6 +7,9 @@ pub mod dynamic;
 pub mod groups;
 pub mod keys;
 pub mod log;
+mod password;
 pub mod share_partitions;
 pub mod share_state;
 pub mod transactions;
+
+pub use password::Password;

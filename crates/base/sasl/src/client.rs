@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
+use config_types::Password;
 
 use crate::client_error::ClientError;
 use crate::mechanism::{Mechanism, ScramHash};
 use crate::oauthbearer::message::{SEPARATOR, with_token};
-use crate::password::Password;
 use crate::plain;
 use crate::scram::client as scram;
 use crate::server::NONCE_LEN;

@@ -6,9 +6,9 @@ use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use config_types::Password;
 
 use crate::mechanism::ScramHash;
-use crate::password::Password;
 use crate::scram::credential::{ITERATIONS_DEFAULT, SALT_RANDOM_LEN, ScramAccount, ScramCredential};
 
 /// The secret key from which the passwords of all delegation tokens of a cluster follow. It gives the same passwords as

@@ -9,9 +9,9 @@ use std::fmt;
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::digest::{SHA256, digest};
+use config_types::Password;
 
 use crate::hash_counter;
-use crate::password::Password;
 use crate::server_error::CredentialError;
 
 /// The users who can log in with PLAIN. The passwords themselves are not kept.

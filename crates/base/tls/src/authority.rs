@@ -19,6 +19,7 @@ use std::io;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use config_types::Password;
 use host::Disk;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
@@ -28,7 +29,6 @@ use rustls::pki_types::PrivateKeyDer;
 use time::OffsetDateTime;
 
 use crate::certificate::{Certificate, SubjectAltName};
-use crate::secret::Secret;
 use crate::settings::Settings;
 use crate::store_formats::entries::KeystorePasswords;
 use crate::store_formats::pem;
@@ -65,7 +65,7 @@ pub struct Authority {
 pub struct ClientCertificate {
     pub certificate: Certificate,
     /// The private key and the certificate in PEM, as `ssl.keystore.location` wants them in a file.
-    pub pem: Secret,
+    pub pem: Password,
 }
 
 /// The reason why a private certificate authority cannot be used, or cannot make a certificate.
@@ -235,7 +235,7 @@ impl Authority {
     pub fn new_invitation(&self, valid_days: u32, now_ms: i64) -> Result<ClientCertificate, AuthorityError> {
         let params = node_params(params(INVITATION_SUBJECT, &[])?);
         let made = self.sign_new_key(INVITATION_SUBJECT, params, valid_days, now_ms)?;
-        let pem = Secret::new([made.pem.reveal(), &*self.certificate.to_pem()].concat());
+        let pem = Password::new([made.pem.reveal(), &*self.certificate.to_pem()].concat());
         Ok(ClientCertificate { pem, ..made })
     }
 
@@ -294,7 +294,7 @@ pub(crate) fn new_key() -> Result<KeyPair, rcgen::Error> {
 }
 
 /// Makes the private key and the certificate of a new CA, which may sign other certificates, and returns both in PEM.
-fn new_authority(now_ms: i64) -> Result<Secret, AuthorityError> {
+fn new_authority(now_ms: i64) -> Result<Password, AuthorityError> {
     let refused = |error: rcgen::Error| refused("the CA", &error);
     let key = new_key().map_err(refused)?;
     // Clients tell CAs apart by their names.
@@ -351,8 +351,8 @@ pub(crate) fn to_name(name: &str) -> SubjectAltName {
     name.parse::<IpAddr>().map_or_else(|_| SubjectAltName::Dns(name.to_owned()), SubjectAltName::Ip)
 }
 
-pub(crate) fn to_pem(key: &KeyPair, certificate: &Certificate) -> Secret {
-    Secret::new(pem::write("PRIVATE KEY", key.serialized_der()) + &pem::write("CERTIFICATE", &certificate.der))
+pub(crate) fn to_pem(key: &KeyPair, certificate: &Certificate) -> Password {
+    Password::new(pem::write("PRIVATE KEY", key.serialized_der()) + &pem::write("CERTIFICATE", &certificate.der))
 }
 
 /// Reads the certificate and the private key from a file that [`to_pem`] wrote.

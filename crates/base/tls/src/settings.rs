@@ -6,7 +6,8 @@ pub(crate) mod config_warning;
 
 use std::path::PathBuf;
 
-use crate::secret::Secret;
+use config_types::Password;
+
 use crate::settings::config_error::ConfigError;
 use crate::settings::config_warning::TlsConfigWarning;
 
@@ -27,19 +28,19 @@ const JAVA_ONLY: &[&str] = &[
 pub struct Settings {
     /// The keystore: the file with the private key and its certificate.
     pub keystore_location: Option<PathBuf>,
-    pub keystore_password: Option<Secret>,
+    pub keystore_password: Option<Password>,
     /// The private key in PEM, instead of a file.
-    pub keystore_key: Option<Secret>,
+    pub keystore_key: Option<Password>,
     /// The certificate of `keystore_key` in PEM, followed by those of its issuers.
-    pub keystore_certificate_chain: Option<Secret>,
+    pub keystore_certificate_chain: Option<Password>,
     /// The password of the private key, if it is not that of the keystore.
-    pub key_password: Option<Secret>,
+    pub key_password: Option<Password>,
     /// The truststore: the file with the trusted certificates.
     pub truststore_location: Option<PathBuf>,
     /// The password of the truststore. Without it nobody checks that the truststore is unchanged.
-    pub truststore_password: Option<Secret>,
+    pub truststore_password: Option<Password>,
     /// The trusted certificates in PEM, instead of a file.
-    pub truststore_certificates: Option<Secret>,
+    pub truststore_certificates: Option<Password>,
     /// The listener's demand for certificates of its clients: none, optional or required.
     pub client_auth: ClientAuth,
     /// The versions of TLS that may be used, such as `TLSv1.3`.
@@ -116,8 +117,8 @@ impl Settings {
     /// gets the value that `value_of` returns. `None` keeps the present value, and an empty text removes it.
     #[must_use]
     pub fn with_stores(self, value_of: impl Fn(&str) -> Option<String>) -> Settings {
-        let secret = |key: &str, present: Option<Secret>| match value_of(key) {
-            Some(value) => (!value.is_empty()).then(|| Secret::new(value)),
+        let secret = |key: &str, present: Option<Password>| match value_of(key) {
+            Some(value) => (!value.is_empty()).then(|| Password::new(value)),
             None => present,
         };
         let path = |key: &str, present: Option<PathBuf>| match value_of(key) {

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 use std::process::Command;
 
+use config_types::Password;
 use host::{Clock, Disk};
 use tempfile::TempDir;
 
-use crate::secret::Secret;
 use crate::settings::Settings;
 
 /// The password of all keystores and truststores that tests make.
@@ -47,7 +47,7 @@ impl TestKeystores {
     /// Returns settings for the keystore `keystore` and the truststore `truststore`; an empty name stands for none.
     pub(crate) fn settings(&self, keystore: &str, truststore: &str) -> Settings {
         let location = |name: &str| (!name.is_empty()).then(|| self.path(name));
-        let password = |name: &str| (!name.is_empty() && !name.ends_with(".pem")).then(|| Secret::new(PASSWORD));
+        let password = |name: &str| (!name.is_empty() && !name.ends_with(".pem")).then(|| Password::new(PASSWORD));
         Settings {
             keystore_location: location(keystore),
             keystore_password: password(keystore),

@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use config_types::Password;
 use serde_json::Value;
-
-use crate::password::Password;
 
 /// The largest number of characters that an error repeats of the provider's explanation.
 const EXPLANATION_CHARS_MAX: usize = 300;

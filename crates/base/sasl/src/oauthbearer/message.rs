@@ -1,6 +1,7 @@
 //! The client's message of OAUTHBEARER (RFC 7628, section 3.1).
 
-use crate::password::Password;
+use config_types::Password;
+
 use crate::server_error::CredentialError;
 
 /// The separator between the parts of the message, and the client's answer to an error.

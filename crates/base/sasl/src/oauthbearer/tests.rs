@@ -2,6 +2,7 @@ use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _, RSA_PKCS1_SHA256, RsaKeyPair};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use config_types::Password;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -9,7 +10,6 @@ use super::jwks::{Jwks, JwksError};
 use super::jwt::{JwtValidator, ValidatedJwt};
 use super::message::{BearerMessage, with_token};
 use crate::jwt_error::JwtError;
-use crate::password::Password;
 use crate::server_error::CredentialError;
 
 const NOW_S: i64 = 1_800_000_000;

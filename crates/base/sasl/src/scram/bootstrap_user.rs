@@ -5,10 +5,10 @@ use std::str::FromStr;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use config_types::Password;
 
 use super::credential::{ITERATIONS, ITERATIONS_DEFAULT, SALT_RANDOM_LEN, ScramCredential, ScramKeys};
 use crate::mechanism::{Mechanism, ScramHash};
-use crate::password::Password;
 use crate::saslprep::{SaslprepError, check_text};
 
 /// A user to add, such as `SCRAM-SHA-512=[name=admin,password=secret]`.

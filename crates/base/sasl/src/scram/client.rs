@@ -4,12 +4,12 @@ use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::digest::digest;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use config_types::Password;
 
 use super::credential::{salted_password, sign};
 use super::message::{ServerFirstMessage, escape};
 use crate::client_error::ClientError;
 use crate::mechanism::ScramHash;
-use crate::password::Password;
 
 /// The numbers of iterations that a client accepts. With fewer, somebody who listens could guess the password; with
 /// more, a server could keep the client busy.

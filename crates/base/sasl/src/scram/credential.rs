@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use aws_lc_rs::digest::digest;
 use aws_lc_rs::{hmac, pbkdf2};
+use config_types::Password;
 
 use crate::hash_counter;
 use crate::mechanism::ScramHash;
-use crate::password::Password;
 
 /// The numbers of iterations that a server takes for a new credential, which are those of Kafka.
 pub const ITERATIONS: RangeInclusive<u32> = 4096..=16_384;
@@ -108,6 +108,13 @@ impl ScramKeys {
     /// Returns the keys of a password that is hashed with this salt.
     pub fn of_password(hash: ScramHash, password: &Password, salt: &[u8], iterations: u32) -> ScramKeys {
         ScramKeys::of_salted(hash, &salted_password(hash, password, salt, iterations))
+    }
+
+    /// Returns the keys of a password for a comparison with a credential that a peer has sent. Returns `None` if the
+    /// number of iterations is outside [`ITERATIONS`], because the peer would choose how long the hashing takes.
+    pub fn try_of_password(hash: ScramHash, password: &Password, salt: &[u8], iterations: i32) -> Option<ScramKeys> {
+        let iterations = u32::try_from(iterations).ok().filter(|count| ITERATIONS.contains(count))?;
+        Some(ScramKeys::of_password(hash, password, salt, iterations))
     }
 
     /// Returns the keys of a password that is hashed already: `SaltedPassword` of RFC 5802.

@@ -2,13 +2,13 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use config_types::Password;
 use proptest::prelude::*;
 
 use super::credential::{SALT_RANDOM_LEN, ScramAccount, ScramCredential, ScramKeys, ScramPublicParameters};
 use super::server::{AwaitingClientProof, ScramAccountLookup, ScramAccountSources};
 use super::{client, message};
 use crate::mechanism::{Mechanism, ScramHash};
-use crate::password::Password;
 use crate::plain::PlainUsers;
 use crate::server_error::CredentialError;
 use crate::{

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use aws_lc_rs::digest;
+use config_types::Password;
 use host::Disk;
 
 use crate::certificate::Certificate;
 use crate::keystore::Keystore;
-use crate::secret::Secret;
 use crate::settings::Settings;
 use crate::settings::config_error::ConfigError;
 use crate::store_formats::entries::KeystorePasswords;
@@ -91,11 +91,11 @@ impl KeystoreFiles {
 }
 
 /// Checks that a private key and a chain of certificates, both in PEM, make a keystore. `password` is that of the key.
-pub fn check_key_pair(key: &Secret, chain: &Secret, password: Option<&Secret>) -> Result<(), StoreError> {
+pub fn check_key_pair(key: &Password, chain: &Password, password: Option<&Password>) -> Result<(), StoreError> {
     Keystore::read_keystore(joined(key, chain).as_bytes(), KeystorePasswords { store: None, key: password }).map(drop)
 }
 
-fn joined(key: &Secret, chain: &Secret) -> String {
+fn joined(key: &Password, chain: &Password) -> String {
     [key.reveal(), "\n", chain.reveal()].concat()
 }
 

@@ -1,8 +1,9 @@
 //! Keystores and truststores in all formats are read: small ones kept in `golden/`, and others made by the tools of
 //! this machine.
 
+use config_types::Password;
+
 use super::Keystore;
-use crate::secret::Secret;
 use crate::store_formats::entries::KeystorePasswords;
 use crate::store_formats::store_error::StoreError;
 use crate::test_keystores::{PASSWORD, TestKeystores};
@@ -28,8 +29,8 @@ const TRUSTSTORE: &[u8] = include_bytes!("../../golden/trust.p12");
 /// Calls `read` with `store` as the password of the golden store `name`, and with the password of its private key,
 /// which is another one only in the JKS store.
 fn with_passwords<T>(name: &str, store: &str, read: impl Fn(KeystorePasswords<'_>) -> T) -> T {
-    let key = Secret::new(if name.ends_with("jks") { "other-word" } else { store });
-    let store = Secret::new(store);
+    let key = Password::new(if name.ends_with("jks") { "other-word" } else { store });
+    let store = Password::new(store);
     read(KeystorePasswords { store: Some(&store).filter(|_| !name.ends_with("pem")), key: Some(&key) })
 }
 
@@ -57,7 +58,7 @@ fn a_wrong_password_is_named_as_the_cause() {
 
 #[test]
 fn truststores_are_read_as_in_java() {
-    let password = Secret::new(PASSWORD);
+    let password = Password::new(PASSWORD);
     let read = |bytes, store| Keystore::read_truststore(bytes, KeystorePasswords { store, key: None });
     let subject = |bytes, store| read(bytes, store).map(|trusted| trusted[0].subject.clone());
     assert_eq!(subject(TRUSTSTORE, Some(&password)).unwrap(), r"CN=golden,O=Example\, Inc.,C=DE");
@@ -99,7 +100,7 @@ fn stores_of_keytool_and_openssl_are_read() {
         keytool -genkeypair -keyalg DSA -alias a -dname CN=made -storepass $P -storetype pkcs12 -keystore dsa.p12
         "#,
     );
-    let password = Secret::new(PASSWORD);
+    let password = Password::new(PASSWORD);
     let passwords = KeystorePasswords { store: Some(&password), key: None };
     for name in
         ["rsa.p12", "old.p12", "key.jks", "plain.pem", "pkcs1.pem", "encrypted.pem", "openssl.p12", "legacy.p12"]

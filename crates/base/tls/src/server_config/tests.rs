@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use config_types::Password;
 use host::Disk;
 use rustls::pki_types::ServerName;
 use rustls::{CertificateError, Error, OtherError, ProtocolVersion};
@@ -10,7 +11,6 @@ use rustls::{CertificateError, Error, OtherError, ProtocolVersion};
 use super::Server;
 use crate::client_config::client;
 use crate::listener::in_memory_handshake::handshake;
-use crate::secret::Secret;
 use crate::settings::config_error::ConfigError;
 use crate::settings::config_warning::TlsConfigWarning;
 use crate::settings::{ClientAuth, Settings};
@@ -229,7 +229,7 @@ fn errors_name_the_key_and_no_password() {
     let stores = TestKeystores::new();
     stores.run("keytool -genkeypair -keyalg EC -alias a -dname CN=a -storepass $P -keystore a.p12");
     let good = stores.settings("a.p12", "");
-    let wrong = Settings { keystore_password: Some(Secret::new("wrong-word")), ..good.clone() };
+    let wrong = Settings { keystore_password: Some(Password::new("wrong-word")), ..good.clone() };
     let error = Server::new(&wrong, &Disk::real(), now_ms()).map(drop).unwrap_err();
     assert!(error.to_string().starts_with("ssl.keystore.location=/"), "{error}");
     assert!(error.to_string().ends_with("a.p12: the password is wrong, or the content is damaged"), "{error}");
@@ -240,8 +240,11 @@ fn errors_name_the_key_and_no_password() {
     assert!(missing.to_string().contains("b.p12: the file cannot be read"), "{missing}");
     let auth = Settings { client_auth: ClientAuth::Requested, ..good.clone() };
     assert_eq!(Server::new(&auth, &Disk::real(), now_ms()).map(drop).unwrap_err(), ConfigError::NoTruststore);
-    let both =
-        Settings { keystore_key: Some(Secret::new("k")), keystore_certificate_chain: Some(Secret::new("c")), ..good };
+    let both = Settings {
+        keystore_key: Some(Password::new("k")),
+        keystore_certificate_chain: Some(Password::new("c")),
+        ..good
+    };
     assert!(matches!(Server::new(&both, &Disk::real(), now_ms()), Err(ConfigError::Conflict(..))));
     assert_eq!(
         Server::new(&Settings::default(), &Disk::real(), now_ms()).map(drop).unwrap_err(),

@@ -1,16 +1,15 @@
 //! [`KeystoreEntries`]: the private keys and certificates of a keystore or truststore, before each key is paired with
 //! its certificate.
 
+use config_types::Password;
 use rustls::pki_types::PrivateKeyDer;
-
-use crate::secret::Secret;
 
 /// The passwords with which a keystore or truststore is read.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct KeystorePasswords<'a> {
-    pub(crate) store: Option<&'a Secret>,
+    pub(crate) store: Option<&'a Password>,
     /// The password of the private keys, if it is not that of the store.
-    pub(crate) key: Option<&'a Secret>,
+    pub(crate) key: Option<&'a Password>,
 }
 
 /// The private keys and certificates that were read from a keystore or truststore.

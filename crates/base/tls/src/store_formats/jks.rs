@@ -10,10 +10,10 @@
 //! ```
 
 use aws_lc_rs::{constant_time, digest};
+use config_types::Password;
 use rustls::pki_types::PrivatePkcs8KeyDer;
 
 use crate::der::{self, Asn1Reader};
-use crate::secret::Secret;
 use crate::store_formats::entries::{AliasedPrivateKey, CertificateEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::store_error::StoreError;
 
@@ -80,7 +80,7 @@ fn decrypt_key(encrypted: &[u8], passwords: KeystorePasswords<'_>) -> Result<Vec
     Ok(key)
 }
 
-fn utf16(password: &Secret) -> Vec<u8> {
+fn utf16(password: &Password) -> Vec<u8> {
     password.reveal().encode_utf16().flat_map(u16::to_be_bytes).collect()
 }
 

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use host::{Disk, SimDisk};
 use testkit::Random;
 use testkit::fuzz::{Run, mutate};
-use tls::{ClientAuth, PrincipalMapper, Secret, Server, Settings};
+use tls::{ClientAuth, Password, PrincipalMapper, Server, Settings};
 
 /// The factor by which a run is shorter without optimization. `tests/extended` runs all cases.
 const SHORTER: usize = if cfg!(debug_assertions) { 40 } else { 1 };
@@ -55,8 +55,8 @@ fn damaged_stores_are_used_or_refused() {
         case.note(name, &bytes);
         disk.write_atomic(file, &bytes).unwrap();
         // Without its password a JKS store is read although its hash no longer fits.
-        let password = (name != "golden.jks").then(|| Secret::new(PASSWORD));
-        let key_password = Some(Secret::new(if name == "golden.jks" { "other-word" } else { PASSWORD }));
+        let password = (name != "golden.jks").then(|| Password::new(PASSWORD));
+        let key_password = Some(Password::new(if name == "golden.jks" { "other-word" } else { PASSWORD }));
         let keystore = Settings {
             keystore_location: Some(file.to_owned()),
             keystore_password: password.clone(),

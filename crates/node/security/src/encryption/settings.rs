@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use config::Config;
 use host::Disk;
-use tls::{Secret, Settings};
+use tls::{Password, Settings};
 
 use super::dynamic_configs::ListenerConfigs;
 use super::error::EncryptionError;
@@ -43,7 +43,7 @@ impl CertificateFiles {
     /// Reads the certificate and the private key, and returns the listener's settings with both.
     pub fn read(&self, disk: &Disk) -> Result<Settings, EncryptionError> {
         let read = |path: &Path| match disk.read(path) {
-            Ok(bytes) => Ok(Secret::new(String::from_utf8_lossy(&bytes))),
+            Ok(bytes) => Ok(Password::new(String::from_utf8_lossy(&bytes))),
             Err(source) => Err(EncryptionError::File { path: path.to_owned(), source }),
         };
         let (chain, key) = (read(&self.certificate)?, read(&self.key)?);

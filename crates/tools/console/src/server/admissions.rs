@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use client::Password;
 use net::http::network_of;
 use tokio::time::Instant;
 
 use super::expiring::Expiring;
 use super::login_attempts::{Attempt, AttemptStatus, LoginAttempts};
-use crate::web::{Credentials, Gate, Identity, Permits, Problem, Secret, UserClients};
+use crate::web::{Credentials, Gate, Identity, Permits, Problem, UserClients};
 
 /// The time after which the gate checks credentials again, so that a removed user is out within a minute.
 const RECHECK_AFTER: Duration = Duration::from_secs(55);
@@ -34,7 +35,7 @@ pub struct Claim {
     pub peer: IpAddr,
     source: Source,
     /// The credentials as one text, by which the cache knows them.
-    proof: Secret,
+    proof: Password,
 }
 
 /// The place from which credentials come.
@@ -51,7 +52,7 @@ pub enum Source {
 impl Claim {
     /// Creates the claim of a request from `peer`.
     pub fn new(credentials: Credentials, peer: IpAddr, source: Source) -> Claim {
-        let proof = Secret::new(match &credentials {
+        let proof = Password::new(match &credentials {
             Credentials::None => String::new(),
             Credentials::Password { user, password } => format!("p{}:{user}{}", user.len(), password.reveal()),
             Credentials::Bearer(token) => format!("b{token}"),
@@ -73,7 +74,7 @@ impl Claim {
     }
 
     fn is_same(&self, other: &Claim) -> bool {
-        self.peer == other.peer && self.proof.matches(other.proof.reveal())
+        self.peer == other.peer && self.proof == other.proof
     }
 }
 
@@ -213,8 +214,6 @@ impl Admissions {
 mod tests {
     use std::net::Ipv4Addr;
     use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-
-    use client::Password;
 
     use super::*;
     use crate::web::{Connector, LoginRefused};

@@ -22,7 +22,7 @@ use super::options::{Admission, ConsoleOptions};
 use super::session::{Renewal, Session, SessionKey};
 use super::session_store::{IDLE_MAX, Step};
 use super::sessions::Sessions;
-use crate::web::{Credentials, Permits, Problem, Secret, Visitor};
+use crate::web::{Credentials, Permits, Problem, Visitor, secret};
 
 /// The time between two checks that the login of a stream has not ended.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -43,7 +43,7 @@ pub struct Logins {
     /// The limit on logouts that wait for the nodes of their sessions.
     late_logouts: Permits,
     /// The key from which the tokens of forms follow for users without a session.
-    form_key: Secret,
+    form_key: Password,
 }
 
 /// The login by which one request came in.
@@ -61,7 +61,7 @@ impl Logins {
             admissions: Admissions::new(Arc::clone(&options.gate)),
             sessions: Sessions::new(options.peers.clone()),
             late_logouts: Permits::new(256, 32),
-            form_key: Secret::random(),
+            form_key: secret::random(),
         }
     }
 
@@ -70,7 +70,7 @@ impl Logins {
         let login = self.login_of(request).await?;
         let admitted = self.admit(&login).await?;
         let user = admitted.identity.user.clone();
-        let of_user = || self.form_key.derived(user.as_deref().unwrap_or_default());
+        let of_user = || secret::derived(&self.form_key, user.as_deref().unwrap_or_default());
         let visitor = Visitor {
             form_token: login.session.as_ref().map_or_else(of_user, SessionKey::form_token),
             has_session: login.session.is_some(),
@@ -189,7 +189,7 @@ impl Logins {
     fn for_gate(&self, credentials: Credentials) -> Result<Credentials, Problem> {
         match (&self.admission, credentials) {
             (Admission::Login, credentials) => Ok(credentials),
-            (Admission::Token(own), Credentials::Bearer(given)) if Secret::new(own).matches(&given) => {
+            (Admission::Token(own), Credentials::Bearer(given)) if Password::new(own).matches(&given) => {
                 Ok(Credentials::None)
             }
             _ => Err(needs_token()),

@@ -4,7 +4,7 @@ use aws_lc_rs::aead::{AES_256_GCM, Aad, NONCE_LEN, Nonce, RandomizedNonceKey};
 use client::{BrokerId, Password};
 use serde::{Deserialize, Serialize};
 
-use crate::web::{Credentials, Secret};
+use crate::web::{Credentials, secret};
 
 /// The credentials of a login, which the gate checks again each minute.
 #[derive(Serialize, Deserialize)]
@@ -55,19 +55,19 @@ impl Session {
 pub struct SessionKey {
     /// The node that keeps the session.
     pub home: BrokerId,
-    secret: Secret,
+    secret: Password,
 }
 
 impl SessionKey {
     /// Creates the key of a new session on the node `home`.
     pub fn random(home: BrokerId) -> SessionKey {
-        SessionKey { home, secret: Secret::random() }
+        SessionKey { home, secret: secret::random() }
     }
 
     /// Reads the text of [`SessionKey::reveal`].
     pub fn parse(text: &str) -> Option<SessionKey> {
         let (home, secret) = text.split_once('.')?;
-        Some(SessionKey { home: BrokerId(home.parse().ok()?), secret: Secret::new(secret) })
+        Some(SessionKey { home: BrokerId(home.parse().ok()?), secret: Password::new(secret) })
     }
 
     /// Returns the text for the cookie.
@@ -76,13 +76,13 @@ impl SessionKey {
     }
 
     /// Returns the name under which nodes know the session.
-    pub fn id(&self) -> Secret {
-        self.secret.derived("id")
+    pub fn id(&self) -> Password {
+        secret::derived(&self.secret, "id")
     }
 
     /// Returns the token of the session's forms.
-    pub fn form_token(&self) -> Secret {
-        self.secret.derived("form")
+    pub fn form_token(&self) -> Password {
+        secret::derived(&self.secret, "form")
     }
 
     /// Encrypts `session`.
@@ -100,6 +100,7 @@ impl SessionKey {
     }
 
     fn cipher(&self) -> RandomizedNonceKey {
-        RandomizedNonceKey::new(&AES_256_GCM, self.secret.key_for("seal").as_ref()).expect("the key has 256 bits")
+        RandomizedNonceKey::new(&AES_256_GCM, secret::key_for(&self.secret, "seal").as_ref())
+            .expect("the key has 256 bits")
     }
 }

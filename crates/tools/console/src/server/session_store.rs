@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use client::Password;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::expiring::Expiring;
-use crate::web::Secret;
 
 /// The time without a request after which a session ends.
 pub const IDLE_MAX: Duration = Duration::from_secs(3600);
@@ -39,7 +39,7 @@ pub enum Step {
 pub struct SessionStore(Expiring<Stored>);
 
 struct Stored {
-    id: Secret,
+    id: Password,
     user: Option<String>,
     sealed: Vec<u8>,
     ends: Instant,
@@ -53,7 +53,7 @@ impl SessionStore {
     }
 
     /// Begins a session for `user`, whose credentials the gate has accepted.
-    pub fn begin(&mut self, id: Secret, user: Option<String>, sealed: Vec<u8>, now: Instant) {
+    pub fn begin(&mut self, id: Password, user: Option<String>, sealed: Vec<u8>, now: Instant) {
         self.0.make_room(SESSIONS_PER_USER_MAX, |session| session.user == user);
         self.0.insert(Stored { id, user, sealed, ends: now + AGE_MAX, reserved_until: now }, now + IDLE_MAX);
     }
@@ -86,7 +86,7 @@ mod tests {
     #[test]
     fn a_session_ends_when_it_is_idle_or_old() {
         let (mut sessions, start) = (SessionStore::new(), Instant::now());
-        ["idle", "busy"].into_iter().for_each(|id| sessions.begin(Secret::new(id), None, Vec::new(), start));
+        ["idle", "busy"].into_iter().for_each(|id| sessions.begin(Password::new(id), None, Vec::new(), start));
         let mut now = start;
         while now < start + AGE_MAX {
             assert!(sessions.take("busy", Step::Resume, now).is_some());
@@ -101,7 +101,7 @@ mod tests {
         let (mut sessions, start) = (SessionStore::new(), Instant::now());
         for ms in 0..=SESSIONS_MAX as u64 {
             let user = if ms == 0 { "other" } else { "busy" }.to_owned();
-            sessions.begin(Secret::new(ms.to_string()), Some(user), Vec::new(), start + Duration::from_millis(ms));
+            sessions.begin(Password::new(ms.to_string()), Some(user), Vec::new(), start + Duration::from_millis(ms));
         }
         let left =
             Vec::from_iter((0..=SESSIONS_MAX).filter(|id| sessions.take(&id.to_string(), Step::Peek, start).is_some()));
@@ -111,7 +111,7 @@ mod tests {
     #[test]
     fn a_token_is_renewed_once_and_not_after_the_logout() {
         let (mut sessions, now) = (SessionStore::new(), Instant::now());
-        sessions.begin(Secret::new("id"), None, vec![1], now);
+        sessions.begin(Password::new("id"), None, vec![1], now);
         let (reserve, replace) = (|byte| Step::Reserve(vec![byte]), |byte| Step::Replace(vec![byte]));
         let steps = [reserve(1), reserve(1), replace(2), reserve(1), reserve(2), Step::End, replace(3)];
         assert_eq!(

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use aws_lc_rs::digest::{SHA256, digest};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
+use client::Password;
 use http::header::{LOCATION, REFRESH};
 use maud::html;
 use net::http::{HttpRequest, network_of};
@@ -16,7 +17,7 @@ use super::login_page::{self, page_or_first};
 use super::logins::Logins;
 use super::page_frame::PageFrame;
 use crate::ui::Page;
-use crate::web::{Fields, Problem, Reply, Secret, base_url};
+use crate::web::{Fields, Problem, Reply, base_url, secret};
 
 /// The path to which the provider sends the browser back.
 pub const CALLBACK: &str = "/ui/login/callback";
@@ -39,8 +40,8 @@ pub async fn respond(logins: &Logins, frame: &PageFrame, request: &HttpRequest, 
 }
 
 async fn start(provider: &IdentityProvider, request: &HttpRequest, next: &str) -> Result<Reply, Problem> {
-    let verifier = Secret::random();
-    let state = verifier.derived("state");
+    let verifier = secret::random();
+    let state = secret::derived(&verifier, "state");
     let challenge = BASE64_URL_SAFE_NO_PAD.encode(digest(&SHA256, verifier.reveal().as_bytes()));
     let fields = [
         ("redirect_uri", &*callback_url(request)),
@@ -65,7 +66,8 @@ async fn finish(
     let field = |name| query.first(name).unwrap_or_default();
     let cookie = cookie(request, field("state"));
     let attempt = cookie.value().and_then(|attempt| attempt.split_once('.'));
-    let attempt = attempt.filter(|(verifier, _)| Secret::new(*verifier).derived("state").matches(field("state")));
+    let attempt =
+        attempt.filter(|(verifier, _)| secret::derived(&Password::new(*verifier), "state").matches(field("state")));
     let (verifier, next) = attempt.ok_or_else(|| {
         Problem::new(400, "This login has not begun in this browser, or has taken too long.").advice("Log in again.")
     })?;

@@ -5,12 +5,11 @@ use std::net::IpAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use client::{Client, Producer, ProducerConfig};
+use client::{Client, Password, Producer, ProducerConfig};
 use net::http::network_of;
 
 use super::gate::Connector;
 use super::permissions::Permissions;
-use super::secret::Secret;
 
 /// The longest time for which the console's producers try to store a record.
 pub const DELIVERY_DEADLINE: Duration = Duration::from_secs(15);
@@ -28,7 +27,7 @@ pub struct Visitor {
     /// The clients that all requests of the user from this address share.
     pub clients: Rc<UserClients>,
     /// The token that the user's forms carry, and that pages of other sites can't know.
-    pub form_token: Secret,
+    pub form_token: Password,
     /// `true` if the user has a session, for which all nodes have the same token.
     pub has_session: bool,
     /// The permissions of the user.

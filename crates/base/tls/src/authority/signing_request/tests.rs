@@ -87,7 +87,7 @@ fn strangers_and_clients_get_no_certificate_of_a_node() {
     let of_client = authority.new_client("alice", 365, now_ms()).unwrap().pem;
     assert!(inviting_authority(of_client.reveal().as_bytes()).is_err());
     let of_stranger = stranger.new_invitation(1, now_ms()).unwrap().pem;
-    let request = |identity: &crate::Secret| CertificateRequest::new(identity.reveal().as_bytes(), &own).unwrap();
+    let request = |identity: &crate::Password| CertificateRequest::new(identity.reveal().as_bytes(), &own).unwrap();
     let sign = |request: &str, days| signed(&authority, request.as_bytes(), now_ms() + days * DAY_MS);
     let invited = request(&invitation);
     assert!(sign(invited.text(), 0).is_ok());
