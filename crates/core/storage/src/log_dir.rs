@@ -383,8 +383,7 @@ impl LogDir {
     pub fn last_use(&self) -> io::Result<LastDirUse> {
         let last = self.watch(last_shutdown::last_use(&self.disk, &self.path))?;
         self.last_broker_epoch.store(last.broker_epoch, Ordering::Release);
-        let may_have_lost = matches!(last.stop, LastShutdown::PowerFailure | LastShutdown::Unknown);
-        self.may_have_lost_writes.store(may_have_lost, Ordering::Release);
+        self.may_have_lost_writes.store(last.stop.may_have_lost_writes(), Ordering::Release);
         Ok(last)
     }
 

@@ -124,7 +124,7 @@ fn try_open(
     let files = LogFiles::new(dir.open_files(), &path);
     let recovery_point = dir.recovery_point(name)?;
     let has_recovery_point = recovery_point.is_some();
-    let is_sure = matches!(stop, LastShutdown::Clean | LastShutdown::ProcessCrash);
+    let is_sure = !stop.may_have_lost_writes();
     let durable_below = if is_sure { Offset(i64::MAX) } else { recovery_point.unwrap_or_default() };
     let opening = RecoveryContext {
         syncs,

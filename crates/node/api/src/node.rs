@@ -9,9 +9,9 @@ use config::{Config, TopicConfig, effective_settings, topic};
 use controller_runtime::Cluster;
 use coordinator_runtime::Coordinators;
 use host::{Clock, Rng};
-use metadata::Image;
 use metadata::decide::{CreateTopics, NewTopic, TopicDefaults};
 use metadata::records::KeptTopicRecord;
+use metadata::{Configs, Image};
 use metrics::Metrics;
 use record::Uuid;
 use replica_runtime::Partitions;
@@ -85,10 +85,12 @@ impl Node {
 
     /// Returns the settings that this node applies to topics without own values, by the cluster metadata `image`.
     pub fn topic_defaults(&self, image: &Image) -> TopicConfig {
-        let stored = [Some(image.default_broker_configs()), image.broker_configs(self.config.node_id)];
-        stored.into_iter().flatten().fold(self.config.topic_defaults.clone(), |defaults, configs| {
-            effective_settings::topic_defaults(&defaults, configs.iter().map(|(key, value)| (&**key, &**value)))
-        })
+        self.with_own_configs(changed_by(&self.config.topic_defaults, image.default_broker_configs()), image)
+    }
+
+    /// Returns the topic defaults of the cluster, changed by the configs that `image` has for this node alone.
+    fn with_own_configs(&self, of_cluster: TopicConfig, image: &Image) -> TopicConfig {
+        image.broker_configs(self.config.node_id).map(|own| changed_by(&of_cluster, own)).unwrap_or(of_cluster)
     }
 
     /// Returns whether `name` is the topic of the schema registry, and a deleted topic of that name can be undeleted.
@@ -103,9 +105,8 @@ impl Node {
     pub fn config_rules(&self) -> Arc<DynamicConfigValidator> {
         let (bounds, log_dirs) = (config::GroupBounds::new(&self.config), self.config.log_dirs.clone());
         let (view, defaults_at_start) = (self.view(), self.config.topic_defaults.clone());
-        let of_cluster = view.image().default_broker_configs().iter().map(|(key, value)| (&**key, &**value));
-        let defaults_of_cluster = effective_settings::topic_defaults(&defaults_at_start, of_cluster);
-        let topic_defaults = self.topic_defaults(view.image());
+        let defaults_of_cluster = changed_by(&defaults_at_start, view.image().default_broker_configs());
+        let topic_defaults = self.with_own_configs(defaults_of_cluster.clone(), view.image());
         Arc::new(DynamicConfigValidator { bounds, log_dirs, topic_defaults, defaults_at_start, defaults_of_cluster })
     }
 
@@ -120,6 +121,11 @@ impl Node {
             configs: Vec::new(),
         }
     }
+}
+
+/// Returns the topic `defaults`, changed by stored broker `configs`.
+fn changed_by(defaults: &TopicConfig, configs: &Configs) -> TopicConfig {
+    effective_settings::topic_defaults(defaults, configs.iter().map(|(key, value)| (&**key, &**value)))
 }
 
 /// The schema registry of a node. Crate `registry-runtime` implements the trait, so that this crate doesn't depend on

@@ -1,9 +1,11 @@
 //! [`Tls`] encrypts connections, and explains why a server or this client refuses one.
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use host::Disk;
+use sasl::jaas::LoginModule;
 use tls::rustls::pki_types::ServerName;
 use tls::rustls::{AlertDescription, CertificateError, ClientConfig, Error};
 use tls::{ConfigError, Settings, StoreError};
@@ -61,6 +63,20 @@ impl Tls {
         let (config, about_files) = tls::client(&settings, &Disk::real())?;
         about_settings.iter().chain(&about_files).for_each(|warning| tracing::warn!("{warning}"));
         Ok(Tls { source: TlsConfigSource::Fixed(config) })
+    }
+
+    /// Reads the settings for encrypted connections to an identity provider. As in Kafka, they are options of the login
+    /// `module`, such as `ssl.truststore.location`. `locate` returns the path of a file that an option names.
+    ///
+    /// # Errors
+    /// A value is invalid, or a file cannot be read.
+    pub fn of_login_module(module: Option<&LoginModule>, locate: impl Fn(&str) -> PathBuf) -> Result<Tls, TlsError> {
+        Tls::read(|key| match (key, module?.option(key)?.trim()) {
+            // As in Kafka, nothing switches off the check of the provider's host name.
+            ("ssl.endpoint.identification.algorithm", _) => None,
+            (_, path) if key.ends_with(".location") => Some(locate(path).display().to_string()),
+            (_, value) => Some(value.to_owned()),
+        })
     }
 
     /// Returns settings with which a node connects to other nodes through listeners like its own `listener`: with the

@@ -76,13 +76,7 @@ impl TokenSource {
             is_url_encoded: value_of("sasl.oauthbearer.header.urlencode")
                 .is_some_and(|value| value.eq_ignore_ascii_case("true")),
         };
-        let tls_setting = |key: &str| match key {
-            // As in Kafka, nothing switches off the check of the provider's host name.
-            "ssl.endpoint.identification.algorithm" => None,
-            key if key.ends_with(".location") => Some(locate(&option(key)?).display().to_string()),
-            key => option(key),
-        };
-        let tls = url.is_encrypted().then(|| Tls::read(tls_setting)).transpose()?;
+        let tls = url.is_encrypted().then(|| Tls::of_login_module(module, locate)).transpose()?;
         let service = WebService::new(url.clone(), tls, "application/json", TIME_LIMIT);
         let service = service.map_err(|error| TokenSettingsError::Url(error.to_string()))?;
         Ok(TokenSource::Provider(Box::new(IdentityProvider { url, service, credentials, latest: Mutex::default() })))

@@ -54,6 +54,13 @@ pub enum LastShutdown {
     Unknown,
 }
 
+impl LastShutdown {
+    /// Returns whether writes that were not synced may be missing after this kind of stop.
+    pub fn may_have_lost_writes(self) -> bool {
+        matches!(self, LastShutdown::PowerFailure | LastShutdown::Unknown)
+    }
+}
+
 /// The last use of a log directory, as its files tell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastDirUse {

@@ -11,7 +11,7 @@ use controller_runtime::peers::is_client_id;
 use metadata::decide::AlterScramCredentials;
 use metadata::records::UserScramCredentialRecord;
 use record::BrokerId;
-use sasl::{ITERATIONS, Password, ScramHash, ScramKeys};
+use sasl::{Password, ScramHash, ScramKeys};
 use wire::{ErrorCode, KafkaError};
 
 const STEPS: &str = "To rotate it: (1) with `ottla user add`, store this user's present password and a second user, \
@@ -61,9 +61,7 @@ fn users_of_other_nodes(call: &Call<'_>) -> BTreeMap<String, BrokerId> {
 }
 
 fn is_made_from(credential: &UserScramCredentialRecord, password: &Password) -> bool {
-    // The client chooses the number, and with it the time that the hashing takes.
-    let iterations = u32::try_from(credential.iterations).ok().filter(|count| ITERATIONS.contains(count));
-    ScramHash::from_number(credential.mechanism).zip(iterations).is_some_and(|(hash, iterations)| {
-        ScramKeys::of_password(hash, password, &credential.salt, iterations).stored == credential.stored_key
-    })
+    ScramHash::from_number(credential.mechanism)
+        .and_then(|hash| ScramKeys::try_of_password(hash, password, &credential.salt, credential.iterations))
+        .is_some_and(|keys| keys.stored == credential.stored_key)
 }

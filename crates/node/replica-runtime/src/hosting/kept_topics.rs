@@ -68,10 +68,9 @@ impl<'i> KeptTopics<'i> {
         let resumed = dir.resume_keeping(&contents.kept, |id| self.contains(id))?;
         let describe = |&(name, id): &(&str, Uuid)| {
             let record = self.record(id)?;
-            let may_have_lost = matches!(stop, LastShutdown::PowerFailure | LastShutdown::Unknown);
             // The replica counted as in sync only because the controller didn't know of the loss yet. The only replica
             // is the partition, as it would be if the topic still existed.
-            let is_doubtful = may_have_lost && has_other_replica_in_sync(record, name);
+            let is_doubtful = stop.may_have_lost_writes() && has_other_replica_in_sync(record, name);
             Some((id, dir.describe_to_keep(name, id).map(|log| if is_doubtful { log.doubted() } else { log })))
         };
         let kept = self.keep(dir, deleted.iter().filter_map(describe).collect());

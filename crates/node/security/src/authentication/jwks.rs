@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use config::Config;
+use config::{Config, text_encoding};
 use host::Disk;
 use net::outgoing::{Tls, TlsError, Url, fetch};
 use sasl::jaas::LoginModule;
@@ -233,15 +233,12 @@ impl JwksSource {
 }
 
 fn read_file(disk: &Disk, path: &Path) -> Result<Jwks, JwksSourceError> {
-    Ok(Jwks::parse(&disk.read(path)?)?)
+    let bytes = disk.read(path)?;
+    Ok(Jwks::parse(text_encoding::decode(&bytes).map_err(io::Error::other)?.as_bytes())?)
 }
 
-/// Reads the settings for encrypted connections to an identity provider. As in Kafka, they are options of the login
-/// configuration, such as `ssl.truststore.location`. Without a truststore, the CAs count that the system trusts.
 fn encryption(module: Option<&LoginModule>) -> Result<Tls, TlsError> {
-    // As in Kafka, nothing switches off the check of the provider's host name.
-    let is_obeyed = |key: &str| key != "ssl.endpoint.identification.algorithm";
-    Tls::read(|key| module?.option(key).filter(|_| is_obeyed(key)).map(str::to_owned))
+    Tls::of_login_module(module, |path| path.into())
 }
 
 impl JwksThread {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use sasl::{ClientStep, ITERATIONS, Login, NONCE_LEN, Password, ScramHash, ScramKeys};
+use sasl::{ClientStep, Login, NONCE_LEN, Password, ScramHash, ScramKeys};
 use wire::ErrorCode;
 use wire::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use wire::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
@@ -13,10 +13,8 @@ use crate::{Refusal, RequestError};
 impl ScramCredential {
     /// Returns whether the credential was made from `password`. Blocks for a few milliseconds.
     pub fn is_made_from(&self, password: &Password) -> bool {
-        let iterations = u32::try_from(self.iterations).ok().filter(|count| ITERATIONS.contains(count));
-        iterations.is_some_and(|iterations| {
-            *ScramKeys::of_password(self.hash, password, &self.salt, iterations).stored == *self.stored_key
-        })
+        ScramKeys::try_of_password(self.hash, password, &self.salt, self.iterations)
+            .is_some_and(|keys| *keys.stored == *self.stored_key)
     }
 }
 
