@@ -60,9 +60,7 @@ pub fn bytes_of(wanted: &Type, json: &Value<'_>, origin: Origin) -> Result<Vec<u
         {
             return Err(unexpected("a decimal as a number without quotes", json, origin));
         }
-        (Some(Logical::Uuid), Value::String(text)) if text.len() == 36 => {
-            uuid::Uuid::try_parse(text).ok().map(|id| id.as_bytes().to_vec())
-        }
+        (Some(Logical::Uuid), Value::String(text)) if text.len() == 36 => uuid_of(text),
         (Some(Logical::Duration), Value::Object(members)) if members.len() == DURATION_PARTS.len() => duration_of(json),
         (Some(_), Value::String(_)) if origin == Origin::Input => None,
         (_, Value::String(text)) => text.chars().map(|character| u8::try_from(character).ok()).collect(),
@@ -142,6 +140,11 @@ fn big_decimal_of(text: &str) -> Option<Vec<u8>> {
     write_bytes(&decimal.to_bytes(DIGITS_MAX, scale)?, &mut bytes);
     write_long(scale.into(), &mut bytes);
     Some(bytes)
+}
+
+fn uuid_of(text: &str) -> Option<Vec<u8>> {
+    // The parser also takes forms without hyphens or with braces, which have other lengths.
+    uuid::Uuid::try_parse(text).ok().filter(|_| text.len() == 36).map(|id| id.as_bytes().to_vec())
 }
 
 fn duration_of(json: &Value<'_>) -> Option<Vec<u8>> {
