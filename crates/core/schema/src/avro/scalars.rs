@@ -143,12 +143,8 @@ fn big_decimal_of(text: &str) -> Option<Vec<u8>> {
 }
 
 fn uuid_of(text: &str) -> Option<Vec<u8>> {
-    let is_in_place = |(index, byte): (usize, u8)| match index {
-        8 | 13 | 18 | 23 => byte == b'-',
-        _ => byte.is_ascii_hexdigit(),
-    };
-    let number = u128::from_str_radix(&text.replace('-', ""), 16).ok()?;
-    (text.len() == 36 && text.bytes().enumerate().all(is_in_place)).then(|| number.to_be_bytes().to_vec())
+    // The parser also takes forms without hyphens or with braces, which have other lengths.
+    uuid::Uuid::try_parse(text).ok().filter(|_| text.len() == 36).map(|id| id.as_bytes().to_vec())
 }
 
 fn duration_of(json: &Value<'_>) -> Option<Vec<u8>> {
