@@ -10,6 +10,7 @@ pub mod features;
 mod joining;
 mod metadata_fetches;
 mod node_certificates;
+mod older_nodes;
 mod rejected_nodes;
 mod status;
 mod wrong_cluster;

@@ -50,7 +50,7 @@ fn is_unknown_word(part: &str) -> bool {
 }
 
 fn parse(filter: &str) -> Result<EnvFilter, ParseError> {
-    EnvFilter::builder().parse(LogLevels::with_modules(filter))
+    EnvFilter::builder().parse(filter)
 }
 
 /// Returns the layer of `tracing` that writes the log lines to stderr in `format`.

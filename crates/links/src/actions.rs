@@ -9,7 +9,6 @@ use std::time::Duration;
 use api::node::random_id;
 use backup::cut::log_offsets::{self, LogOffsets};
 use client::{AclFilter, Isolation, OffsetSpec};
-use metadata::features::LINKS;
 use metadata::image::Links;
 use metadata::records::{LinkRecord, MirrorRecord};
 use tokio::time::timeout;
@@ -154,9 +153,9 @@ async fn new_link(
             "a name has up to {NAME_BYTES_MAX} letters, digits, `.`, `_` and `-`, and begins with a letter or digit"
         )));
     }
-    // Also here, because a controller without links would close the connection.
-    if let Some(node) = image.node_below_ottla_level(LINKS) {
-        return Err(LinkError::new(format!("node {node} runs Apache Kafka or an Ottla without links")));
+    // Also here, because a controller of Apache Kafka would close the connection.
+    if let Some(node) = image.kafka_node() {
+        return Err(LinkError::new(format!("node {node} runs Apache Kafka, which has no links")));
     }
     if image.links().iter().count() >= LINKS_MAX {
         return Err(LinkError::new(format!("a cluster has at most {LINKS_MAX} links")));

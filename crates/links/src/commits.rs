@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::Image;
-use metadata::features::GIVEN_UP_OFFSETS;
 use metadata::image::Links;
 use metadata::records::{LinkRecord, MirrorRecord};
 use record::{Offset, PartitionIndex, TopicId, Uuid};
@@ -118,7 +117,6 @@ pub async fn note(cx: &Context, link: Uuid, findings: Vec<(Arc<MirrorRecord>, Fi
                 tracing::warn!(place = &*gap.place(&old.name), "the source of a mirror lacks records");
                 new.gaps.retain(|other| other.index != gap.index);
                 new.gaps.push(*gap);
-                new.source_gap = Some(gap.place(&old.name));
             }
         }
     }
@@ -133,10 +131,10 @@ pub async fn note(cx: &Context, link: Uuid, findings: Vec<(Arc<MirrorRecord>, Fi
     change(cx, link, edit).await.map(drop)
 }
 
-/// Returns the number of given-up ranges that a link may still note. An older node would drop or ignore them.
+/// Returns the number of given-up ranges that a link may still note.
 fn room_for_given_up(image: &Image, link: Uuid) -> usize {
     let noted: usize = image.links().mirrors_of(link).map(|mirror| mirror.given_up.len()).sum();
-    if image.node_below_ottla_level(GIVEN_UP_OFFSETS).is_some() { 0 } else { GIVEN_UP_MAX.1.saturating_sub(noted) }
+    GIVEN_UP_MAX.1.saturating_sub(noted)
 }
 
 /// Lets partitions of a link's mirrors begin at later offsets.

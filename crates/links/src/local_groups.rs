@@ -73,13 +73,12 @@ async fn store_offsets(node: &Node, linked: &LinkedGroup) -> Result<LinkedCommit
     }
 }
 
-/// Adds the offsets that `link` has stored to `part`, and all share groups.
+/// Adds the offsets that `link` has stored to `part`, and the share groups that never had a member.
 pub fn list(cx: &Context, link: Uuid, part: &mut LinkPart) -> Result<(), LinkError> {
     let image = cx.image();
     for shard in cx.node.coordinators.groups.shards() {
         part.linked_groups.extend(shard.read(|state| state.linked_groups(image.links(), link))?.value);
         part.unused_share_groups.extend(shard.read(|state| state.unused_share_groups())?.value);
-        part.used_share_groups.extend(shard.read(|state| state.used_share_groups())?.value);
     }
     Ok(())
 }

@@ -47,7 +47,7 @@ fn raise(broker: &Broker, args: &[&str]) -> (i32, String) {
     (ended.status.code().unwrap(), String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap())
 }
 
-/// Gives the cluster the features with which Ottla 0.9.0 bootstrapped one.
+/// Gives the cluster the features with which Ottla 0.5.0 bootstrapped one.
 pub fn lower_features(broker: &Broker) {
     let off = |feature| FeatureUpdateKey { feature, upgrade_type: 2, ..Default::default() };
     let feature_updates = vec![off("share.version"), off("streams.version")].into();
@@ -55,8 +55,8 @@ pub fn lower_features(broker: &Broker) {
     assert_eq!(error_of!(broker, 2, request => UpdateFeaturesResponse), ErrorCode::NONE);
 }
 
-/// Registers the broker 7 with the features of Ottla 0.9.0. It never sends a heartbeat, like a node that is down.
-pub fn register_old_broker(broker: &Broker) {
+/// Registers the broker 7 as one of Apache Kafka without share groups. It never sends a heartbeat, as if it was down.
+pub fn register_kafka_broker(broker: &Broker) {
     let cluster = shown(broker, &["cluster"]);
     let feature = |(name, max_supported_version)| Feature { name, min_supported_version: 0, max_supported_version };
     let features = [("metadata.version", 30), ("group.version", 1), ("transaction.version", 2)].map(feature);
@@ -78,7 +78,7 @@ fn an_older_cluster_is_told_of_its_features_and_raises_them_when_all_nodes_can()
     assert_eq!(levels(&broker), [30, 1, 1]);
     assert_eq!(shown(&broker, &["cluster"])["features_to_raise"], json!([]));
     lower_features(&broker);
-    register_old_broker(&broker);
+    register_kafka_broker(&broker);
     let (code, said) = raise(&broker, &["share.version"]);
     assert!(code == 1 && said.contains("Broker 7 does not support this feature"), "{said}");
     assert_eq!(

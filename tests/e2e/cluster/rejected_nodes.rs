@@ -10,14 +10,14 @@ use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
 use super::{cluster_of, ended};
 
 /// Returns the command that starts a node on an empty directory, which must end by itself.
-fn new_node(home: &tempfile::TempDir, options: &[&str]) -> Command {
+pub fn new_node(home: &tempfile::TempDir, options: &[&str]) -> Command {
     let mut command = serve(&home.path().join("data"), options);
     command.args(["--listen", "127.0.0.1:0"]).env("NO_COLOR", "1");
     command
 }
 
 /// Starts a node that doesn't get ready, and waits until its log has a line with `text`.
-fn assert_waits_with(mut command: Command, text: &str) {
+pub fn assert_waits_with(mut command: Command, text: &str) {
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
     let lines = lines_of(child.stderr.take().unwrap());
     let mut seen = Vec::new();

@@ -62,7 +62,7 @@ fn nodes_of_both_kinds_go_and_come_back() {
     assert!(known.contains("ottla-cli") && unknown.contains("node 10 are unknown: it runs Apache Kafka"), "{listed:?}");
     let refused = run(&mut ottla(&ours, &["topic", "fork", &topic, "copy"]), b"");
     let reason = String::from_utf8_lossy(&refused.stderr);
-    assert!(!refused.status.success() && reason.contains("need Ottla 0.11 or later on all nodes"), "{refused:?}");
+    assert!(!refused.status.success() && reason.contains("need Ottla on all nodes"), "{refused:?}");
 
     kafka.kill();
     until(&ours, &["cluster"], |cluster| is_down(cluster, KAFKA));

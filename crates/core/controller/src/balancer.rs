@@ -17,7 +17,6 @@ use metadata::balance::marks::BalancerMarks;
 use metadata::balance::settings::{BalanceMode, BalanceSettings};
 use metadata::balance::{Move, MoveReason, Obstacle, Plan, PlanOptions, plan};
 use metadata::decide::TopicReplicationDefaults;
-use metadata::features::BALANCE_AND_RESTORE;
 use metadata::{Image, LogEnd, Partition, Record, Refusal};
 use record::BrokerId;
 
@@ -301,8 +300,8 @@ impl Balancer {
         if present.marks.is_paused || !(drains || present.balances()) || image.brokers().nth(1).is_none() {
             return Err(ReviewResult::NoTask);
         }
-        if let Some(node) = image.node_below_ottla_level(BALANCE_AND_RESTORE) {
-            return Err(ReviewResult::Held(Hold::OlderNode(node)));
+        if let Some(node) = image.kafka_node() {
+            return Err(ReviewResult::Held(Hold::KafkaNode(node)));
         }
         // Drains don't wait: the node to empty may be the one that is down.
         let hold = present.balances().then(|| present.hold.clone().or_else(|| under_replicated(image)));

@@ -12,6 +12,7 @@ use metadata::decide::{
     TopicReplicationDefaults, UnfenceBroker, refuted_elections, unclean_elections,
 };
 use metadata::events::{self, Event};
+use metadata::features::is_too_old;
 use metadata::records::{RegisterControllerRecord, VotersRecord};
 use metadata::rollback::AppliedPosition;
 use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
@@ -446,17 +447,17 @@ impl Controller {
         self.quorum.propose(vec![VotersRecord { version: 0, voters }.into()], now.unix_ms).ok()
     }
 
-    /// Removes the listeners from the registration of an older controller that has left the quorum. Leaders would
-    /// otherwise count replicas by its rules for ever, because no record removes such a registration.
+    /// Removes the listeners from the registration of a controller of Apache Kafka that has left the quorum. Leaders
+    /// would otherwise count replicas by its rules for ever, because no record removes such a registration.
     fn retire_registration(&mut self, now: CurrentTime) -> Option<LogEnd> {
         let image = self.quorum.image();
         let has_left = |node: BrokerId| {
             let status = self.quorum.status();
             status.voters.iter().chain(&status.learners).all(|replica| replica.member.node != node)
         };
-        let is_older = |node: BrokerId| !image.has_self_healing_controller(node);
+        let is_kafka = |node: BrokerId| !image.has_ottla_controller(node);
         let mut listening = image.controllers().filter(|known| !known.end_points.is_empty());
-        let known = listening.find(|known| is_older(known.controller_id) && has_left(known.controller_id))?;
+        let known = listening.find(|known| is_kafka(known.controller_id) && has_left(known.controller_id))?;
         let retired = RegisterControllerRecord { end_points: Vec::new(), ..RegisterControllerRecord::clone(known) };
         self.quorum.propose(vec![retired.into()], now.unix_ms).ok()
     }
@@ -678,7 +679,8 @@ impl Controller {
 
 /// Refuses a heartbeat or a report of a broker that isn't registered, or has registered again since.
 fn check_epoch(image: &Image, id: BrokerId, given: i64) -> Result<(), Refusal> {
-    match image.broker(id).map(|broker| broker.epoch) {
+    // A broker from before 0.40.0 that has outlived the upgrade of its controllers registers again, and is refused.
+    match image.broker(id).filter(|broker| !is_too_old(&broker.features)).map(|broker| broker.epoch) {
         None => Err(Refusal::EpochOfUnknownBroker(id)),
         Some(current) if current != given => Err(Refusal::StaleBrokerEpoch { id, given, current }),
         Some(_) => Ok(()),

@@ -147,9 +147,8 @@ impl PartitionMaintenance {
             // down each time.
             self.prefer(image, &self.failback.steady(now).collect());
         } else if self.options.returns_leaders {
-            let is_self_healing = |id: &BrokerId| image.broker(*id).is_some_and(|broker| broker.is_self_healing());
-            let awaiting_failback: BTreeSet<BrokerId> =
-                self.failback.awaiting_failback(now).filter(is_self_healing).collect();
+            let is_ottla = |id: &BrokerId| image.broker(*id).is_some_and(|broker| broker.is_ottla());
+            let awaiting_failback: BTreeSet<BrokerId> = self.failback.awaiting_failback(now).filter(is_ottla).collect();
             if awaiting_failback.is_empty() {
                 self.awaiting_failback.clear();
             } else if is_new || awaiting_failback != self.awaiting_failback {

@@ -194,7 +194,6 @@ impl QuorumMemberChanges {
                 is_named: quorum.named_voters().contains(&node)
                     || self.vote_successor.is_some_and(|(vote_successor, _)| vote_successor == node),
                 is_movable: versions.min_supported_version == 0 && status.leader != Some(node),
-                can_exchange: image.is_self_healing(node),
             }
         };
         (status.voters.iter().map(candidate).collect(), status.learners.iter().map(candidate).collect())

@@ -129,7 +129,7 @@ pub(crate) fn registration(id: i32, cluster_id: Uuid, (incarnation, directory): 
 }
 
 #[test]
-fn an_older_controller_that_has_left_the_quorum_does_not_decide_how_leaders_count() {
+fn a_controller_of_kafka_that_has_left_the_quorum_does_not_decide_how_leaders_count() {
     let mut fixture = Fixture::new();
     let end_points = registration(1, Uuid::ZERO, (Uuid::ZERO, Uuid::ZERO)).endpoints;
     let ours = FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: 1 };

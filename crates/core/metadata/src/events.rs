@@ -3,5 +3,5 @@
 mod decisions;
 mod event;
 
-pub use decisions::{CREATED_TOPICS, DELETED_TOPICS, cause, describe};
+pub use decisions::{DELETED_TOPICS, cause, describe};
 pub use event::{Event, kind};

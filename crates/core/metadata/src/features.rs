@@ -1,6 +1,6 @@
 //! The names of the features of a cluster (KIP-584), and the levels that a new cluster has.
 
-use crate::records::FeatureLevelRecord;
+use crate::records::{FeatureLevelRecord, FeatureRange};
 use crate::{Record, metadata_version};
 
 /// The feature that decides on the formats of the metadata log. [`crate::metadata_version`] has its levels.
@@ -39,33 +39,8 @@ pub const BOOTSTRAP_FEATURES: &[(&str, i16)] = &[
 /// registrations and is never finalized, so brokers and controllers of Kafka can stay in the cluster or return to it.
 pub const OTTLA_FEATURE: &str = "ottla.version";
 
-/// The level of [`OTTLA_FEATURE`] from which a broker takes part in quick failover and in the recovery of partitions.
-pub const SELF_HEALING: i16 = 1;
-
-/// The level of [`OTTLA_FEATURE`] from which a node takes part in balancing, undelete, fork and restore.
-pub const BALANCE_AND_RESTORE: i16 = 2;
-
-/// The level of [`OTTLA_FEATURE`] from which a node is known to keep the progress of share groups and the results of
-/// transactions for a deleted topic.
-pub const KEEPS_QUEUES: i16 = 3;
-
-/// The level of [`OTTLA_FEATURE`] from which a node keeps events, and its controller takes reports of stalled disks.
-pub const EVENTS_AND_STALLS: i16 = 4;
-
-/// The level of [`OTTLA_FEATURE`] from which a running broker opens a stray when the metadata adopts it.
-pub const ADOPTS_STRAYS: i16 = 5;
-
-/// The level of [`OTTLA_FEATURE`] from which a node has tiered storage.
-pub const TIERED_STORAGE: i16 = 6;
-
-/// The level of [`OTTLA_FEATURE`] from which a node takes part in links to other clusters.
-pub const LINKS: i16 = 7;
-
-/// The level of [`OTTLA_FEATURE`] from which a node keeps the ends of a link's checkpoints in its metadata.
-pub const CHECKPOINT_ENDS: i16 = 8;
-
-/// The level of [`OTTLA_FEATURE`] from which a node keeps and checks the offsets that a mirror's source has given up.
-pub const GIVEN_UP_OFFSETS: i16 = 9;
+/// The level of [`OTTLA_FEATURE`] that 0.40.0 announces. No node with a lower level runs in a cluster of this version.
+pub const OLDEST_OTTLA_LEVEL: i16 = 9;
 
 /// The level of [`OTTLA_FEATURE`] from which a node knows the messages and the metadata that 0.41.0 has added.
 pub const SAFE_DEFAULTS: i16 = 10;
@@ -81,6 +56,26 @@ pub const WHOLE_SESSION: &str = "ottla.whole.session";
 /// The feature in the registration of a controller whose node has no broker (`process.roles=controller`). It is never
 /// finalized.
 pub const ONLY_CONTROLLER: &str = "ottla.only.controller";
+
+/// The advice for a cluster that has nodes from before 0.40.0.
+pub const UPGRADE_STEP: &str =
+    concat!("upgrade all nodes to 0.40.0 first, or stop all nodes and start them all with ", env!("CARGO_PKG_VERSION"));
+
+/// Returns the highest level of [`OTTLA_FEATURE`] in the `features` of a registration; 0 for a node of Apache Kafka.
+pub fn ottla_level(features: &[FeatureRange]) -> i16 {
+    features.iter().find(|range| &*range.name == OTTLA_FEATURE).map_or(0, |range| range.max_supported_version)
+}
+
+/// Returns whether a registration with these `features` is that of a node of Ottla. Each level counts: a node that has
+/// not started since an upgrade keeps its old registration, and can return only with a newer one.
+pub fn is_ottla(features: &[FeatureRange]) -> bool {
+    ottla_level(features) > 0
+}
+
+/// Returns whether a registration with these `features` is that of a release before 0.40.0.
+pub fn is_too_old(features: &[FeatureRange]) -> bool {
+    (1..OLDEST_OTTLA_LEVEL).contains(&ottla_level(features))
+}
 
 /// Returns the records that set the levels of `features`. A new cluster begins its metadata log with those of
 /// [`BOOTSTRAP_FEATURES`].

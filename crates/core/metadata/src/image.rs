@@ -35,7 +35,7 @@ pub use scram::{ScramIterationsAndSaltLen, ScramUsers};
 pub(crate) use snapshot::partition_record;
 pub use topic::{Partition, Topic, Topics};
 
-use crate::features::{METADATA_VERSION, OTTLA_FEATURE, SELF_HEALING};
+use crate::features::{self, METADATA_VERSION};
 use crate::records::KeptTopicRecord;
 use crate::records::{
     ConfigRecord, ConfigResource, FeatureLevelRecord, RegisterControllerRecord, ZkMigrationStateRecord,
@@ -185,23 +185,17 @@ impl Image {
         self.controllers.values()
     }
 
-    /// Returns whether the controller of `node` takes part in quick failover and in the recovery of partitions.
-    pub fn has_self_healing_controller(&self, node: BrokerId) -> bool {
-        self.has_controller_of_level(node, SELF_HEALING)
+    /// Returns whether `node` has registered a controller of Ottla.
+    pub fn has_ottla_controller(&self, node: BrokerId) -> bool {
+        self.controllers.get(&node).is_some_and(|controller| features::is_ottla(&controller.features))
     }
 
-    /// Returns whether `node` has a registered controller that announces `level` of [`OTTLA_FEATURE`].
-    pub fn has_controller_of_level(&self, node: BrokerId, level: i16) -> bool {
-        let mut features = self.controllers.get(&node).into_iter().flat_map(|controller| &controller.features);
-        features.any(|range| &*range.name == OTTLA_FEATURE && range.contains(level))
-    }
-
-    /// Returns whether `node` takes part in quick failover and in the recovery of partitions. The registration of its
-    /// controller decides, and without one that of its broker.
-    pub fn is_self_healing(&self, node: BrokerId) -> bool {
+    /// Returns whether `node` is a node of Ottla. The registration of its controller decides, and without one that of
+    /// its broker.
+    pub fn is_ottla(&self, node: BrokerId) -> bool {
         match self.controllers.contains_key(&node) {
-            true => self.has_self_healing_controller(node),
-            false => self.broker(node).is_some_and(|broker| broker.is_self_healing()),
+            true => self.has_ottla_controller(node),
+            false => self.broker(node).is_some_and(|broker| broker.is_ottla()),
         }
     }
 
@@ -212,12 +206,19 @@ impl Image {
             && self.broker(node).is_none_or(|broker| broker.fenced)
     }
 
-    /// Returns a registered node that lacks `level` of [`OTTLA_FEATURE`], fenced or not; `None` if all nodes have it.
+    /// Returns a registered node of Apache Kafka, fenced or not; `None` if all nodes are those of Ottla.
+    pub fn kafka_node(&self) -> Option<BrokerId> {
+        self.node_below_ottla_level(1)
+    }
+
+    /// Returns a registered node that lacks `level` of [`features::OTTLA_FEATURE`], fenced or not; `None` if all nodes
+    /// have it.
     pub fn node_below_ottla_level(&self, level: i16) -> Option<BrokerId> {
-        let brokers = self.brokers().filter(|broker| !broker.supports(OTTLA_FEATURE, level)).map(|broker| broker.id);
-        let controllers = self.controllers.keys().copied().filter(|id| !self.has_controller_of_level(*id, level));
         // The registration as a broker is outdated once the node is only a controller.
-        brokers.filter(|id| !self.is_only_controller(*id)).chain(controllers).next()
+        let brokers = self.brokers().filter(|broker| !self.is_only_controller(broker.id));
+        let brokers = brokers.map(|broker| (broker.id, features::ottla_level(&broker.features)));
+        let controllers = self.controllers().map(|one| (one.controller_id, features::ottla_level(&one.features)));
+        brokers.chain(controllers).find(|(_, highest)| *highest < level).map(|(node, _)| node)
     }
 
     /// Returns whether the directory with this id has belonged to a broker that was removed.

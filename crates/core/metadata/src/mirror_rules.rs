@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use wire::messages::commit_link::MIRROR;
 
-use crate::features::{LINKS, OTTLA_FEATURE};
+use crate::features::is_ottla;
 use crate::records::FeatureRange;
 use crate::{ConfigResource, Image, Refusal, Topic};
 
@@ -49,7 +49,7 @@ pub(crate) fn check_configs(
     let ConfigResource::Topic(name) = resource else { return Ok(()) };
     let Some(topic) = image.topic(name) else { return Ok(()) };
     for (key, value) in changes.iter().filter(|(key, value)| topic.configs.value(key) != value.as_deref()) {
-        // A checkpoint of an earlier release has the mark without its link. An operator may remove such a mark.
+        // A checkpoint of Apache Kafka has the mark without its link. An operator may remove such a mark.
         if *key == MIRROR && (value.is_some() || image.links().filling(topic.id).is_some()) {
             return Err(reserved_mark());
         }
@@ -62,9 +62,8 @@ pub(crate) fn check_configs(
 
 /// Refuses a broker with these `features` if it would let producers write to mirrors.
 pub(crate) fn check_broker(image: &Image, features: &[FeatureRange]) -> Result<(), Refusal> {
-    let has_links = features.iter().any(|one| &*one.name == OTTLA_FEATURE && one.contains(LINKS));
-    match image.links().iter().find(|link| !has_links && !link.state.has_ended()) {
-        Some(link) => Err(Refusal::UnsupportedVersion(format!("the link `{}` needs Ottla 0.26 or later", link.name))),
+    match image.links().iter().find(|link| !is_ottla(features) && !link.state.has_ended()) {
+        Some(link) => Err(Refusal::UnsupportedVersion(format!("the link `{}` needs Ottla on all nodes", link.name))),
         None => Ok(()),
     }
 }

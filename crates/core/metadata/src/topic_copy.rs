@@ -6,7 +6,6 @@ use std::sync::Arc;
 use config_types::keys::tiering;
 use record::{BrokerId, LeaderEpoch, Offset, ProducerId, Timestamp, TopicId};
 
-use crate::features::BALANCE_AND_RESTORE;
 use crate::records::{KeptPartition, KeptTopicRecord};
 use crate::{Image, Partition, Refusal, Topic};
 
@@ -17,13 +16,12 @@ const THROTTLED_REPLICAS: [&str; 2] =
 /// Checks that all nodes of the cluster take part in undelete and fork.
 ///
 /// # Errors
-/// [`Refusal::UnsupportedVersion`], which names a node that runs an earlier release or Apache Kafka.
+/// [`Refusal::UnsupportedVersion`], which names a node that runs Apache Kafka.
 pub fn check_support(image: &Image) -> Result<(), Refusal> {
-    match image.node_below_ottla_level(BALANCE_AND_RESTORE) {
+    match image.kafka_node() {
         None => Ok(()),
         Some(node) => Err(Refusal::UnsupportedVersion(format!(
-            "undelete and fork need Ottla 0.11 or later on all nodes, but node {node} runs an earlier release or \
-             Apache Kafka"
+            "undelete and fork need Ottla on all nodes, but node {node} runs Apache Kafka"
         ))),
     }
 }

@@ -92,8 +92,8 @@ impl ProtobufSchema {
             .unwrap_or_else(|| self.canonical())
     }
 
-    /// Returns the canonical and the normalized texts of earlier releases, if they differ from those of this one. The
-    /// last one has each map as a `map<>` field at its position.
+    /// Returns the canonical and the normalized texts that 0.16.0 has stored, if they differ from those of this
+    /// version. They have each map as a `map<>` field at its position.
     pub fn former_texts(&self) -> Vec<String> {
         former_texts(&self.loaded).collect()
     }
@@ -165,9 +165,8 @@ fn messages_after_maps(loaded: &Loaded) -> Vec<String> {
 
 fn former_texts(loaded: &Loaded) -> impl Iterator<Item = String> {
     let has_message_after_map = !messages_after_maps(loaded).is_empty();
-    let forms = [Maps::FieldsLast, Maps::AsFields].map(|maps| [(Style::Canonical, maps), (Style::Normalized, maps)]);
-    forms.into_iter().flatten().filter(move |_| has_message_after_map).filter_map(|(style, maps)| {
-        let [former, present] = [maps, Maps::AsDeclared].map(|maps| printer::print(loaded, style, maps).ok());
+    [Style::Canonical, Style::Normalized].into_iter().filter(move |_| has_message_after_map).filter_map(|style| {
+        let [former, present] = [Maps::AsFields, Maps::AsDeclared].map(|maps| printer::print(loaded, style, maps).ok());
         if former == present { None } else { former }
     })
 }

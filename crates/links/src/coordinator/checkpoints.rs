@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use backup::cut::{Cut, TopicCut, lost_logs};
 use client::{Admin, Topic, TopicPartition};
-use metadata::features::CHECKPOINT_ENDS;
 use metadata::image::Links;
 use metadata::records::MirrorRecord;
 use record::{BrokerId, PartitionIndex, TopicId};
@@ -221,7 +220,7 @@ impl<'c> Checkpoints<'c> {
     async fn store_ends(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
         let image = self.source.cx.image();
         let ends = mirrors.changed_ends(cut, image.links(), self.source.link.id);
-        if ends.is_empty() || image.node_below_ottla_level(CHECKPOINT_ENDS).is_some() {
+        if ends.is_empty() {
             return Ok(());
         }
         let edit: Edit<'_> = &|_, request| {
@@ -288,12 +287,7 @@ impl<'c> Checkpoints<'c> {
     /// Reports the oldest records that mirrors and groups lack. The mirrors' records keep that for a failover.
     async fn note_shorter(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
         let mut compared = mirrors.shorter_than(cut);
-        {
-            let mut report = lock(&self.progress.report);
-            let shorter = compared.iter().filter(|(_, is_shorter)| *is_shorter);
-            report.shorter_mirrors = shorter.map(|(mirror, _)| mirror.name.clone()).collect();
-            report.skipping_groups = mirrors.skipping_groups(cut);
-        }
+        lock(&self.progress.report).skipping_groups = mirrors.skipping_groups(cut);
         compared.retain(|(mirror, is_shorter)| mirror.is_shorter != *is_shorter);
         if compared.is_empty() {
             return Ok(());

@@ -114,9 +114,9 @@ impl PartitionCopy {
     pub fn open(&mut self, mut cursor: Cursor, skips_lost_segments: bool) {
         let (mirror, index) = (&self.led.mirror, self.led.log.index());
         let gaps_end = noted_gaps_end(mirror, index);
-        cursor.reports_gaps_above = gaps_end.filter(|_| skips_lost_segments);
+        cursor.reports_gaps_above = skips_lost_segments.then_some(gaps_end);
         cursor.reports_given_up_from =
-            gaps_end.map(|end| given_up_in(mirror, index).map(|noted| noted.last + 1).fold(end, Offset::max));
+            Some(given_up_in(mirror, index).map(|noted| noted.last + 1).fold(gaps_end, Offset::max));
         (self.cursor, self.withheld_since) = (Some(cursor), None);
     }
 

@@ -54,13 +54,9 @@ pub fn compacts(image: &Image, mirror: &MirrorRecord) -> bool {
     policy.is_some_and(|policy| policy.contains("compact"))
 }
 
-/// Returns the offset up to which the record of `mirror` covers the gaps of a partition; `None` if it covers all.
-pub fn noted_gaps_end(mirror: &MirrorRecord, index: PartitionIndex) -> Option<Offset> {
-    // An older controller stores only the text.
-    if mirror.gaps.is_empty() && mirror.source_gap.is_some() {
-        return None;
-    }
-    Some(mirror.gaps.iter().find(|gap| gap.index == index).map_or(Offset(0), |gap| gap.covered_end))
+/// Returns the offset up to which the record of `mirror` covers the gaps of a partition.
+pub fn noted_gaps_end(mirror: &MirrorRecord, index: PartitionIndex) -> Offset {
+    mirror.gaps.iter().find(|gap| gap.index == index).map_or(Offset(0), |gap| gap.covered_end)
 }
 
 /// Returns the noted offsets that the source of `mirror` has given up in one partition.

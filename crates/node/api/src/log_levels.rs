@@ -14,12 +14,10 @@ use parking_lot::{Mutex, MutexGuard};
 pub const ROOT: &str = "root";
 
 /// The loggers that DescribeConfigs always lists, even if they have no level of their own.
-const LOGGERS: [&str; 15] = [
+const LOGGERS: [&str; 13] = [
     ROOT,
     "ottla",
     "ottla_broker",
-    "ottla_broker::control",
-    "ottla_broker::tasks",
     "ottla_controller",
     "ottla_deletion",
     "ottla_host",
@@ -30,23 +28,6 @@ const LOGGERS: [&str; 15] = [
     "ottla_quorum",
     "ottla_storage",
     "ottla_storage::recovery",
-];
-
-/// The loggers that stand for modules with other paths. Their names are part of the broker's interface.
-const ALIASES: [(&str, &[&str]); 4] = [
-    (
-        "ottla_broker::control",
-        &[
-            "ottla_broker::threads::hosting",
-            "ottla_broker_cluster::control",
-            "ottla_broker_cluster::log_dir_moves",
-            "ottla_broker_partitions::hosting",
-            "ottla_broker_partitions::log_dirs::trash",
-        ],
-    ),
-    ("ottla_broker::tasks", &["ottla_broker_partitions::maintenance::periodic_tasks"]),
-    ("ottla_broker_api::handlers", &["ottla_broker_api_handlers"]),
-    ("ottla_commands", &["ottla::logging", "ottla::server"]),
 ];
 
 /// The level of a logger: the least important events that it still logs.
@@ -141,18 +122,6 @@ impl LogLevels {
         names.sort_unstable();
         names.dedup();
         LogLevels(Arc::new(SharedLogLevels { names, rest, levels: Mutex::new(levels), apply }))
-    }
-
-    /// Returns `filter`, in the syntax of `--log-level`, with a directive for each module that a logger in it stands
-    /// for.
-    pub fn with_modules(filter: &str) -> String {
-        let for_modules = |directive: &str| {
-            let (logger, level) = directive.trim().split_once('=').unwrap_or((directive.trim(), "trace"));
-            let modules = ALIASES.iter().filter(|(alias, _)| *alias == logger).flat_map(|(_, modules)| *modules);
-            modules.map(|module| format!("{module}={level},")).collect::<Vec<_>>()
-        };
-        // The last directive for a target counts, so one that names the module itself wins.
-        filter.split(',').flat_map(for_modules).chain([filter.to_owned()]).collect()
     }
 
     /// Returns all loggers with their levels, ordered by name.
@@ -252,31 +221,16 @@ mod tests {
     }
 
     #[test]
-    fn an_alias_sets_the_level_of_its_modules() {
-        assert_eq!(LogLevels::with_modules("info,ottla_net=debug"), "info,ottla_net=debug");
-        assert_eq!(
-            LogLevels::with_modules("info,ottla_broker::tasks=debug"),
-            "ottla_broker_partitions::maintenance::periodic_tasks=debug,info,ottla_broker::tasks=debug"
-        );
-    }
-
-    #[test]
-    fn each_listed_logger_stands_for_modules_that_exist() {
-        let is_alias = |logger: &&str| ALIASES.iter().any(|(alias, _)| alias == logger);
-        let aliased = ALIASES.iter().flat_map(|(_, modules)| modules.iter().copied());
-        for target in LOGGERS.into_iter().filter(|logger| !is_alias(logger)).chain(aliased) {
+    fn each_listed_logger_is_a_module_that_exists() {
+        for target in LOGGERS {
             let Some((package, module)) = target.split_once("::") else { continue };
             let folder = match package {
-                "ottla" => "../cli",
-                "ottla_broker" => "broker",
-                "ottla_broker_cluster" => "controller-runtime",
-                "ottla_broker_partitions" => "replica-runtime",
                 "ottla_net" => "../base/net",
                 "ottla_storage" => "../core/storage",
                 other => panic!("this test needs the folder of {other}"),
             };
             let file = format!("{}/../{folder}/src/{}.rs", env!("CARGO_MANIFEST_DIR"), module.replace("::", "/"));
-            assert!(host::Disk::real().read(file.as_ref()).is_ok(), "{target} has moved: it needs an alias");
+            assert!(host::Disk::real().read(file.as_ref()).is_ok(), "{target} has moved");
         }
     }
 

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::features::BALANCE_AND_RESTORE;
 use metadata::topic_copy::check_support;
 use metadata::{Image, MetadataOp, Reply};
 use net::outgoing::ResponseFrame;
@@ -21,7 +20,7 @@ const BACKFILL_INTERVAL: Duration = Duration::from_secs(1);
 const DELETION_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// Reserves the schema ids up to `id`. Returns the highest id that was reserved before; `None` if the active controller
-/// may be one of Apache Kafka, or is one of an earlier release.
+/// may be one of Apache Kafka.
 ///
 /// # Errors
 /// No controller has decided. The ids may be reserved all the same.
@@ -38,7 +37,7 @@ pub async fn reserve_schema_ids(node: &Node, id: i32) -> Result<Option<i32>, Kaf
         match response.error_code {
             ErrorCode::NOT_CONTROLLER => None,
             ErrorCode::NONE => Some(Ok(Some(response.previous_schema_id))),
-            // The controller has ignored the tagged field, and knows no broker -1.
+            // A controller of Apache Kafka has ignored the tagged field, and knows no broker -1.
             ErrorCode::STALE_BROKER_EPOCH => Some(Ok(None)),
             code => Some(Err(code.into())),
         }
@@ -49,7 +48,7 @@ pub async fn reserve_schema_ids(node: &Node, id: i32) -> Result<Option<i32>, Kaf
 
 /// Returns whether the active controller, which is on the node `active`, is known to be one of Ottla.
 fn has_own_controller(image: &Image, active: Option<BrokerId>) -> bool {
-    check_support(image).is_ok() || active.is_some_and(|node| image.has_controller_of_level(node, BALANCE_AND_RESTORE))
+    check_support(image).is_ok() || active.is_some_and(|node| image.has_ottla_controller(node))
 }
 
 /// Has this node's controller reserve the schema ids up to `id`. Returns the highest id that was reserved before.

@@ -21,13 +21,13 @@ use crate::tenures::Tenures;
 /// The longest wait for the active controller.
 const CONTROLLER_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// Reserves the ids up to `id`. Returns the highest id that was reserved before. A controller of Apache Kafka or of an
-/// earlier release reserves nothing, and this node's metadata then gives the result.
+/// Reserves the ids up to `id`. Returns the highest id that was reserved before. A controller of Apache Kafka reserves
+/// nothing, and this node's metadata then gives the result.
 ///
 /// # Errors
 /// No controller has decided in time.
 pub async fn reserve(node: &Node, id: i32) -> Result<i32, KafkaError> {
-    // A controller has lost the highest id if it has loaded a checkpoint of an earlier release.
+    // A controller has lost the highest id if it has loaded a checkpoint of Apache Kafka.
     let known = node.view().image().highest_schema_id();
     let failed = |reason: &dyn std::fmt::Display| unavailable(format!("no controller has reserved the id: {reason}"));
     match timeout(CONTROLLER_WAIT_MAX, reserve_schema_ids(node, id)).await {

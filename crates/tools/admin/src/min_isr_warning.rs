@@ -60,9 +60,9 @@ pub async fn warning(topics: &[Topic], targets: &[(TopicPartition, Vec<BrokerId>
     });
     let blocked = Some(blocked.count()).filter(|count| *count > 0)?;
     Some(format!(
-        "{} may refuse records with acks=all until the new replicas are in sync: the cluster has nodes of Apache Kafka \
-         or of an earlier release, which count new replicas for min.insync.replicas at once. To keep producing \
-         meanwhile, lower it with `ottla topic alter NAME --set min.insync.replicas=1`",
+        "{} may refuse records with acks=all until the new replicas are in sync: the cluster has nodes of Apache \
+         Kafka, which count new replicas for min.insync.replicas at once. To keep producing meanwhile, lower it with \
+         `ottla topic alter NAME --set min.insync.replicas=1`",
         plural(blocked as u64, "partition")
     ))
 }

@@ -23,7 +23,7 @@ pub async fn read_settings(admin: &Admin, group: Option<&str>) -> Result<Vec<Set
 
 /// Returns whether the cluster says that its metadata has lost changes.
 pub async fn is_rolled_back(admin: &Admin) -> Result<bool, RequestError> {
-    // The config comes first, because nodes of 0.20 tell their status only to users who may describe the cluster.
+    // The config comes first, because a broker of Apache Kafka in the cluster reports no status.
     let configs = match admin.describe_configs(&ConfigResource::AllBrokers).await {
         Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
             return admin.is_metadata_rolled_back().await;

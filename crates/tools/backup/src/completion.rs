@@ -5,7 +5,7 @@ use record::Timestamp;
 
 use crate::cluster_reads::{read_settings, settings_owner};
 
-/// Stores `time` in the cluster. Apache Kafka and Ottla before 0.17 refuse the config, which is no error.
+/// Stores `time` in the cluster. Apache Kafka refuses the config, which is no error.
 pub async fn report(admin: &Admin, time: Timestamp) -> Result<(), RequestError> {
     let change = [(LAST_COMPLETE_BACKUP.to_owned(), Some(time.0.to_string()))];
     match admin.alter_configs(&settings_owner(Some(BACKUP_GROUP)), &change).await {

@@ -143,7 +143,7 @@ pub struct PartitionCopy {
     pub last_batch: Option<LastBatch>,
     /// `true` if a compaction may have removed tombstones before they were read. The next run then copies again.
     pub may_lack_tombstones: bool,
-    /// The offset from which the files have the commit markers; `None` if only runs before 0.18 have written them.
+    /// The offset from which the files have the commit markers; `None` if only runs of 0.16.0 have written them.
     pub markers_from: Option<Offset>,
     /// `true` if the latest run has copied a transaction that may have more records beyond the ends of the copies.
     pub has_late_commit: bool,

@@ -68,8 +68,8 @@ impl Client {
     /// doesn't repeat a `DELETE` that may have taken effect.
     ///
     /// # Errors
-    /// The registry did not respond in time. A cluster of Apache Kafka or of an earlier Ottla, or one whose registry is
-    /// switched off, causes a refusal with [`ErrorCode::UNSUPPORTED_VERSION`] at once.
+    /// The registry did not respond in time. A cluster of Apache Kafka, or one whose registry is switched off,
+    /// causes a refusal with [`ErrorCode::UNSUPPORTED_VERSION`] at once.
     pub async fn schema_registry(
         &self,
         method: &str,

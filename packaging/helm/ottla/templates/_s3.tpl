@@ -1,6 +1,6 @@
-{{/* The value `tier.url`. `helm upgrade --reuse-values` from an earlier chart has neither `tier` nor `s3`. */}}
+{{/* The value `tier.url`. */}}
 {{- define "ottla.tierUrl" -}}
-{{ (.Values.tier).url | default "" }}
+{{ .Values.tier.url | default "" }}
 {{- end }}
 
 {{/*

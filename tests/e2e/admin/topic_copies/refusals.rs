@@ -1,7 +1,7 @@
 //! Tests that undelete and fork obey ACLs and quotas, are in the audit log, and wait for all nodes.
 
 use super::*;
-use crate::cluster::features::{lower_features, register_old_broker};
+use crate::cluster::features::{lower_features, register_kafka_broker};
 
 #[test]
 fn a_copy_needs_read_and_create_and_an_undelete_also_delete() {
@@ -46,7 +46,7 @@ fn a_copy_needs_read_and_create_and_an_undelete_also_delete() {
 }
 
 #[test]
-fn invalid_copies_copies_beyond_the_quota_and_those_beside_an_old_node_are_refused() {
+fn invalid_copies_copies_beyond_the_quota_and_those_beside_a_broker_of_kafka_are_refused() {
     let broker = Broker::own(&[]);
     topic(&broker, &["create", "t", "--partitions", "3"]);
     assert_says(&broker, &["fork", "missing", "copy"], 4, "missing");
@@ -64,13 +64,13 @@ fn invalid_copies_copies_beyond_the_quota_and_those_beside_an_old_node_are_refus
     topic(&broker, &["create", "kept"]);
     topic(&broker, &["delete", "kept"]);
     lower_features(&broker);
-    register_old_broker(&broker);
-    assert_says(&broker, &["fork", "t", "copy"], 1, "node 7 runs an earlier release");
+    register_kafka_broker(&broker);
+    assert_says(&broker, &["fork", "t", "copy"], 1, "node 7 runs Apache Kafka");
     assert!(topic(&broker, &["delete", "t"])[0]["kept_until"].is_null());
-    assert_says(&broker, &["undelete", "t"], 1, "node 7 runs an earlier release");
+    assert_says(&broker, &["undelete", "t"], 1, "node 7 runs Apache Kafka");
     topic(&broker, &["delete", "first", "--now"]);
-    // A topic that was kept before the old node came can't be undeleted, but its records can be removed.
-    assert_says(&broker, &["undelete", "kept"], 1, "node 7 runs an earlier release");
+    // A topic that was kept before that broker came can't be undeleted, but its records can be removed.
+    assert_says(&broker, &["undelete", "kept"], 1, "node 7 runs Apache Kafka");
     assert_says(&broker, &["delete", "kept", "--now"], 0, "discarded topic `kept`");
     assert_eventually!(kept_logs(&broker, "kept").is_empty(), "the log of `kept` is still there");
 }

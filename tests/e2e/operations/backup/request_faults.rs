@@ -114,7 +114,7 @@ fn a_queue_with_an_unreadable_offset_does_not_count_as_finished() {
     assert_eq!(faults.lock().unwrap().done, [UNREADABLE_STATE; FAULTS as usize]);
 }
 
-/// Apache Kafka and earlier releases close the connection at each request that they don't know.
+/// Apache Kafka closes the connection at each request that it doesn't know.
 #[test]
 fn a_restore_is_refused_if_the_broker_closes_the_connection_every_time_but_not_once() {
     let ((broker, proxy, faults), backup) = (broker_behind_proxy(), Backup::new());
@@ -127,7 +127,7 @@ fn a_restore_is_refused_if_the_broker_closes_the_connection_every_time_but_not_o
         (ended.status.code(), String::from_utf8(ended.stderr).unwrap())
     };
     let (code, error) = restore(u32::MAX);
-    assert!(code == Some(1) && error.contains("runs Apache Kafka or a version of Ottla before 0.11"), "{error}");
+    assert!(code == Some(1) && error.contains("runs Apache Kafka"), "{error}");
     assert_eq!(restore(1), (Some(0), String::new()));
 }
 

@@ -3,11 +3,11 @@
 use std::process::Command;
 use std::time::Duration;
 
+use harness::Broker;
 use harness::batch::{self, Identity, Record};
 use harness::calls::topic_name;
 use harness::connection::{Connection, error_name};
 use harness::tools::output_of;
-use harness::{Broker, BrokerPlacement, revision};
 use kafka_protocol::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
@@ -320,13 +320,12 @@ fn kept_logs_that_the_metadata_lacks_expire_only_after_the_acceptance() {
     assert_eventually!(!has_log(&node, "expired-0"), "the log stays");
 }
 
-/// Creates three topics that node 2 leads. Returns a producer whose aborted transaction hangs in `t`.
+/// Creates two topics that node 2 leads. Returns a producer whose aborted transaction hangs in `t`.
 fn lose_an_abort(nodes: &mut Nodes, coordinator: i32) -> Writer {
     let connect = |nodes: &Nodes| [coordinator, 2].map(|id| Connection::open(nodes.node(id)));
     let [mut to_coordinator, mut to_leader] = connect(nodes);
     to_coordinator.create_topic_on("__transaction_state", &[coordinator], &[]);
     ["t", "other"].into_iter().for_each(|topic| to_leader.create_topic_on(topic, &[2], &[]));
-    to_leader.create_topic_on("replicated", &[2, 1], &[]);
     let mut writer = Writer::with(to_coordinator, to_leader, "writer", 600_000);
     writer.write("t", 0, &[Record::of("aborted")]);
     nodes.0.iter().for_each(back_up);
@@ -362,41 +361,6 @@ fn the_next_commit_of_a_producer_does_not_decide_on_its_transaction_whose_result
         writer.commit();
         assert_eq!(nodes.ottla(&["consume", "t", "--read-committed"], ""), "committed\n");
     }
-}
-
-/// The test and the nodes are the same user.
-#[test(needs_tools)]
-fn a_leader_of_an_older_release_that_hides_its_producers_delays_only_a_partition_with_a_hanging_transaction() {
-    const DENIED: &str = "transactions wait in 1 partition";
-    const ACLS: &str = "--set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
-                        --set allow.everyone.if.no.acl.found=true";
-    let options: Vec<_> = ACLS.split(' ').chain(ONE_STATE_REPLICA).collect();
-    let (mut nodes, mut older) = (Nodes::start_with(1, &options), Broker::unstarted(BrokerPlacement::default()));
-    older.set_binary(revision::release("0.21.0"));
-    older.set_options(options.iter().chain(&["--join", nodes.node(1).bootstrap()]).map(ToString::to_string).collect());
-    older.start_again();
-    nodes.add(older);
-    let mut writer = lose_an_abort(&mut nodes, 1);
-    nodes.until("replicated", "node 2 leads", |partitions| partitions[0].leader == 2);
-    for topic in ["replicated", "other", "t"] {
-        succeed(nodes.node(2), &format!("acl add --user ANONYMOUS --do write,describe-configs --topic {topic}"));
-    }
-    assert_eventually!(said(nodes.node(2), "txn list --topic t").contains("TOPIC_AUTHORIZATION_FAILED"), "Read stays");
-
-    writer.write("other", 0, &[Record::of("goes on")]);
-    writer.write("replicated", 0, &[Record::of("goes on")]);
-    let mut check_after_attempt = || {
-        assert_eq!(error_name(writer.try_to_add(&[("t", &[0])])), "ConcurrentTransactions");
-        said(nodes.node(1), "cluster --check")
-    };
-    assert_eventually!(check_after_attempt().contains(DENIED), "no finding names the wait");
-    succeed(nodes.node(2), "acl add --user ANONYMOUS --do read --topic t");
-    assert_eventually!(!check_after_attempt().contains(DENIED), "the finding stays");
-    writer.commit();
-    succeed(nodes.node(1), "txn abort --topic t --partition 0 --start-offset 0");
-    writer.write("t", 0, &[Record::of("committed")]);
-    writer.commit();
-    assert_eq!(nodes.ottla(&["consume", "t", "--read-committed"], ""), "committed\n");
 }
 
 #[test]

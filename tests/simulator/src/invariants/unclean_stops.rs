@@ -41,7 +41,7 @@ impl UncleanStops {
 
     fn is_survived(&self, image: &Image, key: &PartitionKey, id: BrokerId, loses: bool) -> bool {
         let mut others = self.0.get(key).into_iter().flatten().filter(|(other, _)| **other != id).peekable();
-        match image.brokers().all(|broker| broker.is_self_healing()) {
+        match image.brokers().all(|broker| broker.is_ottla()) {
             true => !(loses && others.any(|(_, loses)| *loses)),
             false => others.peek().is_none() || !(loses || others.any(|(_, loses)| *loses)),
         }

@@ -251,7 +251,7 @@ impl SimBroker {
 
     /// Returns the description of the broker's logs of partitions without a leader, by which the controller elects one.
     fn log_report(&self) -> Option<controller::Request> {
-        let logs = self.image.broker(self.id())?.is_self_healing().then(|| self.logs.replicas.leaderless_logs())?;
+        let logs = self.image.broker(self.id())?.is_ottla().then(|| self.logs.replicas.leaderless_logs())?;
         let report = RecoverPartitions { logs, ..Default::default() };
         (!report.logs.is_empty()).then_some(controller::Request::Change(MetadataOp::RecoverPartitions(report)))
     }

@@ -72,7 +72,7 @@ impl GroupBounds {
     }
 
     /// Finds the settings with which Kafka doesn't start. Rejects those for consumer groups, and returns warnings about
-    /// the others, because Ottla 0.9.0 starts with them.
+    /// the others, because a node that 0.40.0 has started with them must start after its upgrade.
     pub(crate) fn check_defaults(&self) -> Result<Vec<String>, ConfigError> {
         self.check_defaults_of("consumer")?;
         let sessions = self.require("group.share.max.share.sessions", AT_LEAST, "group.share.max.size", |a, b| a >= b);

@@ -58,10 +58,7 @@ impl Impersonation {
         let host = self.host.to_string();
         let frame = connection.call_unlisted(&ImpersonateRequest { user: &self.user, host: &host }).await;
         let frame = frame.map_err(|error| match error {
-            CallError::Closed { .. } => refused(
-                "it closed the connection, as Apache Kafka and earlier releases of Ottla do; upgrade it, or use \
-                 `ottla console`",
-            ),
+            CallError::Closed { .. } => refused("it closed the connection, as Apache Kafka does; use `ottla console`"),
             error => io::Error::other(error),
         })?;
         let response = frame.read::<ImpersonateResponse<'_>>().map_err(io::Error::other)?;

@@ -18,7 +18,7 @@ use crate::codec::Compression;
 use crate::ids::Offset;
 
 /// The key of the header. Its value has the three offsets of a [`GivenUpAnnouncement`], each in 8 bytes, and less than
-/// that of padding. Before version 0.37, only announcements had the third one.
+/// that of padding.
 const KEY: &[u8] = b"ottla.given.up";
 
 /// The content of a marker at the end of a log, with which a leader tells its followers of an unclean repair.
@@ -39,14 +39,14 @@ impl GivenUpAnnouncement {
     /// Returns the announcement in `batch`, if it is one.
     pub fn read(batch: &Batch<'_>) -> Option<GivenUpAnnouncement> {
         let (offsets, compacted_to) = note(batch).filter(|(offsets, _)| offsets.end <= batch.header().base_offset)?;
-        Some(GivenUpAnnouncement { offsets, compacted_to: compacted_to? })
+        Some(GivenUpAnnouncement { offsets, compacted_to })
     }
 
     /// Returns the announcement that belongs to `batch`, if that is a marker in the place of given-up records.
     pub fn of_marker(batch: &Batch<'_>) -> Option<GivenUpAnnouncement> {
         let (offsets, compacted_to) =
             note(batch).filter(|(offsets, _)| offsets.contains(&batch.header().base_offset))?;
-        Some(GivenUpAnnouncement { offsets, compacted_to: compacted_to? })
+        Some(GivenUpAnnouncement { offsets, compacted_to })
     }
 }
 
@@ -84,8 +84,8 @@ pub fn given_up_offsets(batch: &Batch<'_>) -> Option<Range<Offset>> {
     note(batch).map(|(offsets, _)| offsets).filter(|offsets| offsets.contains(&batch.header().base_offset))
 }
 
-/// Returns the given-up offsets in the note of `batch`, and any offset that follows them.
-fn note(batch: &Batch<'_>) -> Option<(Range<Offset>, Option<Offset>)> {
+/// Returns the given-up offsets in the note of `batch`, and the offset up to which the log was compacted.
+fn note(batch: &Batch<'_>) -> Option<(Range<Offset>, Offset)> {
     if !batch.header().attributes.is_control() {
         return None;
     }
@@ -93,7 +93,7 @@ fn note(batch: &Batch<'_>) -> Option<(Range<Offset>, Option<Offset>)> {
     let mut record = batch.records(&LIMITS, &mut scratch).ok()?.next()?.ok()?;
     let (words, _) = record.headers.find(|header| header.key == KEY)?.value?.as_chunks();
     let mut offsets = words.iter().map(|word| Offset(i64::from_be_bytes(*word)));
-    Some((offsets.next()?..offsets.next()?, offsets.next()))
+    Some((offsets.next()?..offsets.next()?, offsets.next()?))
 }
 
 #[cfg(test)]
@@ -130,7 +130,7 @@ mod tests {
     #[test]
     fn a_producer_cannot_write_a_note() {
         let mut builder = BatchBuilder::new(Compression::None);
-        let value = [0_i64.to_be_bytes(), 5_i64.to_be_bytes()];
+        let value = [0, 5, 0].map(i64::to_be_bytes);
         builder.append(Timestamp(0), None, None, &[Header { key: KEY, value: Some(value.as_flattened()) }]);
         assert_eq!(given_up_offsets(&Batch::parse(&builder.build()).unwrap()), None);
     }

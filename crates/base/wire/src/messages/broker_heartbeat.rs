@@ -8,7 +8,7 @@ use record::Uuid;
 
 use crate::{Array, ErrorCode, Message};
 
-/// The value of a field for a time in which a node tells none, as those of Apache Kafka and earlier releases.
+/// The value of a field for a time in which a node tells none, as those of Apache Kafka.
 pub const NO_TIME: i64 = i64::MIN;
 /// The value of [`BrokerHeartbeatResponse::majority_clock_ms`] while the controller doesn't know the time yet.
 pub const TIME_PENDING: i64 = i64::MIN + 1;

@@ -193,9 +193,7 @@ pub struct MirrorRecord {
     /// The time up to which the mirror has all tombstones that it needs, in milliseconds since 1970. It counts until a
     /// checkpoint includes the mirror.
     pub tombstones_ms: i64,
-    /// The place of one of `gaps`; null without any. Version 0.32 has stored only this, and notes no further gaps.
-    #[kafka(tag = 0)]
-    pub source_gap: Option<Arc<str>>,
+    // Tag 0 is taken: 0.40.0 stores the text of one of `gaps` there.
     /// The offset in each partition below which `--since` has left out records of the source, or 0; may be empty.
     #[kafka(tag = 1)]
     pub chosen_begins: Vec<Offset>,

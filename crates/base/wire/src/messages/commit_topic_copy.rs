@@ -23,7 +23,7 @@ pub struct CommitTopicCopyRequest<'a> {
     pub configs: Array<'a, CopyConfig<'a>>,
     /// The partitions of the new topic, sorted by partition number.
     pub partitions: Array<'a, CommittedCopyPartition<'a>>,
-    /// The principal that has asked for the copy, for the event; empty from releases before 0.19.
+    /// The principal that has asked for the copy, for the event.
     #[kafka(tag = 0)]
     pub user: &'a str,
 }

@@ -70,7 +70,7 @@ pub struct EventTopic<'a> {
     pub name: &'a str,
     /// The indexes of the partitions; none if the event concerns the whole topic.
     pub partitions: Array<'a, i32>,
-    /// The id of a topic that was created or deleted; otherwise zero, as in all events before Ottla 0.22.
+    /// The id of a topic that was created or deleted; otherwise zero.
     #[kafka(tag = 0)]
     pub topic_id: Uuid,
 }

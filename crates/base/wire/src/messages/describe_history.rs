@@ -38,7 +38,7 @@ pub struct DescribeHistoryResponse<'a> {
     pub steps: Array<'a, HistoryStep<'a>>,
     /// One result for each group, in the order of the request.
     pub groups: Array<'a, GroupLagHistory<'a>>,
-    /// One result for each topic, in the order of the request; empty before Ottla 0.22.
+    /// One result for each topic, in the order of the request.
     #[kafka(tag = 0)]
     pub topics: Array<'a, TopicTraffic>,
 }

@@ -98,9 +98,7 @@ pub struct LinkReport {
     /// The groups that get no offsets, because they are share groups in only one of the two clusters.
     #[kafka(tag = 5)]
     pub conflicting_groups: Vec<Arc<str>>,
-    /// The mirrors that lack the oldest records of their sources, although no operator has chosen that.
-    #[kafka(tag = 6)]
-    pub shorter_mirrors: Vec<Arc<str>>,
+    // Tag 6 is taken: 0.40.0 sends the names of the mirrors with `is_shorter` there.
     /// The groups that have yet to read records which `--since` has left out.
     #[kafka(tag = 7)]
     pub skipping_groups: Vec<Arc<str>>,
@@ -146,7 +144,7 @@ pub struct MirrorPartition {
     pub awaits_transaction: bool,
     /// The reason why the partition copies nothing at present.
     pub problem: Option<Arc<str>>,
-    /// The number of offsets before `end` that the leader has not synced to its disk. Nodes of 0.26 report 0.
+    /// The number of offsets before `end` that the leader has not synced to its disk.
     #[kafka(tag = 0)]
     pub unsynced_offsets: i64,
     /// `true` if the leader's log lacks records of the last checkpoint.

@@ -24,7 +24,7 @@ pub struct NodeStateRequest<'a> {
     /// The id of the log directory in which the starting node has its metadata log.
     pub directory_id: Uuid,
     /// The members of the quorum as the asking node knows them, in the encoding of the consensus; empty from a node
-    /// that doesn't run yet, and from older releases.
+    /// that doesn't run yet.
     #[kafka(tag = 0)]
     pub roster: &'a [u8],
 }
@@ -58,7 +58,7 @@ pub struct NodeStateResponse<'a> {
     /// The controllers that the responding node knows.
     pub controllers: Array<'a, Controller<'a>>,
     /// The members of the quorum as the responding node knows them, in the encoding of the consensus; empty for a node
-    /// of another cluster, and from older releases.
+    /// of another cluster.
     #[kafka(tag = 0)]
     pub roster: &'a [u8],
     /// The ACLs on the cluster, by which a member without metadata knows who may send it some.

@@ -41,7 +41,7 @@ pub struct SchemaRegistryResponse<'a> {
     pub status: u16,
     /// The body of the HTTP response.
     pub body: &'a [u8],
-    /// The name of the registry's topic if the request has no method; empty otherwise, and from releases before 0.17.
+    /// The name of the registry's topic if the request has no method; empty otherwise.
     #[kafka(tag = 0)]
     pub topic: &'a str,
 }

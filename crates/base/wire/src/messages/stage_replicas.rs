@@ -34,7 +34,6 @@ pub const UNSTAGE: i8 = 2;
 pub const SEAL: i8 = 3;
 /// The step that asks coordinators for the results of the transactions that are open in the logs of a deleted topic.
 /// The request names partitions of `__transaction_state`. The response has the results that each partition stores.
-/// Releases before 0.17 refuse the step with INVALID_REQUEST.
 pub const FIND_RESULTS: i8 = 4;
 /// The step that does the work of [`FIND_RESULTS`], and first aborts those of the transactions that are undecided.
 pub const END_TRANSACTIONS: i8 = 5;

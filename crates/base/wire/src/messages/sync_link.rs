@@ -90,9 +90,7 @@ pub struct LinkPart {
     /// The partitions in which share groups have offsets without ever having had a member. The offsets are left out.
     #[kafka(tag = 1)]
     pub unused_share_groups: Vec<LinkedGroup>,
-    /// The share groups that have had a member. Only coordinators of 0.27 read this.
-    #[kafka(tag = 2)]
-    pub used_share_groups: Vec<Arc<str>>,
+    // Tag 2 is taken: 0.40.0 sends a field there that nobody reads.
     /// The groups among the request's `configured_groups` that are known never to have had a member as a queue.
     #[kafka(tag = 3)]
     pub configurable_groups: Vec<Arc<str>>,

@@ -3,7 +3,6 @@
 use metadata::balance::marks::{BalancerMarks, MarkedMove};
 use metadata::balance::settings::BalanceMode;
 use metadata::decide::TopicReplicationDefaults;
-use metadata::features::BALANCE_AND_RESTORE;
 use metadata::{Image, Record, Refusal};
 use record::BrokerId;
 
@@ -63,10 +62,9 @@ pub(super) fn decide(
 
 fn check_drain(image: &Image, node: BrokerId) -> Result<(), Refusal> {
     image.broker(node).ok_or(Refusal::BrokerIdNotRegistered(node))?;
-    image.node_below_ottla_level(BALANCE_AND_RESTORE).map_or(Ok(()), |older| {
+    image.kafka_node().map_or(Ok(()), |other| {
         Err(Refusal::UnsupportedVersion(format!(
-            "the balancer needs Ottla 0.11 or later on all nodes, but node {older} runs an earlier release or \
-             Apache Kafka"
+            "the balancer needs Ottla on all nodes, but node {other} runs Apache Kafka"
         )))
     })
 }

@@ -100,7 +100,7 @@ pub(super) enum ReviewResult {
 /// A reason why the balancer begins no moves for now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Hold {
-    OlderNode(BrokerId),
+    KafkaNode(BrokerId),
     NodeDown(BrokerId),
     UnderReplicated(Arc<str>, PartitionIndex),
     /// The nodes or the active controller have changed within this time.
@@ -162,7 +162,7 @@ impl ReviewResult {
 impl fmt::Display for Hold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Hold::OlderNode(node) => write!(f, "node {node} runs Apache Kafka or a release without the balancer"),
+            Hold::KafkaNode(node) => write!(f, "node {node} runs Apache Kafka"),
             Hold::NodeDown(node) => write!(f, "node {node} is down"),
             Hold::UnderReplicated(topic, index) => write!(f, "{topic}-{index} has replicas that are not in sync"),
             Hold::RecentChange(delay) => {

@@ -2,7 +2,7 @@
 
 use metadata::balance::{DiskSpace, marks, settings};
 use metadata::decide::{ReassignReplicas, Reassignment};
-use metadata::features::OTTLA_FEATURE;
+use metadata::features::{OLDEST_OTTLA_LEVEL, OTTLA_FEATURE};
 use metadata::records::{
     ConfigRecord, FeatureRange, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord,
 };
@@ -49,10 +49,10 @@ impl Fixture {
     }
 
     fn register(&mut self, id: i32, fenced: bool) {
-        self.register_release(id, fenced, BALANCE_AND_RESTORE);
+        self.register_with_level(id, fenced, OLDEST_OTTLA_LEVEL);
     }
 
-    fn register_release(&mut self, id: i32, fenced: bool, max_supported_version: i16) {
+    fn register_with_level(&mut self, id: i32, fenced: bool, max_supported_version: i16) {
         let (broker_id, broker_epoch) = (BrokerId(id), self.image.end().offset.0);
         let features =
             vec![FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version }];
@@ -167,15 +167,15 @@ fn a_node_that_joins_gets_its_share_and_then_nothing_is_left_behind() {
 }
 
 #[test]
-fn nothing_moves_while_a_node_is_down_or_older_or_a_topic_is_excluded() {
+fn nothing_moves_while_a_node_is_down_or_runs_kafka_or_a_topic_is_excluded() {
     let mut fixture = Fixture::new();
     let before = fixture.replicas();
     fixture.register(3, true);
     fixture.assert_quiet();
     assert_eq!(fixture.state(), "paused 0: node 3 is down");
-    fixture.register_release(3, false, BALANCE_AND_RESTORE - 1);
+    fixture.register_with_level(3, false, 0);
     fixture.assert_quiet();
-    assert!(fixture.state().starts_with("paused 0: node 3 runs Apache Kafka or a release"));
+    assert!(fixture.state().starts_with("paused 0: node 3 runs Apache Kafka"));
     assert!(fixture.balancer.command(&fixture.image, BalancerCommand::Drain(BrokerId(1))).is_err());
     fixture.register(3, false);
     let isr = |isr| PartitionChangeRecord { topic_id: TOPIC, isr: Some(isr), ..Default::default() }.into();

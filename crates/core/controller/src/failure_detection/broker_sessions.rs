@@ -146,8 +146,8 @@ impl BrokerSessions {
     /// Returns the answer to a heartbeat, for the cluster metadata `image` that includes its transition.
     pub fn reply(&self, image: &Image, heartbeat: &Heartbeat) -> HeartbeatReply {
         let is_fenced = state_of(image, heartbeat.broker) == BrokerState::Fenced;
-        let is_self_healing = image.broker(heartbeat.broker).is_some_and(|broker| broker.is_self_healing());
-        let session = self.brokers.get(&heartbeat.broker).filter(|_| is_self_healing);
+        let is_ottla = image.broker(heartbeat.broker).is_some_and(|broker| broker.is_ottla());
+        let session = self.brokers.get(&heartbeat.broker).filter(|_| is_ottla);
         // A deposed leader must not get its lease back before it knows which partitions it has lost.
         let knows_leaders = session.is_none_or(|session| heartbeat.applied.0 >= session.deposed_at.0 - 1);
         HeartbeatReply {

@@ -162,7 +162,7 @@ impl FailureDetector {
             NodeLiveness::Refusing { .. } => true,
         };
         let known = self.nodes.iter().filter_map(|(id, contact)| Some((image.broker(*id)?, contact)));
-        let serving = known.filter(|(broker, _)| !broker.fenced && broker.is_self_healing());
+        let serving = known.filter(|(broker, _)| !broker.fenced && broker.is_ottla());
         serving.filter(|(broker, contact)| is_suspect(broker, contact)).map(|(broker, _)| broker.id).collect()
     }
 }

@@ -50,9 +50,9 @@ pub(crate) fn targets(own: BrokerId, voters: &[Voter], image: &Image) -> Vec<Pro
     if !votes(own) {
         return Vec::new();
     }
-    let voters = voters.iter().filter(|voter| image.is_self_healing(voter.node));
+    let voters = voters.iter().filter(|voter| image.is_ottla(voter.node));
     let voters = voters.map(|voter| (voter.node, ProbedListeners::Voter(voter.endpoints.clone())));
-    let brokers = image.brokers().filter(|broker| broker.is_self_healing() && !votes(broker.id));
+    let brokers = image.brokers().filter(|broker| broker.is_ottla() && !votes(broker.id));
     let brokers = brokers.map(|broker| (broker.id, ProbedListeners::Broker(broker.endpoints.clone())));
     let target = |(node, listeners)| {
         // A new epoch makes the owner connect at once, without the pause after earlier failures.

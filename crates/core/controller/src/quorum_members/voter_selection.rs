@@ -33,8 +33,6 @@ pub struct VoterCandidate {
     pub is_named: bool,
     /// `true` if the cluster may take the member's vote: it doesn't lead, and nobody has asked for its vote.
     pub is_movable: bool,
-    /// `true` if the member's software can complete an exchange of voters as the leader.
-    pub can_exchange: bool,
 }
 
 /// A change of the voters.
@@ -66,7 +64,7 @@ pub fn next(voters: &[VoterCandidate], learners: &[VoterCandidate], named: usize
     let second = fit[1..].iter().min_by_key(|learner| preference(learner, voters.iter().chain([best])));
     match (voters.len(), second) {
         // From one voter to three in one step, because two voters must both run.
-        (1, Some(second)) if best.can_exchange && second.can_exchange => {
+        (1, Some(second)) => {
             Some(VoterChange::Exchange { promoted: vec![best.id(), second.id()], demoted: Vec::new() })
         }
         // Two voters stop if either fails, so only the operator can ask for two.
@@ -95,8 +93,7 @@ fn exchange(voters: &[VoterCandidate], learner: &VoterCandidate) -> Option<Voter
     // An absent voter goes first, then one in the fullest rack.
     let old = movable.max_by_key(|voter| (!voter.is_present, crowd(voter), voter.member.node))?;
     // Votes stay where they are while a voter is away, for example during a rolling restart.
-    let are_ready =
-        voters.iter().chain([learner]).all(|one| one.can_exchange && (one.is_present || one.id() == old.id()));
+    let are_ready = voters.iter().chain([learner]).all(|one| one.is_present || one.id() == old.id());
     are_ready.then(|| VoterChange::Exchange { promoted: vec![learner.id()], demoted: vec![old.id()] })
 }
 
@@ -123,8 +120,8 @@ mod tests {
     use super::*;
 
     /// Returns the members in `text`. Each is a node id, followed by letters: its rack `a` to `c`, `N` if it is named,
-    /// `D` if it is dead, `B` if it is behind, `F` if it must only follow, `H` if it got its vote by hand, `O` if its
-    /// software is old, and `'` if it has a new directory. Node 1 leads.
+    /// `D` if it is dead, `B` if it is behind, `F` if it must only follow, `H` if it got its vote by hand, and `'`
+    /// if it has a new directory. Node 1 leads.
     fn members(text: &str) -> Vec<VoterCandidate> {
         let member = |word: &str| {
             let (node, directory) = (BrokerId(word[..1].parse().unwrap()), Uuid([word.contains('\'').into(); 16]));
@@ -136,7 +133,6 @@ mod tests {
                 is_current: !word.contains('B'),
                 is_named: word.contains('N'),
                 is_movable: !word.contains(['1', 'H']),
-                can_exchange: !word.contains('O'),
             }
         };
         text.split_whitespace().map(member).collect()
@@ -222,7 +218,6 @@ mod tests {
             ("1a 2aD 3a", "4b", 0, "+4-2"),
             ("1a 2b 3c", "4a 5", 0, ""),
             ("1a 2a 3bD", "4c", 0, ""),
-            ("1a 2a 3bO", "4c", 0, ""),
             ("1a 2aH 3b", "4c", 0, ""),
             ("1aN 2aN 3bN", "4c", 3, ""),
         ]);

@@ -117,11 +117,6 @@ impl Shard {
         groups.filter(|group| !group.offsets.is_empty()).collect()
     }
 
-    /// Returns the share groups that have had a member.
-    pub fn used_share_groups(&self) -> Vec<Arc<str>> {
-        self.groups.keys().filter(|group| self.last_share_assignment(group).is_some()).cloned().collect()
-    }
-
     /// Returns the partitions in which share groups have offsets without ever having had a member.
     pub fn unused_share_groups(&self) -> Vec<LinkedGroup> {
         let with_partitions = |group: &Arc<str>| {

@@ -59,7 +59,7 @@ pub(super) fn partition_count(topic: &Topic) -> i32 {
 
 /// Returns the index from which partitions were added after a group began with a topic; `None` if it has not begun.
 fn first_added_partition(known: &ShareTopic) -> Option<i32> {
-    // Kafka stores no count, nor did a reset before 0.19.
+    // Kafka stores no count, nor did a reset in 0.16.0.
     let after_last =
         known.initialized.last().filter(|_| known.initializing.is_empty()).map(|last| last.saturating_add(1));
     known.first_subscription.map(|first| first.partition_count).or(after_last)

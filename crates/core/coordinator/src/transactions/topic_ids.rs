@@ -10,7 +10,7 @@ use metadata::Image;
 use metadata::decide::has_outlived_a_quorum;
 use record::TopicId;
 
-/// The ids of a transaction's topics, by name. Kafka and releases before 0.22 store none.
+/// The ids of a transaction's topics, by name. Kafka and Ottla up to 0.16.0 store none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AddedTopicIds(BTreeMap<Arc<str>, TopicId>);
 

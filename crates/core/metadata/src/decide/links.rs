@@ -18,7 +18,6 @@ use super::security::linked_acls::WantedAcls;
 use super::topics::create_partitions::{self, PartitionCountIncrease};
 use super::topics::create_topics::{self, ConfigCheck, CreateTopics, MAX_PARTITIONS_PER_BATCH};
 use super::topics::replica_placement::ReplicaPlacer;
-use crate::features::LINKS;
 use crate::mirror_rules::follows_source;
 use crate::records::{ConfigRecord, HighestSchemaIdRecord, LinkRecord, RemoveLinkRecord};
 use crate::{ConfigResource, Image, Record, Refusal, Topic};
@@ -86,8 +85,8 @@ fn check(image: &Image, stored: Option<&LinkRecord>, change: &LinkChange) -> Res
     if !stored.map_or_else(is_new, |stored| (stored.id, stored.epoch) == (link.id, link.epoch)) {
         return Err(Refusal::InvalidUpdateVersion("the link has changed meanwhile".into()));
     }
-    if let Some(node) = image.node_below_ottla_level(LINKS).filter(|_| stored.is_none()) {
-        return Err(Refusal::UnsupportedVersion(format!("node {node} runs Apache Kafka or an Ottla without links")));
+    if let Some(node) = image.kafka_node().filter(|_| stored.is_none()) {
+        return Err(Refusal::UnsupportedVersion(format!("node {node} runs Apache Kafka, which has no links")));
     }
     let mut ids = HashSet::new();
     let is_valid = |MirrorChange { mirror, is_new, .. }: &MirrorChange| {

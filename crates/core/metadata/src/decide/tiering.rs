@@ -4,7 +4,7 @@ use config_types::keys::tiering::{DELETE_ON_DISABLE, ENABLE};
 use record::{TopicId, Uuid};
 
 use crate::controller_rejection::Refusal;
-use crate::features::{HAS_STORE, OTTLA_FEATURE, TIERED_STORAGE};
+use crate::features::{HAS_STORE, is_ottla};
 use crate::image::{Image, Topic};
 use crate::records::{FeatureRange, Record, RemoteLogRecord};
 
@@ -70,8 +70,8 @@ fn check_possible<'c>(image: &Image, name: &str, config: impl Fn(&str) -> Option
     if config("cleanup.policy").or(default_policy).is_some_and(|policy| policy.contains("compact")) {
         return refuse("it is compacted".to_owned());
     }
-    if let Some(node) = image.node_below_ottla_level(TIERED_STORAGE) {
-        return refuse(format!("node {node} runs Apache Kafka or a release before Ottla 0.25"));
+    if let Some(node) = image.kafka_node() {
+        return refuse(format!("node {node} runs Apache Kafka"));
     }
     let brokers = || image.brokers().filter(|broker| !image.is_only_controller(broker.id));
     match brokers().find(|broker| !broker.supports(HAS_STORE, 1)) {
@@ -84,10 +84,9 @@ fn check_possible<'c>(image: &Image, name: &str, config: impl Fn(&str) -> Option
 
 /// Refuses a broker with these `features` if it would take the local part of a tiered log for all of it.
 pub(super) fn check_broker(image: &Image, features: &[FeatureRange]) -> Result<(), Refusal> {
-    let has_tiering = |one: &FeatureRange| &*one.name == OTTLA_FEATURE && one.max_supported_version >= TIERED_STORAGE;
     match image.remote_logs().iter().next() {
-        Some(log) if !features.iter().any(has_tiering) => Err(Refusal::UnsupportedVersion(format!(
-            "the topic {} has records in tiered storage, which needs Ottla 0.25 or later",
+        Some(log) if !is_ottla(features) => Err(Refusal::UnsupportedVersion(format!(
+            "the topic {} has records in tiered storage, which only brokers of Ottla can read",
             log.topic_name
         ))),
         _ => Ok(()),

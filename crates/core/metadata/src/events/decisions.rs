@@ -13,8 +13,6 @@ use crate::decide::ElectionType;
 use crate::records::{BrokerRegistrationChangeRecord, ConfigRecord, PartitionChangeRecord, QuotaEntity};
 use crate::{ConfigResource, Image, MetadataOp, Record};
 
-/// The text of the event for new topics. Tools recognize the event by it.
-pub const CREATED_TOPICS: &str = "created topics";
 /// The text of the event for deleted topics. Tools recognize the event by it.
 pub const DELETED_TOPICS: &str = "deleted topics";
 
@@ -88,7 +86,7 @@ impl Changes {
 
     fn add(&mut self, image: &Image, record: &Record) {
         match record {
-            Record::Topic(topic) => self.event(kind::TOPIC, CREATED_TOPICS).add_with_id(&topic.name, topic.topic_id),
+            Record::Topic(topic) => self.event(kind::TOPIC, "created topics").add_with_id(&topic.name, topic.topic_id),
             Record::RemoveTopic(removed) => {
                 if let Some(topic) = image.topic_by_id(removed.topic_id) {
                     self.event(kind::TOPIC, DELETED_TOPICS).add_with_id(&topic.name, topic.id);

@@ -62,10 +62,9 @@ impl Broker {
         }
     }
 
-    /// Returns whether the broker takes part in quick failover and in the recovery of partitions. Brokers of Apache
-    /// Kafka and of earlier releases don't.
-    pub fn is_self_healing(&self) -> bool {
-        self.supports(crate::features::OTTLA_FEATURE, crate::features::SELF_HEALING)
+    /// Returns whether the broker is one of Ottla, and not of Apache Kafka.
+    pub fn is_ottla(&self) -> bool {
+        crate::features::is_ottla(&self.features)
     }
 
     /// Returns whether a replica in the log directory with this id works, as far as is known.

@@ -46,7 +46,7 @@ impl DeletedTopics {
         self.names.insert((Arc::clone(&r.name), r.topic_id));
     }
 
-    /// Removes a deleted topic. An unknown id is no error: a checkpoint of an earlier release has no deleted topics.
+    /// Removes a deleted topic. An unknown id is no error: a checkpoint of Apache Kafka has no deleted topics.
     pub(super) fn discard(&mut self, id: TopicId) {
         if let Some(kept) = self.by_id.remove(&id) {
             self.names.remove(&(Arc::clone(&kept.name), id));

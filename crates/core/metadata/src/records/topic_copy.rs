@@ -20,7 +20,7 @@ pub struct KeptTopicRecord {
     pub configs: Vec<KeptConfig>,
     /// The partitions of the topic, sorted by partition number.
     pub partitions: Vec<KeptPartition>,
-    /// `true` if the progress of share groups is kept too; `false` if a node of an earlier release may lose it.
+    /// `true` if the progress of share groups is kept too; `false` for a topic that 0.16.0 has deleted.
     #[kafka(tag = 0)]
     pub keeps_share_groups: bool,
     /// The ids of the deleted topics that this one continues, the latest first. Coordinators that were unavailable may

@@ -264,9 +264,7 @@ impl Roster {
         let (voters, learners, moved) = (r.list(member::member)?, r.list(member::member)?, r.list(member::member)?);
         let (applied, stored, voters_since) = (r.u64()?, r.u64()?, r.u64()?);
         let (has_vacated, is_active, has_leader, is_settled) = (r.bool()?, r.bool()?, r.bool()?, r.bool()?);
-        // Releases before 0.19 send no terms.
-        let terms = if r.rest().is_empty() { TermHistory::default() } else { TermHistory::decode(&mut r)? };
-        let is_restored = !r.rest().is_empty() && r.bool()?;
+        let (terms, is_restored) = (TermHistory::decode(&mut r)?, r.bool()?);
         let silent = Vec::new();
         let standing =
             MemberSyncState { applied, stored, voters_since, is_active, has_leader, is_settled, moved, silent, terms };

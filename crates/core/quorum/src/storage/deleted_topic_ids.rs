@@ -40,18 +40,14 @@ impl DeletedTopicIds {
         self.0.iter().copied()
     }
 
-    /// Encodes the ids of deleted topics for a snapshot. Writes nothing if there are none, so that older versions of
-    /// Ottla, which don't know this list, can read the snapshot.
+    /// Encodes the ids of deleted topics for a snapshot.
     pub(crate) fn encode(&self, w: &mut Writer) {
-        if self.0.is_empty() {
-            return;
-        }
         w.u64(self.0.len() as u64);
         self.0.iter().for_each(|id| w.uuid(*id));
     }
 
     /// Decodes the ids of deleted topics at the end of a snapshot. Returns an empty list if the snapshot ends before
-    /// them, as those of older versions of Ottla do.
+    /// them, as one of 0.40.0 or earlier may.
     pub(crate) fn decode(r: &mut Reader<'_>) -> Result<DeletedTopicIds, DecodeError> {
         if r.rest().is_empty() {
             return Ok(DeletedTopicIds::default());

@@ -49,16 +49,6 @@ fn a_text_of_an_earlier_release_keeps_its_id_until_its_version_is_deleted() {
 }
 
 #[test]
-fn a_version_with_its_maps_last_is_found_for_a_text_with_its_fields_first() {
-    let last = "syntax = \"proto3\";\n\nmessage M {\n  message A {}\n\n  message B {}\n\n  map<int32, M> all = 1;\n}\n";
-    let mut fixture = Fixture::default();
-    let id = fixture.register("s", body(last));
-    for request in ["POST /subjects/s/versions", "POST /subjects/s?normalize=true"] {
-        assert_eq!(fixture.ok(request, body(WITH_FIELD))["id"], id);
-    }
-}
-
-#[test]
 fn only_an_import_stores_the_text_of_an_earlier_release() {
     let mut fixture = Fixture::default();
     fixture.register("new", body(FORMER));

@@ -42,10 +42,8 @@ pub enum Style {
 pub enum Maps {
     /// A map that precedes a message is as the source declares it. As a `map<>` field it has [`UNCOUNTED`].
     AsDeclared,
-    /// Each map is a `map<>` field at the position of its entry. Releases before 0.19 have stored this form.
+    /// Each map is a `map<>` field at the position of its entry. 0.16.0 has stored this form.
     AsFields,
-    /// The `map<>` fields of the source follow all messages. Release 0.19 has stored this form.
-    FieldsLast,
 }
 
 /// Returns the text of `loaded`, or an error if the file has none, or a too large one.
@@ -248,12 +246,8 @@ impl Printer<'_> {
         let extensions: Vec<Field> = message.child_extensions().map(Field::of_extension).collect();
         let mut scope = Scope::new(message.full_name(), message.child_messages().collect(), &fields, &extensions);
         // A group can't move without its field. Only readers of descriptors know groups, and they count all entries.
-        if self.maps != Maps::AsFields && !fields.iter().chain(&extensions).any(Field::is_group) {
-            let implied = &self.loaded.implied_entries;
-            if self.maps == Maps::FieldsLast {
-                scope.messages.make_contiguous().sort_by_cached_key(|message| implied.contains(message.full_name()));
-            }
-            scope.keep_declared_entries(implied);
+        if self.maps == Maps::AsDeclared && !fields.iter().chain(&extensions).any(Field::is_group) {
+            scope.keep_declared_entries(&self.loaded.implied_entries);
         }
         let oneofs: Vec<_> = message.oneofs().collect();
         for block in fields.chunk_by(|a, b| a.oneof().is_some() && a.oneof() == b.oneof()) {

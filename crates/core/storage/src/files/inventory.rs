@@ -25,7 +25,7 @@ use crate::files::{self, Durable};
 /// The segments that a log must have. It may have more.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Inventory {
-    /// The offset in `offset-gaps`. It changes if a version without inventories compacts the log.
+    /// The offset in `offset-gaps`. The sizes of the entries are outdated if that file has another one.
     pub(crate) compacted_below: Offset,
     pub(crate) is_replicated: bool,
     /// The segments in ascending order.

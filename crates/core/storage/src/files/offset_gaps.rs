@@ -12,7 +12,7 @@
 //! 1500         the offset below which the log may be compacted
 //! ```
 //!
-//! Versions before 0.30 wrote an empty file until the first compaction. It allows gaps between any two segments.
+//! 0.5.0 and 0.16.0 wrote an empty file until the first compaction. It allows gaps between any two segments.
 
 use std::io;
 use std::path::Path;

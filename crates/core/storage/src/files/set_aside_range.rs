@@ -19,8 +19,7 @@ pub(crate) struct OffsetRangeBeforeRecopy {
     pub(crate) end: Offset,
     /// The leader epoch of the last record of the old log.
     pub(crate) epoch: LeaderEpoch,
-    /// `true` if the file `results` is about these records. Stored as a plus sign in front of `from`: versions before
-    /// 0.40 accept that, and drop it when they add old segments without their results.
+    /// `true` if the file `results` is about these records. Stored as a plus sign in front of `from`.
     pub(crate) has_results: bool,
 }
 

@@ -38,7 +38,7 @@ impl Log {
     }
 
     /// Lists the repairs whose announcements a truncation to `offset` is about to remove, as far as these can be read.
-    /// The list lacks those that a version before 0.37 has appended.
+    /// A leader lists an announcement after its append, so the list may lack it after a crash.
     pub(super) fn list_repairs_from(&mut self, offset: Offset) -> Result<(), AppendError> {
         let mut announced = Vec::new();
         if offset > self.shared.log_start_offset() {

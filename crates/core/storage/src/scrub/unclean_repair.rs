@@ -264,7 +264,7 @@ impl Writer<'_, '_> {
     fn overlaps_marker(&self, header: &BatchHeader, lost: &Range<Offset>) -> bool {
         let (from, to) = (header.base_offset, header.next_offset());
         let reaches_back = from < lost.start && lost.start > self.repair.reader.log_start_offset();
-        // The list lacks the repairs of versions before 0.37, and a marker can't be read in a damaged segment.
+        // The list may lack a repair after a crash, and a marker can't be read in a damaged segment.
         let is_listed = || self.repair.given_up_around(header).is_some();
         let is_marker =
             |offset| is_listed() || self.repair.first_batch_is(offset, |own| own.header().attributes.is_control());

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! A second line `0 0` says that the index is *doubtful*: it was rebuilt from damaged batches, so it may lack aborts or
-//! include committed transactions. Versions before 0.40 ignore that line.
+//! include committed transactions.
 //!
 //! A note is written when its segment is sealed, with each snapshot of the producers, and when the log is closed. It is
 //! not synced. If it contradicts the index, the batches decide, so a wrong note costs only time. Without a note the

@@ -267,6 +267,7 @@ impl AdmittedNodes {
             demands_login: false,
             members_log_in: false,
             protocol_version: *PROTOCOL_VERSIONS.end(),
+            software_version: env!("CARGO_PKG_VERSION"),
         };
         let node = self.0.admit(&joining, image, quorum, now)?;
         let endpoints = vec![request.endpoint.clone()];

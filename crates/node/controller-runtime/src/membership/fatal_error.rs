@@ -1,7 +1,7 @@
 //! The reasons why this node can't serve in its cluster any longer. Each text tells the operator what to do.
 
 use config::{AuthorizerMode, STANDARD_AUTHORIZER};
-use metadata::features::METADATA_VERSION;
+use metadata::features::{METADATA_VERSION, UPGRADE_STEP};
 use metadata::records::FeatureRange;
 use metadata::{Image, metadata_version};
 use observer::{ControllerAddress, FatalFetchError};
@@ -55,6 +55,9 @@ pub enum ClusterError {
          start it with an empty directory; to move the node here, stop it there first"
     )]
     Twin(String),
+    /// The node whose id is in the field runs a release before 0.40.0.
+    #[error("this node can't run beside node {0}, which runs a release before 0.40.0: {UPGRADE_STEP}")]
+    OlderNode(BrokerId),
     /// The node can't follow the metadata log any longer.
     #[error(transparent)]
     Metadata(#[from] FatalFetchError),
@@ -68,7 +71,10 @@ impl ClusterError {
 
     /// Returns whether the node has no place in its cluster any more, so that it has nothing to hand over.
     pub fn is_expulsion(&self) -> bool {
-        matches!(self, ClusterError::Outdated(_) | ClusterError::Forked(_) | ClusterError::Twin(_))
+        matches!(
+            self,
+            ClusterError::Outdated(_) | ClusterError::Forked(_) | ClusterError::Twin(_) | ClusterError::OlderNode(_)
+        )
     }
 
     /// Returns the error if the cluster with the metadata `image` has ACLs, although `authorization` doesn't say what

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use metadata::features::UPGRADE_STEP;
 use record::{BrokerId, Uuid};
 
 use super::advertised_addresses::is_loopback;
@@ -36,6 +37,8 @@ pub struct JoiningNode<'a> {
     pub members_log_in: bool,
     /// The newest version of the protocol between nodes that the node speaks.
     pub protocol_version: i16,
+    /// The version of Ottla that the node runs, such as `0.40.0`.
+    pub software_version: &'a str,
 }
 
 /// A host and a port to which nodes connect.
@@ -72,8 +75,8 @@ pub enum ClusterJoinError {
         /// The id of the cluster that the node wants to join.
         wanted: Uuid,
     },
-    /// The node speaks only versions of the protocol between nodes that the cluster no longer has.
-    #[error("this ottla is too old for the cluster: install the version that the other nodes have")]
+    /// The node runs a release before 0.40.0.
+    #[error("this node runs a release before 0.40.0: {UPGRADE_STEP}")]
     TooOld,
     /// Another node has the id.
     #[error("the node at {host}:{port} has node.id={id} already{STILL_RUNS}")]
@@ -185,7 +188,7 @@ pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -
     if let Some(wanted) = joining.cluster.filter(|wanted| *wanted != cluster) {
         return Err(ClusterJoinError::OtherCluster { own: cluster, wanted });
     }
-    if joining.protocol_version < *PROTOCOL_VERSIONS.start() {
+    if is_too_old(joining) {
         return Err(ClusterJoinError::TooOld);
     }
     match (joining.has_tls, joining.members_use_tls) {
@@ -222,6 +225,12 @@ pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -
             None => Ok(free_id(members)),
         },
     }
+}
+
+fn is_too_old(joining: &JoiningNode<'_>) -> bool {
+    // The releases before 0.40.0 name the same version of the protocol as the later ones.
+    let minor = joining.software_version.strip_prefix("0.").and_then(|rest| rest.split('.').next()?.parse().ok());
+    joining.protocol_version < *PROTOCOL_VERSIONS.start() || minor.is_some_and(|minor: u32| minor < 40)
 }
 
 /// Refuses a node if it and the members would look for each other at loopback addresses although they are on different
@@ -271,6 +280,7 @@ mod tests {
             demands_login: false,
             members_log_in: false,
             protocol_version: *PROTOCOL_VERSIONS.end(),
+            software_version: env!("CARGO_PKG_VERSION"),
         }
     }
 
@@ -368,7 +378,11 @@ mod tests {
             "{other}"
         );
         let old = JoiningNode { protocol_version: PROTOCOL_VERSIONS.start() - 1, ..joining(None) };
-        assert!(admitted(&old, &members).unwrap_err().starts_with("this ottla is too old for the cluster"));
+        assert_eq!(admit(&old, CLUSTER, &members), Err(ClusterJoinError::TooOld));
+        for (software_version, is_taken) in [("0.5.0", false), ("0.16.0", false), ("0.40.0", true), ("1.2.0", true)] {
+            let admitted = admit(&JoiningNode { software_version, ..joining(None) }, CLUSTER, &members);
+            assert_eq!(admitted.err(), (!is_taken).then_some(ClusterJoinError::TooOld), "{software_version}");
+        }
         let new = JoiningNode { protocol_version: PROTOCOL_VERSIONS.end() + 1, ..joining(None) };
         assert_eq!(admitted(&new, &members), Ok(2));
     }

@@ -14,6 +14,7 @@ use access::Acl;
 use config::Config;
 use host::Disk;
 use metadata::Voter;
+use metadata::features::UPGRADE_STEP;
 use net::outgoing::{Address, ConnectOptions, Connection, LinkFailure, greeting_refusal};
 use parking_lot::Mutex;
 use quorum::{Roster, RosterComparisonResult};
@@ -108,9 +109,12 @@ impl QuorumRosterExchange {
         let request = quorum_roster_request::request(self.cluster, &self.own, &roster);
         let response = connection.call_unlisted(&request).await?;
         let (response, address) = (response.read::<NodeStateResponse<'_>>()?, connection.address());
-        let may_go_on = self.take(&QuorumRosterAnswer::of(&response, address, self.cluster, self.own.node));
-        let outdated = || (!may_go_on).then(|| "has metadata that don't fit those of this node".to_owned());
-        match greeting_refusal(&request, expected, &response).or_else(outdated) {
+        let answer = QuorumRosterAnswer::of(&response, self.cluster);
+        let misfit = (!self.take(&answer)).then(|| match answer {
+            QuorumRosterAnswer::TooOld(_) => format!("runs a release before 0.40.0: {UPGRADE_STEP}"),
+            _ => "has metadata that don't fit those of this node".to_owned(),
+        });
+        match greeting_refusal(&request, expected, &response).or(misfit) {
             None => Ok(()),
             Some(reason) => Err(LinkFailure::Refused { address: address.clone(), reason }),
         }
@@ -172,7 +176,7 @@ impl QuorumRosterExchange {
         (address, answer)
     }
 
-    /// Acts on an answer. Returns whether this node may continue.
+    /// Acts on an answer. Returns whether this node may continue beside the node that has answered.
     fn take(&self, answer: &QuorumRosterAnswer) -> bool {
         match answer {
             QuorumRosterAnswer::Roster(theirs, acls) => {
@@ -182,7 +186,13 @@ impl QuorumRosterExchange {
                 }
                 self.meet(theirs)
             }
-            QuorumRosterAnswer::Sketch(theirs) => self.judge(theirs),
+            QuorumRosterAnswer::TooOld(node) => {
+                // A starting node yields, as if the answer had come in time. A working quorum only shuts the node out.
+                if !self.roster().standing.is_settled {
+                    self.errors.send_modify(|known| _ = known.get_or_insert(ClusterError::OlderNode(*node)));
+                }
+                false
+            }
             QuorumRosterAnswer::OtherCluster | QuorumRosterAnswer::Vacant | QuorumRosterAnswer::Unknown => true,
         }
     }

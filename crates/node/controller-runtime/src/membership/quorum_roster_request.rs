@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use access::Acl;
-use metadata::{Voter, VoterEndpoint};
+use metadata::Voter;
 use net::outgoing::{Address, CallError, ConnectError, ConnectOptions, Connection};
-use quorum::{MemberSyncState, Roster};
+use quorum::Roster;
 use record::{BrokerId, Uuid};
-use wire::messages::broker_registration::Listener;
-use wire::messages::node_state::{Controller, NodeStateRequest, NodeStateResponse};
+use wire::messages::node_state::{NodeStateRequest, NodeStateResponse};
 
 use super::cluster_acls;
 use super::join_decision::PROTOCOL_VERSIONS;
@@ -19,9 +18,8 @@ use super::peer_addresses::addresses;
 pub enum QuorumRosterAnswer {
     /// A node of the same cluster has sent its roster, and the ACLs on the cluster as far as it knows them.
     Roster(Box<Roster>, Vec<Arc<Acl>>),
-    /// A node of the same cluster runs an older release, which tells only its voters. The incomplete roster serves
-    /// only to judge whether this node is outdated.
-    Sketch(Box<Roster>),
+    /// The node with this id belongs to the same cluster, and runs a release before 0.40.0.
+    TooOld(BrokerId),
     /// A node of another cluster or of none has responded.
     OtherCluster,
     /// Nobody listens at the address.
@@ -31,21 +29,25 @@ pub enum QuorumRosterAnswer {
 }
 
 impl QuorumRosterAnswer {
-    /// Returns the answer in the `response` from `address`, for a node of `cluster` with the id `own`.
-    pub fn of(response: &NodeStateResponse<'_>, address: &Address, cluster: Uuid, own: BrokerId) -> QuorumRosterAnswer {
+    /// Returns the answer in the `response` to a node of `cluster`.
+    pub fn of(response: &NodeStateResponse<'_>, cluster: Uuid) -> QuorumRosterAnswer {
         match Roster::decode(response.roster) {
             _ if !response.error_code.is_none() => QuorumRosterAnswer::Unknown,
             _ if response.cluster_id != cluster => QuorumRosterAnswer::OtherCluster,
             Ok(roster) => QuorumRosterAnswer::Roster(Box::new(roster), cluster_acls::decode(&response.cluster_acls)),
-            Err(_) => QuorumRosterAnswer::Sketch(Box::new(sketch(response, address, own))),
+            // The response names no release. But 0.5.0 sends no roster, and 0.16.0 a shorter one.
+            Err(_) => QuorumRosterAnswer::TooOld(BrokerId(response.node_id)),
         }
     }
 
     /// Returns the roster, if a node of the same cluster has answered.
     pub fn roster(&self) -> Option<&Roster> {
         match self {
-            QuorumRosterAnswer::Roster(roster, _) | QuorumRosterAnswer::Sketch(roster) => Some(roster),
-            QuorumRosterAnswer::OtherCluster | QuorumRosterAnswer::Vacant | QuorumRosterAnswer::Unknown => None,
+            QuorumRosterAnswer::Roster(roster, _) => Some(roster),
+            QuorumRosterAnswer::TooOld(_)
+            | QuorumRosterAnswer::OtherCluster
+            | QuorumRosterAnswer::Vacant
+            | QuorumRosterAnswer::Unknown => None,
         }
     }
 }
@@ -64,7 +66,7 @@ pub async fn ask(address: &Address, options: &ConnectOptions, request: &NodeStat
             return Ok(QuorumRosterAnswer::OtherCluster);
         }
         let response = connection.call_unlisted(request).await?;
-        Ok(QuorumRosterAnswer::of(&response.read()?, address, request.cluster_id, BrokerId(request.node_id)))
+        Ok(QuorumRosterAnswer::of(&response.read()?, request.cluster_id))
     };
     match answer.await {
         Ok(answer) => answer,
@@ -89,32 +91,4 @@ pub fn peers_to_query(own: &Roster, known: &Roster, listener: &str) -> Vec<Addre
     let twins =
         known.members().filter(|member| member.node == own.own.node && !quorum::is_same_place(member, &own.own));
     others.chain(twins).flat_map(|member| addresses(&member.endpoints, listener)).collect()
-}
-
-/// Returns the roster that follows from the response of an older release.
-fn sketch(response: &NodeStateResponse<'_>, address: &Address, asker: BrokerId) -> Roster {
-    let endpoint = |Listener { name, host, port, .. }: Listener<'_>| VoterEndpoint {
-        listener: name.into(),
-        host: host.into(),
-        port,
-    };
-    let voter = |voter: Controller<'_>| Voter {
-        node: BrokerId(voter.node_id),
-        directory: voter.directory_id,
-        endpoints: voter.listeners.iter().map(endpoint).collect(),
-        ..Voter::default()
-    };
-    let endpoints = vec![VoterEndpoint { listener: "".into(), host: address.host.as_str().into(), port: address.port }];
-    let own =
-        Voter { node: BrokerId(response.node_id), directory: response.directory_id, endpoints, ..Voter::default() };
-    // Such a node doesn't tell the age of its knowledge. That of a leader or its follower is taken to be current.
-    let has_leader = ![BrokerId::NONE, asker].contains(&BrokerId(response.active_controller_id));
-    let applied = if has_leader { u64::MAX } else { 0 };
-    Roster {
-        own,
-        first_directory: response.directory_id,
-        voters: response.controllers.iter().map(voter).collect(),
-        standing: MemberSyncState { applied, has_leader, is_settled: true, ..MemberSyncState::default() },
-        ..Roster::default()
-    }
 }

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use controller::StallReport;
 use metadata::Image;
-use metadata::features::EVENTS_AND_STALLS;
 use net::outgoing::{Address, Connection};
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -42,7 +41,7 @@ impl StallReporter {
             self.peers.control().stalled(*report);
         }
         let mut controllers = self.peers.other_controllers(image);
-        controllers.retain(|one| image.has_controller_of_level(one.controller_id, EVENTS_AND_STALLS));
+        controllers.retain(|one| image.has_ottla_controller(one.controller_id));
         let lacks_descriptors = host::lacks_descriptors();
         let mut former = std::mem::take(&mut self.links);
         for address in controllers.iter().filter_map(|one| self.peers.address_of(one)) {

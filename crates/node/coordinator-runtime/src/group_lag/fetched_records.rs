@@ -1,4 +1,4 @@
-//! Finds first records by fetching them, from leaders that are brokers of Apache Kafka or of an earlier release.
+//! Finds first records by fetching them, from leaders that are brokers of Apache Kafka.
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::Image;
-use metadata::features::{BALANCE_AND_RESTORE, OTTLA_FEATURE};
 use net::BlockingPool;
 use record::{BrokerId, Offset, Timestamp};
 use replica_runtime::broker_connections::BrokerConnections;
@@ -68,7 +67,7 @@ impl FirstRecordFinder {
 
     async fn ask(&self, leader: BrokerId, image: &Image, searches: Vec<Search>, found: &mut Found) {
         let is_here = leader == self.groups.broker();
-        if !is_here && !image.broker(leader).is_some_and(|broker| broker.supports(OTTLA_FEATURE, BALANCE_AND_RESTORE)) {
+        if !is_here && !image.broker(leader).is_some_and(|broker| broker.is_ottla()) {
             return fetched_records::find(&self.connections, leader, image, searches, found).await;
         }
         for part in searches.chunks(SEARCHES_MAX) {

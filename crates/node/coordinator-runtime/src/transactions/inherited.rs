@@ -102,8 +102,8 @@ impl InheritedTransactions {
                 topic = &*doubt.topic,
                 partition = doubt.tenure.1.0,
                 leader = doubt.leader.map(|leader| leader.0),
-                "transactions wait because the leader denies the check for hanging transactions; upgrade the leader, \
-                 or give the nodes' user Read on the topic"
+                "transactions wait because the leader denies the check for hanging transactions; give the nodes' \
+                 user Read on the topic"
             );
         }
     }

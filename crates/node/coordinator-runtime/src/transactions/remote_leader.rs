@@ -1,7 +1,7 @@
 //! Asks the leader of a partition, on another node, for the transactions that may hang there.
 //!
-//! Apache Kafka, and Ottla before 0.22, answer DescribeProducers only with Read on the topic, which nodes need not
-//! have. With Describe they still report offsets, which show whether any transaction is old enough to hang.
+//! Apache Kafka answers DescribeProducers only with Read on the topic, which nodes need not have. With Describe it
+//! still reports offsets, which show whether any transaction is old enough to hang.
 
 use std::collections::HashSet;
 

@@ -12,7 +12,6 @@ use api::node::Node;
 use controller_runtime::events::{TimedEvent, wire_form};
 use controller_runtime::peers::NoAnswer;
 use metadata::events::{Event, kind};
-use metadata::features::EVENTS_AND_STALLS;
 use metadata::records::RegisterControllerRecord;
 use net::Outbox;
 use record::BrokerId;
@@ -105,8 +104,8 @@ impl EventQuery {
 
     /// Returns the matching events of `controller`, or the reason why they are unknown.
     async fn at_controller(&self, node: &Node, controller: &RegisterControllerRecord) -> Result<FoundEvents, NoAnswer> {
-        if !node.view().image().has_controller_of_level(controller.controller_id, EVENTS_AND_STALLS) {
-            return Err(NoAnswer::because("it is one of Apache Kafka or of an earlier release of Ottla"));
+        if !node.view().image().has_ottla_controller(controller.controller_id) {
+            return Err(NoAnswer::because("it is one of Apache Kafka"));
         }
         // The controller doesn't know which events the client may see.
         let max_events = i32::try_from(self.max_events + 1).ok().filter(|_| self.is_of_node).unwrap_or(i32::MAX);

@@ -66,6 +66,7 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
         demands_login: has_sasl(listener.security_protocol),
         members_log_in: node.cluster.peers.log_in(),
         protocol_version: request.protocol_version,
+        software_version: request.software_version,
     };
     let quorum = node.cluster.quorum.state();
     let id = match node.cluster.pending_nodes.admit(&joining, call.view.image(), &quorum.status, node.clock.monotonic())

@@ -5,7 +5,7 @@ use controller_runtime::membership::accidental_bootstrap_detection::{
     ForeignClusterCall, OwnClusterUse, has_topics_of_users,
 };
 use controller_runtime::membership::cluster_acls;
-use controller_runtime::membership::join_decision::PROTOCOL_VERSIONS;
+use controller_runtime::membership::join_decision::{ClusterJoinError, PROTOCOL_VERSIONS};
 use controller_runtime::peers::is_client_id;
 use metadata::Voter;
 use net::Outbox;
@@ -39,6 +39,13 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbo
     }
     if !node.cluster.control.has_controller() {
         let (error_code, error_message) = (ErrorCode::NOT_CONTROLLER, Some(ONLY_A_BROKER));
+        call.respond(outbox, &NodeStateResponse { error_code, error_message, ..Default::default() });
+        return HandlerResult::Done;
+    }
+    // Each running node sends its roster. But 0.5.0 has none, and 0.16.0 a shorter one.
+    if theirs.is_none() && request.cluster_id == node.cluster.id && is_client_id(call.client_id) {
+        let text = ClusterJoinError::TooOld.to_string();
+        let (error_code, error_message) = (ErrorCode::UNSUPPORTED_VERSION, Some(&*text));
         call.respond(outbox, &NodeStateResponse { error_code, error_message, ..Default::default() });
         return HandlerResult::Done;
     }

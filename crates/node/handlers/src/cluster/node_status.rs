@@ -29,7 +29,7 @@ pub fn log_unused_features(node: &Node) {
     // Under controllers of Apache Kafka the levels must stay as they are, for the way back.
     let (view, quorum) = (node.view(), node.cluster.quorum.state());
     let has_own_controllers = !quorum.status.voters.is_empty()
-        || quorum.status.leader.is_some_and(|leader| view.image().has_self_healing_controller(leader));
+        || quorum.status.leader.is_some_and(|leader| view.image().has_ottla_controller(leader));
     let unused = controller_runtime::features::unused(view.image()).join(" ");
     if has_own_controllers && !unused.is_empty() {
         tracing::info!(
@@ -130,7 +130,7 @@ pub fn status<'s>(
         offline_replicas: i32::try_from(view.offline_replicas()).unwrap_or(i32::MAX),
         overridden_settings: overridden.iter().map(setting).collect(),
         exempts_adding_replicas: view.image().exempts_adding_replicas()
-            && view.image().brokers().all(|broker| broker.is_self_healing()),
+            && view.image().brokers().all(|broker| broker.is_ottla()),
         clock_jump_ms,
         clock_ahead_ms,
         losses: losses.iter().map(Loss::status).collect(),

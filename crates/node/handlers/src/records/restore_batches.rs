@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use access::{Operation, Resource, ResourceType};
 use api::call::{Call, HandlerResult, Responder};
-use metadata::features::BALANCE_AND_RESTORE;
 use net::{DeferredResponse, Outbox};
 use record::{Offset, PartitionIndex, Timestamp, Uuid};
 use replica_runtime::error_codes::{append_failure, restore_failure};
@@ -56,8 +55,8 @@ fn restored_partition(
         None if authorization.may_any(Operation::Describe, ResourceType::Topic) => {}
         None => return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED.into()),
     }
-    if let Some(node) = call.view.image().node_below_ottla_level(BALANCE_AND_RESTORE) {
-        let reason = format!("node {node} runs Apache Kafka or a version of Ottla before 0.11");
+    if let Some(node) = call.view.image().kafka_node() {
+        let reason = format!("node {node} runs Apache Kafka");
         return Err(KafkaError::new(ErrorCode::UNSUPPORTED_VERSION, reason));
     }
     if request.topic_id == Uuid::ZERO {

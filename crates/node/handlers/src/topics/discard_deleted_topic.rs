@@ -5,7 +5,6 @@ use std::sync::Arc;
 use api::call::{Call, HandlerResult, Responder};
 use api::schema_ids;
 use metadata::MetadataOp;
-use metadata::features::BALANCE_AND_RESTORE;
 use metadata::topic_copy::check_support;
 use net::Outbox;
 use replica_runtime::error_codes::refusal_error;
@@ -49,22 +48,14 @@ pub fn handle(call: &Call<'_>, request: DiscardDeletedTopicRequest, outbox: &mut
     })
 }
 
-/// Checks that the active controller can discard the topic. A topic that was kept before a node of an earlier release
-/// registered can still be discarded, because that node skips the record and keeps no logs.
+/// Checks that the active controller can discard the topic. A topic that was kept before a broker of Apache Kafka
+/// registered can still be discarded, because that broker skips the record and keeps no logs.
 fn check_controller(call: &Call<'_>, request: &DiscardDeletedTopicRequest) -> Result<(), KafkaError> {
-    let image = call.view.image();
-    let Err(refusal) = check_support(image) else { return Ok(()) };
-    if image.deleted_topics().by_id(request.topic_id).is_none() {
-        return Err(refusal_error(&refusal));
-    }
-    let quorum = call.node.cluster.quorum.state();
-    match quorum.status.leader {
-        Some(node) if !quorum.is_active && !image.has_controller_of_level(node, BALANCE_AND_RESTORE) => {
-            let reason = format!(
-                "the active controller, node {node}, runs an earlier release and can't discard the topic; upgrade that \
-                 node, or stop it so that another controller takes over"
-            );
-            Err(KafkaError::new(ErrorCode::UNSUPPORTED_VERSION, reason))
+    let (image, quorum) = (call.view.image(), call.node.cluster.quorum.state());
+    let is_own = quorum.is_active || quorum.status.leader.is_none_or(|node| image.has_ottla_controller(node));
+    match check_support(image) {
+        Err(refusal) if !is_own || image.deleted_topics().by_id(request.topic_id).is_none() => {
+            Err(refusal_error(&refusal))
         }
         _ => Ok(()),
     }

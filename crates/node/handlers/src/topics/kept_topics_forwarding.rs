@@ -11,7 +11,7 @@ const SIZE_FIELD_LEN: usize = 4;
 
 /// Forwards a request if another node is the active controller. Returns `None` if this node must handle the request.
 /// `refuse` writes the response with an error. The caller checks first that the active controller knows the request,
-/// because an earlier release or Apache Kafka would close the connection.
+/// because Apache Kafka would close the connection.
 pub fn forward_to_active<'q, Q: Request + Message<'q>>(
     call: &Call<'_>,
     request: &Q,

@@ -38,7 +38,7 @@ pub fn handle(call: &Call<'_>, request: ListDeletedTopicsRequest<'_>, outbox: &m
     let topics =
         visible(call, image, |kept| request.name.is_none_or(|name| *name == *kept.name) && !kept.is_expired(now_ms));
     match support {
-        // Topics that were kept before an older node registered are still listed, so that they can be discarded.
+        // Topics that were kept before a node of Kafka registered are still listed, so that they can be discarded.
         Err(refusal) if topics.is_empty() => refuse(&call.responder(), &refusal_error(&refusal), outbox),
         _ => {
             let broker = BrokerId(request.replicas_of_broker);

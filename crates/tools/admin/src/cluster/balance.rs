@@ -5,8 +5,7 @@ use client::{Admin, BalancePlan, BalancerStatus, ConfigResource, MoveReason, Req
 use crate::formatting::{duration, plural, size};
 
 /// The reason why a cluster has no balancer.
-pub const NO_BALANCER: &str =
-    "the cluster has no balancer while a node is one of Apache Kafka or of Ottla before 0.11.0";
+pub const NO_BALANCER: &str = "the cluster has no balancer while a node is one of Apache Kafka";
 /// The advice for a cluster without a balancer.
 pub const APPLY_HINT: &str = "`ottla cluster balance --apply` works in every cluster";
 

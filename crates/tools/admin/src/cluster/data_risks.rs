@@ -81,7 +81,7 @@ fn of_uncompared_logs(status: &NodeStatus) -> Option<Finding> {
     let logs = plural(count as u64, "log");
     let text = format!("node {id} has yet to compare {logs} with the leader, where records were once given up");
     let remedy = "wait; that needs a leader that answers, and no damage at these offsets. If the leader runs Apache \
-                  Kafka or a version before 0.38, the nodes' user needs Read on the topic";
+                  Kafka, the nodes' user needs Read on the topic";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 
@@ -109,8 +109,7 @@ fn of_denied_checks(status: &NodeStatus) -> Option<Finding> {
         "transactions wait in {}, because the leader denies node {id} the check for hanging transactions",
         plural(count as u64, "partition")
     );
-    let remedy =
-        format!("give the nodes' user Read on the topics, or upgrade the leader; the log of node {id} names both");
+    let remedy = format!("give the nodes' user Read on the topics that the log of node {id} names");
     (count > 0).then(|| Finding::outage(Node(id), text, remedy))
 }
 

@@ -24,15 +24,12 @@ pub async fn warnings(id: BrokerId, admin: &Admin) -> Vec<String> {
              save one, run `ottla topic undelete NAME` while the node runs, and drain the node afterwards"
         )
     });
-    let shared = named(|one| one.replicas.is_some() && one.only_replicas == 0).map(|names| {
+    let shared = named(|one| one.only_replicas == 0).map(|names| {
         format!(
             "node {id} keeps logs of deleted topics, whose undelete needs the logs of other nodes without it: {names}"
         )
     });
-    let unknown = named(|one| one.replicas.is_none()).map(|names| {
-        format!("node {id} may keep the only logs of deleted topics, which an earlier release doesn't report: {names}")
-    });
-    [only, shared, unknown].into_iter().flatten().collect()
+    [only, shared].into_iter().flatten().collect()
 }
 
 /// Lists the deleted topics whose undelete needs one of the nodes `leaving`; `None` if there are none.

@@ -242,19 +242,14 @@ pub fn lacking_records(status: &LinkStatus) -> Vec<String> {
     const GAPS: &str = "the source has lost records before their copy, unless it has compacted them; there are gaps \
                         here, and maybe elsewhere in these partitions";
     let places: Vec<_> = status.mirrors.iter().flat_map(gap_places).collect();
-    // An older controller doesn't store what the coordinator reports.
-    let mut shorter = [mirror_names(status, |of| of.mirror.is_shorter), status.report.shorter_mirrors.clone()].concat();
+    let mut shorter = mirror_names(status, |of| of.mirror.is_shorter);
     shorter.sort_unstable();
-    shorter.dedup();
     let notes = [named(GAPS, &places), named("these mirrors lack the oldest records of the source", &shorter)];
     notes.into_iter().flatten().collect()
 }
 
 /// Returns the places of the gaps that the start of a mirror may not have passed yet.
 fn gap_places(MirrorStatus { mirror, partitions }: &MirrorStatus) -> Vec<Arc<str>> {
-    if mirror.gaps.is_empty() {
-        return Vec::from_iter(mirror.source_gap.clone());
-    }
     let is_passed =
         |gap: &SourceGap| partitions.get(gap.index.0 as usize).is_some_and(|one| one.start >= gap.covered_end);
     mirror.gaps.iter().filter(|gap| !is_passed(gap)).map(|gap| gap.place(&mirror.name)).collect()

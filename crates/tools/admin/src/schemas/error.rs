@@ -5,7 +5,7 @@ use client::{CallError, ErrorCode, RequestError};
 /// The reason why a schema registry has given no result.
 #[derive(Debug, thiserror::Error)]
 pub enum RegistryError {
-    /// The cluster is one of Apache Kafka or of an older Ottla, or its registry is switched off.
+    /// The cluster is one of Apache Kafka, or its registry is switched off.
     #[error("the cluster has no schema registry")]
     Absent,
     /// The registry has responded with an error.

@@ -35,8 +35,8 @@ pub async fn find_kept(admin: &Admin, name: &str, id: Option<TopicId>) -> Result
     topics.pop().ok_or_else(|| KeptTopicError::Missing(name.to_owned()))
 }
 
-/// Returns the deleted topics that the cluster keeps: all, or those that had `name`. Returns `None` if a node runs an
-/// earlier release or Apache Kafka.
+/// Returns the deleted topics that the cluster keeps: all, or those that had `name`. Returns `None` if a node runs
+/// Apache Kafka.
 pub async fn kept_topics(admin: &Admin, name: Option<&str>) -> Result<Option<Vec<DeletedTopic>>, RequestError> {
     match admin.list_deleted_topics(name).await {
         Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => Ok(None),

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use client::{ClusterEvent, EventFilter, RequestError, TopicId};
-use metadata::events::{CREATED_TOPICS, DELETED_TOPICS};
+use metadata::events::DELETED_TOPICS;
 pub use metadata::rollback::NOTICED_MS as ROLLBACK_MARK;
 
 use super::adoption::StrayTopic;
@@ -22,9 +22,9 @@ pub async fn stray_topics(survey: &ClusterStatus) -> Result<Vec<StrayTopic>, Req
     if strays.iter().any(|topic| !topic.is_deleted) {
         let filter = EventFilter { since: None, until: None, topic: None, limit: usize::MAX };
         let events = survey.admin.describe_events(&filter, TIMEOUT).await?.events;
-        let (by_id, names) = (deletions_by_id(&events), deleted_before_rollback(events));
+        let by_id = deletions_by_id(&events);
         for topic in &mut strays {
-            topic.is_deleted |= by_id.get(&topic.id).copied().unwrap_or_else(|| names.contains(&topic.name));
+            topic.is_deleted |= by_id.get(&topic.id) == Some(&true);
         }
     }
     if strays.iter().any(|topic| topic.is_deleted) {
@@ -38,22 +38,4 @@ pub async fn stray_topics(survey: &ClusterStatus) -> Result<Vec<StrayTopic>, Req
 /// Returns for each topic whose id is in `events` whether it was deleted last, and not created or adopted.
 fn deletions_by_id(events: &[ClusterEvent]) -> HashMap<TopicId, bool> {
     events.iter().flat_map(|event| event.topic_ids.values().map(|id| (*id, event.text == DELETED_TOPICS))).collect()
-}
-
-/// Returns the names whose last topic was deleted before the latest rollback by a release before 0.22, whose events
-/// have no topic ids. After a rollback a deletion may only free the name for an adoption.
-fn deleted_before_rollback(mut events: Vec<ClusterEvent>) -> HashSet<String> {
-    let (set, unset) = (format!("set {ROLLBACK_MARK}"), format!("unset {ROLLBACK_MARK}"));
-    events.truncate(events.iter().rposition(|event| event.text.starts_with(&set)).unwrap_or(events.len()));
-    let (mut deleted, mut is_pending) = (HashSet::new(), false);
-    for event in events {
-        match &*event.text {
-            text if text.starts_with(&set) => is_pending = true,
-            text if text.starts_with(&unset) => is_pending = false,
-            DELETED_TOPICS if !is_pending && event.topic_ids.is_empty() => deleted.extend(event.topics.into_keys()),
-            CREATED_TOPICS => event.topics.keys().for_each(|name| _ = deleted.remove(name)),
-            _ => {}
-        }
-    }
-    deleted
 }

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 const STATUS_WITHIN: Duration = Duration::from_secs(5);
 
 /// Returns the partitions that have continued without their logs, each with the offset at which it did. Brokers of
-/// Apache Kafka and of earlier releases tell none. Fails if one of the `required` brokers doesn't respond.
+/// Apache Kafka tell none. Fails if one of the `required` brokers doesn't respond.
 pub async fn read(
     admin: &Admin,
     mut required: BTreeSet<BrokerId>,

@@ -1,4 +1,4 @@
-//! The file of a manifest: `{"format": 1, "crc32c": N, "backup": {...}}`.
+//! The file of a manifest: `{"format": 2, "crc32c": N, "backup": {...}}`.
 //!
 //! The checksum covers the value of `backup` without white space, so the file may be indented in any way.
 
@@ -12,8 +12,7 @@ use super::json::Json as _;
 use super::{Claim, CopyState, DataFile, Manifest, PartitionCopy, TopicCopy};
 use crate::error::BackupError;
 
-/// The number of the latest format, whose data files may have commit markers. A backup without any has format 1, which
-/// earlier releases read too.
+/// The number of the format. The data files of format 1 have no commit markers.
 const FORMAT: u64 = 2;
 
 impl Manifest {
@@ -50,8 +49,7 @@ impl Manifest {
 
     fn encode_claimed(&self, claim: Option<Claim>) -> Vec<u8> {
         let backup = self.to_json();
-        let has_markers = self.topics.iter().flat_map(TopicCopy::files).any(|(_, file)| file.markers > 0);
-        let mut file = json!({"format": if has_markers { FORMAT } else { 1 }, "crc32c": checksum(&backup)});
+        let mut file = json!({"format": FORMAT, "crc32c": checksum(&backup)});
         if let Some(Claim { run, writer }) = claim {
             file["claim"] = json!({"run": run, "writer": format!("{writer:016x}")});
         }

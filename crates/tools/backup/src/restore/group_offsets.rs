@@ -61,11 +61,7 @@ pub async fn store(admin: &Admin, topics: &[PlannedTopic]) -> Result<(), BackupE
 async fn release_consumers(admin: &Admin, topics: &[PlannedTopic]) -> Result<(), BackupError> {
     let values: Vec<String> = topics.iter().map(|topic| format!("{}{HAS_OFFSETS}", topic.restore_id)).collect();
     let changes = topics.iter().zip(&values).map(|(topic, value)| (topic.target.name.as_str(), Some(value.as_str())));
-    match admin.alter_unfinished_restores(&changes.collect::<Vec<_>>()).await {
-        // Under controllers before 0.17 such groups wait until the restore is finished.
-        Err(error) if error.code() == Some(ErrorCode::INVALID_CONFIG) => Ok(()),
-        altered => Ok(altered?),
-    }
+    Ok(admin.alter_unfinished_restores(&changes.collect::<Vec<_>>()).await?)
 }
 
 /// Returns whether an earlier attempt has given the share group `group` a start offset in each of these partitions.

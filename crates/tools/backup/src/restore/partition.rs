@@ -6,7 +6,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use client::{Admin, BatchTransfer, DeleteBefore, ErrorCode, IdentifiedPartition};
+use client::{Admin, BatchTransfer, DeleteBefore, IdentifiedPartition};
 use host::Clock;
 use record::{Batch, Offset, Timestamp, TopicId};
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -96,7 +96,7 @@ impl PartitionRestore {
         // The last offsets may be those of markers or of deleted records. New records must not get them again.
         if end <= last {
             end = self.append_start(end, last, transfer).await?;
-            end = self.append_marker(end, last, transfer).await?;
+            end = transfer.restore(&self.target, end, &record::placeholder_marker(last), false).await?;
         }
         if self.skips_schema_ids && end == self.copy.end {
             let batch =
@@ -129,22 +129,6 @@ impl PartitionRestore {
         }
         // No marker: kafka-go takes those for records, and a compacted topic starts with a gap without having any.
         Ok(transfer.restore(&self.target, end, &record::placeholder_batch(start), false).await?)
-    }
-
-    /// Makes a marker take `offset` in a log that ends at `end`. Returns the log end offset.
-    async fn append_marker(
-        &self,
-        end: Offset,
-        offset: Offset,
-        transfer: &mut BatchTransfer,
-    ) -> Result<Offset, BackupError> {
-        match transfer.restore(&self.target, end, &record::placeholder_marker(offset), false).await {
-            // Brokers before 0.17 take no markers.
-            Err(error) if error.code() == Some(ErrorCode::INVALID_RECORD) => {
-                Ok(transfer.restore(&self.target, end, &record::placeholder_batch(offset), false).await?)
-            }
-            appended => Ok(appended?),
-        }
     }
 
     /// Begins to read a data file. The result has the batches to restore, without producers and transactions.

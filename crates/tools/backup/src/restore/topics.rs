@@ -120,7 +120,7 @@ async fn present_configs(admin: &Admin, topic: &Topic) -> Result<BTreeMap<String
 fn new_topic(chosen: &ChosenCopy, options: &RestoreOptions, brokers: i16) -> NewTopic {
     let copy = &chosen.copy;
     let mut configs = copy.configs.clone();
-    // The command of an earlier release has stored the mark of a mirror.
+    // The backup command of 0.16.0 stores the mark of a mirror like any other config.
     configs.remove(client::links::MIRROR);
     // The options are meant for the topics of applications. Without compaction, retention would delete schemas.
     for (key, value) in options.configs.iter().filter(|(key, _)| !chosen.has_schemas || key != "cleanup.policy") {

@@ -3,7 +3,7 @@
 //! The commit markers in the data files have the times of the commits. A transaction has a marker in each of its
 //! partitions. They have an epoch or a base timestamp in common that the producer's other transactions don't have.
 //!
-//! Kafka and releases before 0.18 set no such timestamp. Then a pause between the markers of a producer most likely
+//! Kafka and Ottla up to 0.16.0 set no such timestamp. Then a pause between the markers of a producer most likely
 //! separates two transactions, and the restore warns if it had to rely on that.
 
 use std::collections::{HashMap, HashSet};

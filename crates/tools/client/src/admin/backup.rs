@@ -106,8 +106,7 @@ impl Admin {
     /// Gives the config [`UNFINISHED_RESTORE`] of each topic a new value, or removes it.
     ///
     /// # Errors
-    /// The broker refused or did not respond. Without a response the configs may have changed. Controllers before 0.17
-    /// refuse a new value with INVALID_CONFIG.
+    /// The broker refused or did not respond. Without a response the configs may have changed.
     pub async fn alter_unfinished_restores(&self, topics: &[(&str, Option<&str>)]) -> Result<(), RequestError> {
         for topics in topics.chunks(CONFIGS_MAX) {
             let resources = topics.iter().copied().map(with_unfinished_restore).collect();
@@ -121,7 +120,7 @@ impl Admin {
         Ok(())
     }
 
-    /// Sends a request that only Ottla 0.11 and later know to any broker, which may get the request twice. Fails with
+    /// Sends a request that only Ottla knows to any broker, which may get the request twice. Fails with
     /// UNSUPPORTED_VERSION if the broker doesn't know the request.
     async fn call_backup_extension<'q, Q: Request + Message<'q>>(
         &self,
@@ -135,8 +134,7 @@ impl Admin {
         }
         match frame {
             Err(CallError::Closed { address, .. }) => {
-                let message =
-                    Some(format!("the broker at {address} runs Apache Kafka or a version of Ottla before 0.11"));
+                let message = Some(format!("the broker at {address} runs Apache Kafka"));
                 Err(Refusal { subject: subject(), code: ErrorCode::UNSUPPORTED_VERSION, message }.into())
             }
             frame => Ok(frame?),

@@ -43,7 +43,7 @@ pub struct DeletedTopic {
 pub struct KeptReplicas {
     /// The deleted topic.
     pub topic: DeletedTopic,
-    /// The number of partitions that had a replica on the broker; `None` if a node is too old to tell.
+    /// The number of partitions that had a replica on the broker; `None` if the response doesn't tell.
     pub replicas: Option<u32>,
     /// The number of partitions that can't be undeleted without the broker, because no other one was in sync.
     pub only_replicas: u32,
@@ -98,7 +98,7 @@ impl Admin {
     /// then by the time of the deletion, the latest first.
     ///
     /// # Errors
-    /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster is too old for an undelete, unless
+    /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster runs Apache Kafka, unless
     /// topics from before that node registered are still kept.
     pub async fn list_deleted_topics(&self, name: Option<&str>) -> Result<Vec<DeletedTopic>, RequestError> {
         let listed = self.list_deleted(ListDeletedTopicsRequest { name, ..Default::default() }).await?;
@@ -109,8 +109,8 @@ impl Admin {
     /// [`Admin::list_deleted_topics`]. The broker may be down.
     ///
     /// # Errors
-    /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster is too old for an undelete, and no
-    /// topics are kept.
+    /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster runs Apache Kafka, and no topics
+    /// are kept.
     pub async fn list_kept_replicas(&self, broker: BrokerId) -> Result<Vec<KeptReplicas>, RequestError> {
         let request = ListDeletedTopicsRequest { name: None, replicas_of_broker: broker.0, ..Default::default() };
         Ok(self.list_deleted(request).await?.into_iter().filter(|kept| kept.replicas != Some(0)).collect())
@@ -126,8 +126,8 @@ impl Admin {
         let frame = match frame {
             Err(CallError::Closed { address, .. }) => {
                 let message = format!(
-                    "undelete and fork need Ottla 0.11 or later on all nodes, but {address} has closed the \
-                     connection, as earlier releases and Apache Kafka do"
+                    "undelete and fork need Ottla on all nodes, but {address} has closed the connection, as Apache \
+                     Kafka does"
                 );
                 let code = ErrorCode::UNSUPPORTED_VERSION;
                 return Err(Refusal { subject: subject(), code, message: Some(message) }.into());

@@ -59,7 +59,7 @@ pub struct ClusterEvent {
     pub text: String,
     /// The partitions that the event concerns, by topic. A topic without any is concerned as a whole.
     pub topics: BTreeMap<String, Vec<PartitionIndex>>,
-    /// The ids of the topics that were created or deleted, by name. Events before Ottla 0.22 have none.
+    /// The ids of the topics that were created or deleted, by name.
     pub topic_ids: BTreeMap<String, TopicId>,
     /// The group that the event concerns.
     pub group: Option<String>,

@@ -46,7 +46,7 @@ pub struct CopiedTopic {
     /// The partitions of the new topic, sorted by number.
     pub partitions: Vec<CopiedPartition>,
     /// `true` if share groups continue where they were in the deleted topic. A fork has no progress of groups, and
-    /// neither has a topic that a release before 0.17 has deleted.
+    /// neither has a topic that 0.16.0 has deleted.
     pub restores_share_groups: bool,
 }
 

@@ -8,7 +8,7 @@ use crate::RequestError;
 
 impl Admin {
     /// Returns the name of the topic in which the schema registry stores its schemas (`ottla.registry.topic`); `None`
-    /// if the broker that is asked runs Apache Kafka or a release before 0.17. Needs no permission.
+    /// if the broker that is asked runs Apache Kafka. Needs no permission.
     ///
     /// # Errors
     /// The broker did not respond.

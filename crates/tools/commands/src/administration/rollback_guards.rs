@@ -78,7 +78,6 @@ pub fn check_all_reported(survey: &ClusterStatus) -> Result<(), CommandError> {
             None => "it is down, or isn't Ottla",
             Some(status) if status.is_starting => "it is still starting",
             Some(status) if !status.failed_log_dirs.is_empty() => "one of its log directories has failed",
-            Some(status) if status.strays.len() < status.stray_logs => "it runs a release before 0.21",
             Some(_) => continue,
         };
         let hint =

@@ -63,20 +63,18 @@ impl Profile {
     /// Returns the fields that commands may print: all fields except the passwords.
     pub fn public_json(&self) -> Value {
         let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
-        let login = &self.login;
+        let (login, registry) = (&self.login, self.registry.as_ref());
         let mut fields = json!({
             "bootstrap": self.bootstrap, "tls": self.tls, "ca": path(&self.ca),
             "user": login.user, "mechanism": login.mechanism.map(Mechanism::name),
             "token_file": path(&login.token_file), "cert": path(&login.cert),
             "command_config": path(&login.command_config),
+            "schema_registry": registry.map(|registry| &registry.url),
+            "schema_registry_ca": registry.and_then(|registry| path(&registry.ca)),
         });
+        // 0.40.0 refuses a profile with this field.
         if login.working_dir.is_some() {
             fields["working_dir"] = path(&login.working_dir).into();
-        }
-        // Earlier versions refuse unknown fields, and can still read a profile without a registry.
-        if let Some(registry) = &self.registry {
-            fields["schema_registry"] = registry.url.as_str().into();
-            fields["schema_registry_ca"] = path(&registry.ca).into();
         }
         fields
     }

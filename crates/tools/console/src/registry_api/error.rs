@@ -25,9 +25,8 @@ pub fn failure(problem: &Problem) -> Reply {
 /// Returns the problem of a request with `method` to which the registry has not responded.
 pub fn problem_of(error: &RequestError, method: &Method) -> Problem {
     if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) {
-        return Problem::new(501, "This cluster has no schema registry.").advice(
-            "Apache Kafka and older releases of Ottla have none, and `ottla.registry.enable=false` switches it off.",
-        );
+        return Problem::new(501, "This cluster has no schema registry.")
+            .advice("Apache Kafka has none, and `ottla.registry.enable=false` switches it off.");
     }
     let problem = Problem::from(error);
     let problem = if method.is_safe() { problem } else { Problem::of_change(problem) };

@@ -51,8 +51,7 @@ impl Problem {
 
     /// Creates the problem of a cluster that doesn't report `what`, a noun such as "the history of a node".
     pub fn only_ottla(what: &str) -> Problem {
-        Problem::new(501, format!("This cluster does not report {what}."))
-            .advice("Apache Kafka and older releases of Ottla lack this part.")
+        Problem::new(501, format!("This cluster does not report {what}.")).advice("Apache Kafka lacks this part.")
     }
 
     /// Creates the problem of a request that would change something through a read-only console.
@@ -178,7 +177,7 @@ impl From<&RequestError> for Problem {
         match error {
             RequestError::Refused(refusal) => Problem::from(refusal),
             RequestError::Call(CallError::Unsupported { .. }) => {
-                failed(501).advice("The node runs Apache Kafka or an older release of Ottla, which lacks this part.")
+                failed(501).advice("The node runs Apache Kafka, which lacks this part.")
             }
             RequestError::Call(CallError::TimedOut { .. }) => failed(504).advice(ADVICE_AFTER_TIMEOUT),
             RequestError::Call(CallError::Connect(ConnectError::Io { source, .. }))
@@ -222,7 +221,7 @@ impl From<RegistryError> for Problem {
     fn from(error: RegistryError) -> Problem {
         match error {
             RegistryError::Absent => Problem::new(501, "This cluster has no schema registry.").advice(
-                "Apache Kafka and older releases of Ottla have none, and a broker can switch it off. To use another \
+                "Apache Kafka has none, and a broker can switch it off. To use another \
                  registry, start `ottla console --schema-registry URL`.",
             ),
             RegistryError::Cluster(error) => error.into(),

@@ -63,7 +63,7 @@ structs! {
         replication_factor, since_ms,
     }
     MirrorRecord {
-        name, topic_id, link_id, source_id, begins, ends, stop, running_since_ms, tombstones_ms, source_gap,
+        name, topic_id, link_id, source_id, begins, ends, stop, running_since_ms, tombstones_ms,
         chosen_begins, gaps, is_shorter, given_up,
     }
     GivenUpOffsets { index, first, last }
@@ -80,7 +80,7 @@ structs! {
         has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
         local_groups, denied_groups, repeating_groups, local_principals, uncopied_topics, uncopied_records,
         trailing_groups, differing_share_groups, leftover_share_groups, knows_share_configs, unstarted_share_groups,
-        conflicting_groups, shorter_mirrors, skipping_groups, left_out,
+        conflicting_groups, skipping_groups, left_out,
     }
     MirrorStatus { mirror, partitions }
     MirrorPartition {
@@ -95,7 +95,7 @@ structs! {
     LinkedGroup { group, is_share, only_missing, offsets }
     LinkedOffset { topic_id, index, offset, metadata }
     LinkPart {
-        epoch, partitions, report, local_groups, linked_groups, trailing_groups, unused_share_groups, used_share_groups,
+        epoch, partitions, report, local_groups, linked_groups, trailing_groups, unused_share_groups,
         configurable_groups, conflicting_groups,
     }
 }

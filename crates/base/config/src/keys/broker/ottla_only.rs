@@ -211,12 +211,6 @@ pub const KEYS: &[ConfigKey<Config>] = &[
             "Lets the metrics of a node with logins, mTLS or ACLs name topics and groups, to everybody who reaches \
              their port. Otherwise such a node serves sums over all topics and groups.",
         ),
-    long("ottla.fetch.postpone.ms")
-        .default("20")
-        .between(0, 1000)
-        .internal()
-        .no_effect("Ottla reads each fetch when it arrives")
-        .doc("The longest time for which versions before 0.20 left the next fetch of a consumer unread."),
     long("ottla.produce.gather.ms")
         .default("0")
         .between(0, 1000)

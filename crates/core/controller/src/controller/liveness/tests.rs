@@ -6,7 +6,7 @@ use std::path::Path;
 use host::{Disk, SimDisk};
 use metadata::Partition;
 use metadata::decide::{CreateTopics, NewTopic, RegisterBroker, ReplicaAssignment, TopicDefaults};
-use metadata::features::{OTTLA_FEATURE, SELF_HEALING};
+use metadata::features::{OLDEST_OTTLA_LEVEL, OTTLA_FEATURE};
 use metadata::records::FeatureRange;
 use quorum::{MembershipChange, Quorum, QuorumBootstrapMode};
 use record::{Offset, PartitionIndex, Uuid};
@@ -183,13 +183,13 @@ fn open(node: i32, suspects_silent: bool) -> Controller {
     Controller::open(&disk, data, quorum, BrokerId(node), &options, CurrentTime::default()).unwrap()
 }
 
-fn registration(id: i32, cluster_id: Uuid, is_self_healing: bool) -> RegisterBroker {
+fn registration(id: i32, cluster_id: Uuid, is_ottla: bool) -> RegisterBroker {
     let feature =
         |name: &str, max| FeatureRange { name: name.into(), min_supported_version: 0, max_supported_version: max };
     let mut features: Vec<_> =
         metadata::features::BOOTSTRAP_FEATURES.iter().map(|(name, max)| feature(name, *max)).collect();
     features.push(feature("eligible.leader.replicas.version", 1));
-    features.extend(is_self_healing.then(|| feature(OTTLA_FEATURE, SELF_HEALING)));
+    features.extend(is_ottla.then(|| feature(OTTLA_FEATURE, OLDEST_OTTLA_LEVEL)));
     RegisterBroker {
         features,
         ..crate::tests::registration(id, cluster_id, (Uuid([id as u8; 16]), Uuid([100 + id as u8; 16])))

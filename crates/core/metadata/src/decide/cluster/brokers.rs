@@ -12,7 +12,7 @@ use crate::decide::leadership::partition_change;
 use crate::decide::leadership::partition_change::{PartitionChangeRules, TopicReplicationDefaults};
 use crate::decide::leadership::{elections, eligible_leaders, quorum_loss_recovery};
 use crate::decide::tiering;
-use crate::features::METADATA_VERSION;
+use crate::features::{METADATA_VERSION, UPGRADE_STEP, is_too_old};
 use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, RemovedLogDirsRecord,
     UnregisterBrokerRecord,
@@ -160,7 +160,7 @@ pub(crate) fn register(
 /// Returns whether the log directories in `intent` are older than the process `known`, or than one before it.
 fn is_rolled_back(image: &Image, known: &Broker, intent: &RegisterBroker) -> bool {
     // A broker notes its epoch before it serves, but only beside other brokers, and not if it is one of Apache Kafka.
-    let has_noted = known.is_self_healing() && image.brokers().nth(1).is_some();
+    let has_noted = known.is_ottla() && image.brokers().nth(1).is_some();
     match known.has_served {
         true => has_noted && (0..known.epoch).contains(&intent.continued_epoch),
         // The last process may have died before it acted on this knowledge.
@@ -231,6 +231,10 @@ fn check_features(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal>
     if !intent.features.iter().any(|range| &*range.name == METADATA_VERSION) {
         let text = format!("Request features do not contain '{METADATA_VERSION}'");
         return Err(Refusal::InvalidRegistration(text));
+    }
+    if is_too_old(&intent.features) {
+        let text = format!("node {} runs a release before 0.40.0: {UPGRADE_STEP}", intent.id);
+        return Err(Refusal::UnsupportedVersion(text));
     }
     // Features that the cluster does not use have level 0.
     let unused = intent.features.iter().map(|range| (&range.name, image.feature(&range.name)));
@@ -318,7 +322,7 @@ pub(crate) fn unregister(image: &Image, intent: &UnregisterBroker) -> Result<Con
     let uncordon = cordon.map(|_| ConfigRecord::new(&ConfigResource::Broker(id), CORDONED, None).into());
     let record = UnregisterBrokerRecord { broker_id: id, broker_epoch: broker.epoch };
     // A broker that still runs registers again, and one of Apache Kafka may do so after a restart, as it would there.
-    let is_final = broker.fenced && broker.is_self_healing();
+    let is_final = broker.fenced && broker.is_ottla();
     let shut_out = is_final.then(|| RemovedLogDirsRecord { log_dirs: broker.log_dirs.to_vec() }.into());
     Ok(ControllerDecision { records: uncordon.into_iter().chain([record.into()]).chain(shut_out).collect(), reply: () })
 }

@@ -226,7 +226,7 @@ impl<'a> PartitionChangeRules<'a> {
     /// Returns whether a partition with these replicas gets its leader by a comparison of their logs, when none is in
     /// sync.
     pub(crate) fn compares_logs(&self, replicas: &[BrokerId]) -> bool {
-        let describes_logs = |id: &BrokerId| self.image.broker(*id).is_some_and(|broker| broker.is_self_healing());
+        let describes_logs = |id: &BrokerId| self.image.broker(*id).is_some_and(|broker| broker.is_ottla());
         replicas.len() > 1 && replicas.iter().all(describes_logs) && !planted::is(Bug::LogsAreNotCompared)
     }
 
@@ -394,13 +394,13 @@ impl Image {
     /// Returns whether leaders may leave the replicas that a reassignment adds out of the number that caps
     /// `min.insync.replicas`, so that a partition takes records while it gets more replicas.
     ///
-    /// Every controller must count so. One of Apache Kafka, or of an earlier release, would take replicas for eligible
-    /// leaders that lack the records committed meanwhile. The other way round is safe: for a leader that demands more
-    /// replicas than the controller expects, the controller only knows fewer eligible leaders.
+    /// Every controller must count so. One of Apache Kafka would take replicas for eligible leaders that lack the
+    /// records committed meanwhile. The other way round is safe: for a leader that demands more replicas than the
+    /// controller expects, the controller only knows fewer eligible leaders.
     pub fn exempts_adding_replicas(&self) -> bool {
         // A registration can't be removed. That of a node which has left the quorum has no listeners.
         let mut controllers = self.controllers().filter(|known| !known.end_points.is_empty()).peekable();
-        controllers.peek().is_some() && controllers.all(|known| self.has_self_healing_controller(known.controller_id))
+        controllers.peek().is_some() && controllers.all(|known| self.has_ottla_controller(known.controller_id))
     }
 }
 

@@ -67,7 +67,7 @@ impl RefutedElection {
         partition.is_some_and(|known| {
             let DoubtfulElection { leader_epoch: doubted, is_unclean } = known.doubtful_election();
             // An unclean election that compared no logs has been counted, but isn't remembered.
-            let remembers_unclean = || known.replicas.iter().all(|id| image.is_self_healing(*id));
+            let remembers_unclean = || known.replicas.iter().all(|id| image.is_ottla(*id));
             match self.leader_epoch.cmp(&doubted) {
                 Ordering::Less => false,
                 Ordering::Equal => !is_unclean && doubted != LeaderEpoch::NONE,

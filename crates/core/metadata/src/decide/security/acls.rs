@@ -45,7 +45,7 @@ fn check_ranges(image: &Image, intent: &CreateAcls) -> Result<(), Refusal> {
     if !has_range || image.metadata_version() >= metadata_version::CIDR_HOSTS {
         return Ok(());
     }
-    match image.brokers().find(|broker| !broker.features.is_empty() && !broker.is_self_healing()) {
+    match image.brokers().find(|broker| !broker.features.is_empty() && !broker.is_ottla()) {
         Some(broker) => Err(Refusal::UnsupportedVersion(format!(
             "CIDR-based ACL host patterns require metadata.version {} or higher, because broker {} may not match them",
             metadata_version::CIDR_HOSTS,

@@ -29,7 +29,7 @@ pub struct WantedAcls {
 impl WantedAcls {
     /// Takes the ACLs `of_source`, and replaces each allow on topics by one for each mirror of `link` that it covers.
     pub fn of(image: &Image, link: Uuid, of_source: &[LinkedAcl]) -> Result<WantedAcls, Refusal> {
-        // An older controller would put the patterns back.
+        // A controller of 0.40.0 would put the patterns back.
         let narrows = image.node_below_ottla_level(SAFE_DEFAULTS).is_none();
         let mut mirrors: Vec<_> = image.links().mirrors_of(link).collect();
         mirrors.sort_unstable_by_key(|mirror| &*mirror.name);

@@ -13,7 +13,6 @@ use super::replica_placement::check_replicas;
 use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::directory_of_new_replica;
 use crate::decide::leadership::quorum_loss_recovery::{EPOCH_STEP, has_outlived_a_quorum};
-use crate::features::ADOPTS_STRAYS;
 use crate::records::{ConfigRecord, ConfigResource, PartitionRecord, TopicRecord};
 use crate::{Image, Partition, Record, Refusal};
 
@@ -46,9 +45,9 @@ pub struct AdoptedPartition {
 }
 
 pub(crate) fn decide(image: &Image, intent: &AdoptStrays) -> Result<ControllerDecision<()>, Refusal> {
-    // An earlier release would open an empty log beside its stray.
-    if let Some(node) = image.node_below_ottla_level(ADOPTS_STRAYS) {
-        let text = format!("an adoption needs Ottla 0.21 or later on all nodes, which node {node} doesn't run");
+    // Apache Kafka would open an empty log beside its stray.
+    if let Some(node) = image.kafka_node() {
+        let text = format!("an adoption needs Ottla on all nodes, but node {node} runs Apache Kafka");
         return Err(Refusal::UnsupportedVersion(text));
     }
     let topic = image.topic_by_id(intent.id);

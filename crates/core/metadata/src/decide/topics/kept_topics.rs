@@ -6,7 +6,6 @@ use std::sync::Arc;
 use record::TopicId;
 
 use crate::decide::decision::ControllerDecision;
-use crate::features::KEEPS_QUEUES;
 use crate::records::{DiscardKeptTopicRecord, KeptConfig, KeptPartition, KeptTopicRecord};
 use crate::topic_copy::check_support;
 use crate::{Image, Record, Topic};
@@ -43,9 +42,7 @@ pub(super) fn keep<'a>(image: &Image, keep: KeepDeleted, deleted: impl Iterator<
         space = left.unwrap_or(space);
         left.is_some()
     };
-    // Any node may coordinate a share group or a transaction of the topic.
-    let keeps_share_groups = image.node_below_ottla_level(KEEPS_QUEUES).is_none();
-    let new: Vec<_> = deleted.map(|topic| kept_topic(topic, keep, keeps_share_groups)).filter(&mut stays).collect();
+    let new: Vec<_> = deleted.map(|topic| kept_topic(topic, keep)).filter(&mut stays).collect();
     let mut old: Vec<_> = image.deleted_topics().iter().collect();
     old.sort_by_key(|kept| std::cmp::Reverse(kept.deleted_ms));
     let discarded = old.into_iter().filter(|kept| !stays(kept)).map(|kept| discard_record(kept.topic_id));
@@ -62,7 +59,7 @@ fn discard_record(topic_id: TopicId) -> Record {
     DiscardKeptTopicRecord { topic_id }.into()
 }
 
-fn kept_topic(topic: &Topic, keep: KeepDeleted, keeps_share_groups: bool) -> KeptTopicRecord {
+fn kept_topic(topic: &Topic, keep: KeepDeleted) -> KeptTopicRecord {
     let own_delay = topic.configs.value("file.delete.delay.ms").and_then(|value| value.trim().parse().ok());
     let config = |(name, value)| KeptConfig { name: Arc::clone(name), value: Arc::clone(value) };
     KeptTopicRecord {
@@ -72,7 +69,7 @@ fn kept_topic(topic: &Topic, keep: KeepDeleted, keeps_share_groups: bool) -> Kep
         expires_ms: keep.now_ms.saturating_add(own_delay.unwrap_or(keep.default_delay_ms)),
         configs: topic.configs.iter().map(config).collect(),
         partitions: topic.partitions.iter().map(KeptPartition::of).collect(),
-        keeps_share_groups,
+        keeps_share_groups: true,
         former_ids: topic.former_ids().take(FORMER_IDS_MAX).collect(),
     }
 }

@@ -71,11 +71,7 @@ fn a_roster_is_decoded_as_encoded_and_a_part_of_one_is_refused() {
     let bytes = sent.encode();
     assert_eq!(Roster::decode(&bytes), Ok(sent.clone()));
     assert_eq!(Roster::decode(&[&bytes[..], b"later fields"].concat()), Ok(sent.clone()));
-    // The roster of a release before 0.19 ends where the terms begin, and that of 0.19 after them.
-    let mut terms = Writer::new();
-    sent.standing.terms.encode(&mut terms);
-    let taken: Vec<usize> = (0..bytes.len()).filter(|len| Roster::decode(&bytes[..*len]).is_ok()).collect();
-    assert_eq!(taken, [bytes.len() - 1 - terms.into_bytes().len(), bytes.len() - 1]);
+    assert!((0..bytes.len()).all(|len| Roster::decode(&bytes[..len]).is_err()));
 }
 
 #[test]

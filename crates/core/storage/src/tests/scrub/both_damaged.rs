@@ -24,7 +24,7 @@ pub(super) enum Source {
     Salvaged,
     /// Salvage from a follower that has restarted, and has set them aside from its first damage on.
     SetAside,
-    /// Salvage from a version before 0.40.
+    /// Salvage from a follower that knows no results of transactions.
     WithoutResults,
 }
 
@@ -307,7 +307,7 @@ fn a_repair_finds_further_damage_in_its_own_segment() {
 }
 
 #[test]
-fn no_results_are_trusted_after_an_older_version_has_set_segments_aside() {
+fn no_results_are_trusted_unless_the_range_of_the_old_segments_says_so() {
     let (mut replicas, ..) = with_damage(&[Plain(0, 1), Write(1, 1, 1), End(1, Commit)], 3, [&[], &[0]]);
     let (follower, disk) = (&mut replicas.logs[1], Disk::sim(replicas.sims[1].clone()));
     follower.truncate_damage().unwrap();

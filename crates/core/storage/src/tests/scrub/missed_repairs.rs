@@ -96,7 +96,7 @@ fn a_replica_takes_the_records_back_if_its_leader_is_from_before_the_repair() {
     let sim = SimDisk::new();
     let (follower, snapshot) = repaired(&sim, small());
     let leader = open(&snapshot, small(), LastShutdown::ProcessCrash);
-    // Version 0.36 had no list.
+    // The list may be lost, or lack a repair after a crash.
     let unlisted = sim.fork_after_process_crash();
     Disk::sim(unlisted.clone()).remove_file(&files(&unlisted, "unclean-repairs")[0]).unwrap();
     for mut follower in [follower, open(&unlisted, small(), LastShutdown::ProcessCrash)] {
@@ -254,7 +254,7 @@ fn given_up_whole(sim: &SimDisk) -> (Log, Vec<ExpectedBatch>) {
 
 #[test]
 fn a_second_repair_leaves_out_an_old_batch_that_overlaps_a_marker() {
-    // Version 0.36 had no list.
+    // The list may be lost, or lack a repair after a crash.
     for removed in [&["sealed-segments"][..], &["sealed-segments", "unclean-repairs"]] {
         let sim = SimDisk::new();
         let (mut log, originals) = given_up_whole(&sim);

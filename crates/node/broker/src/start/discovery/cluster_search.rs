@@ -28,7 +28,9 @@ use super::pre_join_service::{AwaitingClusterServer, AwaitingClusterService};
 use super::pre_join_signer::PreJoinSigner;
 use super::rejoin::{MEMBER_TIMEOUT, ReturningNode};
 use super::seed_node_credentials::protection_to_named;
-use super::seed_nodes::{ClusterJoinRefusals, SeedQueryContext, TIMEOUT, address, ask_all, follow, join};
+use super::seed_nodes::{
+    ClusterJoinRefusals, SeedQueryContext, TIMEOUT, address, ask_all, check_releases, follow, join,
+};
 use crate::start::bootstrap_decision::{
     BootstrapFacts, BootstrapStep, IdentityConflictError, SeedNode, SeedNodeState, StoredClusterMembership, decide,
 };
@@ -242,7 +244,9 @@ async fn check_member(
         );
     }
     let member = ClusterPlacement::member(membership, controllers, &starting);
-    let Some(own) = &roster else { return Ok(member) };
+    let Some(own) = &roster else {
+        return check_releases(seed_query, &starting, membership.cluster).await.map(|()| member);
+    };
     let endpoints = &endpoints_for_nodes(search.config, search.addresses);
     starting.node_id = Some(membership.node);
     let is_new =
@@ -297,7 +301,8 @@ async fn wait_for_cluster(
         interim_server.resume().map_err(StartError::Threads)?;
         ask_all(seed_query, &mut starting, TIMEOUT).await;
         let step = decide(&starting)?;
-        if matches!(step, BootstrapStep::Join { .. }) {
+        if let BootstrapStep::Join { cluster, .. } = step {
+            check_releases(seed_query, &starting, cluster).await?;
             // The cluster connects as soon as it has taken this node, and must reach the member.
             interim_server.pause();
         }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use controller_runtime::membership::join_decision::PROTOCOL_VERSIONS;
 use controller_runtime::membership::quorum_roster_request::is_kafkas_controller;
 use net::outgoing::{Address, CallError, ClientSecurity, ConnectError, ConnectOptions, Connection};
 use record::{BrokerId, Uuid};
@@ -89,9 +88,6 @@ pub async fn ask_to_join(address: &Address, options: &ConnectOptions, request: &
 fn state_in(response: &NodeStateResponse<'_>) -> SeedNodeState {
     if !response.error_code.is_none() {
         return SeedNodeState::Unreachable(refusal(response.error_message, response.error_code));
-    }
-    if response.max_protocol_version < *PROTOCOL_VERSIONS.start() {
-        return SeedNodeState::Unreachable("its ottla is too old for this one: upgrade it first".to_owned());
     }
     let id = |id: Uuid| (id != Uuid::ZERO).then_some(id);
     match id(response.cluster_id) {

@@ -67,7 +67,7 @@ impl ReturningNode<'_> {
         let mut remembered = stale_node_marker_file::read(self.disk, dir, member).map_err(in_dir)?;
         let (begun, mut refusals, mut last_reason) = (Instant::now(), ClusterJoinRefusals::default(), String::new());
         loop {
-            let answers = self.ask(remembered.as_deref().unwrap_or_default()).await;
+            let answers = self.ask(remembered.as_deref().unwrap_or_default()).await?;
             let step = decide(self.own, &answers.rosters, remembered.is_some());
             // Stored before the node acts: at its next start, the nodes that know better may be down.
             if remembered.is_none() && matches!(step, RejoinStep::JoinAgain(_) | RejoinStep::Wait) {
@@ -108,8 +108,8 @@ impl ReturningNode<'_> {
     }
 
     /// Asks the nodes in the settings, in the stored roster and in `remembered`, and then those that their answers
-    /// name.
-    async fn ask(&self, remembered: &[Address]) -> CollectedQuorumRosters {
+    /// name. Fails if one of them runs a release before 0.40.0.
+    async fn ask(&self, remembered: &[Address]) -> Result<CollectedQuorumRosters, StartError> {
         let listener = self.endpoints.first().map_or("", |endpoint| &endpoint.listener);
         let named = self.seed_query.config.cluster.named.iter().map(|node| address(&node.address));
         let mut due: Vec<Address> = named.chain(remembered.iter().cloned()).collect();
@@ -123,18 +123,18 @@ impl ReturningNode<'_> {
                 }
             }
             match calls.join_next().await {
-                Some(Ok((
-                    address,
-                    Some(QuorumRosterAnswer::Roster(theirs, _) | QuorumRosterAnswer::Sketch(theirs)),
-                ))) => {
+                Some(Ok((address, Some(QuorumRosterAnswer::Roster(theirs, _))))) => {
                     due = quorum_roster_request::peers_to_query(self.own, &theirs, listener);
                     answers.rosters.push((address, *theirs));
                 }
                 Some(Ok((address, Some(QuorumRosterAnswer::Vacant | QuorumRosterAnswer::Unknown)))) => {
                     answers.missing.push(address)
                 }
+                Some(Ok((_, Some(QuorumRosterAnswer::TooOld(node))))) => {
+                    return Err(StartError::Cluster(ClusterError::OlderNode(node)));
+                }
                 Some(_) => {}
-                None => return answers,
+                None => return Ok(answers),
             }
         }
     }

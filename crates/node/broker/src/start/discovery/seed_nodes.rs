@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use config::Config;
 use controller_runtime::membership::advertised_addresses::OwnAddresses;
+use controller_runtime::membership::fatal_error::ClusterError;
 use controller_runtime::membership::join_decision::{PROTOCOL_VERSIONS, with_last_advice};
+use controller_runtime::membership::quorum_roster_request::{self, QuorumRosterAnswer};
 use metadata::Endpoint;
 use net::outgoing::{Address, ClientSecurity};
 use record::Uuid;
@@ -66,13 +68,7 @@ impl ClusterJoinRefusals {
 
 /// Asks all named nodes for their states at the same time, and stores the answers in `starting`.
 pub async fn ask_all(seed_query: &SeedQueryContext<'_>, starting: &mut BootstrapFacts, time_limit: Duration) {
-    let request = NodeStateRequest {
-        protocol_version: *PROTOCOL_VERSIONS.end(),
-        cluster_id: starting.stored.map(|stored| stored.cluster).unwrap_or_default(),
-        node_id: starting.own_id().unwrap_or_default().0,
-        directory_id: starting.directory,
-        roster: &[],
-    };
+    let request = state_request(starting, starting.stored.map(|stored| stored.cluster).unwrap_or_default());
     let mut answers = JoinSet::new();
     for (at, node) in seed_query.config.cluster.named.iter().enumerate() {
         if starting.named[at].state != SeedNodeState::Itself {
@@ -88,6 +84,35 @@ pub async fn ask_all(seed_query: &SeedQueryContext<'_>, starting: &mut Bootstrap
     }
     while let Some(Ok((at, state))) = answers.join_next().await {
         starting.named[at].state = state;
+    }
+}
+
+/// Fails if a named node of `cluster` runs a release before 0.40.0. Only the roster shows that, which a node sends only
+/// if the request names its cluster.
+pub async fn check_releases(
+    seed_query: &SeedQueryContext<'_>,
+    starting: &BootstrapFacts,
+    cluster: Uuid,
+) -> Result<(), StartError> {
+    let (request, options) =
+        (state_request(starting, cluster), connect_options(seed_query.protection.clone(), TIMEOUT));
+    let named = seed_query.config.cluster.named.iter().zip(&starting.named);
+    for (node, _) in named.filter(|(_, asked)| asked.state == SeedNodeState::Member { cluster, gives_ids: true }) {
+        let answer = quorum_roster_request::ask(&address(&node.address), &options, &request).await;
+        if let QuorumRosterAnswer::TooOld(node) = answer {
+            return Err(StartError::Cluster(ClusterError::OlderNode(node)));
+        }
+    }
+    Ok(())
+}
+
+fn state_request(starting: &BootstrapFacts, cluster_id: Uuid) -> NodeStateRequest<'static> {
+    NodeStateRequest {
+        protocol_version: *PROTOCOL_VERSIONS.end(),
+        cluster_id,
+        node_id: starting.own_id().unwrap_or_default().0,
+        directory_id: starting.directory,
+        roster: &[],
     }
 }
 

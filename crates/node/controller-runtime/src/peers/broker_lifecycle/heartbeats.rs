@@ -168,7 +168,7 @@ async fn closed(connection: Option<&Connection>) {
 /// Returns the time between two heartbeats to the active controller, and the duration of the lease that each one gives.
 fn interval_and_lease(peers: &Peers, lifecycle: &BrokerLifecycleContext) -> (Duration, Duration) {
     let active = peers.0.active.borrow().as_ref().map(|active| active.node);
-    let is_quick = active.is_some_and(|node| lifecycle.images.borrow().is_self_healing(node));
+    let is_quick = active.is_some_and(|node| lifecycle.images.borrow().is_ottla(node));
     match peers.0.suspects_silent && is_quick {
         true => (lifecycle.timing.heartbeat_interval.min(QUICK_INTERVAL), QUICK_LEASE),
         false => (lifecycle.timing.heartbeat_interval, lifecycle.timing.session_timeout),

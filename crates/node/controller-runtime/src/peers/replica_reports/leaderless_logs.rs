@@ -66,11 +66,10 @@ impl Peers {
         }
     }
 
-    /// Returns whether the active controller takes reports. Those of Apache Kafka and of earlier releases close the
-    /// connection.
+    /// Returns whether the active controller takes reports. Those of Apache Kafka close the connection.
     fn has_comparing_controller(&self, image: &Image) -> bool {
         let active = self.0.active.borrow().as_ref().map(|active| active.node);
-        self.0.quorum.borrow().is_active || active.is_some_and(|node| image.has_self_healing_controller(node))
+        self.0.quorum.borrow().is_active || active.is_some_and(|node| image.has_ottla_controller(node))
     }
 
     async fn send_logs(&self, logs: ReplicaLogs) {

@@ -57,7 +57,7 @@ fn measure(replicas: &ReplicaDirs, broker: BrokerId) -> Option<SizeReport> {
     let view = replicas.published.load();
     let image = view.image();
     let epoch = image.broker(broker).filter(|known| !known.fenced)?.epoch;
-    if image.node_below_ottla_level(metadata::features::BALANCE_AND_RESTORE).is_some() {
+    if image.kafka_node().is_some() {
         return None;
     }
     let logs = view.topics().flat_map(|topic| {

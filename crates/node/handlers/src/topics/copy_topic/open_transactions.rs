@@ -74,8 +74,6 @@ async fn ask_coordinators(
             let results = match brokers.run_one(leader, ReplicaStep::FindResults(shards.to_vec(), query.clone())).await
             {
                 Ok(results) => results.transactions,
-                // An earlier release stores no results.
-                Err(error) if error.code == ErrorCode::INVALID_REQUEST => Vec::new(),
                 Err(error) => vec![Err(error)],
             };
             for result in results {

@@ -128,7 +128,7 @@ impl RepairReplicas<'_> {
     ) -> io::Result<SalvagedBatches> {
         let (start_offset, end_offset) = (offsets.start.0, offsets.end.0);
         let request = SalvageBatchesRequest { topic_id, partition_index: index.0, start_offset, end_offset };
-        let silence = "it doesn't respond, or runs Apache Kafka or a version of Ottla before 0.29";
+        let silence = "it doesn't respond, or runs Apache Kafka";
         let frame = self.response(self.links.call_unlisted(broker, &request), silence)?;
         let response: SalvageBatchesResponse<'_> = frame.read().map_err(io::Error::other)?;
         match response.error_code {

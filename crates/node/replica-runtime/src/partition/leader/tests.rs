@@ -253,10 +253,12 @@ fn records_are_deleted_when_all_living_followers_have_deleted_them() {
 
 #[test]
 fn replicas_that_are_being_added_count_unless_all_controllers_leave_them_out() {
-    use metadata::features::{OTTLA_FEATURE, SELF_HEALING};
+    use metadata::features::{OLDEST_OTTLA_LEVEL, OTTLA_FEATURE};
     use metadata::records::{FeatureRange, PartitionRecord, RegisterControllerRecord, TopicRecord};
-    // The highest level of each controller; those of Apache Kafka and of earlier releases have 0.
-    for (levels, takes_records) in [(&[SELF_HEALING; 2][..], true), (&[SELF_HEALING, 0], false), (&[], false)] {
+    // The highest level of each controller; those of Apache Kafka have 0.
+    for (levels, takes_records) in
+        [(&[OLDEST_OTTLA_LEVEL; 2][..], true), (&[OLDEST_OTTLA_LEVEL, 0], false), (&[], false)]
+    {
         let partition = alone(TopicConfig { min_insync_replicas: 2, ..TopicConfig::default() });
         let (topic_id, ids) = (partition.topic_id(), |ids: &[i32]| ids.iter().copied().map(BrokerId).collect());
         let raised = PartitionRecord {

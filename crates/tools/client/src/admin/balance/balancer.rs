@@ -3,7 +3,7 @@
 use record::{BrokerId, PartitionIndex};
 use wire::messages::balancer::{self, BalancerRequest, BalancerResponse};
 
-use crate::{Admin, CallError, ErrorCode, Refusal, RequestError, TopicPartition};
+use crate::{Admin, ErrorCode, Refusal, RequestError, TopicPartition};
 
 /// A durable change of what the balancer does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,8 +67,7 @@ pub struct BalancerMove {
 }
 
 impl Admin {
-    /// Returns the state of the balancer; `None` if the cluster has none, because a node is one of Apache Kafka or of
-    /// an earlier release.
+    /// Returns the state of the balancer; `None` if the cluster has none, because a node is one of Apache Kafka.
     ///
     /// # Errors
     /// The cluster refused, or nobody responded.
@@ -97,7 +96,7 @@ impl Admin {
     async fn call_balancer(&self, request: &BalancerRequest) -> Result<BalancerStatus, RequestError> {
         let subject = || "the balancer".to_owned();
         let unsupported = || {
-            let message = "the cluster has none while a node is one of Apache Kafka or of Ottla before 0.11.0";
+            let message = "the cluster has none while a node is one of Apache Kafka";
             Refusal { subject: subject(), code: ErrorCode::UNSUPPORTED_VERSION, message: Some(message.to_owned()) }
         };
         let address = self.client.any_connection().await?.address().clone();
@@ -107,15 +106,7 @@ impl Admin {
             self.list_reassignments().await?;
             return Err(unsupported().into());
         }
-        // An earlier release closes the connection, so no other request may share it.
-        let frame = match self.client.open_connection(&address).await?.call_unlisted(request).await {
-            // A node that has stopped closes its connections too, but answers no further request.
-            Err(CallError::Closed { .. }) => {
-                self.at(&address).describe_node().await?;
-                return Err(unsupported().into());
-            }
-            frame => frame?,
-        };
+        let frame = self.client.open_connection(&address).await?.call_unlisted(request).await?;
         let response = frame.read::<BalancerResponse<'_>>()?;
         Refusal::check_with(response.error_code, response.error_message, subject)?;
         Ok(BalancerStatus::from_wire(&response))

@@ -112,7 +112,6 @@ impl ClusterSurvey {
     pub(super) fn copy_rate(&self, id: BrokerId) -> Option<u64> {
         match self.report(id)?.configs.get("ottla.reassignment.bytes.per.second") {
             Some(rate) => rate.trim().parse().ok().filter(|rate| *rate > 0),
-            // During an upgrade, a node of an earlier release has no limit yet, and is faster than planned.
             None => self.balancer.as_ref().map(|_| DEFAULT_COPY_RATE),
         }
     }

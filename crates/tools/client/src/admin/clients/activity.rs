@@ -55,11 +55,8 @@ pub enum UnknownClients {
     /// The broker refused or did not respond.
     #[error(transparent)]
     Request(#[from] RequestError),
-    /// The broker runs a release of Ottla before 0.11.0.
-    #[error("it runs an earlier release of Ottla, which doesn't describe its clients: upgrade it")]
-    EarlierRelease,
     /// The broker serves clients and doesn't show itself as a node of Ottla.
-    #[error("it runs Apache Kafka or an early release of Ottla, which don't describe their clients")]
+    #[error("it runs Apache Kafka, which doesn't describe its clients")]
     OtherSoftware,
 }
 

@@ -44,7 +44,6 @@ enum BrokerLink {
     Open(Connection),
     /// The broker doesn't describe its clients, as was found at the time `since`.
     Unsupported {
-        is_ottla: bool,
         since: Instant,
     },
 }
@@ -157,8 +156,8 @@ impl BrokerLink {
         question: &Question,
     ) -> Result<ResponseFrame, UnknownClients> {
         let (connection, is_new) = match std::mem::take(self) {
-            BrokerLink::Unsupported { is_ottla, since } if since.elapsed() < UNSUPPORTED_FOR => {
-                return Err(self.mark_unsupported(is_ottla, since));
+            BrokerLink::Unsupported { since } if since.elapsed() < UNSUPPORTED_FOR => {
+                return Err(self.mark_unsupported(since));
             }
             BrokerLink::Open(connection) if connection.is_open() => (connection, false),
             // A broker that doesn't know the request closes the connection, so no other request may share it.
@@ -171,9 +170,7 @@ impl BrokerLink {
             }
             // A broker that is stopping closes the connection too, but then it responds to no other request either.
             Err(closed @ CallError::Closed { .. }) if is_new => match admin.at(address).describe_node().await {
-                Ok(node) if node.status.as_ref().is_none_or(|status| !status.is_starting) => {
-                    Err(self.mark_unsupported(node.status.is_some(), Instant::now()))
-                }
+                Ok(node) if node.status.is_none() => Err(self.mark_unsupported(Instant::now())),
                 _ => Err(unknown(closed)),
             },
             Err(error) => Err(unknown(error)),
@@ -181,9 +178,9 @@ impl BrokerLink {
     }
 
     /// Stores that the broker doesn't describe its clients, and returns the reason.
-    fn mark_unsupported(&mut self, is_ottla: bool, since: Instant) -> UnknownClients {
-        *self = BrokerLink::Unsupported { is_ottla, since };
-        if is_ottla { UnknownClients::EarlierRelease } else { UnknownClients::OtherSoftware }
+    fn mark_unsupported(&mut self, since: Instant) -> UnknownClients {
+        *self = BrokerLink::Unsupported { since };
+        UnknownClients::OtherSoftware
     }
 }
 

@@ -124,8 +124,8 @@ impl Admin {
         Ok(reported.standstills.iter().map(standstill).collect())
     }
 
-    /// Returns the rates of each of `topics` at one node; `None` where the node has measured nothing yet, is older than
-    /// Ottla 0.22, or doesn't let this client describe the topic. The client must have listed or described a topic.
+    /// Returns the rates of each of `topics` at one node; `None` where the node has measured nothing yet, or doesn't
+    /// let this client describe the topic. The client must have listed or described a topic.
     ///
     /// # Errors
     /// The node keeps no history, or did not respond.

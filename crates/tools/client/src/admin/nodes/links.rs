@@ -29,7 +29,7 @@ pub struct BrokenLink {
 
 impl Admin {
     /// Has each of `brokers` connect to the others, and returns the links that don't work, sorted. Brokers of Apache
-    /// Kafka and of releases before 0.19 try no links. Needs Describe on the cluster.
+    /// Kafka try no links. Needs Describe on the cluster.
     ///
     /// # Errors
     /// A broker refused or did not respond, so its links are unknown.

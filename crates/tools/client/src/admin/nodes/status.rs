@@ -33,7 +33,7 @@ pub struct NodeStatus {
     pub active_controller: Option<BrokerId>,
     /// The time since the node was in contact with an active controller, or since its start if it never was.
     pub metadata_age: Duration,
-    /// The offset up to which the node has applied the metadata log; `None` if it doesn't tell, as before version 0.37.
+    /// The offset up to which the node has applied the metadata log; `None` if it doesn't tell.
     pub metadata_offset: Option<i64>,
     /// The voters of the metadata quorum, each with the address at which other nodes reach it. Empty if the
     /// controllers are those of Apache Kafka.
@@ -49,7 +49,7 @@ pub struct NodeStatus {
     /// The settings of the node's start that are not in force; empty if the client may not describe configs.
     pub overridden: Vec<OverriddenSetting>,
     /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`, so that partitions take
-    /// records meanwhile. They do count in a cluster with nodes of Apache Kafka or of earlier releases.
+    /// records meanwhile. They do count in a cluster with nodes of Apache Kafka.
     pub exempts_adding_replicas: bool,
     /// The milliseconds by which the node's clock has jumped ahead, or back if negative; 0 if the node trusts it.
     pub clock_jump_ms: i64,
@@ -57,13 +57,13 @@ pub struct NodeStatus {
     pub clock_ahead_ms: i64,
     /// The losses of records on the node that nobody has dealt with.
     pub losses: Vec<RecordLoss>,
-    /// The latest epoch of the metadata quorum that the node knows; 0 from releases before 0.18.
+    /// The latest epoch of the metadata quorum that the node knows.
     pub quorum_epoch: i32,
     /// The paths of the log directories in which an operation has waited for the disk for 5 s, and still waits.
     pub hung_log_dirs: Vec<String>,
     /// The settings of listeners that a new node would refuse; empty if the client may not describe configs.
     pub listener_mistakes: Vec<String>,
-    /// The number of topics in the cluster, including those that the client may not describe; 0 before release 0.19.
+    /// The number of topics in the cluster, including those that the client may not describe.
     pub topic_count: usize,
     /// The disks on which writes have waited lately. A node with a controller also knows those of other brokers.
     pub stalled_disks: Vec<StalledDisk>,
@@ -79,7 +79,7 @@ pub struct NodeStatus {
     pub silent_observers: Vec<BrokerId>,
     /// The number of times since the start that a replica has moved records to quarantine, which its leader lacks.
     pub quarantines: u64,
-    /// The logs that `stray_logs` counts, and the strays of deleted topics; empty before release 0.21.
+    /// The logs that `stray_logs` counts, and the strays of deleted topics.
     pub strays: Vec<StrayLog>,
     /// The paths of the log directories that take no writes since an I/O error.
     pub failed_log_dirs: Vec<String>,
@@ -91,12 +91,12 @@ pub struct NodeStatus {
     pub denied_transaction_checks: usize,
     /// The faults of tiered storage on the node, each as a sentence.
     pub tiering_problems: Vec<String>,
-    /// The number of segments on the node that are known to be damaged. Nodes before 0.28 report none.
+    /// The number of segments on the node that are known to be damaged.
     pub damaged_segments: usize,
     /// The number of logs that wait for a check, after a sign of damage or for an unclean repair.
     pub unchecked_logs: usize,
     /// The number of followers that may differ from their leaders because of an unclean repair, and wait for a
-    /// comparison. Nodes before 0.38 report none.
+    /// comparison.
     pub uncompared_logs: usize,
 }
 
@@ -150,8 +150,7 @@ impl Admin {
         Ok(NodeDescription { cluster_id: response.cluster_id.to_owned(), brokers: registered(&response), status })
     }
 
-    /// Returns whether the cluster's metadata has lost changes that no operator has accepted. Before release 0.21 only
-    /// a client that may describe the cluster learns that.
+    /// Returns whether the cluster's metadata has lost changes that no operator has accepted.
     ///
     /// # Errors
     /// The broker refused or did not respond.
@@ -160,7 +159,7 @@ impl Admin {
     }
 
     /// Returns the losses of records on the node. Without Describe on the cluster, a client gets those in the topics
-    /// that it may read, and before release 0.26 none.
+    /// that it may read.
     ///
     /// # Errors
     /// The broker refused or did not respond.

@@ -11,7 +11,7 @@ pub fn check(activity: &ClientActivity) -> Result<(), CommandError> {
     CommandError::of_all(activity.nodes.iter().filter_map(|coverage| {
         let kind = match coverage.unknown.as_ref()? {
             UnknownClients::Request(error) => CommandError::from(error).kind(),
-            UnknownClients::EarlierRelease | UnknownClients::OtherSoftware => CommandFailureKind::Failed,
+            UnknownClients::OtherSoftware => CommandFailureKind::Failed,
         };
         Some(CommandError::of(kind, unknown(coverage)?))
     }))

@@ -150,10 +150,10 @@ async fn refuse_partitions(id: BrokerId, admin: &Admin) -> Result<(), CommandErr
 
 async fn remove_controller(member: &QuorumReplica, admin: &Admin) -> Result<(), CommandError> {
     admin.remove_controller(member.id, member.directory).await?;
-    // Apache Kafka and releases before 0.19 remove only voters, and take any other node for one that has left.
+    // Apache Kafka removes only voters, and takes any other node for one that has left.
     if member.address.is_none() && admin.describe_quorum().await?.observers.iter().any(|one| one.id == member.id) {
         let text = format!("node {} has no vote, and the active controller can't remove such a node", member.id);
-        return Err(CommandError::failed(text).with_hint(Some("upgrade the controllers, and run the command again")));
+        return Err(CommandError::failed(text));
     }
     Ok(())
 }

@@ -16,10 +16,6 @@ use crate::input::confirmation::confirm;
 use crate::input::schema_loss::SchemaLossArgs;
 use crate::output::{OutputFormat, table};
 
-/// The hint for a missing topic if the broker that was asked can't list deleted topics.
-const OLD_NODE_HINT: &str = "a node of an earlier release knows no deleted topics; if the cluster still keeps this \
-                             one, name a node with Ottla 0.11 or later in --bootstrap";
-
 /// Delete topics with all their records
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
@@ -55,8 +51,7 @@ pub async fn run(args: &TopicDeleteArgs, client: &Client, output: OutputFormat) 
     let (mut unauthorized, mut deleted_before) = (Vec::new(), Vec::new());
     // The cluster decides on each topic by itself, but one wrong name must not cost the other topics.
     if names.len() > 1 || args.now {
-        let listed = if args.now { kept_topics(admin, None).await? } else { Some(Vec::new()) };
-        let kept = listed.as_deref().unwrap_or_default();
+        let kept = if args.now { kept_topics(admin, None).await?.unwrap_or_default() } else { Vec::new() };
         let mut failures = Vec::new();
         for (name, topic) in admin.describe_topics(&names).await? {
             let is_missing = |refusal: &Refusal| refusal.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
@@ -64,9 +59,6 @@ pub async fn run(args: &TopicDeleteArgs, client: &Client, output: OutputFormat) 
                 Err(refusal) if is_missing(&refusal) && kept.iter().any(|kept| kept.name == name) => {
                     deleted_before.extend(kept.iter().filter(|kept| kept.name == name).cloned());
                     names.retain(|other| *other != name);
-                }
-                Err(refusal) if is_missing(&refusal) && listed.is_none() => {
-                    failures.push(CommandError::from(refusal).with_hint(Some(OLD_NODE_HINT)));
                 }
                 topic => failures.extend(topic.err().map(CommandError::from)),
             }

@@ -180,7 +180,7 @@ impl View for ClientsView {
         let body = html! {
             @if self.knows_nothing {
                 (ui::empty("This cluster doesn't describe its connections", html! {
-                    p { "Only Ottla does, from release 0.11. Each group lists the hosts of its members." }
+                    p { "Only Ottla does. Each group lists the hosts of its members." }
                     (ui::button("Show groups", links::groups()))
                 }))
             } @else {
@@ -376,7 +376,7 @@ fn command(call: &Call) -> Command {
 fn unknown_node(coverage: &NodeCoverage) -> Option<UnknownClientsNode> {
     let problem = match coverage.unknown.as_ref()? {
         UnknownClients::Request(error) => Problem::from(error),
-        UnknownClients::EarlierRelease | UnknownClients::OtherSoftware => Problem::only_ottla("its connections"),
+        UnknownClients::OtherSoftware => Problem::only_ottla("its connections"),
     };
     Some(UnknownClientsNode { node: coverage.node.0, problem })
 }

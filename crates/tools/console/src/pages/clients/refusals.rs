@@ -108,7 +108,7 @@ impl View for RefusalsView {
         let body = html! {
             @if self.knows_nothing {
                 (ui::empty("This cluster doesn't keep its refusals", html! {
-                    p { "Apache Kafka and older releases of Ottla only log them. In Kafka, see kafka-authorizer.log." }
+                    p { "Apache Kafka only logs them: see kafka-authorizer.log." }
                     (ui::button("Check access", links::access_check()))
                 }))
             } @else {

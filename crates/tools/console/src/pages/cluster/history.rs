@@ -122,7 +122,7 @@ impl LastHour {
     fn gaps(&self) -> Vec<String> {
         let time = |points: usize| duration(std::time::Duration::from_millis(points as u64 * self.step_ms as u64));
         let of_unknown = |HistoryAbsence { node, unknown }: &HistoryAbsence| match unknown.status {
-            501 => format!("The sums lack node {node}, which runs Apache Kafka or an older release."),
+            501 => format!("The sums lack node {node}, which runs Apache Kafka."),
             503 | 504 => format!("The sums lack node {node}, which is out of service or doesn't answer."),
             _ => format!("The sums lack node {node}. {}", unknown.message),
         };

@@ -1,7 +1,7 @@
 //! Brokers get a new epoch when they register, and lead partitions only while they are not fenced.
 
 use super::*;
-use crate::features::bootstrap_records;
+use crate::features::{OLDEST_OTTLA_LEVEL, OTTLA_FEATURE, bootstrap_records};
 use crate::testing::{DEFAULTS, add_topic, after, brokers, committed, uuid};
 
 /// Returns a request that is accepted, of a broker whose log directory is that in [`brokers`].
@@ -38,6 +38,18 @@ fn a_new_broker_starts_fenced_and_is_then_let_in() {
     assert_eq!((broker.fenced, broker.epoch, broker.rack.as_deref()), (true, epoch, Some("r1")));
     let image = committed(&image, &unfence(&image, &DEFAULTS, &UnfenceBroker { id: BrokerId(4), epoch }).unwrap());
     assert!(!image.broker(BrokerId(4)).unwrap().fenced);
+}
+
+#[test]
+fn a_broker_from_before_0_40_is_refused_with_the_step_to_take() {
+    let with_level = |level| {
+        let mut intent = registration(4, 1);
+        intent.features.push(range(OTTLA_FEATURE, 0, level));
+        register(&brokers(&[], &[]), &DEFAULTS, &intent).map(drop)
+    };
+    assert!(with_level(OLDEST_OTTLA_LEVEL).is_ok());
+    let refused = with_level(OLDEST_OTTLA_LEVEL - 1);
+    assert!(matches!(&refused, Err(Refusal::UnsupportedVersion(text)) if text.contains(UPGRADE_STEP)), "{refused:?}");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use crate::decide::{
     ElectLeaders, ElectionType, FenceBroker, MetadataOp, RegisterBroker, UnfenceBroker, after_lost_quorum, decide,
     unclean_elections,
 };
-use crate::features::{OTTLA_FEATURE, SELF_HEALING};
+use crate::features::{OLDEST_OTTLA_LEVEL, OTTLA_FEATURE};
 use crate::records::{FeatureRange, RegisterBrokerRecord};
 use crate::testing::{DEFAULTS, add_described, after, described, ids, image, uuid, with_elr};
 use crate::{Endpoint, SecurityProtocol};
@@ -21,7 +21,9 @@ fn features() -> Vec<FeatureRange> {
         min_supported_version: 0,
         max_supported_version: max,
     };
-    [("metadata.version", 30), ("eligible.leader.replicas.version", 1), (OTTLA_FEATURE, SELF_HEALING)].map(range).into()
+    [("metadata.version", 30), ("eligible.leader.replicas.version", 1), (OTTLA_FEATURE, OLDEST_OTTLA_LEVEL)]
+        .map(range)
+        .into()
 }
 
 /// Returns a cluster of the brokers 0 to 2 with one partition, without the feature of eligible leaders.

@@ -6,14 +6,14 @@ use wire::{Message, Reader};
 use super::*;
 use crate::decide::KeepDeleted;
 use crate::decide::topics::delete_topics::{self, DeleteTopics, TopicSelector};
-use crate::features::{BALANCE_AND_RESTORE, SELF_HEALING};
+use crate::features::OLDEST_OTTLA_LEVEL;
 use crate::records::NoOpRecord;
 use crate::testing::{add_described, after, brokers, committed, described, ids, uuid, with_ottla_level};
 use crate::topic_copy::CutTransaction;
 
 /// Returns a cluster with the topic `t`, in which broker 3 is fenced.
 fn cluster() -> Image {
-    let mut image = with_ottla_level(&brokers(&[0, 1, 2], &[3]), BALANCE_AND_RESTORE);
+    let mut image = with_ottla_level(&brokers(&[0, 1, 2], &[3]), OLDEST_OTTLA_LEVEL);
     add_described(&mut image, &["on 0,1,2 isr 0,1,2 leader 0"]);
     let set = |key, value: &str| ConfigRecord::new(&ConfigResource::Topic("t".into()), key, Some(value.into())).into();
     let throttled = set("leader.replication.throttled.replicas", "*");
@@ -86,7 +86,7 @@ fn invalid_copies_are_refused() {
         ),
         (cluster(), undelete(), "UnknownTopicId"),
         (after_deletion(), valid(), "UnknownTopicId"),
-        (with_ottla_level(&cluster(), SELF_HEALING), valid(), "UnsupportedVersion"),
+        (with_ottla_level(&cluster(), 0), valid(), "UnsupportedVersion"),
     ];
     for (image, intent, expected) in table {
         let refusal = format!("{:?}", decide(&image, &intent).unwrap_err());

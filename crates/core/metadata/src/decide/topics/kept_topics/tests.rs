@@ -4,7 +4,7 @@ use record::Uuid;
 
 use super::*;
 use crate::decide::topics::delete_topics::{self, DeleteTopics, TopicSelector};
-use crate::features::{BALANCE_AND_RESTORE, KEEPS_QUEUES, SELF_HEALING};
+use crate::features::OLDEST_OTTLA_LEVEL;
 use crate::records::{ConfigRecord, ConfigResource};
 use crate::testing::{add_topic, after, brokers, committed, uuid, with_ottla_level};
 
@@ -29,7 +29,7 @@ fn expiries(image: &Image) -> Vec<(u8, i64)> {
 
 #[test]
 fn a_topic_is_kept_until_a_deletion_after_its_expiry() {
-    let mut image = cluster(BALANCE_AND_RESTORE);
+    let mut image = cluster(OLDEST_OTTLA_LEVEL);
     create_and_delete(&mut image, 1, 1, None, 1000);
     create_and_delete(&mut image, 2, 1, Some("500"), 1099);
     create_and_delete(&mut image, 3, 1, Some("0"), 1099);
@@ -41,24 +41,17 @@ fn a_topic_is_kept_until_a_deletion_after_its_expiry() {
 }
 
 #[test]
-fn nothing_is_kept_while_a_node_is_older() {
-    let mut image = cluster(SELF_HEALING);
-    create_and_delete(&mut image, 1, 1, None, 1000);
-    assert_eq!(expiries(&image), []);
-}
-
-#[test]
-fn the_progress_of_queues_counts_as_kept_only_if_all_nodes_keep_it() {
-    for (level, expected) in [(BALANCE_AND_RESTORE, false), (KEEPS_QUEUES, true)] {
+fn nothing_is_kept_beside_a_broker_of_kafka_but_beside_a_registration_from_before_an_upgrade() {
+    for (level, kept) in [(0, 0), (2, 1)] {
         let mut image = cluster(level);
         create_and_delete(&mut image, 1, 1, None, 1000);
-        assert_eq!(image.deleted_topics().by_id(uuid(1)).unwrap().keeps_share_groups, expected);
+        assert_eq!(expiries(&image).len(), kept, "level {level}");
     }
 }
 
 #[test]
 fn the_oldest_topic_makes_room() {
-    let mut image = cluster(BALANCE_AND_RESTORE);
+    let mut image = cluster(OLDEST_OTTLA_LEVEL);
     for (number, now_ms) in [(2, 1000), (1, 1001), (3, 1002)] {
         create_and_delete(&mut image, number, 15_000, None, now_ms);
     }
