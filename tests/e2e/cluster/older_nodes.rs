@@ -86,10 +86,11 @@ fn a_killed_cluster_of_an_older_release_continues_and_takes_its_last_node_only_a
     for version in ["0.5.0", "0.16.0"] {
         let older = revision::release(version);
         let (mut nodes, topic) = cluster_with(&older);
-        for id in 1..=3 {
-            nodes.node_mut(id).kill();
-            nodes.node_mut(id).set_binary(ottla_binary().into());
-        }
+        // After a crash of 0.5.0 no replica can show that it has lost nothing, so all that were in sync must return.
+        nodes.node_mut(3).kill();
+        nodes.until(&topic, "node 3 is out of sync", |partitions| !partitions[0].isr.contains(&3));
+        (1..=2).for_each(|id| nodes.node_mut(id).kill());
+        (1..=3).for_each(|id| nodes.node_mut(id).set_binary(ottla_binary().into()));
         nodes.start_together(Some(3));
         nodes.ottla(&["produce", &topic], "new\n");
 

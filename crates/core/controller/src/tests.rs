@@ -129,7 +129,7 @@ pub(crate) fn registration(id: i32, cluster_id: Uuid, (incarnation, directory): 
 }
 
 #[test]
-fn a_controller_of_kafka_that_has_left_the_quorum_does_not_decide_how_leaders_count() {
+fn a_controller_of_kafka_that_has_left_the_quorum_no_longer_counts() {
     let mut fixture = Fixture::new();
     let end_points = registration(1, Uuid::ZERO, (Uuid::ZERO, Uuid::ZERO)).endpoints;
     let ours = FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: 1 };
@@ -138,7 +138,9 @@ fn a_controller_of_kafka_that_has_left_the_quorum_does_not_decide_how_leaders_co
         let record = RegisterControllerRecord { controller_id, end_points, features, ..Default::default() };
         fixture.ask(Request::Change(MetadataOp::RegisterController(record))).unwrap();
     }
-    assert!(fixture.controller.quorum().image().exempts_adding_replicas());
+    let image = fixture.controller.quorum().image();
+    assert!(image.exempts_adding_replicas());
+    assert_eq!(image.kafka_node(), None);
 }
 
 #[test]

@@ -217,7 +217,9 @@ impl Image {
         // The registration as a broker is outdated once the node is only a controller.
         let brokers = self.brokers().filter(|broker| !self.is_only_controller(broker.id));
         let brokers = brokers.map(|broker| (broker.id, features::ottla_level(&broker.features)));
-        let controllers = self.controllers().map(|one| (one.controller_id, features::ottla_level(&one.features)));
+        // The registration of a controller that has left the quorum may stay, without listeners.
+        let controllers = self.controllers().filter(|one| !one.end_points.is_empty());
+        let controllers = controllers.map(|one| (one.controller_id, features::ottla_level(&one.features)));
         brokers.chain(controllers).find(|(_, highest)| *highest < level).map(|(node, _)| node)
     }
 
