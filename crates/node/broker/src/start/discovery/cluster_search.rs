@@ -300,19 +300,16 @@ async fn wait_for_cluster(
     loop {
         interim_server.resume().map_err(StartError::Threads)?;
         ask_all(seed_query, &mut starting, TIMEOUT).await;
-        let step = decide(&starting)?;
-        if let BootstrapStep::Join { cluster, .. } = step {
-            check_releases(seed_query, &starting, cluster).await?;
-            // The cluster connects as soon as it has taken this node, and must reach the member.
-            interim_server.pause();
-        }
-        let reason = match step {
+        let reason = match decide(&starting)? {
             BootstrapStep::Found => {
                 // Nodes that still ask must hear this, or they could agree on a second bootstrapping node.
                 waiting.expect_first_node(Some(starting.directory));
                 return Ok(ClusterPlacement::first_node(config, &starting));
             }
             BootstrapStep::Join { cluster, through } => {
+                check_releases(seed_query, &starting, cluster).await?;
+                // The cluster connects as soon as it has taken this node, and must reach the member.
+                interim_server.pause();
                 let named = config.cluster.named.iter().filter(|node| through.contains(&node.address.to_string()));
                 let through: Vec<Address> = named.map(|node| address(&node.address)).collect();
                 let only_follows = fetches_metadata || starting.finds_kafka();
