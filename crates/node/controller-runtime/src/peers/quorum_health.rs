@@ -7,7 +7,7 @@ use quorum::RaftMessage;
 use record::BrokerId;
 
 use super::Peers;
-use super::last_quorum_contact::{LastQuorumContactTimes, QuorumHealth};
+use super::last_quorum_contact::QuorumHealth;
 
 impl Peers {
     /// Takes note that `message` has arrived from the controller of another node.

@@ -63,7 +63,7 @@ fn allowances_of_clients_that_are_gone_are_removed() {
     for number in 0..5 * KEPT_MIN {
         limits(&quotas, &image, "u", &number.to_string());
     }
-    let allowances = quotas.allowances.lock().unwrap();
+    let allowances = quotas.allowances.lock();
     assert!(allowances.by_owner.len() <= 2 * KEPT_MIN);
     let has = |id: &str| allowances.by_owner.keys().any(|owner| owner.client_id.as_deref() == Some(id));
     assert!(has("busy") && has("kept") && kept.is_some());
@@ -81,7 +81,7 @@ fn clients_without_any_allowance_are_forgotten() {
         limits(&quotas, &image, "u", &number.to_string()).unwrap().produced(1);
         assert!(quotas.excess_connection(of_ip.quotas(), IpAddr::from(number.to_be_bytes())).is_some());
     }
-    assert!(quotas.allowances.lock().unwrap().by_owner.len() <= 2 * KEPT_MIN);
+    assert!(quotas.allowances.lock().by_owner.len() <= 2 * KEPT_MIN);
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn unused_allowances_are_removed_after_a_while_even_if_they_are_few() {
     let (quotas, image) = (Quotas::new(Clock::real(), QuotaWindows::default()), image(&[("client-id", None)]));
     limits(&quotas, &image, "u", "gone").unwrap().produced(1 << 30);
     let kept = limits(&quotas, &image, "u", "kept");
-    let mut allowances = quotas.allowances.lock().unwrap();
+    let mut allowances = quotas.allowances.lock();
     let now = quotas.clock.monotonic();
     allowances.remove_unused(now + REMOVAL_INTERVAL / 2);
     assert_eq!(allowances.by_owner.len(), 2);

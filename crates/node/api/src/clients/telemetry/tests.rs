@@ -62,7 +62,7 @@ fn the_longest_inactive_clients_are_removed_when_there_are_too_many() {
         let client = Uuid(number.to_be_bytes());
         assert_eq!(telemetry.subscribe(client, &none, Duration::from_millis(number as u64)), Ok(()));
     }
-    let instances = telemetry.instances.lock().unwrap();
+    let instances = telemetry.instances.lock();
     assert_eq!(instances.len(), INSTANCES_MAX - REMOVED_AT_ONCE + 10);
     assert!(!instances.contains_key(&Uuid(0u128.to_be_bytes())), "the longest inactive client is removed");
     assert!(instances.contains_key(&Uuid((REMOVED_AT_ONCE as u128).to_be_bytes())), "the next one is kept");
