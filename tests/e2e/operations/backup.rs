@@ -3,7 +3,6 @@
 mod accidents;
 mod cuts;
 mod directories;
-mod earlier_release;
 mod early_clients;
 mod in_a_bucket;
 mod kills;

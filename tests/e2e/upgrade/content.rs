@@ -1,248 +1,311 @@
-//! The content of the directories in tests of upgrades: writes it through a node of any revision, and checks later that
-//! a node still has all of it.
+//! Fills a cluster with everything that its release can store.
 
-use std::collections::BTreeMap;
-use std::time::Instant;
+use std::fs;
 
-use harness::PATIENCE;
+use client::{Compression, Header, PartitionIndex, ProducerConfig, ProducerRecord, Timestamp};
+use harness::Broker;
 use harness::batch::{self, Identity, Record};
-use harness::calls::topic_name;
-use harness::connection::{Connection, error_name};
-use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
-use kafka_protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
-use kafka_protocol::messages::{
-    ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreatePartitionsRequest, ListGroupsRequest, MetadataRequest,
-    OffsetFetchRequest,
-};
+use harness::calls::{PRODUCE, produce_request};
+use harness::clocks::Clocks;
+use harness::connection::Connection;
+use kafka_protocol::messages::CreateDelegationTokenRequest;
 
-use super::node::{DIRS, NodeDirectory, Server};
-use crate::admin::topic_recreation::delete_topic;
-use crate::configs::dynamic::ConfigCalls as _;
-use crate::configs::dynamic::{BROKER, CLIENT_METRICS, GROUP, SET, TOPIC};
-use crate::groups::member::{Member, group_id, text};
+use super::members;
+use super::release::{WITH_BACKUPS, WITH_LINKS};
+use super::site::Site;
+use crate::client_library::{block_on, connect};
+use crate::groups::find_coordinator;
+use crate::queues::records::worker::{ACCEPT, Jobs, REJECT, RELEASE};
+use crate::transactions::writer::{Writer, coordinator_of};
 
-/// The topics that clients created and did not delete, with the numbers of their partitions. The topic `grown` had one
-/// at first, and `reborn` was deleted and created again.
-const TOPICS: [(&str, i32); 4] = [("grown", 3), ("orders", 4), ("reborn", 1), ("trimmed", 1)];
-/// The number of records in each partition.
-const RECORDS: i64 = 8;
-/// The log start offset of the topic `trimmed`, in the middle of a batch.
-const TRIMMED_TO: i64 = 3;
-
-/// The configs of one resource: its type and name, Kafka's number for the source of its configs, and their keys and
-/// values.
-struct ResourceConfigs {
-    resource: (i8, &'static str),
-    source: i8,
-    configs: &'static [(&'static str, &'static str)],
-}
-
-/// All configs that clients set.
-const CONFIGS: [ResourceConfigs; 6] = [
-    ResourceConfigs {
-        resource: (TOPIC, "orders"),
-        source: 1,
-        configs: &[("max.message.bytes", "2000000"), ("retention.ms", "-1")],
-    },
-    ResourceConfigs { resource: (TOPIC, "reborn"), source: 1, configs: &[("segment.ms", "86400000")] },
-    ResourceConfigs {
-        resource: (BROKER, "1"),
-        source: 2,
-        configs: &[("cordoned.log.dirs", DIRS[1]), ("log.segment.bytes", "2000000")],
-    },
-    ResourceConfigs { resource: (BROKER, ""), source: 3, configs: &[("log.flush.interval.messages", "1000")] },
-    ResourceConfigs {
-        resource: (CLIENT_METRICS, "latency"),
-        source: 7,
-        configs: &[("interval.ms", "60000"), ("metrics", "org.apache.kafka.producer.")],
-    },
-    ResourceConfigs { resource: (GROUP, "stock"), source: 8, configs: &[("consumer.session.timeout.ms", "50000")] },
+/// The subjects of the schema registry in the order of their versions, each with the format and the text of a schema.
+/// Releases differ in how they store a nested message after a map.
+pub const SCHEMAS: [(&str, &str, &str); 4] = [
+    ("invoices-value", "avro", r#"{"type":"record","name":"Invoice","fields":[{"name":"total","type":"int"}]}"#),
+    (
+        "invoices-value",
+        "avro",
+        r#"{"type":"record","name":"Invoice","fields":[{"name":"total","type":"int"},
+           {"name":"note","type":"string","default":""}]}"#,
+    ),
+    ("address", "json", r#"{"type":"object","properties":{"city":{"type":"string"}}}"#),
+    (
+        "parcel",
+        "protobuf",
+        r#"syntax = "proto3";
+           message Parcel { map<string, int32> sizes = 1; message Label { string city = 1; } Label label = 2; }"#,
+    ),
 ];
 
-/// The groups with their types. Each has committed its own offsets for the partitions of `orders` (see [`offset_of`]).
-const GROUPS: [(&str, &str); 3] = [("billing", "classic"), ("shipping", "classic"), ("stock", "consumer")];
+/// The time of the first record in most topics, in milliseconds since 1970.
+const FIRST_TIME: i64 = 1_700_000_000_000;
 
-/// Returns the offset that the group with this index in [`GROUPS`] committed for a partition.
-fn offset_of(group: usize, partition: i32) -> i64 {
-    i64::from(partition) + group as i64
+/// Writes the content. `clocks` are those of the nodes, and `source_address` is for the cluster that a link copies.
+pub fn fill(site: &mut Site<'_>, clocks: &[Clocks], source_address: &str) {
+    write_topics(site);
+    write_compacted(site);
+    write_transactions(site);
+    members::join(site);
+    write_settings(site);
+    if site.release.is_at_least(WITH_LINKS) {
+        write_tiered(site);
+    }
+    if site.release.is_at_least(WITH_BACKUPS) {
+        write_schemas(site);
+        write_queue(site);
+        write_copies(site);
+    }
+    // The backup lacks what follows.
+    open_transaction(site, clocks);
+    if site.release.is_at_least(WITH_LINKS) {
+        site.start_source(source_address);
+        create_link(site);
+    }
+    site.until_in_sync();
 }
 
-/// Writes the whole content through `server`, whose directories must be empty.
-pub fn fill(server: &Server) {
-    let connection = &mut Connection::to(server.address());
-    for topic in ["gone", "reborn"] {
-        connection.create_topic(topic, 2);
-        assert_eq!(connection.produce(topic, 0, pair(Identity::NONE, "deleted", 0)), Ok(0));
-        delete_topic(connection, topic);
-    }
-    for (topic, partitions) in TOPICS {
-        connection.create_topic(topic, if topic == "grown" { 1 } else { partitions });
-    }
-    let grown = CreatePartitionsTopic::default().with_name(topic_name("grown")).with_count(3).with_assignments(None);
-    let request = CreatePartitionsRequest::default().with_topics(vec![grown]).with_timeout_ms(30_000);
-    assert_eq!(error_name(connection.call(3, &request).results[0].error_code), "None");
-    for (topic, partition) in partitions() {
-        // Only this partition has an idempotent producer.
-        let idempotent = (topic, partition) == ("orders", 0);
-        let mut identity = if idempotent { connection.init_producer_id() } else { Identity::NONE };
-        for offset in (0..RECORDS).step_by(2) {
-            let batch = pair(identity, &format!("{topic}-{partition}"), offset);
-            assert_eq!(connection.produce(topic, partition, batch), Ok(offset));
-            identity.sequence += if idempotent { 2 } else { 0 };
-        }
-    }
-    assert_eq!(connection.delete_records(2, "trimmed", 0, TRIMMED_TO), Ok(TRIMMED_TO));
-    commit_offsets(server);
-    for ResourceConfigs { resource: (kind, name), configs, .. } in CONFIGS {
-        let changes: Vec<_> = configs.iter().map(|(key, value)| (*key, SET, Some(*value))).collect();
-        assert_eq!(connection.alter_one(kind, name, &changes), "None", "{name}: {configs:?}");
+/// Appends `batch` to partition 0 of `topic`, and returns its offset.
+pub fn append(site: &Site<'_>, topic: &str, batch: Vec<u8>) -> i64 {
+    let request = produce_request(topic, 0, batch);
+    let response = site.ask(PRODUCE, &request, |response| response.responses[0].partition_responses[0].error_code);
+    response.responses[0].partition_responses[0].base_offset
+}
+
+/// Appends a batch whose records have the time `seconds` after [`FIRST_TIME`].
+fn append_at(site: &Site<'_>, topic: &str, seconds: i64, records: &[Record]) {
+    append(site, topic, batch::at(FIRST_TIME + 1000 * seconds, &batch::encode(Identity::NONE, records)));
+}
+
+/// Creates a topic with `options` of `ottla topic create`, and waits until all nodes have it.
+fn create(site: &Site<'_>, topic: &str, options: &str) {
+    site.run(format!("topic create {topic} {options}").trim_end(), "");
+    site.nodes.until_in_sync(topic);
+}
+
+fn leader<'s>(site: &'s Site<'_>, topic: &str) -> &'s Broker {
+    site.nodes.node(site.nodes.partitions(topic)[0].leader)
+}
+
+fn write_topics(site: &Site<'_>) {
+    // The records of `orders` make several segments, with entries in their indexes.
+    create(site, "orders", "--partitions 2 --config segment.ms=10000 --config index.interval.bytes=1");
+    site.run("topic alter orders --partitions 3", "");
+    site.nodes.until("orders", "it has grown", |partitions| partitions.len() == 3);
+    site.nodes.until_in_sync("orders");
+    write_orders(site);
+
+    create(site, "stamped", "--config message.timestamp.type=LogAppendTime --config compression.type=zstd");
+    append_at(site, "stamped", 0, &["packed", "by the broker"].map(Record::of));
+
+    create(site, "trimmed", "--config segment.ms=1");
+    (0..3).for_each(|second| append_at(site, "trimmed", second, &["first", "second"].map(Record::of)));
+    assert_eq!(Connection::open(leader(site, "trimmed")).delete_records(2, "trimmed", 0, 3), Ok(3));
+
+    create(site, "reborn", "--partitions 2");
+    append_at(site, "reborn", 0, &[Record::of("of the deleted topic")]);
+    site.run("topic delete reborn", "");
+    site.ids().for_each(|id| {
+        let has_topic = || Connection::open(site.nodes.node(id)).topics().contains(&"reborn".to_owned());
+        assert_eventually!(!has_topic(), "node {id} still has the topic");
+    });
+    create(site, "reborn", "");
+    append_at(site, "reborn", 1, &[Record::of("of the new topic")]);
+
+    create(site, "events", "");
+    let producer = site.nodes.connection().init_producer_id();
+    for sequence in [0, 2, 4] {
+        let records = [sequence, sequence + 1].map(|number| Record::of(format!("event {number}")));
+        append(site, "events", batch::encode(Identity { sequence, ..producer }, &records));
     }
 }
 
-/// Returns every partition of [`TOPICS`].
-fn partitions() -> impl Iterator<Item = (&'static str, i32)> {
-    TOPICS.into_iter().flat_map(|(topic, count)| (0..count).map(move |partition| (topic, partition)))
-}
-
-/// Returns a batch of two records, whose values are `name` with the offsets that they get.
-fn pair(identity: Identity, name: &str, offset: i64) -> Vec<u8> {
-    batch::encode(identity, &[offset, offset + 1].map(|offset| Record::of(format!("{name} {offset}"))))
-}
-
-/// Commits the offsets of all groups: `billing` never has members, `shipping` has one with the classic protocol, and
-/// `stock` one with that of KIP-848. All members leave.
-fn commit_offsets(server: &Server) {
-    for (index, (group, _)) in GROUPS.iter().enumerate() {
-        let mut member = Member::to(server.address(), group);
-        let beat = |epoch| {
-            let request = ConsumerGroupHeartbeatRequest::default().with_group_id(group_id(group));
-            request.with_member_id(text("keeper")).with_member_epoch(epoch)
-        };
-        match *group {
-            "shipping" => {
-                member.join();
-                let id = member.id.to_string();
-                assert_eq!(member.sync(&[(&id, "all")]), Ok("all".to_owned()));
+/// Writes a batch with each codec to each partition of `orders`. The records have nulls, empty parts, bytes that are no
+/// text, and times out of order.
+fn write_orders(site: &Site<'_>) {
+    use Compression::{Gzip, Lz4, Snappy, Zstd};
+    let headers = [Header { key: b"trace", value: Some(b"\0\xff") }, Header { key: b"trace", value: None }];
+    block_on(async {
+        let client = connect(&site.nodes.addresses()).await;
+        for (round, compression) in (0..).zip([Compression::None, Gzip, Snappy, Lz4, Zstd]) {
+            let producer = client.producer(ProducerConfig { compression, linger: harness::PATIENCE, ..<_>::default() });
+            let value = format!("{compression:?} ").repeat(8);
+            let mut sent = Vec::new();
+            for partition in 0..3 {
+                let at = |second: i64| ProducerRecord {
+                    timestamp: Some(Timestamp(FIRST_TIME + 4000 * round + 1000 * second)),
+                    ..ProducerRecord::to("orders").partition(PartitionIndex(partition))
+                };
+                let full = ProducerRecord { headers: &headers, ..at(1).key(b"k\xff").value(value.as_bytes()) };
+                for record in [full, if round % 2 == 0 { at(0).key(b"") } else { at(2).value(b"") }] {
+                    sent.push(producer.send(record).await.unwrap());
+                }
             }
-            "stock" => {
-                let joins = beat(0)
-                    .with_rebalance_timeout_ms(30_000)
-                    .with_subscribed_topic_names(Some(vec![topic_name("orders")]))
-                    .with_topic_partitions(Some(Vec::new()));
-                let joined = member.connection.call(0, &joins);
-                assert_eq!(error_name(joined.error_code), "None", "{:?}", joined.error_message);
-                (member.id, member.generation) = (text("keeper"), joined.member_epoch);
+            producer.flush().await.unwrap();
+            for delivery in sent {
+                delivery.await.unwrap();
             }
-            _ => {}
         }
-        for partition in 0..4 {
-            let committed = member.commit_with(9, "orders", partition, offset_of(index, partition), group);
-            assert_eq!(committed, "None", "{group}");
-        }
-        match *group {
-            "shipping" => assert_eq!(member.leave(), "None"),
-            "stock" => assert_eq!(error_name(member.connection.call(0, &beat(-1)).error_code), "None"),
-            _ => {}
-        }
-    }
+    });
 }
 
-/// Asserts that `server`, which has the directories of `home`, returns everything that [`fill`] wrote, and nothing that
-/// it deleted.
-pub fn assert_complete(server: &Server, home: &NodeDirectory) {
-    let connection = &mut Connection::to(server.address());
-    assert_topics(connection, home);
-    for (topic, partition) in partitions() {
-        let start = if topic == "trimmed" { TRIMMED_TO } else { 0 };
-        assert_eq!(connection.earliest_offset(topic, partition), Ok(start), "{topic}-{partition}");
-        let fetched = connection.fetch(topic, partition, start, 1 << 20).records;
-        let records = batch::split(&fetched).into_iter().flat_map(batch::decode);
-        let found: Vec<_> = records.filter(|(offset, _)| (start..RECORDS).contains(offset)).collect();
-        let expected = (start..RECORDS).map(|n| (n, Record::of(format!("{topic}-{partition} {n}"))));
-        assert_eq!(found, expected.collect::<Vec<_>>(), "{topic}-{partition}");
-    }
-    for ResourceConfigs { resource: (kind, name), source, configs } in CONFIGS {
-        let found = connection.describe(kind, name, None).configs;
-        let own = found.iter().filter(|config| config.config_source == source);
-        let own: Vec<_> = own.map(|config| (&*config.name, config.value.as_deref().unwrap_or("null"))).collect();
-        assert_eq!(own, configs, "the configs of {name}");
-    }
-    assert_groups(connection);
-    let client = text("ottla-e2e");
-    let request = ApiVersionsRequest::default().with_client_software_name(client.clone());
-    let features = connection.call(4, &request.with_client_software_version(client)).finalized_features;
-    for expected in [("group.version", 1), ("metadata.version", 30)] {
-        assert!(features.iter().any(|level| (&*level.name, level.max_version_level) == expected), "{features:?}");
-    }
-}
-
-/// Asserts that the cluster has its old id and exactly the topics that it had, each with its partitions and its id. The
-/// files of the directories say which ids these are.
-fn assert_topics(connection: &mut Connection, home: &NodeDirectory) {
-    let reported = connection.call(12, &MetadataRequest::default().with_topics(None));
-    let identity = std::fs::read_to_string(home.path().join(DIRS[1]).join("meta.properties")).unwrap();
-    let cluster = format!("cluster.id={}\n", reported.cluster_id.as_deref().unwrap());
-    assert!(identity.contains(&cluster), "{cluster}: {identity}");
-    let mut found = BTreeMap::new();
-    for topic in &reported.topics {
-        let name = topic.name.as_ref().unwrap().to_string();
-        assert!(topic.partitions.iter().all(|partition| partition.leader_id.0 == 1), "{name} has no leader");
-        let (dir, file) = home.partitions().into_iter().find(|(dir, _)| dir.ends_with(format!("{name}-0"))).unwrap();
-        assert!(file.contains(&base64(topic.topic_id.as_bytes())), "{}: {file}", dir.display());
-        found.insert(name, topic.partitions.len() as i32);
-    }
-    let mut expected: BTreeMap<_, _> = TOPICS.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect();
-    expected.insert("__consumer_offsets".to_owned(), 2);
-    assert_eq!(found, expected);
-}
-
-/// Returns the text of an id in Kafka's files.
-fn base64(id: &[u8]) -> String {
-    use base64::Engine as _;
-    base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(id)
-}
-
-/// Asserts that all groups have their types, offsets and metadata. Waits while the coordinator is still loading.
-fn assert_groups(connection: &mut Connection) {
-    let deadline = Instant::now() + PATIENCE;
-    let listed = loop {
-        let response = connection.call(5, &ListGroupsRequest::default());
-        match error_name(response.error_code).as_str() {
-            "None" => break response.groups,
-            error => assert!(error == "CoordinatorLoadInProgress" && Instant::now() < deadline, "{error}"),
-        }
+/// Writes a compacted topic with a tombstone, in which no later compaction finds anything to remove.
+fn write_compacted(site: &Site<'_>) {
+    let configs = "--config cleanup.policy=compact --config segment.ms=1 --config min.cleanable.dirty.ratio=0";
+    create(site, "latest", configs);
+    let record = |key: &str, value: Option<&str>| Record {
+        key: Some(key.into()),
+        value: value.map(Into::into),
+        ..Record::default()
     };
-    let mut listed: Vec<_> = listed.iter().map(|group| (&**group.group_id, &*group.group_type)).collect();
-    listed.sort();
-    assert_eq!(listed, GROUPS);
-    for (index, (group, _)) in GROUPS.iter().enumerate() {
-        let topic = OffsetFetchRequestTopics::default().with_name(topic_name("orders"));
-        let topic = topic.with_partition_indexes((0..4).collect());
-        let request = OffsetFetchRequestGroup::default().with_group_id(group_id(group)).with_topics(Some(vec![topic]));
-        let response = connection.call(9, &OffsetFetchRequest::default().with_groups(vec![request]));
-        assert_eq!(error_name(response.groups[0].error_code), "None", "{group}");
-        let found = response.groups[0].topics[0].partitions.iter();
-        let found: Vec<_> = found.map(|p| (p.committed_offset, p.metadata.as_deref().unwrap_or("null"))).collect();
-        let expected: Vec<_> = (0..4).map(|partition| (offset_of(index, partition), *group)).collect();
-        assert_eq!(found, expected, "{group}");
+    append_at(site, "latest", 0, &[record("a", Some("stale")), record("b", Some("kept")), record("c", Some("stale"))]);
+    append_at(site, "latest", 1, &[record("a", Some("stale"))]);
+    append_at(site, "latest", 2, &[record("a", Some("new")), record("c", None)]);
+    append_at(site, "latest", 3, &[record("d", Some("in the active segment"))]);
+    // Each replica compacts on its own, and any of them may lead later.
+    for id in site.ids() {
+        let dir = site.nodes.node(id).partition_dir("latest", 0);
+        let is_compacted = || {
+            let files = fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().path());
+            let mut segments = files.filter(|file| file.extension().is_some_and(|extension| extension == "log"));
+            segments.all(|file| fs::read(file).is_ok_and(|bytes| !bytes.windows(5).any(|part| part == b"stale")))
+        };
+        assert_eventually!(is_compacted(), "node {id} has not compacted the topic");
     }
 }
 
-/// Asserts that clients continue where they were: the broker recognises the last batch of the idempotent producer and
-/// accepts the next one, gives new producers new ids, and puts new partitions into the directory that is not cordoned.
-pub fn assert_continues(server: &Server, home: &NodeDirectory) {
-    let connection = &mut Connection::to(server.address());
-    let fetched = connection.fetch("orders", 0, RECORDS - 2, 1 << 20).records;
-    let last = batch::split(&fetched)[0];
-    let sent = batch::stamped(last, 0, -1);
-    assert_eq!(connection.produce("orders", 0, sent), Ok(RECORDS - 2), "the batch was stored before");
-    assert_eq!(connection.latest_offset("orders", 0), Ok(RECORDS));
-    let mut producer = batch::identity(last);
-    producer.sequence += 2;
-    assert_eq!(connection.produce("orders", 0, pair(producer, "next", RECORDS)), Ok(RECORDS));
-    assert!(connection.init_producer_id().producer_id > producer.producer_id, "a producer id was given twice");
-    connection.create_topic("later", 3);
-    let dirs: Vec<_> = home.partitions().into_keys().filter(|dir| dir.to_str().unwrap().contains("/later-")).collect();
-    assert!(dirs.len() == 3 && dirs.iter().all(|dir| dir.starts_with(DIRS[0])), "{dirs:?}");
-    delete_topic(connection, "later");
+/// Commits and aborts transactions that have epochs of their own (KIP-890).
+fn write_transactions(site: &Site<'_>) {
+    create(site, "payments", "--partitions 2");
+    block_on(async {
+        let client = connect(&site.nodes.addresses()).await;
+        let mut producer = client.transactional_producer("cashier", <_>::default()).await.unwrap();
+        for value in ["first", "aborted", "second"] {
+            let transaction = producer.begin().await.unwrap();
+            for partition in [0, 1].map(PartitionIndex) {
+                let record = ProducerRecord::to("payments").partition(partition).value(value.as_bytes());
+                transaction.send(record).await.unwrap().await.unwrap();
+            }
+            if value == "aborted" { transaction.abort().await } else { transaction.commit().await }.unwrap();
+        }
+        // The coordinator responds before it writes the markers.
+        while client.admin().list_transactions().await.unwrap()[0].state != "CompleteCommit" {}
+    });
+}
+
+/// Commits a transaction as clients did before KIP-890, aborts one, and leaves a third open, each with an offset of the
+/// group `ledger`.
+fn open_transaction(site: &Site<'_>, clocks: &[Clocks]) {
+    create(site, "pending", "");
+    let open = |id| Connection::open(site.nodes.node(id));
+    let coordinator = coordinator_of(&mut site.nodes.connection(), "clerk");
+    let group_coordinator = find_coordinator(&mut site.nodes.connection(), "ledger");
+    let mut writer = Writer::with(open(coordinator), open(coordinator), "clerk", i32::MAX);
+    let write = |writer: &mut Writer, value: &str, offset: i64| {
+        writer.reconnect(open(coordinator), Connection::open(leader(site, "pending")));
+        writer.write("pending", 0, &[Record::of(value)]);
+        writer.reconnect(open(coordinator), open(group_coordinator));
+        writer.commit_offset("ledger", "pending", offset);
+    };
+    write(&mut writer, "committed", 1);
+    writer.commit();
+    write(&mut writer, "aborted", 2);
+    writer.abort();
+    // A transaction lasts for 25 days at most, so this one begins in a hundred years. It is the only thing that does.
+    clocks.iter().for_each(|clock| clock.set_ahead(100 * 365 * 86_400));
+    writer.add("pending", 0);
+    clocks.iter().for_each(|clock| clock.set_ahead(0));
+    write(&mut writer, "open", 3);
+    append_at(site, "pending", 0, &[Record::of("behind it")]);
+}
+
+fn write_settings(site: &Site<'_>) {
+    site.run("user add alice", "secret\n");
+    for line in [
+        "acl add --user alice --do read --topic ord --prefix",
+        "acl add --user alice --do read --topic payments --host 10.0.0.7",
+        "acl add --user mallory --deny --do all --group *",
+        "quota set --user alice producer_byte_rate=10000000 request_percentage=150",
+        "quota set --client-id * consumer_byte_rate=2000000000",
+        "quota set --ip 10.0.0.7 connection_creation_rate=5",
+        "config alter --topic orders --set max.message.bytes=2000000",
+        "config alter --broker 1 --set log.segment.bytes=2000000",
+        "config alter --broker-defaults --set log.flush.interval.messages=1000",
+        "config alter --client-metrics latency --set interval.ms=60000 --set metrics=org.apache.kafka.producer.",
+    ] {
+        site.run(line, "");
+    }
+    let token = CreateDelegationTokenRequest::default().with_max_lifetime_ms(-1);
+    let token = token.with_owner_principal_type(None).with_owner_principal_name(None);
+    assert_eq!(site.connection_of_bob().call(3, &token).error_code, 0);
+}
+
+/// Writes a topic whose first two segments only the store has, with an aborted transaction in one of them.
+fn write_tiered(site: &Site<'_>) {
+    create(site, "archive", "");
+    let coordinator = site.nodes.node(coordinator_of(&mut site.nodes.connection(), "archivist"));
+    let [coordinator, leader] = [coordinator, leader(site, "archive")].map(Connection::open);
+    let mut writer = Writer::with(coordinator, leader, "archivist", 60_000);
+    writer.write("archive", 0, &[Record::of("aborted")]);
+    writer.abort();
+    for (second, end) in [(0, 4), (1, 6)] {
+        append_at(site, "archive", second, &["only in", "the store"].map(Record::of));
+        site.run("topic alter archive --set remote.storage.enable=true --set local.retention.ms=1", "");
+        assert_eventually!(site.objects("tier status archive")[0]["earliest_local"] == end, "the disk has the records");
+        site.run("topic alter archive --set local.retention.ms=-2", "");
+    }
+    append_at(site, "archive", 2, &[Record::of("only on the disk")]);
+}
+
+fn write_schemas(site: &Site<'_>) {
+    create(site, "invoices", "");
+    for (subject, format, schema) in SCHEMAS {
+        site.run(&format!("schema register {subject} - --format {format}"), schema);
+    }
+    site.run("schema register retired - --format avro", r#""string""#);
+    site.run("schema delete retired --yes", "");
+    site.run("schema compatibility invoices-value --set FULL", "");
+    for (options, value) in [
+        ("invoices-value --value-version 1", r#"{"total":1}"#),
+        ("invoices-value", r#"{"total":2,"note":"paid"}"#),
+        ("address", r#"{"city":"Prague"}"#),
+        ("parcel", r#"{"sizes":{"height":3},"label":{"city":"Brno"}}"#),
+        ("parcel --value-message Parcel.Label", r#"{"city":"Siřem"}"#),
+    ] {
+        site.run(&format!("produce invoices --value-subject {options}"), value);
+    }
+}
+
+/// Leaves the queue `workers` with finished jobs, jobs that were delivered once, and a job that nobody has seen.
+fn write_queue(site: &Site<'_>) {
+    create(site, "jobs", "");
+    site.run("group reset workers --type share --topic jobs --to-earliest --execute", "");
+    site.until_in_sync();
+    append_at(site, "jobs", 0, &Vec::from_iter((0..7).map(|number| Record::of(format!("job {number}")))));
+    let leader = leader(site, "jobs");
+    let mut worker = Jobs { group: "workers".to_owned(), ..Jobs::of(leader, "jobs") }.worker(leader);
+    assert_eq!(worker.await_records(), [(0, 6, 1)]);
+    worker.close(&[(0, 1, ACCEPT), (2, 2, RELEASE), (3, 3, REJECT), (4, 4, ACCEPT), (5, 6, RELEASE)]);
+    append_at(site, "jobs", 1, &[Record::of("job 7")]);
+}
+
+/// Makes a fork, and a backup of two runs, between which the topic `gone` is deleted.
+fn write_copies(site: &Site<'_>) {
+    site.run("topic fork orders forked", "");
+    site.nodes.until_in_sync("forked");
+    create(site, "gone", "");
+    append_at(site, "gone", 0, &["read", "unread"].map(Record::of));
+    site.run("consume gone --group mourners --max 1", "");
+    site.run("backup backup", "");
+    site.run("topic delete gone", "");
+    append_at(site, "forked", 30, &[Record::of("only in the fork")]);
+    site.run("backup backup", "");
+}
+
+/// Mirrors the topic `remote` with the offset of its group.
+fn create_link(site: &Site<'_>) {
+    site.run_at_source("topic create remote", "");
+    site.run_at_source("produce remote", "one\ntwo\n");
+    site.run_at_source("consume remote --group remote-readers --max 1", "");
+    site.run("link create source --topics remote --schemas=false --checkpoint-interval 500ms", "");
+    site.run("link wait source --timeout 50s", "");
 }

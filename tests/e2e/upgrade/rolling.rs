@@ -1,162 +1,227 @@
-//! An upgrade of a cluster, one node after the other, while clients write and change settings.
+//! Restarts of a cluster, one node after the other, while clients write, copy records and change settings.
 
-use std::path::Path;
-use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::mpsc::{self, Receiver, Sender};
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use client::{NewTopic, PartitionIndex, ProducerConfig, ProducerRecord};
-use harness::connection::Connection;
-use harness::tools::run;
-use harness::{PATIENCE, ottla_binary, revision};
+use client::{
+    ConsumerConfig, GroupConfig, GroupProtocol, Isolation, PartitionIndex, ProducerConfig, ProducerRecord, Reset,
+};
+use harness::{Broker, BrokerPlacement, PATIENCE, ottla_binary, revision};
 
-use super::node::{ANY_PORT, NodeDirectory, Server};
 use crate::admin::topic_recreation::SetOnDrop;
-use crate::client_library::{block_on, connect, try_read_all};
+use crate::client_library::{block_on, connect, try_read};
 use crate::configs::dynamic::ConfigCalls as _;
-use crate::configs::dynamic::TOPIC;
+use crate::replication::Nodes;
 
-/// The number of partitions that clients write to, so that each node leads some of them.
-const PARTITIONS: i32 = 6;
-/// The number of records that each partition must accept between two restarts.
-const BETWEEN: usize = 50;
+/// The number of partitions of each topic, so that each node leads one.
+const PARTITIONS: i32 = 3;
+/// The groups that copy the topic `load`, each to the topic of its name.
+const COPIERS: [(&str, GroupProtocol); 2] =
+    [("classic", GroupProtocol::Classic), ("consumer", GroupProtocol::Consumer)];
+/// The number of records that each client must have written between two restarts.
+const BETWEEN: usize = 30;
+/// The time between two steps of a client, so that the nodes get the CPU.
+const PACE: Duration = Duration::from_millis(20);
 
-/// Replaces the binary of three nodes, one after the other, by the present one, and raises the features. No producer
-/// may see an error, no record may be lost or doubled, and the last change of a setting must count.
-///
-/// Upgrades from any revision whose nodes form clusters, which is the case if its `ottla serve` has the option
-/// `--join`. The test is skipped for earlier revisions.
 #[test]
-fn three_nodes_are_upgraded_one_by_one_under_load() {
-    let earlier = revision::program();
-    if !forms_clusters(&earlier) {
-        testkit::cannot_run(format!("{} has no `serve --join`, so its nodes form no clusters", earlier.display()));
-    }
-    let homes = [NodeDirectory::new(), NodeDirectory::new(), NodeDirectory::new()];
-    let mut nodes: Vec<Server> = Vec::new();
-    for home in &homes {
-        let first = nodes.first().map(|first| first.address().to_owned());
-        let join = first.iter().flat_map(|first| ["--join", first]).collect::<Vec<_>>();
-        nodes.push(Server::start_on(&earlier, home, ANY_PORT, &join));
-    }
-    let addresses = nodes.iter().map(Server::address).collect::<Vec<_>>().join(",");
-    let topic = NewTopic { partitions: Some(PARTITIONS), ..NewTopic::new("load".to_owned()) };
-    block_on(async {
-        let created = connect(&addresses).await.admin().create_topics(&[topic]).await.unwrap();
-        created.into_iter().for_each(|(_, created)| created.map(|_| ()).unwrap());
-    });
-    let over = AtomicBool::new(false);
-    let (written, last_setting) = thread::scope(|scope| {
-        let end = SetOnDrop(&over);
-        let (sender, accepted) = mpsc::channel();
-        let (addresses, over) = (&addresses, &over);
-        let writer = |partition| {
-            let accepted = sender.clone();
-            scope.spawn(move || write(addresses, partition, accepted, over))
-        };
-        let writers: Vec<_> = (0..PARTITIONS).map(writer).collect();
-        let administrator = scope.spawn(|| change_setting(addresses, over));
-        await_records(&accepted);
-        for (home, node) in homes.iter().zip(&mut nodes) {
-            let address = node.address().to_owned();
-            node.stop();
-            *node = Server::start_on(Path::new(ottla_binary()), home, &address, &[]);
-            await_records(&accepted);
+fn three_nodes_restart_one_by_one_under_load() {
+    let present = Path::new(ottla_binary());
+    under_load(present, |nodes, load| roll(nodes, load, present));
+}
+
+#[test(long)]
+fn three_nodes_of_an_older_release_are_upgraded_and_rolled_back_under_load() {
+    let (older, present) = (revision::release(revision::last()), PathBuf::from(ottla_binary()));
+    under_load(&older, |nodes, load| {
+        for binary in [&present, &older, &present] {
+            roll(nodes, load, binary);
         }
-        raise_features(nodes[0].address());
-        await_records(&accepted);
+        // The last node may still be registering as a controller.
+        let raise = || crate::cluster::ended(nodes.node(1), &["cluster", "features", "raise"]).1;
+        assert_eventually!(raise().contains("raised metadata.version from "), "{}", raise());
+        load.await_progress();
+    });
+}
+
+/// Restarts each node with `binary`, as the manual says.
+fn roll(nodes: &mut Nodes, load: &Load, binary: &Path) {
+    for id in 1..=3 {
+        nodes.ottla(&["cluster", "wait", &id.to_string()], "");
+        let node = nodes.node_mut(id);
+        assert!(node.stop().success());
+        node.set_binary(binary.to_owned());
+        node.start_again_there();
+        load.await_progress();
+    }
+}
+
+/// Starts three nodes of `binary`, and runs `steps` while clients use them. No client may see an error, no record may
+/// be lost or doubled, and the last change of a setting must count.
+fn under_load(binary: &Path, steps: impl FnOnce(&mut Nodes, &Load)) {
+    let mut nodes = start(binary);
+    let load = Load { addresses: nodes.addresses(), ..Load::default() };
+    let (rounds, last_setting) = thread::scope(|scope| {
+        let (end, load) = (SetOnDrop(&load.is_over), &load);
+        let producer = scope.spawn(|| load.produce());
+        (0..COPIERS.len()).for_each(|index| drop(scope.spawn(move || load.copy(index))));
+        let administrator = scope.spawn(|| load.change_setting());
+        load.await_progress();
+        steps(&mut nodes, load);
         drop(end);
-        let written: Vec<u32> = writers.into_iter().map(|writer| writer.join().unwrap()).collect();
-        (written, administrator.join().unwrap())
+        (producer.join().unwrap(), administrator.join().unwrap())
     });
-    assert_all_there(&addresses, &written);
-    let found = Connection::to(nodes[0].address()).describe(TOPIC, "load", Some(&["retention.ms"])).configs.remove(0);
-    assert_eq!(found.value.as_deref(), Some(last_setting.to_string().as_str()));
-    nodes.iter_mut().for_each(Server::stop);
+    for topic in ["load", COPIERS[0].0, COPIERS[1].0] {
+        assert_has_numbers(&nodes, topic, rounds);
+        nodes.until_in_sync(topic);
+        nodes.assert_equal_logs(topic);
+    }
+    let setting = || nodes.connection().config("load", "retention.ms").0;
+    assert_eventually!(setting() == last_setting.to_string(), "the setting is {}, not {last_setting}", setting());
 }
 
-/// Raises all features, among them those that the earlier revision lacks.
-fn raise_features(address: &str) {
-    // The last node may still be registering as a controller.
-    testkit::wait_for_ok(|| {
-        let ended =
-            run(Command::new(ottla_binary()).args(["cluster", "features", "raise", "--bootstrap", address]), b"");
-        let said = String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap();
-        if said.contains("raised metadata.version from 30 to ") { Ok(()) } else { Err(said) }
-    });
-}
-
-fn forms_clusters(program: &Path) -> bool {
-    let help = run(Command::new(program).args(["serve", "--help"]), b"");
-    String::from_utf8_lossy(&help.stdout).contains("--join")
-}
-
-/// Writes the numbers from 0 on to a partition, each after the one before was accepted, until the test is `over`.
-/// Returns how many there are.
-fn write(addresses: &str, partition: i32, accepted: Sender<i32>, over: &AtomicBool) -> u32 {
-    block_on(async {
-        let producer = connect(addresses).await.producer(ProducerConfig::default());
-        let mut next = 0_u32;
-        while !over.load(Relaxed) {
-            let value = next.to_string();
-            let record = ProducerRecord::to("load").partition(PartitionIndex(partition)).value(value.as_bytes());
-            let sent = producer.send(record).await.unwrap();
-            producer.flush().await.unwrap();
-            sent.await.unwrap_or_else(|error| panic!("record {next} of partition {partition}: {error}"));
-            next += 1;
-            // The test may have ended.
-            let _ = accepted.send(partition);
+fn start(binary: &Path) -> Nodes {
+    let settings = [
+        "offsets.topic.num.partitions=3",
+        "transaction.state.log.num.partitions=3",
+        "group.initial.rebalance.delay.ms=0",
+    ];
+    let mut nodes = Nodes::of(Vec::new());
+    for id in 1..=3 {
+        let mut options = Vec::from_iter(settings.iter().flat_map(|setting| ["--set", setting]).map(str::to_owned));
+        if id > 1 {
+            options.extend(["--join".to_owned(), nodes.addresses()]);
         }
-        next
-    })
+        let mut node = Broker::unstarted(BrokerPlacement::default());
+        node.set_binary(binary.to_owned());
+        node.set_options(options);
+        node.start_again();
+        nodes.add(node);
+    }
+    for topic in ["load", COPIERS[0].0, COPIERS[1].0] {
+        nodes.ottla(&["topic", "create", topic, "--partitions", &PARTITIONS.to_string()], "");
+    }
+    nodes
 }
 
-/// Raises a setting of the topic again and again until the test is `over`, and returns its last value.
-fn change_setting(addresses: &str, over: &AtomicBool) -> u64 {
-    block_on(async {
-        let client = connect(addresses).await;
-        let mut value = 1_000_000_000_000;
-        while !over.load(Relaxed) {
-            value += 1;
-            let change = [("retention.ms".to_owned(), Some(value.to_string()))];
-            let begun = Instant::now();
-            // A node may stop before it responds. The library leaves it to the caller whether the change can be
-            // repeated.
-            while let Err(error) = client.admin().alter_topic_configs("load", &change).await {
-                assert!(error.is_retriable() && begun.elapsed() < PATIENCE, "{error}");
+/// The state that the clients share with the test.
+#[derive(Default)]
+struct Load {
+    addresses: String,
+    is_over: AtomicBool,
+    /// The number of records that the producer has written so far.
+    produced: AtomicUsize,
+    /// The number of records that the producer has written when it ends.
+    total: OnceLock<usize>,
+    /// The number of records that each of [`COPIERS`] has committed.
+    copied: [AtomicUsize; 2],
+}
+
+impl Load {
+    /// Waits until each client has written [`BETWEEN`] more records.
+    fn await_progress(&self) {
+        let goal = self.produced.load(Relaxed) + BETWEEN;
+        let is_reached = || self.copied.iter().all(|copied| copied.load(Relaxed) >= goal);
+        assert_eventually!(is_reached(), "{:?} of {:?} records are copied, not {goal}", self.copied, self.produced);
+    }
+
+    /// Writes the numbers from 0 on to each partition with an idempotent producer. Returns how many there are.
+    fn produce(&self) -> usize {
+        block_on(async {
+            let producer = connect(&self.addresses).await.producer(ProducerConfig::default());
+            let mut rounds = 0;
+            while !self.is_over.load(Relaxed) {
+                let (value, mut sent) = (rounds.to_string(), Vec::new());
+                for partition in (0..PARTITIONS).map(PartitionIndex) {
+                    let record = ProducerRecord::to("load").partition(partition).value(value.as_bytes());
+                    sent.push(producer.send(record).await.unwrap());
+                }
+                producer.flush().await.unwrap();
+                for delivery in sent {
+                    delivery.await.unwrap();
+                    self.produced.fetch_add(1, Relaxed);
+                }
+                rounds += 1;
+                testkit::pass_time(PACE, "the pace of the load");
             }
-        }
-        value
-    })
-}
+            self.total.set(self.produced.load(Relaxed)).unwrap();
+            rounds
+        })
+    }
 
-/// Waits until each partition has accepted [`BETWEEN`] more records.
-fn await_records(accepted: &Receiver<i32>) {
-    accepted.try_iter().for_each(drop);
-    let (deadline, mut counts) = (Instant::now() + PATIENCE, [0; PARTITIONS as usize]);
-    while counts.iter().any(|count| *count < BETWEEN) {
-        let left = deadline.saturating_duration_since(Instant::now());
-        let Ok(partition) = accepted.recv_timeout(left) else {
-            panic!("records that each partition accepted: {counts:?}")
-        };
-        counts[partition as usize] += 1;
+    /// Copies all records as the member of a group, in transactions that also commit its offsets. Aborts every fourth.
+    fn copy(&self, index: usize) {
+        let ((name, protocol), copied) = (COPIERS[index], &self.copied[index]);
+        block_on(async {
+            let client = connect(&self.addresses).await;
+            let consumer = ConsumerConfig { reset: Reset::Earliest, ..ConsumerConfig::default() };
+            let config = GroupConfig { protocol, auto_commit: None, consumer, ..GroupConfig::new(name) };
+            let mut member = client.group_consumer(config);
+            member.subscribe(&["load"]);
+            let mut producer = client.transactional_producer(name, <_>::default()).await.unwrap();
+            let (mut transactions, mut last_read) = (0, Instant::now());
+            while self.total.get().is_none_or(|total| copied.load(Relaxed) < *total) {
+                let records = member.poll(500, Duration::from_millis(100)).await.unwrap();
+                if records.is_empty() {
+                    assert!(last_read.elapsed() < PATIENCE, "the group {name} gets no records");
+                    continue;
+                }
+                (transactions, last_read) = (transactions + 1, Instant::now());
+                let mut transaction = producer.begin().await.unwrap();
+                for record in &records {
+                    let copy = ProducerRecord::to(name).partition(record.partition);
+                    transaction.send(copy.value(record.value.as_deref().unwrap())).await.unwrap();
+                }
+                transaction.commit_positions(&member).await.unwrap();
+                if transactions % 4 == 0 {
+                    transaction.abort().await.unwrap();
+                    member.rewind().await.unwrap();
+                } else {
+                    transaction.commit().await.unwrap();
+                    copied.fetch_add(records.len(), Relaxed);
+                }
+                testkit::pass_time(PACE, "the pace of the load");
+            }
+            // The coordinator responds before it writes the markers. A new producer waits for them.
+            client.transactional_producer(name, <_>::default()).await.unwrap();
+        });
+    }
+
+    /// Raises a setting of the topic again and again, and returns its last value.
+    fn change_setting(&self) -> u64 {
+        block_on(async {
+            let client = connect(&self.addresses).await;
+            let mut value = 1_000_000_000_000;
+            while !self.is_over.load(Relaxed) {
+                value += 1;
+                let change = [("retention.ms".to_owned(), Some(value.to_string()))];
+                let begun = Instant::now();
+                // A node may stop before it responds. The library leaves it to the caller whether the change can be
+                // repeated.
+                while let Err(error) = client.admin().alter_topic_configs("load", &change).await {
+                    assert!(error.is_retriable() && begun.elapsed() < PATIENCE, "{error}");
+                }
+                testkit::pass_time(PACE, "the pace of the load");
+            }
+            value
+        })
     }
 }
 
-/// Asserts that each partition has the numbers below its entry in `written`, in order and once.
-fn assert_all_there(addresses: &str, written: &[u32]) {
-    let records = block_on(async { try_read_all(&connect(addresses).await, "load").await.unwrap() });
-    for (partition, count) in written.iter().enumerate() {
-        let own = records.iter().filter(|record| record.partition.0 == partition as i32);
+/// Asserts that the committed records of each partition of `topic` are the numbers below `count`, in order and once.
+fn assert_has_numbers(nodes: &Nodes, topic: &str, count: usize) {
+    let read = async { try_read(&connect(&nodes.addresses()).await, topic, Isolation::ReadCommitted).await };
+    let records = block_on(read).unwrap();
+    for partition in 0..PARTITIONS {
+        let own = records.iter().filter(|record| record.partition.0 == partition);
         let values = own.map(|record| String::from_utf8_lossy(record.value.as_deref().unwrap()).into_owned());
-        let expected = (0..*count).map(|number| number.to_string());
-        let equal = values.clone().zip(expected).take_while(|(value, expected)| value == expected).count();
+        let equal = values.clone().zip(0..count).take_while(|(value, number)| *value == number.to_string()).count();
         let next: Vec<String> = values.skip(equal).take(5).collect();
         assert!(
-            equal == *count as usize && next.is_empty(),
-            "partition {partition} has the first {equal} of its {count} records, and then {next:?}"
+            equal == count && next.is_empty(),
+            "{topic}-{partition} has the first {equal} of its {count} records, and then {next:?}"
         );
     }
 }

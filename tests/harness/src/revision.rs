@@ -25,6 +25,16 @@ pub fn release(version: &str) -> PathBuf {
     built(commit_of_release(version).expect("releases.txt has the version"))
 }
 
+/// Returns the versions of the releases, the oldest first.
+pub fn releases() -> impl Iterator<Item = &'static str> {
+    RELEASES.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split(' ').next())
+}
+
+/// Returns the version of the last release.
+pub fn last() -> &'static str {
+    releases().last().expect("releases.txt has a release")
+}
+
 fn commit_of_release(version: &str) -> Option<&'static str> {
     RELEASES.lines().find_map(|line| line.strip_prefix(version)?.strip_prefix(' '))
 }
