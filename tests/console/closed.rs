@@ -96,7 +96,7 @@ fn without_a_login_every_route_refuses() {
     assert_eq!(stranger.send("POST", "/topics/t", &[("Content-Length", "1000")], b"").status, 401);
 }
 
-#[test]
+#[test(long)]
 fn a_user_without_permissions_sees_and_changes_nothing() {
     let site = Site::with_logins(1, &ACLS);
     fill(&site);
@@ -137,7 +137,7 @@ fn each_view_fits_its_schema(site: &Site) {
     }
 }
 
-#[test]
+#[test(long)]
 fn a_read_only_console_changes_nothing_and_still_previews() {
     let site = Site::single_with(&["--console-read-only"]);
     fill(&site);
@@ -236,7 +236,7 @@ fn a_session_lasts_until_the_logout_and_guesses_are_limited() {
     assert!(lines.windows(2).any(|pair| pair[0] == "event: end" && pair[1].contains("401")), "{lines:?}");
 }
 
-#[test]
+#[test(long)]
 fn limits_get_clear_refusals_and_the_port_of_the_metrics_has_no_console() {
     let site = Site::single_with(&["--metrics", "127.0.0.1:0"]);
     site.ottla(&["topic", "create", "t"], b"");

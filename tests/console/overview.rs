@@ -120,7 +120,7 @@ fn a_node_that_measures_no_lag_shows_none() {
     assert!(refused.to_string().contains("ottla.metrics.lag.max.series"), "{refused}");
 }
 
-#[test]
+#[test(long)]
 fn users_see_what_they_may_and_failed_nodes_are_unknown() {
     let mut site = Site::three_with_logins();
     // Three partitions, so that the coordinator has to ask other leaders.

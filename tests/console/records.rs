@@ -336,7 +336,7 @@ fn exports_actions_and_their_commands_keep_every_byte() {
     assert_eq!(site.json(&["consume", &copy]).iter().map(content).collect::<Vec<_>>(), expected);
 }
 
-#[test]
+#[test(long)]
 fn records_need_the_right_to_read_and_a_dead_partition_is_named() {
     let mut site = Site::three_with_logins();
     let topic = unique("orders");

@@ -269,7 +269,7 @@ fn wrong_values_and_another_topic_of_the_name_are_refused() {
     assert!(kept["paging"]["total"] == 1 && kept["topics"][0]["id"] != id, "{kept}");
 }
 
-#[test]
+#[test(long)]
 fn a_missing_right_or_a_frozen_node_hides_only_its_part() {
     let site = Site::three_with_logins();
     let http = site.http();
@@ -322,7 +322,7 @@ fn without_a_quorum_no_topic_with_replicas_is_healthy_and_silent_leaders_are_pro
     assert!(http.get("/ui/topics").text.contains("no contact with an active controller"));
 }
 
-#[test]
+#[test(long)]
 fn a_reset_of_offsets_names_the_partition_without_a_leader() {
     let mut site = Site::three_with_logins();
     let http = site.http();

@@ -98,7 +98,7 @@ fn status_in(connection: &mut Connection) -> Option<u16> {
     (!response.error_code.is_retriable()).then_some(response.status)
 }
 
-#[test]
+#[test(long)]
 fn each_acknowledged_id_keeps_its_schema_while_nodes_are_killed() {
     let seed = harness::campaign::seed("registry-failover");
     let (mut site, mut random, ledger) = (Site::single(), Random::new(seed), Ledger::default());

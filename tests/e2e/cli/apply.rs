@@ -149,7 +149,7 @@ fn a_queue_loses_its_dead_letter_topic_only_with_a_word() {
     }
 }
 
-#[test]
+#[test(long)]
 fn three_nodes_follow_files_and_a_second_run_changes_nothing() {
     assert_follows_files(Nodes::start_with(3, &SUPER_USER).node(2));
 }

@@ -39,7 +39,7 @@ pub fn failed(broker: &Broker, args: &[&str]) -> (Option<i32>, String) {
     (ended.status.code(), String::from_utf8(ended.stderr).unwrap())
 }
 
-#[test]
+#[test(long)]
 fn a_group_continues_after_the_last_printed_record() {
     let broker = Broker::start();
     for protocol in ["classic", "consumer"] {
@@ -54,7 +54,7 @@ fn a_group_continues_after_the_last_printed_record() {
 }
 
 /// The output fits into the pipe or blocks it, and the reader stops in the middle of a line.
-#[test]
+#[test(long)]
 fn a_group_commits_only_the_lines_that_have_left_the_pipe() {
     let broker = Broker::start();
     for (count, taken) in [(10, 3), (50_000, 3), (50_000, 20_000)] {
@@ -76,7 +76,7 @@ fn a_group_commits_only_the_lines_that_have_left_the_pipe() {
     }
 }
 
-#[test]
+#[test(long)]
 fn a_group_commits_the_progress_of_a_slow_reader_and_no_more_at_a_signal() {
     let broker = Broker::start();
     for options in [&[][..], &["--follow"]] {
@@ -95,7 +95,7 @@ fn a_group_commits_the_progress_of_a_slow_reader_and_no_more_at_a_signal() {
     }
 }
 
-#[test]
+#[test(long)]
 fn a_reset_changes_offsets_only_with_execute() {
     let broker = Broker::start();
     let (topic, group) = prepared(&broker);

@@ -33,7 +33,7 @@ fn broker_of(session_ms: u32) -> Broker {
     Broker::start_with(&options)
 }
 
-#[test]
+#[test(long)]
 fn members_share_a_topic_and_a_new_member_continues_at_their_offsets() {
     let broker = broker();
     for assignor in [Assignor::Range, Assignor::RoundRobin, Assignor::Sticky, Assignor::CooperativeSticky] {

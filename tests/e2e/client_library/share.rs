@@ -268,7 +268,7 @@ fn the_name_of_a_consumer_group_is_refused_permanently() {
     });
 }
 
-#[test]
+#[test(long)]
 fn a_member_follows_leaders_and_coordinators_through_a_restart_of_each_node() {
     let mut nodes = cluster_of(3);
     until(&nodes[0], &["cluster"], |cluster| cluster["brokers"].as_array().is_some_and(|all| all.len() == 3));

@@ -34,7 +34,7 @@ fn invited(other: &Broker, file: &Path) -> Broker {
     Broker::own(&[&ENCRYPTED[..], &["--join", other.bootstrap(), "--cert", file]].concat())
 }
 
-#[test]
+#[test(long)]
 fn clients_trust_invited_nodes_like_the_first_one() {
     let first = Broker::own(&ENCRYPTED);
     let invitation = made(&first, &["node"], "node.pem");

@@ -57,7 +57,7 @@ fn a_node_that_has_just_joined_is_not_called_down() {
 }
 
 /// One node is killed and one is frozen. Node 4 has no vote, so Raft never tells it that its leader is gone.
-#[test]
+#[test(long)]
 fn a_lost_quorum_is_reported_with_the_silent_nodes_and_the_age_of_the_metadata() {
     let mut nodes = Nodes::start_with(4, &METRICS);
     nodes.create("watched", &["--partitions", "4"]);
@@ -91,7 +91,7 @@ fn a_lost_quorum_is_reported_with_the_silent_nodes_and_the_age_of_the_metadata()
 }
 
 /// Two voters freeze after they have told their status, for which node 4 makes the command wait.
-#[test]
+#[test(long)]
 fn a_quorum_that_is_lost_during_the_command_is_reported() {
     let nodes = Nodes::start_with(4, &METRICS);
     nodes.create("watched", &["--partitions", "4"]);

@@ -169,7 +169,7 @@ fn write_history(source: &Broker) -> Writer {
     slow
 }
 
-#[test]
+#[test(long)]
 fn a_restored_cluster_equals_the_original_for_a_read_committed_consumer_and_its_group() {
     let (source, target, backup) = (broker_with(&["log.retention.ms=-1"]), broker_with(&[]), Backup::new());
     let mut open = write_history(&source);

@@ -15,7 +15,7 @@ fn row(cluster: &Value, id: i32) -> &Value {
     all.into_iter().find(|node| node["id"] == id).unwrap_or_else(|| panic!("no node {id}: {cluster}"))
 }
 
-#[test]
+#[test(long)]
 fn topics_get_more_replicas_and_a_node_is_emptied_and_removed() {
     let mut nodes = Nodes::start(1);
     let topic = nodes.create("grown", &["--partitions", "4", "--replication-factor", "1"]);
@@ -54,7 +54,7 @@ fn topics_get_more_replicas_and_a_node_is_emptied_and_removed() {
     nodes.assert_equal_logs(&topic);
 }
 
-#[test]
+#[test(long)]
 fn the_highest_nodes_are_drained_and_removed_all_or_none() {
     let mut nodes = Nodes::start(3);
     nodes.ottla(&["cluster", "wait"], "");

@@ -141,7 +141,7 @@ fn assert_wakes_without_lease(nodes: &Nodes, frozen: i32, next: i32) {
     assert!(!result.as_ref().is_ok_and(|offset| *offset <= taken), "{result:?}");
 }
 
-#[test]
+#[test(long)]
 fn a_node_with_a_session_of_its_own_is_not_replaced_earlier() {
     let nodes = start(&[&[], &[], &[], &ENDLESS_SESSION]);
     let topic = create(&nodes, 1, &[&[4, 1]]);
@@ -154,7 +154,7 @@ fn a_node_with_a_session_of_its_own_is_not_replaced_earlier() {
     assert!(says("is fenced") && !says("the broker is silent"), "{said}");
 }
 
-#[test]
+#[test(long)]
 fn leaders_return_to_their_preferred_nodes_after_a_restart_of_all() {
     let mut nodes = start(&[&[][..]; 3]);
     let topic = nodes.create("spread", &["--partitions", "9", "--replication-factor", "3"]);
@@ -265,7 +265,7 @@ fn a_leader_without_a_vote_that_no_node_can_call_is_replaced_although_it_sends_h
     });
 }
 
-#[test]
+#[test(long)]
 fn clients_that_keep_the_controller_busy_do_not_depose_it() {
     let nodes = start(&[&[][..]; 3]);
     let (before, end) = (controller(nodes.node(1)), Instant::now() + Duration::from_secs(7));

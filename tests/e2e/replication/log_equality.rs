@@ -19,7 +19,7 @@ fn large(number: u32) -> Vec<u8> {
     batch::encode(Identity::NONE, &(0..100).map(record).collect::<Vec<_>>())
 }
 
-#[test]
+#[test(long)]
 fn acknowledged_records_are_on_all_nodes_byte_for_byte() {
     let nodes = Nodes::start(3);
     let topic = nodes.create("copied", &["--partitions", "3", "--config", SMALL_SEGMENTS]);

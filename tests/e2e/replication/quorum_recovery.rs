@@ -85,7 +85,7 @@ fn a_node_that_no_controller_hears_is_not_ready() {
 
 /// The active controller knows that the node had more metadata than its backup has, and the leaders that it had more
 /// records.
-#[test]
+#[test(long)]
 fn a_node_that_is_restored_from_a_backup_catches_up() {
     let mut nodes = Nodes::start(3);
     let active = shown(nodes.node(1), &["cluster"])["controller"].as_i64().unwrap() as i32;

@@ -272,7 +272,7 @@ fn a_node_that_waits_for_descriptors_stops_on_a_signal() {
     assert_eq!(Connection::open(&node).produce("short", 0, large()), Ok(1));
 }
 
-#[test]
+#[test(long)]
 fn a_leader_without_descriptors_steps_aside_and_returns_when_it_has_some() {
     let nodes = start_reporting(&[]);
     let topic = unique("short");

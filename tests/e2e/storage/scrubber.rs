@@ -92,7 +92,7 @@ fn write_transactions(nodes: &Nodes, topic: &str) {
 }
 
 /// A bit flips on the disk of the leader, and the same one on that of a follower. The third node has the records.
-#[test]
+#[test(long)]
 fn a_damaged_segment_is_repaired_from_another_node_while_clients_continue() {
     let options = options(replication::SETTINGS.iter().chain(&SCRUBBING));
     let first = Broker::own(&options);

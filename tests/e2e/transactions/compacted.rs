@@ -99,7 +99,7 @@ fn assert_same_table(before: &PartitionView, after: &PartitionView) {
 
 /// Committed, aborted and open transactions are read before and after the compaction, from each replica, and after all
 /// nodes were killed.
-#[test]
+#[test(long)]
 fn a_compaction_changes_no_table_that_consumers_build_from_transactions() {
     let mut rows = CompactedTopic::create();
     let (mut kept, mut dropped, mut open) = (rows.writer("kept"), rows.writer("dropped"), rows.writer("open"));

@@ -18,7 +18,7 @@ fn produce(nodes: &Nodes, topic: &str, value: &str) {
     }
 }
 
-#[test]
+#[test(long)]
 fn replicas_that_miss_a_deletion_a_fork_or_an_undelete_get_the_same_records() {
     let mut nodes = Nodes::start(3);
     let name = nodes.create("t", &["--partitions", "3"]);

@@ -40,7 +40,7 @@ fn a_member_that_stays_gets_only_the_unfinished_jobs_also_after_a_restart() {
     assert_eq!(jobs(&broker).worker(&broker).await_records(), [(2, 2, 2), (5, 5, 1)]);
 }
 
-#[test]
+#[test(long)]
 fn a_group_without_members_gets_its_progress_back_under_another_name_after_a_crash_of_all_nodes() {
     let mut nodes = Nodes::start_with(3, &["--set", "share.coordinator.state.topic.num.partitions=3"]);
     let name = nodes.create("jobs", &["--partitions", "3"]);

@@ -26,7 +26,7 @@ fn warnings_of(nodes: &Nodes, args: &[&str]) -> Result<String, String> {
     if ended.status.success() { Ok(said) } else { Err(said) }
 }
 
-#[test]
+#[test(long)]
 fn drain_and_remove_name_kept_logs_and_an_undelete_replaces_the_replicas() {
     let mut nodes = Nodes::start_with(4, &["--set", "ottla.balance=off"]);
     for (name, replicas) in [("one", &[4][..]), ("three", &[1, 2, 4]), ("four", &[1, 2, 3, 4]), ("elsewhere", &[1])] {

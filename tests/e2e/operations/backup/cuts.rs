@@ -20,7 +20,7 @@ fn restored_offsets(backup: &Backup, broker: &Broker, to: &str, options: &[&str]
     (committed(&mut connection, "readers", to)[0], start_offset(&mut connection, "workers", to, 0).unwrap())
 }
 
-#[test]
+#[test(long)]
 fn groups_keep_their_consistent_offsets_while_their_output_lies_behind_an_open_transaction() {
     let (source, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
     let mut connection = Connection::open(&source);

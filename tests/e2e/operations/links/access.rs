@@ -19,7 +19,7 @@ use crate::client_library::{block_on, connect};
 pub const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const SECRET: &str = "a-secret-of-the-source";
 
-#[test]
+#[test(long)]
 fn a_link_needs_only_a_readers_permissions_and_removes_only_its_own_acls() {
     let profiles = Profiles::new();
     let password = profiles.path("password").display().to_string();

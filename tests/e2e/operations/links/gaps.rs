@@ -43,7 +43,7 @@ pub fn assert_promotes_only_with_consent(target: &Broker, reason: &str) {
     on(target, PROMOTE);
 }
 
-#[test]
+#[test(long)]
 fn copies_wait_for_a_missing_segment_of_an_only_replica() {
     let (mut source, target, profiles) = pair();
     let backup = fall_behind(&source, &target, &profiles);

@@ -99,7 +99,7 @@ fn a_share_group_that_has_consumed_here_only_moves_forward() {
     assert_eq!(starts(&target), [0, 3]);
 }
 
-#[test]
+#[test(long)]
 fn a_promotion_waits_for_a_group_that_reads_here_what_it_has_finished_at_the_source() {
     for kind in ["--group", "--queue"] {
         let (source, target, _profiles) = pair();
@@ -234,7 +234,7 @@ fn an_idle_queue_that_was_deleted_or_reset_here_follows_its_source_again() {
     assert_eq!(target.log_bytes("__share_group_state", 0), stored, "unchanged offsets were written");
 }
 
-#[test]
+#[test(long)]
 fn a_promotion_waits_for_a_group_that_has_changed_its_kind() {
     for [old, new] in [["--group", "--queue"], ["--queue", "--group"]] {
         let (source, target, _profiles) = pair();

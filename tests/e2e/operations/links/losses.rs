@@ -93,7 +93,7 @@ fn a_lost_tail_is_reported_until_it_is_copied_again() {
     assert_warns(&target, "records lost in this cluster: `output`");
 }
 
-#[test]
+#[test(long)]
 fn a_failover_reports_a_log_that_is_replaced_or_missing() {
     for is_clean in [true, false] {
         let (mut source, mut target, _profiles) = with_checkpoint(BrokerPlacement::default());
@@ -234,7 +234,7 @@ fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs(
     assert_groups_get_new_records(&target, "cut");
 }
 
-#[test]
+#[test(long)]
 fn groups_skip_no_new_record_if_a_shorter_log_leads_after_the_failover() {
     for has_leader in [false, true] {
         let (mut source, mut target, _profiles) = with_checkpoint(BrokerPlacement::default());

@@ -78,7 +78,7 @@ fn a_mirror_compacts_no_records_that_are_newer_than_its_configs() {
     assert_eq!(values(&target, "table"), "a b c");
 }
 
-#[test]
+#[test(long)]
 fn the_status_blames_no_silence_of_the_source_for_a_slow_line_or_the_rate_limit() {
     const FETCH: i16 = 1;
     let (profiles, line) = (Profiles::new(), Proxy::bind());

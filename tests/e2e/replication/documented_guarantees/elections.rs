@@ -13,7 +13,7 @@ use crate::replication::Nodes;
 const BROKERS: [i32; 3] = [2, 3, 4];
 
 /// The node that registers last is the last one in sync.
-#[test]
+#[test(long)]
 fn an_empty_disk_does_not_win() {
     let mut cluster = Cluster::start(ListenerSecurity::Open, &[]);
     cluster.kill(&[1, 2, 3]);
@@ -24,7 +24,7 @@ fn an_empty_disk_does_not_win() {
 }
 
 /// The snapshot has the directory id, the broker epoch and the page cache of the node's last process.
-#[test]
+#[test(long)]
 fn a_restored_snapshot_does_not_win_by_its_claim() {
     let mut cluster = with_separate_controller();
     cluster.snapshot(4);
@@ -41,7 +41,7 @@ fn a_restored_snapshot_does_not_win_by_its_claim() {
     cluster.assert_healed();
 }
 
-#[test]
+#[test(long)]
 fn an_eligible_leader_whose_log_was_removed_does_not_win() {
     let mut cluster = with_separate_controller();
     stop_in_turn(&mut cluster);
@@ -57,7 +57,7 @@ fn an_eligible_leader_whose_log_was_removed_does_not_win() {
 }
 
 /// The broker with the empty disk is the preferred leader of a partition.
-#[test]
+#[test(long)]
 fn the_operator_continues_without_a_node_and_gets_the_best_log() {
     let mut cluster = with_separate_controller();
     stop_in_turn(&mut cluster);
@@ -81,7 +81,7 @@ fn an_election_names_a_leader_that_does_not_count_as_down_yet() {
 }
 
 /// The controller has missed elections, new replicas of a partition, and ids of producers.
-#[test]
+#[test(long)]
 fn records_survive_a_recovery_from_a_controller_that_lagged() {
     let mut cluster = with_separate_controller();
     cluster.ottla(&["topic", "create", "moved", "--replication-factor", "1"]);
@@ -117,7 +117,7 @@ fn records_survive_a_recovery_from_a_controller_that_lagged() {
 }
 
 /// The node decides alone, and names no other one.
-#[test]
+#[test(long)]
 fn the_last_node_serves_after_a_recovery_and_an_election() {
     let mut cluster = Cluster::start(ListenerSecurity::Open, &[]);
     cluster.kill(&[1, 2, 3]);

@@ -34,7 +34,7 @@ fn keyed(key: &str, value: Option<&str>) -> Record {
 }
 
 /// The checkpoint of the killed leader doesn't say that the records are committed.
-#[test]
+#[test(long)]
 fn records_that_a_new_leader_lacks_are_moved_to_quarantine() {
     let mut nodes = start();
     let configs = ["--config", "min.insync.replicas=1", "--config", "unclean.leader.election.enable=true"];
@@ -151,7 +151,7 @@ fn until_led_without_node_1(nodes: &Nodes, topic: &str) {
 
 /// Node 3 is as far behind as the snapshot of node 1, so it confirms the snapshot. No stored high watermark tells
 /// node 2 that its records were acknowledged.
-#[test]
+#[test(long)]
 fn an_election_that_a_snapshot_has_won_turns_out_to_be_unclean() {
     let (controller, mut nodes, topic) = start_with_record("restored");
     assert!(nodes.node_mut(3).stop().success());

@@ -81,7 +81,7 @@ fn a_backup_that_names_nobody_stops_when_its_cluster_calls_and_then_joins_again(
     assert_whole(&nodes, &topic);
 }
 
-#[test]
+#[test(long)]
 fn nodes_move_to_other_addresses_alone_and_all_at_once() {
     let mut nodes = Nodes::start(3);
     let topic = nodes.create("moved", &[]);
@@ -130,7 +130,7 @@ fn a_node_returns_when_its_advertised_port_for_other_nodes_is_corrected() {
     assert_whole(&nodes, &topic);
 }
 
-#[test]
+#[test(long)]
 fn leader_epochs_rise_above_those_in_the_logs_after_all_nodes_got_older_metadata() {
     let mut nodes = Nodes::start(3);
     let topic = unique("older");
@@ -236,7 +236,7 @@ fn copy_only_replica_after_older_metadata(end: fn(&mut Broker)) {
     nodes.assert_equal_logs(&topic);
 }
 
-#[test]
+#[test(long)]
 fn a_backup_from_before_a_move_returns_to_its_address() {
     let mut nodes = Nodes::start(3);
     let topic = nodes.create("moved", &[]);
@@ -267,7 +267,7 @@ fn a_node_that_waits_for_its_cluster_is_healthy_but_not_ready() {
     assert_eq!(statuses, Some([200, 503]));
 }
 
-#[test]
+#[test(long)]
 fn a_copy_displaces_no_running_node_and_a_displaced_node_stops() {
     let mut nodes = Nodes::start(3);
     let topic = nodes.create("copied", &[]);

@@ -113,7 +113,7 @@ fn a_moved_log_is_kept_and_no_node_replaces_what_is_lost() {
     succeed(other, "cluster --check");
 }
 
-#[test]
+#[test(long)]
 fn an_adopted_topic_has_its_longest_log_and_the_positions_of_its_groups_and_queues() {
     let shards = ["offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"];
     let mut nodes = Nodes::start_with(3, &["--set", shards[0], "--set", shards[1]]);
@@ -303,7 +303,7 @@ fn a_topic_that_was_deleted_permanently_right_before_the_stop_leaves_no_stray() 
     assert!(!said(&node, "topic list --strays").contains("erased"));
 }
 
-#[test]
+#[test(long)]
 fn kept_logs_that_the_metadata_lacks_expire_only_after_the_acceptance() {
     let mut node = Broker::own(&["--set", "log.segment.delete.delay.ms=15000"]);
     back_up(&node);

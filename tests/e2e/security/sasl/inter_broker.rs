@@ -73,7 +73,7 @@ fn three_nodes_log_in_at_each_other_over_tls() {
 /// The operator restarts the nodes one after the other, three times: the first round adds a listener with logins, the
 /// second one lets the nodes use it, and the third one removes the old listener. The cluster takes records all the
 /// time.
-#[test]
+#[test(long)]
 fn a_running_cluster_moves_to_logins_without_a_stop() {
     let (addresses, home) = ([(); 6].map(|()| unused_address()), tempfile::tempdir().unwrap());
     let file = password_file(home.path(), "admin", ADMIN_PASSWORD).display().to_string();

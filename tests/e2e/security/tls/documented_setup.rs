@@ -139,7 +139,7 @@ fn node_of(line: &str) -> usize {
     line.split_once("# on node ").map_or(0, |(_, node)| node.parse().unwrap())
 }
 
-#[test]
+#[test(long)]
 fn a_cluster_with_logins_survives_new_and_lost_secrets() {
     let mut operator = Operator::new(PAGE.split_once(WITH_CERTIFICATES).unwrap().0);
     operator.follow(4);

@@ -53,7 +53,7 @@ fn values(connection: &mut Connection, topic: &str, index: i32) -> Vec<String> {
     records.map(|(_, record)| String::from_utf8(record.value.unwrap()).unwrap()).collect()
 }
 
-#[test]
+#[test(long)]
 fn a_partition_moves_under_load_without_losing_records() {
     let mut broker = two(&[]);
     let mut connection = Connection::open(&broker);
@@ -130,7 +130,7 @@ fn a_move_that_is_requested_while_the_log_is_replaced_follows() {
     assert_eq!(values(&mut connection, &topic, 0).len(), produced);
 }
 
-#[test]
+#[test(long)]
 fn a_kill_during_a_move_loses_no_records() {
     let mut broker = two(&[]);
     let mut connection = Connection::open(&broker);

@@ -125,7 +125,7 @@ fn a_topic_comes_back_with_its_damage_and_is_repaired_then() {
     }
 }
 
-#[test]
+#[test(long)]
 fn a_lost_end_is_reported_only_if_no_replica_has_it() {
     let mut nodes = Nodes::start_with(3, &options(&["log.flush.offset.checkpoint.interval.ms=100"]));
     let [one, all] = ["one", "all"].map(|name| nodes.create(name, &["--partitions", "1"]));
