@@ -65,9 +65,7 @@ fn a_cluster_keeps_its_promises_all_its_life() {
         let life = Life::new(seed);
         let mut site = Site::found(network, &life);
         operators::set_up(&life);
-        if site.archive.is_some() {
-            archive::tier_topics(&life);
-        }
+        archive::tier_topics(&life);
         thread::scope(|readers| {
             let _ends = SetOnDrop(&life.is_over);
             clients::start_readers(readers, &life);
@@ -79,9 +77,7 @@ fn a_cluster_keeps_its_promises_all_its_life() {
             });
             site.await_health();
             operators::finish_removals(&life);
-            if site.archive.is_some() {
-                archive::check_end(&life);
-            }
+            archive::check_end(&life);
             block_on(model::check_end(&life));
         });
         life.conclude();
@@ -107,9 +103,9 @@ fn live(site: &mut Site<'_>, life: &Life, random: &mut Random, duration: Duratio
             Step::Roll => site.roll(site.any_node(random)),
             Step::Resize => site.resize(random),
         }
-        if let (Some(archive), Some(fault)) = (&site.archive, store_faults.next().flatten()) {
+        if let Some(fault) = store_faults.next().flatten() {
             site.await_health();
-            archive.strike(fault, life, site::check);
+            site.archive.strike(fault, life, site::check);
         }
     }
 }

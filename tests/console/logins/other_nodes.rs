@@ -272,10 +272,9 @@ fn join(site: &Site, program: &Path, options: &[&str]) -> Broker {
     node
 }
 
-/// `OTTLA_UPGRADE_FROM` names the earlier release. Without the variable, the present binary takes its part.
 #[test(long)]
-fn a_node_of_an_earlier_release_never_serves_a_user_with_the_permissions_of_a_node() {
-    let earlier = revision::program();
+fn a_node_of_an_older_release_never_serves_a_user_with_the_permissions_of_a_node() {
+    let earlier = revision::release(revision::last());
     let site = Site::with_logins(1, &ACLS);
     let _second = join(&site, &earlier, &ACLS);
     let [own, other] = create_orders(&site);

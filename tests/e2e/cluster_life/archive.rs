@@ -2,11 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::process::Command;
 use std::time::Duration;
-
-use harness::revision;
-use harness::tools::output_of;
 
 use super::life::Life;
 use crate::cli::json_lines;
@@ -34,14 +30,10 @@ impl StoreFault {
 }
 
 impl Archive {
-    /// Returns `None` if the release that bootstraps the cluster has no tiered storage.
-    pub fn mount() -> Option<Archive> {
-        let keys = String::from_utf8(output_of(Command::new(revision::program()).arg("config-docs"), b"")).unwrap();
-        keys.contains("ottla.tier.url").then(|| {
-            let archive = Archive(Disks::mount().unwrap_or_else(|reason| testkit::cannot_run(reason)));
-            fs::create_dir(archive.path()).unwrap();
-            archive
-        })
+    pub fn mount() -> Archive {
+        let archive = Archive(Disks::mount().unwrap_or_else(|reason| testkit::cannot_run(reason)));
+        fs::create_dir(archive.path()).unwrap();
+        archive
     }
 
     pub fn settings(&self) -> [String; 2] {

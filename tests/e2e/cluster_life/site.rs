@@ -37,7 +37,7 @@ pub struct Site<'s> {
     pub life: &'s Life,
     machines: Vec<Machine>,
     // The nodes end before the store is unmounted.
-    pub archive: Option<Archive>,
+    pub archive: Archive,
     /// The ids of the cluster's nodes.
     members: BTreeSet<i32>,
     /// The node whose drain has begun.
@@ -132,7 +132,7 @@ impl<'s> Site<'s> {
 
     fn join(&mut self, id: i32) {
         let own = [format!("node.id={id}"), format!("listeners=PLAINTEXT://{}", listener(id))];
-        let store = self.archive.iter().flat_map(Archive::settings);
+        let store = self.archive.settings();
         let settings = SETTINGS.map(str::to_owned).into_iter().chain(own).chain(store);
         let mut options: Vec<String> = settings.flat_map(|setting| ["--set".to_owned(), setting]).collect();
         let others: Vec<String> = self.members.iter().copied().map(listener).collect();
