@@ -53,7 +53,7 @@ fn each_release_has_tests() {
     assert_eq!(Vec::from_iter(revision::releases().skip(1)), TESTED);
 }
 
-/// This is the generator. With `OTTLA_GOLDEN=VERSION`, it writes the directories of that release to `tests/golden`.
+/// Runs the generator. With `OTTLA_GOLDEN=VERSION`, it writes the directories of that release to `tests/golden`.
 /// Otherwise those of the last release go to a temporary directory.
 #[test(long, needs_tools)]
 fn new_directories_of_an_older_release_open_whole() {
