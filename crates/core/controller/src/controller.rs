@@ -12,7 +12,7 @@ use metadata::decide::{
     TopicReplicationDefaults, UnfenceBroker, refuted_elections, unclean_elections,
 };
 use metadata::events::{self, Event};
-use metadata::features::is_too_old;
+use metadata::features::{LATEST_LEVEL, is_too_old, ottla_level};
 use metadata::records::{RegisterControllerRecord, VotersRecord};
 use metadata::rollback::AppliedPosition;
 use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
@@ -447,17 +447,18 @@ impl Controller {
         self.quorum.propose(vec![VotersRecord { version: 0, voters }.into()], now.unix_ms).ok()
     }
 
-    /// Removes the listeners from the registration of a controller of Apache Kafka that has left the quorum. Leaders
-    /// would otherwise count replicas by its rules for ever, because no record removes such a registration.
+    /// Removes the listeners from the registration of a controller of Apache Kafka or of an older release that has left
+    /// the quorum. The cluster would otherwise keep to what that controller can do for ever, because no record removes
+    /// such a registration.
     fn retire_registration(&mut self, now: CurrentTime) -> Option<LogEnd> {
         let image = self.quorum.image();
         let has_left = |node: BrokerId| {
             let status = self.quorum.status();
             status.voters.iter().chain(&status.learners).all(|replica| replica.member.node != node)
         };
-        let is_kafka = |node: BrokerId| !image.has_ottla_controller(node);
         let mut listening = image.controllers().filter(|known| !known.end_points.is_empty());
-        let known = listening.find(|known| is_kafka(known.controller_id) && has_left(known.controller_id))?;
+        let known =
+            listening.find(|known| ottla_level(&known.features) < LATEST_LEVEL && has_left(known.controller_id))?;
         let retired = RegisterControllerRecord { end_points: Vec::new(), ..RegisterControllerRecord::clone(known) };
         self.quorum.propose(vec![retired.into()], now.unix_ms).ok()
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use host::{Disk, SimDisk};
 use metadata::decide::{CreateTopics, NewTopic, RegisterBroker, TopicDefaults};
-use metadata::features::{BOOTSTRAP_FEATURES, OTTLA_FEATURE};
+use metadata::features::{BOOTSTRAP_FEATURES, LATEST_LEVEL, OTTLA_FEATURE};
 use metadata::records::{FeatureRange, RegisterControllerRecord};
 use metadata::{Endpoint, MetadataOp, Refusal, Reply, SecurityProtocol};
 use quorum::Quorum;
@@ -141,6 +141,20 @@ fn a_controller_of_kafka_that_has_left_the_quorum_no_longer_counts() {
     let image = fixture.controller.quorum().image();
     assert!(image.exempts_adding_replicas());
     assert_eq!(image.kafka_node(), None);
+}
+
+#[test]
+fn a_node_that_was_removed_under_an_older_release_holds_back_no_feature() {
+    let mut fixture = Fixture::new();
+    let end_points = registration(1, Uuid::ZERO, (Uuid::ZERO, Uuid::ZERO)).endpoints;
+    for (node, max_supported_version) in [(1, LATEST_LEVEL), (4, LATEST_LEVEL - 1)] {
+        let features =
+            vec![FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version }];
+        let (controller_id, end_points) = (BrokerId(node), end_points.clone());
+        let record = RegisterControllerRecord { controller_id, end_points, features, ..Default::default() };
+        fixture.ask(Request::Change(MetadataOp::RegisterController(record))).unwrap();
+    }
+    assert_eq!(fixture.controller.quorum().image().node_below_ottla_level(LATEST_LEVEL), None);
 }
 
 #[test]

@@ -4,8 +4,8 @@
 
 use metadata::decide::SupportedFeature;
 use metadata::features::{
-    BOOTSTRAP_FEATURES, ELR_VERSION, GROUP_VERSION, HAS_STORE, KRAFT_VERSION, METADATA_VERSION, OTTLA_FEATURE,
-    SAFE_DEFAULTS, SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION, WHOLE_SESSION,
+    BOOTSTRAP_FEATURES, ELR_VERSION, GROUP_VERSION, HAS_STORE, KRAFT_VERSION, LATEST_LEVEL, METADATA_VERSION,
+    OTTLA_FEATURE, SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION, WHOLE_SESSION,
 };
 use metadata::records::FeatureRange;
 use metadata::{Image, metadata_version};
@@ -26,7 +26,7 @@ pub const SUPPORTED: &[SupportedFeature] = &[
 ];
 
 /// The feature that announces what the broker can do beyond Apache Kafka's protocol.
-const EXTENSIONS: SupportedFeature = SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: SAFE_DEFAULTS };
+const EXTENSIONS: SupportedFeature = SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: LATEST_LEVEL };
 
 /// Returns the levels of each feature that the broker serves, with which it registers.
 pub fn ranges() -> Vec<FeatureRange> {
