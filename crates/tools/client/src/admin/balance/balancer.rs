@@ -3,7 +3,7 @@
 use record::{BrokerId, PartitionIndex};
 use wire::messages::balancer::{self, BalancerRequest, BalancerResponse};
 
-use crate::{Admin, ErrorCode, Refusal, RequestError, TopicPartition};
+use crate::{Admin, CallError, ErrorCode, Refusal, RequestError, TopicPartition};
 
 /// A durable change of what the balancer does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,7 +106,15 @@ impl Admin {
             self.list_reassignments().await?;
             return Err(unsupported().into());
         }
-        let frame = self.client.open_connection(&address).await?.call_unlisted(request).await?;
+        // A broker under the controllers of Apache Kafka closes the connection, so no other request may share it.
+        let frame = match self.client.open_connection(&address).await?.call_unlisted(request).await {
+            // A node that has stopped closes its connections too, but answers no further request.
+            Err(CallError::Closed { .. }) => {
+                self.at(&address).describe_node().await?;
+                return Err(unsupported().into());
+            }
+            frame => frame?,
+        };
         let response = frame.read::<BalancerResponse<'_>>()?;
         Refusal::check_with(response.error_code, response.error_message, subject)?;
         Ok(BalancerStatus::from_wire(&response))
