@@ -247,7 +247,8 @@ impl History {
             (Kind::Poll, Phase::Ok) => {
                 if event.aux >= 0 {
                     let end = observed(event.aux);
-                    self.log(event).ends.push(end);
+                    let log = self.log(event);
+                    if event.aux == event.offset { &mut log.idle_ends } else { &mut log.ends }.push(end);
                 }
                 self.note_poll(event, entries, reading, options);
             }

@@ -66,8 +66,11 @@ pub struct SkippedOffsets {
 pub struct PartitionFacts {
     dense: Vec<Option<KnownRecord>>,
     sparse: HashMap<i64, Vec<KnownRecord>>,
-    /// The log end offsets that clients learned from high watermarks and ListOffsets.
+    /// The log end offsets that clients learned from ListOffsets, and from other fetches than idle ones.
     pub ends: Vec<ReportedOffset>,
+    /// The high watermarks of fetches that found no record. They may not yet show an append that is under way, and that
+    /// another consumer has seen (ADR 23).
+    pub idle_ends: Vec<ReportedOffset>,
     /// Upper bounds of the log end offset, from fetches that the broker refused as out of range.
     pub end_bounds: Vec<ReportedOffset>,
     /// The log start offsets that clients learned from ListOffsets and DeleteRecords.

@@ -270,6 +270,16 @@ fn of_answers() -> Vec<Case> {
             h.event(2, event, Vec::new());
             h.last(P, 0, &[v(1, 0), v(1, 1)]);
         }),
+        (ViolationClass::EndWentBack, STRICT, |h, bad| {
+            // A fetch without records may lag behind another client's view only until the acknowledgement.
+            h.sending(1, P, -1, 0, 2);
+            h.lookup(2, P, -1, 2, 0);
+            bad.then(|| h.sent(1, P, Phase::Ok, 0, 0));
+            h.ask(3, Kind::Poll, P, 0, -1);
+            h.hear(3, Kind::Poll, P, 0, 0, Vec::new());
+            (!bad).then(|| h.sent(1, P, Phase::Ok, 0, 0));
+            h.last(P, 0, &[v(1, 0), v(1, 1)]);
+        }),
         (ViolationClass::StartWentBack, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             h.delete(2, P, 1);

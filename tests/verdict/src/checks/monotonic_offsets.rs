@@ -23,7 +23,8 @@ pub fn check(history: &mut History) {
     let mut found = Vec::new();
     for (partition, log) in history.logs.iter().filter(|(_, log)| !log.topic_deleted) {
         let mut ends = acked.remove(partition).unwrap_or_default();
-        ends.extend_from_slice(&log.ends);
+        found.extend(went_back(ViolationClass::EndWentBack, *partition, &log.idle_ends, ends.clone()));
+        ends.extend(log.ends.iter().chain(&log.idle_ends));
         let starts = log.starts.iter().chain(&log.deleted).copied().collect();
         found.extend(went_back(ViolationClass::EndWentBack, *partition, log.ends.iter().chain(&log.end_bounds), ends));
         found.extend(went_back(ViolationClass::StartWentBack, *partition, &log.starts, starts));
