@@ -74,7 +74,8 @@ pub struct LinkResumeArgs {
     /// Stopped mirrors; by default all
     #[arg(value_name = "TOPIC")]
     topics: Vec<String>,
-    /// Continue without the records and tombstones that the source has deleted before their copy
+    /// Continue without the records and tombstones that the source has deleted before their copy. After expired
+    /// records, the mirror deletes its older ones, and starts where the source does
     #[arg(long)]
     accept_gap: bool,
 }
