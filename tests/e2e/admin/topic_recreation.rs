@@ -11,22 +11,22 @@ use harness::connection::{Connection, error_name};
 use harness::{Broker, unique};
 use kafka_protocol::messages::DeleteTopicsRequest;
 
-const INCARNATIONS: usize = 200;
 const WRITERS: usize = 2;
 /// The errors that a producer may get while the topic is deleted and created again.
 const RETRIABLE: [&str; 2] = ["UnknownTopicOrPartition", "NotLeaderOrFollower"];
 
 #[test(long)]
-fn a_topic_comes_and_goes_two_hundred_times_under_load() {
+fn a_topic_comes_and_goes_again_and_again_under_load() {
     storm(&[]);
 }
 
 #[test(long)]
-fn a_topic_comes_and_goes_two_hundred_times_while_every_batch_is_flushed() {
+fn a_topic_comes_and_goes_again_and_again_while_every_batch_is_flushed() {
     storm(&["--durable"]);
 }
 
 fn storm(options: &[&str]) {
+    let incarnations: usize = testkit::slice_or_full(40, 200);
     let mut broker = Broker::own(options);
     let (topic, witness) = (unique("storm"), unique("witness"));
     let mut connection = Connection::open(&broker);
@@ -38,7 +38,7 @@ fn storm(options: &[&str]) {
         }
         // The writers also have to end if an assertion fails.
         let _end = SetOnDrop(&over);
-        for n in 0..INCARNATIONS {
+        for n in 0..incarnations {
             connection.create_topic(&topic, 1);
             connection.produce(&topic, 0, one(&format!("incarnation {n}"))).unwrap();
             assert_eq!(connection.produce(&witness, 0, one(&format!("witness {n}"))), Ok(n as i64));
@@ -74,7 +74,7 @@ pub fn delete_topic(connection: &mut Connection, topic: &str) {
 
 fn check(connection: &mut Connection, topic: &str, witness: &str) {
     assert_eq!(values(connection, topic), ["the last incarnation"]);
-    let expected: Vec<_> = (0..INCARNATIONS).map(|n| format!("witness {n}")).collect();
+    let expected: Vec<_> = (0..incarnations).map(|n| format!("witness {n}")).collect();
     assert_eq!(values(connection, witness), expected);
 }
 

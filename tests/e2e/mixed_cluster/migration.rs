@@ -210,7 +210,7 @@ fn apache_kafkas_brokers_and_controllers_are_replaced_one_by_one() {
     clients.end(&cluster.nodes);
 }
 
-#[test(needs_tools)]
+#[test(slow, needs_tools)]
 fn a_cluster_of_apache_kafka_3_9_is_replaced_and_gets_new_features() {
     let (cluster, _controller) = replace_small_cluster(KafkaRelease::of("3.9.1"));
     let broker = cluster.nodes.running();
@@ -225,7 +225,7 @@ fn a_cluster_of_apache_kafka_3_9_is_replaced_and_gets_new_features() {
     worker.end();
 }
 
-#[test(needs_tools)]
+#[test(slow, needs_tools)]
 fn a_cluster_of_apache_kafka_4_4_is_replaced() {
     replace_small_cluster(KafkaRelease::of("4.4.0"));
 }

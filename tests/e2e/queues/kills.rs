@@ -22,7 +22,7 @@ use load::Load;
 use queue::{GROUP, Queue, QueuePartition};
 
 const NAME: &str = "share-groups";
-/// The number of killed nodes in a full campaign: each role once for a moment, and once until another node has taken over.
+/// The number of kills in a full campaign: each role once for a moment, and once until another node has taken over.
 const KILLS: usize = 6;
 
 /// The settings with which locks, sessions, segments and the state's snapshots turn over within seconds.

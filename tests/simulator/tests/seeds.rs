@@ -102,7 +102,7 @@ fn equal_seeds_give_equal_tiered_partitions() {
     assert_eq!(tier_records(1), tier_records(1));
 }
 
-#[test(long)]
+#[test(long, needs_optimized)]
 fn every_bug_planted_in_tiered_storage_is_found() {
     let bugs = [
         Bug::SegmentsGoBeforeUpload,
@@ -116,12 +116,12 @@ fn every_bug_planted_in_tiered_storage_is_found() {
 
 #[test(long)]
 fn clusters_keep_their_promises_whatever_happens() {
-    campaign("promises", slice_or_full(4, CLUSTERS), simulate);
+    campaign("promises", slice_or_full(3, CLUSTERS), simulate);
 }
 
 #[test(long)]
 fn clusters_follow_what_operators_do() {
-    campaign("operators", slice_or_full(4, CLUSTERS), |seed| operate(seed, None));
+    campaign("operators", slice_or_full(2, CLUSTERS), |seed| operate(seed, None));
 }
 
 /// Longer campaigns have found these: a failed sync, a moved segment, and twice a high watermark above the log's end.

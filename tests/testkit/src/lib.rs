@@ -21,8 +21,8 @@
 //! - `OTTLA_SUITE` selects the tests that run: `quick`, which is the default, `extended` or `all`. A test whose whole
 //!   name is given as the filter runs in any case. The flags `--ignored` and `--include-ignored` stand for `extended`
 //!   and `all`.
-//! - `OTTLA_CAMPAIGNS=full` runs campaigns in full instead of their slices, and adds the tests that need an optimized
-//!   build to the extended ones. `tests/extended --full` sets it.
+//! - `OTTLA_CAMPAIGNS=full` runs campaigns in full instead of their slices, and adds the tests that are slow or need
+//!   an optimized build to the extended ones. `tests/extended --full` sets it.
 //! - `--skip crate=NAME` leaves out all tests of the program with that crate name.
 //! - `CI=true` makes a test fail if it can't run.
 #![allow(

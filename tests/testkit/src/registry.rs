@@ -17,6 +17,8 @@ inventory::collect!(Test);
 pub enum Mark {
     /// A campaign, or a test with much data or long waits.
     Long,
+    /// A long test that runs only with the full campaigns.
+    Slow,
     /// A test that needs root, for example to mount a filesystem.
     NeedsRoot,
     /// A test that needs foreign clients or tools.
@@ -45,12 +47,18 @@ impl Test {
     pub(crate) fn is_extended(&self) -> bool {
         !self.marks.is_empty()
     }
+
+    /// Returns whether the test runs only with the full campaigns.
+    pub(crate) fn needs_full_run(&self) -> bool {
+        self.marks.iter().any(|mark| matches!(mark, Mark::Slow | Mark::NeedsOptimized))
+    }
 }
 
 impl Mark {
     pub(crate) fn text(self) -> &'static str {
         match self {
             Mark::Long => "takes long",
+            Mark::Slow => "is slow",
             Mark::NeedsRoot => "needs root",
             Mark::NeedsTools => "needs foreign tools",
             Mark::NeedsOptimized => "needs an optimized build",

@@ -25,7 +25,7 @@ pub fn main() -> ExitCode {
     // This lets `tests/extended` leave out the programs that it runs by other calls of cargo.
     tests.retain(|test| !arguments.skip.contains(&format!("crate={}", test.crate_name())));
     // A long test that started last would leave the cores idle.
-    tests.sort_by_key(|test| !test.marks.contains(&Mark::Long));
+    tests.sort_by_key(|test| !test.marks.iter().any(|mark| matches!(mark, Mark::Long | Mark::Slow)));
     let suite = Suite::selected_by(&arguments);
     // With this flag the library would drop all tests, because none is ignored before it begins.
     arguments.ignored = false;
@@ -67,14 +67,12 @@ impl Suite {
 
     /// Returns the reason why `test` is no part of this suite; `None` if it is.
     fn excludes(self, test: &Test) -> Option<String> {
+        let marks = || Vec::from_iter(test.marks.iter().map(|mark| mark.text())).join(", ");
         match self {
-            Suite::Quick | Suite::Extended if test.marks.contains(&Mark::NeedsOptimized) && !is_full_campaign() => {
-                Some(format!("{}; tests/extended --full runs it", Mark::NeedsOptimized.text()))
+            Suite::Quick | Suite::Extended if test.needs_full_run() && !is_full_campaign() => {
+                Some(format!("{}; tests/extended --full runs it", marks()))
             }
-            Suite::Quick if test.is_extended() => {
-                let marks: Vec<&str> = test.marks.iter().map(|mark| mark.text()).collect();
-                Some(format!("{}; tests/extended runs it", marks.join(", ")))
-            }
+            Suite::Quick if test.is_extended() => Some(format!("{}; tests/extended runs it", marks())),
             Suite::Extended if !test.is_extended() => Some("cargo test runs it".to_owned()),
             _ => None,
         }

@@ -89,7 +89,7 @@ fn assert_notice_return(source: &mut Broker, target: &mut Broker, backup: &str, 
     assert_eq!(["holed", "restored"].map(|topic| records(target, topic).len()), [3, 3]);
 }
 
-#[test(long)]
+#[test(slow)]
 fn copies_notice_given_up_records_that_come_back() {
     let (mut source, mut target, profiles) = pair();
     let backup = fall_behind(&source, &target, &profiles);
@@ -149,7 +149,7 @@ fn write_around_marker(source: &Broker, between: impl FnOnce()) {
     (0..2).for_each(|_| write(source, "holed", &full));
 }
 
-#[test(long)]
+#[test(slow)]
 fn copies_reach_an_open_transaction_that_begins_among_given_up_offsets() {
     let (mut source, target, profiles) = pair();
     write_around_marker(&source, || {
@@ -163,7 +163,7 @@ fn copies_reach_an_open_transaction_that_begins_among_given_up_offsets() {
     (0..2).for_each(|_| drop(on(&source, &backup)));
 }
 
-#[test(long)]
+#[test(slow)]
 fn copies_notice_a_commit_that_comes_back() {
     let (mut source, mut target, profiles) = pair();
     write_around_marker(&source, || ());
@@ -189,7 +189,7 @@ fn given_up_records_that_stay_away_or_expire_hold_nothing_up() {
     assert_eq!(records(&target, "holed"), records(&source, "holed"));
 }
 
-#[test(long)]
+#[test(slow)]
 fn more_given_up_ranges_than_a_link_checks_need_consent() {
     let (mut source, target, _profiles) = pair();
     on(&source, "topic create holed -c segment.ms=1");

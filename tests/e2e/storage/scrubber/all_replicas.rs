@@ -54,7 +54,7 @@ pub(super) fn assert_whole_except(nodes: &Nodes, topic: &str, lost: Range<usize>
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), (BATCHES - lost.len()) * KEYS + 1);
 }
 
-#[test(long)]
+#[test(slow)]
 fn replicas_with_damage_in_different_places_lose_nothing_and_others_only_what_the_operator_gives_up() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let (different, same) = ([(); 3].map(|()| filled(&nodes)), filled(&nodes));
@@ -89,7 +89,7 @@ fn replicas_with_damage_in_different_places_lose_nothing_and_others_only_what_th
     nodes.assert_equal_logs(&same);
 }
 
-#[test(long)]
+#[test(slow)]
 fn an_unclean_repair_keeps_what_any_replica_in_sync_has() {
     let nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let topic = filled(&nodes);
@@ -102,7 +102,7 @@ fn an_unclean_repair_keeps_what_any_replica_in_sync_has() {
 }
 
 /// Only one node ever checks its log unasked. The nodes may not read the topic, as consumers would have to.
-#[test(long)]
+#[test(slow)]
 fn a_repair_needs_no_read_permission_and_tells_other_replicas_of_their_damage() {
     let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let settings = [authorizer, "allow.everyone.if.no.acl.found=true"];
@@ -121,7 +121,7 @@ fn a_repair_needs_no_read_permission_and_tells_other_replicas_of_their_damage() 
     });
 }
 
-#[test(long)]
+#[test(slow)]
 fn no_repair_waits_for_a_transaction_that_is_open_in_front_of_the_damage() {
     let nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let topic = nodes.create("damaged", &["--partitions", "1", "--config", "segment.bytes=1048576"]);
@@ -137,12 +137,12 @@ fn no_repair_waits_for_a_transaction_that_is_open_in_front_of_the_damage() {
     nodes.assert_equal_logs(&topic);
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_repair_ends_a_transaction_whose_marker_a_start_could_not_read() {
     assert_repair_ends_transaction("cleanup.policy=delete", 12);
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_repair_of_a_compacted_log_ends_a_transaction_whose_marker_names_a_wrong_producer() {
     assert_repair_ends_transaction("cleanup.policy=compact", 45);
 }
@@ -243,7 +243,7 @@ fn markers_that_are_damaged_before_a_crash_keep_their_results_also_without_their
     }
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_follower_that_has_set_its_records_aside_wins_no_election() {
     // No checkpoint has a high watermark that would show the loss.
     let mut nodes = Nodes::start_with(3, &options(&["log.flush.offset.checkpoint.interval.ms=3600000"]));
@@ -263,7 +263,7 @@ fn a_follower_that_has_set_its_records_aside_wins_no_election() {
     assert_eq!(nodes.until_led_by_another(&topic, 0, -1), longest);
 }
 
-#[test(long)]
+#[test(slow)]
 fn an_unclean_repair_takes_the_records_that_stopped_followers_have_set_aside() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let topic = filled(&nodes);
@@ -281,7 +281,7 @@ fn an_unclean_repair_takes_the_records_that_stopped_followers_have_set_aside() {
     assert_whole_except(&nodes, &topic, 3..4);
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_compacted_leader_takes_a_committed_record_whose_marker_the_followers_have_set_aside() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let configs = ["--config", "segment.bytes=1048576", "--config", "cleanup.policy=compact"];
@@ -315,7 +315,7 @@ fn a_compacted_leader_takes_a_committed_record_whose_marker_the_followers_have_s
     assert_eq!(on(nodes.running(), &format!("consume {topic} --read-committed"))[0]["value"], "kept");
 }
 
-#[test(long)]
+#[test(slow)]
 fn replicas_without_their_indexes_repair_each_others_abort_markers() {
     let nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let topic = nodes.create("aborted", &["--partitions", "1"]);
@@ -377,7 +377,7 @@ fn a_check_that_fails_stays_pending_and_is_repeated() {
     until("the check is done", || !is_pending());
 }
 
-#[test(long)]
+#[test(slow)]
 fn an_unclean_repair_waits_for_a_replica_that_is_down_until_it_returns_or_is_removed() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let (kept, reduced) = (filled(&nodes), filled(&nodes));
@@ -394,7 +394,7 @@ fn an_unclean_repair_waits_for_a_replica_that_is_down_until_it_returns_or_is_rem
     assert_whole_except(&nodes, &kept, 0..0);
 }
 
-#[test(long)]
+#[test(slow)]
 fn old_files_on_all_replicas_do_not_override_a_marker_that_one_still_serves() {
     let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
     let topic = filled(&nodes);

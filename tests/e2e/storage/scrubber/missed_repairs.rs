@@ -43,7 +43,7 @@ fn give_up(nodes: &Nodes, topic: &str) {
     on(nodes.running(), &format!("topic alter {topic} --unset ottla.unclean.repair.enable"));
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_follower_gives_up_the_same_records_and_keeps_its_file() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let (topic, snapshot) = (filled(&nodes), tempfile::tempdir().unwrap());
@@ -90,13 +90,13 @@ fn assert_takes_records_back(configs: &[&str], meanwhile: impl FnOnce(&Nodes, &s
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), BATCHES * KEYS);
 }
 
-#[test(long)]
+#[test(slow)]
 fn the_other_replica_takes_the_records_back_if_the_node_is_elected() {
     assert_takes_records_back(&[], |_, _| ());
 }
 
 /// The later segments could have had tombstones or transaction markers for the records.
-#[test(long)]
+#[test(slow)]
 fn a_compacted_replica_takes_the_records_back_with_all_later_ones() {
     let waits = "min.compaction.lag.ms=3600000";
     let configs = ["cleanup.policy=compact", "segment.bytes=1048576", "min.cleanable.dirty.ratio=0", waits];
@@ -156,7 +156,7 @@ fn assert_equal_with(nodes: &mut Nodes, id: i32, topic: &str) {
     nodes.assert_equal_logs(topic);
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_replica_that_is_elected_without_the_announcement_makes_its_own() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let (topic, former, id) = with_markers_alone(&mut nodes);
@@ -167,7 +167,7 @@ fn a_replica_that_is_elected_without_the_announcement_makes_its_own() {
     assert!(on(nodes.running(), &format!("consume {topic}")) == served);
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_replica_without_the_announcement_takes_the_records_back_from_its_leader() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let (topic, leader, _) = with_markers_alone(&mut nodes);
@@ -178,7 +178,7 @@ fn a_replica_without_the_announcement_takes_the_records_back_from_its_leader() {
 
 /// One replica has the records in spite of the announcement, as after a second repair that has taken them from an old
 /// file. Whichever leads, the other follows.
-#[test(long)]
+#[test(slow)]
 fn replicas_that_both_have_the_announcement_become_equal() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let topic = nodes.create("damaged", &["--partitions", "1", "--replication-factor", "2"]);
@@ -235,7 +235,7 @@ fn assert_moves_whole(nodes: &Nodes, topic: &str, from: i32) {
     assert_eq!(on(nodes.running(), &format!("consume {topic}")).len(), (BATCHES - 2) * KEYS);
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_replica_is_served_after_a_move_even_if_its_repair_is_never_announced() {
     let mut nodes = Nodes::start_with(2, &options(&SCRUBBING));
     let (topic, leader, _) = repaired_alone(&mut nodes);
@@ -246,7 +246,7 @@ fn a_replica_is_served_after_a_move_even_if_its_repair_is_never_announced() {
     assert_moves_whole(&nodes, &topic, leader);
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_replica_that_is_added_with_an_old_log_copies_it_again_before_the_move_ends() {
     let mut nodes = Nodes::start_with(2, &options(&SCRUBBING));
     let (topic, leader, snapshot) = repaired_alone(&mut nodes);
@@ -264,7 +264,7 @@ fn a_replica_that_is_added_with_an_old_log_copies_it_again_before_the_move_ends(
     assert!(fs::read(kept).unwrap() == fs::read(snapshot.path().join(name)).unwrap());
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_follower_that_has_compacted_with_given_up_records_gets_the_older_values_back() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let waits = "min.compaction.lag.ms=3600000";

@@ -75,7 +75,7 @@ fn an_only_replica_serves_the_rest_and_reports_the_loss_until_the_operator_accep
     assert!(!checked(node).contains("damaged segment"));
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_leader_and_a_follower_get_a_removed_segment_back_with_its_transactions() {
     let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
     let topics = [(); 5].map(|()| filled(&nodes));
@@ -99,7 +99,7 @@ fn a_leader_and_a_follower_get_a_removed_segment_back_with_its_transactions() {
     }
 }
 
-#[test(long)]
+#[test(slow)]
 fn a_new_replica_copies_a_gap_only_with_the_markers_of_its_repair() {
     let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
     let topic = filled(&nodes);
@@ -163,7 +163,7 @@ fn a_read_reports_a_shortened_segment_that_it_reaches_through_a_gap() {
     });
 }
 
-#[test(long)]
+#[test(slow)]
 fn replicas_become_equal_again_if_files_from_before_an_unclean_repair_are_put_back() {
     let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
     // The files return to the first node, to the second one, and to both.

@@ -2,8 +2,8 @@
 
 use proc_macro::{TokenStream, TokenTree};
 
-/// Registers a function as a test. Each argument is a reason why the test is an extended one: `long`, `needs_root`,
-/// `needs_tools` or `needs_optimized`. A test without arguments is a quick one.
+/// Registers a function as a test. Each argument is a reason why the test is an extended one: `long`, `slow`,
+/// `needs_root`, `needs_tools` or `needs_optimized`. A test without arguments is a quick one.
 #[proc_macro_attribute]
 pub fn test(marks: TokenStream, mut function: TokenStream) -> TokenStream {
     let is_fn = |token: &TokenTree| matches!(token, TokenTree::Ident(word) if word.to_string() == "fn");
@@ -25,9 +25,10 @@ fn variant(token: &str) -> Option<&'static str> {
     match token {
         "," => None,
         "long" => Some("::testkit::Mark::Long"),
+        "slow" => Some("::testkit::Mark::Slow"),
         "needs_root" => Some("::testkit::Mark::NeedsRoot"),
         "needs_tools" => Some("::testkit::Mark::NeedsTools"),
         "needs_optimized" => Some("::testkit::Mark::NeedsOptimized"),
-        other => panic!("expected `long`, `needs_root`, `needs_tools` or `needs_optimized`, found `{other}`"),
+        other => panic!("expected `long`, `slow`, `needs_root`, `needs_tools` or `needs_optimized`, found `{other}`"),
     }
 }

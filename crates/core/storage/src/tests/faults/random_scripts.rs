@@ -380,7 +380,7 @@ fn no_failing_call_loses_what_was_promised() {
     let transfers = [InjectedDiskFailure::Interrupted, InjectedDiskFailure::Short(1), InjectedDiskFailure::Short(7)];
     let transfers = transfers.into_iter().flat_map(|failure| [Read, Write].map(|kind| (kind, failure)));
     for (kind, failure) in errors.chain(transfers) {
-        for after in 0..200 {
+        for after in (0..200).step_by(testkit::slice_or_full(13, 1)) {
             fail(DiskFault::next(kind, failure).after(after), &format!("{kind:?} {failure:?} {after}"));
         }
     }

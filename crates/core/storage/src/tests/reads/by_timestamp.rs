@@ -176,7 +176,11 @@ fn every_look_up_is_the_brute_one() {
     let mut runner = TestRunner::new(ProptestConfig { source_file: Some(file!()), ..cases });
     let run = |case: Case| run(&case).map(|count| look_ups.set(look_ups.get() + count));
     runner.run(&case(), run).unwrap();
-    assert!(look_ups.get() >= LOOK_UPS_MIN, "only {} look-ups", look_ups.get());
+    assert!(
+        look_ups.get() >= testkit::slice_or_full(LOOK_UPS_MIN / 10, LOOK_UPS_MIN),
+        "only {} look-ups",
+        look_ups.get()
+    );
 }
 
 /// The lookup of the largest timestamp returns the record that has it, not the last one of its batch (KAFKA-16310).

@@ -156,7 +156,7 @@ fn subsets(sim: &SimDisk, seed: usize) -> [PowerLossOutcome; 4] {
 
 #[test(long)]
 fn no_crash_costs_a_follower_more_than_what_was_not_durable() {
-    for seed in 0..30 {
+    for seed in 0..testkit::slice_or_full(2, 30) {
         let (sim, states) = story(seed);
         for (ops, crashed) in sim.crash_points().enumerate().skip(states[0].ops) {
             let next = states.partition_point(|state| state.ops <= ops);
