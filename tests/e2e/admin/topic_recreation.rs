@@ -25,8 +25,11 @@ fn a_topic_comes_and_goes_again_and_again_while_every_batch_is_flushed() {
     storm(&["--durable"]);
 }
 
+fn incarnations() -> usize {
+    testkit::slice_or_full(40, 200)
+}
+
 fn storm(options: &[&str]) {
-    let incarnations: usize = testkit::slice_or_full(40, 200);
     let mut broker = Broker::own(options);
     let (topic, witness) = (unique("storm"), unique("witness"));
     let mut connection = Connection::open(&broker);
@@ -38,7 +41,7 @@ fn storm(options: &[&str]) {
         }
         // The writers also have to end if an assertion fails.
         let _end = SetOnDrop(&over);
-        for n in 0..incarnations {
+        for n in 0..incarnations() {
             connection.create_topic(&topic, 1);
             connection.produce(&topic, 0, one(&format!("incarnation {n}"))).unwrap();
             assert_eq!(connection.produce(&witness, 0, one(&format!("witness {n}"))), Ok(n as i64));
@@ -74,7 +77,7 @@ pub fn delete_topic(connection: &mut Connection, topic: &str) {
 
 fn check(connection: &mut Connection, topic: &str, witness: &str) {
     assert_eq!(values(connection, topic), ["the last incarnation"]);
-    let expected: Vec<_> = (0..incarnations).map(|n| format!("witness {n}")).collect();
+    let expected: Vec<_> = (0..incarnations()).map(|n| format!("witness {n}")).collect();
     assert_eq!(values(connection, witness), expected);
 }
 
