@@ -194,7 +194,7 @@ impl MetadataLog {
     }
 
     fn lock(&self) -> MutexGuard<'_, RetainedSegments> {
-        lock(&self.retained)
+        self.retained.lock()
     }
 }
 
@@ -207,43 +207,39 @@ impl MetadataLogReader {
 
     /// Returns the members of the quorum that the log names last; none if it names none.
     pub fn voters(&self) -> Vec<Voter> {
-        lock(&self.retained).voters().unwrap_or_default().to_vec()
+        self.retained.lock().voters().unwrap_or_default().to_vec()
     }
 
     /// Returns the newest checkpoint; `None` if the log has none.
     pub fn newest_checkpoint(&self) -> Option<CheckpointFile> {
-        lock(&self.retained).checkpoint.clone()
+        self.retained.lock().checkpoint.clone()
     }
 
     /// Returns the end of the log, which is also its high watermark.
     pub fn end(&self) -> LogEnd {
-        lock(&self.retained).end()
+        self.retained.lock().end()
     }
 
     /// Returns the offset of the first record in the log.
     pub fn start(&self) -> Offset {
-        lock(&self.retained).start()
+        self.retained.lock().start()
     }
 
     /// Decides how a node continues whose log ends at `offset`, with a last record of `epoch`.
     pub fn locate(&self, offset: Offset, epoch: LeaderEpoch) -> FetchPositionCheck {
-        lock(&self.retained).locate(offset, epoch)
+        self.retained.lock().locate(offset, epoch)
     }
 
     /// Returns whole batches from the one that holds `from` on, about `max_bytes` of them and at least one; `None` at
     /// the end of the log.
     pub fn read(&self, from: Offset, max_bytes: u32) -> Option<FileSlice> {
-        lock(&self.retained).read(from, max_bytes)
+        self.retained.lock().read(from, max_bytes)
     }
 
     /// Returns the checkpoint of the metadata at `end`; `None` if it was replaced by a newer one.
     pub fn checkpoint(&self, end: LogEnd) -> Option<CheckpointFile> {
-        lock(&self.retained).checkpoint.clone().filter(|checkpoint| checkpoint.end == end)
+        self.retained.lock().checkpoint.clone().filter(|checkpoint| checkpoint.end == end)
     }
-}
-
-fn lock(retained: &Mutex<RetainedSegments>) -> MutexGuard<'_, RetainedSegments> {
-    retained.lock()
 }
 
 #[cfg(test)]

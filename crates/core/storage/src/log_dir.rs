@@ -42,7 +42,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use host::{Disk, Filesystem, coarse_monotonic_ms};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use record::{Offset, Uuid};
 
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
@@ -453,12 +453,12 @@ impl LogDir {
 
     /// Returns whether recovery has removed or missed the end of the log `name`.
     pub fn has_cut(&self, name: &str) -> bool {
-        lock(&self.cut).contains(&self.path.join(name))
+        self.cut.lock().contains(&self.path.join(name))
     }
 
     /// Notes that recovery removes or misses the end of the log at `path`.
     pub(crate) fn note_cut(&self, path: &Path) {
-        lock(&self.cut).insert(path.to_path_buf());
+        self.cut.lock().insert(path.to_path_buf());
     }
 
     pub(crate) fn is_trusted(&self) -> bool {
@@ -489,7 +489,7 @@ impl LogDir {
     /// # Errors
     /// Also if the directory has failed, or if a log could not be opened and so was not closed.
     pub fn mark_clean_shutdown(&self) -> io::Result<()> {
-        if let Some(name) = lock(&self.unopened).first() {
+        if let Some(name) = self.unopened.lock().first() {
             return Err(io::Error::other(format!(
                 "the log {name} could not be opened, so this is not a clean shutdown"
             )));
@@ -502,7 +502,7 @@ impl LogDir {
 
     /// Stores the descriptions of the closed logs for the next start, which takes longer without them.
     fn write_closed_logs(&self) {
-        let closing = std::mem::take(&mut *lock(&self.closing));
+        let closing = std::mem::take(&mut *self.closing.lock());
         if closing.is_empty() {
             return;
         }
@@ -514,7 +514,7 @@ impl LogDir {
     }
 
     pub(crate) fn note_closed_log(&self, name: &str, log: ClosedLogSummary) {
-        lock(&self.closing).insert(name.to_owned(), log);
+        self.closing.lock().insert(name.to_owned(), log);
     }
 
     /// Removes and returns the description that the last process stored when it closed the log `name`, if the log's
@@ -530,7 +530,7 @@ impl LogDir {
 
     /// Notes whether the log `name` could be opened. A stop is not marked as clean while there are logs that could not.
     pub(crate) fn note_opened(&self, name: &str, opened: bool) {
-        let mut unopened = lock(&self.unopened);
+        let mut unopened = self.unopened.lock();
         if opened {
             unopened.remove(name);
         } else {
@@ -679,10 +679,6 @@ impl LogDir {
     pub fn has(&self, name: &str) -> io::Result<bool> {
         self.disk.exists(&self.path.join(name))
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock()
 }
 
 #[cfg(test)]

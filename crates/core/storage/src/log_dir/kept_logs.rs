@@ -16,10 +16,10 @@ use deletion::{DirKind, Reason, delete_file};
 use parking_lot::MutexGuard;
 use record::{PartitionIndex, Timestamp, Uuid};
 
+use super::LogDir;
 use super::kept_topic_file::{self, KeptLog, KeptTopic};
 use super::kept_topic_table::{KeptLogsState, UNWANTED};
 use super::leftover_names::LeftoverPartitionDirKind;
-use super::{LogDir, lock};
 use crate::files::{self, Durable};
 
 /// The largest number of topics whose files are synced one by one; for more, the whole filesystem is synced.
@@ -78,7 +78,7 @@ impl LogDir {
         }
         self.check().map_err(io::Error::other)?;
         let syncs_each = topics.len() <= FEW || !self.disk.sync_filesystem_reports_errors();
-        let (mut state, mut stored) = (lock(&self.kept.state), Vec::new());
+        let (mut state, mut stored) = (self.kept.state.lock(), Vec::new());
         for mut topic in topics {
             // A crash may have come between an earlier note and the rename, when the checkpoints had lost the log.
             if let Some(mut earlier) = KeptTopic::read(&self.disk, &self.path, topic.id)? {
@@ -102,7 +102,7 @@ impl LogDir {
     /// Takes over the kept `topics` of an earlier process for which `is_wanted` is `true`, and returns the names of
     /// their directories. The logs of the other topics are no longer kept, and the caller removes them.
     pub fn resume_keeping(&self, topics: &[Uuid], is_wanted: impl Fn(Uuid) -> bool) -> io::Result<HashSet<String>> {
-        let (mut state, mut names, mut unwanted) = (lock(&self.kept.state), HashSet::new(), Vec::new());
+        let (mut state, mut names, mut unwanted) = (self.kept.state.lock(), HashSet::new(), Vec::new());
         for id in topics {
             match KeptTopic::read(&self.disk, &self.path, *id)?.filter(|_| is_wanted(*id)) {
                 Some(topic) => {
@@ -135,14 +135,14 @@ impl LogDir {
     /// Marks the kept topics for which `is_wanted` is `false` as expired. The next [`LogDir::give_up_kept`] returns
     /// their logs. Does no I/O.
     pub fn keep_only(&self, is_wanted: impl Fn(Uuid) -> bool) {
-        let mut state = lock(&self.kept.state);
+        let mut state = self.kept.state.lock();
         state.topics.iter_mut().filter(|(id, _)| !is_wanted(**id)).for_each(|(_, topic)| topic.until = UNWANTED);
     }
 
     /// Stops keeping the topics that [`LogDir::keep_only`] has marked, durably. Returns the directories of their logs,
     /// which the caller removes. Does no I/O without such topics.
     pub fn give_up_unwanted(&self) -> io::Result<Vec<PathBuf>> {
-        let mut state = lock(&self.kept.state);
+        let mut state = self.kept.state.lock();
         let unwanted = state.removable().filter(|(_, topic)| topic.until == UNWANTED && !self.failed());
         let unwanted: Vec<Uuid> = unwanted.map(|(id, _)| id).collect();
         self.give_up(&mut state, &unwanted, GiveUpReason::TimeIsOver)
@@ -151,7 +151,7 @@ impl LogDir {
     /// Stops keeping the topics that have expired at `now`, and the oldest topics while the disk is low on space.
     /// Returns the directories of their logs, which the caller removes with [`LogDir::delete_dir`].
     pub fn give_up_kept(&self, now: Timestamp) -> io::Result<Vec<PathBuf>> {
-        let mut state = lock(&self.kept.state);
+        let mut state = self.kept.state.lock();
         state.given_up.retain(|log| self.next_file_in(log).is_some());
         if state.topics.is_empty() || self.failed() {
             return Ok(Vec::new());
@@ -168,7 +168,7 @@ impl LogDir {
     /// Returns the partitions of the deleted `topics` whose logs are kept, each with the id of its topic. Leaves out
     /// topics that the next [`LogDir::give_up_kept`] gives up because the disk is low on space.
     pub fn kept_partitions(&self, topics: &[Uuid]) -> io::Result<Vec<(Uuid, PartitionIndex)>> {
-        let state = lock(&self.kept.state);
+        let state = self.kept.state.lock();
         // The room that earlier removals free is known only when they are done.
         let is_removing = state.given_up.iter().any(|log| self.next_file_in(log).is_some());
         let shortage = if is_removing { 0 } else { self.space.shortage(&self.disk, &self.path)? };
@@ -186,7 +186,7 @@ impl LogDir {
     /// Takes one step to free room at once: removes a file of a log that is no longer kept, or stops keeping the oldest
     /// topic. Returns `false` if nothing is left, or after an error.
     pub(super) fn remove_some_kept(&self) -> bool {
-        let mut state = lock(&self.kept.state);
+        let mut state = self.kept.state.lock();
         let Some(log) = state.given_up.last().cloned() else {
             let oldest = state.oldest(1);
             return !oldest.is_empty()
@@ -199,7 +199,7 @@ impl LogDir {
         if !self.next_file_in(&log).is_some_and(delete) {
             // After an error the next start tries again.
             let _ = self.delete_dir(&log, &Reason::TopicDeleted);
-            lock(&self.kept.state).given_up.retain(|path| *path != log);
+            self.kept.state.lock().given_up.retain(|path| *path != log);
         }
         true
     }
@@ -241,7 +241,7 @@ impl LogDir {
         index: PartitionIndex,
     ) -> io::Result<Option<(KeptLog, KeptTopicPin)>> {
         let pin = {
-            let mut state = lock(&self.kept.state);
+            let mut state = self.kept.state.lock();
             if !state.is_wanted(topic) {
                 return Ok(None);
             }
@@ -254,13 +254,13 @@ impl LogDir {
 
     /// Takes the lock that lets only one thread at a time open a kept log.
     pub(crate) fn lock_kept_opening(&self) -> MutexGuard<'_, ()> {
-        lock(&self.kept.opening)
+        self.kept.opening.lock()
     }
 }
 
 impl Drop for KeptTopicPin {
     fn drop(&mut self) {
-        let mut state = lock(&self.dir.kept.state);
+        let mut state = self.dir.kept.state.lock();
         if let Some(at) = state.pinned.iter().position(|topic| *topic == self.topic) {
             state.pinned.swap_remove(at);
         }

@@ -10,7 +10,7 @@ use deletion::{DirKind, Reason, delete_dir, delete_file, is_log_name};
 use host::{Disk, OpenMode};
 use record::Offset;
 
-use super::{LogDir, lock};
+use super::LogDir;
 use crate::files::{self, checkpoint};
 use crate::segment::removed_batches::{QUARANTINE, TruncatedBatchesDir};
 
@@ -75,25 +75,25 @@ impl LossKind {
 impl LogDir {
     /// Returns the notes about lost records that this process has read or written. Does no I/O.
     pub fn loss_notes(&self) -> Vec<LossNote> {
-        lock(&self.losses).iter().cloned().collect()
+        self.losses.lock().iter().cloned().collect()
     }
 
     /// Returns whether any note is about the log `name`. Does no I/O.
     pub fn has_loss_note(&self, name: &str) -> bool {
         let first = LossNote { log: name.to_owned(), kind: LossKind::Truncated, end: Offset(0) };
-        lock(&self.losses).range(first..).next().is_some_and(|note| note.log == name)
+        self.losses.lock().range(first..).next().is_some_and(|note| note.log == name)
     }
 
     /// Returns whether the log `name` was lost, and an empty one has continued at `start`. Does no I/O.
     pub fn has_replaced_log(&self, name: &str, start: Offset) -> bool {
         let note = |kind| LossNote { log: name.to_owned(), kind, end: start };
-        [LossKind::Replaced, LossKind::Accepted].into_iter().any(|kind| lock(&self.losses).contains(&note(kind)))
+        [LossKind::Replaced, LossKind::Accepted].into_iter().any(|kind| self.losses.lock().contains(&note(kind)))
     }
 
     /// Returns the offset in the note that the log `name` is missing; `None` without such a note. Does no I/O.
     pub fn noted_missing(&self, name: &str) -> Option<Offset> {
         let note = |end| LossNote { log: name.to_owned(), kind: LossKind::Missing, end };
-        lock(&self.losses).range(note(Offset(0))..=note(Offset(i64::MAX))).next_back().map(|note| note.end)
+        self.losses.lock().range(note(Offset(0))..=note(Offset(i64::MAX))).next_back().map(|note| note.end)
     }
 
     /// Returns the path of the file of `note`.
@@ -106,7 +106,7 @@ impl LogDir {
         let quarantine = self.path.join(QUARANTINE);
         for log in entries(&self.disk, &quarantine)?.into_iter().filter(|entry| entry.is_dir) {
             let notes = notes_of(&self.disk, &quarantine, &log.name)?;
-            lock(&self.losses).extend(notes);
+            self.losses.lock().extend(notes);
         }
         Ok(())
     }
@@ -122,7 +122,7 @@ impl LogDir {
         for log in &logs {
             delete_dir(&self.disk, DirKind::SetAside, &quarantine.join(&log.name), &Reason::TopicDeleted)?;
         }
-        lock(&self.losses).retain(|note| !is_of_erased(&note.log));
+        self.losses.lock().retain(|note| !is_of_erased(&note.log));
         if logs.is_empty() { Ok(()) } else { self.disk.sync_dir(&quarantine) }
     }
 
@@ -130,7 +130,7 @@ impl LogDir {
     pub fn check_loss_notes(&self) {
         for note in self.loss_notes().into_iter().filter(|note| note.kind.awaits_operator()) {
             if notes_of(&self.disk, &self.path.join(QUARANTINE), &note.log).is_ok_and(|left| !left.contains(&note)) {
-                lock(&self.losses).remove(&note);
+                self.losses.lock().remove(&note);
             }
         }
     }
@@ -146,7 +146,7 @@ impl LogDir {
         self.disk.sync_dir(&quarantine.dir)?;
         let result = lose();
         // Only now, because `check_loss_notes` would drop the note of a truncation whose files aren't there yet.
-        lock(&self.losses).insert(note);
+        self.losses.lock().insert(note);
         result
     }
 
@@ -160,7 +160,7 @@ impl LogDir {
         };
         let note = |kind, end| LossNote { log: name.to_owned(), kind, end };
         let all = note(LossKind::Missing, Offset(0))..=note(LossKind::Accepted, Offset(i64::MAX));
-        let disproved: Vec<LossNote> = lock(&self.losses).range(all).filter(|one| is_disproved(one)).cloned().collect();
+        let disproved: Vec<LossNote> = self.losses.lock().range(all).filter(|one| is_disproved(one)).cloned().collect();
         disproved.iter().try_for_each(|note| self.withdraw_loss(note))
     }
 
@@ -171,7 +171,7 @@ impl LogDir {
             delete_file(&self.disk, DirKind::SetAside, &path, &Reason::Outdated)?;
             self.disk.sync_dir(&self.path.join(QUARANTINE).join(&note.log))?;
         }
-        lock(&self.losses).remove(note);
+        self.losses.lock().remove(note);
         Ok(())
     }
 
@@ -186,7 +186,7 @@ impl LogDir {
         let note = LossNote { log: name.to_owned(), kind: LossKind::Shortened, end };
         if let Err(error) = self.note_loss(note.clone(), || io::Result::Ok(())) {
             tracing::warn!(log = name, %error, "a note about lost records could not be written");
-            lock(&self.losses).insert(note);
+            self.losses.lock().insert(note);
         }
     }
 
@@ -203,7 +203,7 @@ impl LogDir {
 
     fn lost_ends(&self, name: &str) -> Vec<LossNote> {
         let note = |end| LossNote { log: name.to_owned(), kind: LossKind::Shortened, end };
-        lock(&self.losses).range(note(Offset(0))..=note(Offset(i64::MAX))).cloned().collect()
+        self.losses.lock().range(note(Offset(0))..=note(Offset(i64::MAX))).cloned().collect()
     }
 }
 

@@ -11,7 +11,7 @@ use deletion::{DirKind, Reason, delete_file};
 use host::OpenMode;
 use record::{Offset, Uuid};
 
-use super::{LogDir, lock};
+use super::LogDir;
 use crate::files;
 
 const NEW_LOGS: &str = ".ottla-new-logs";
@@ -57,7 +57,7 @@ impl LogDir {
         if lines.is_empty() {
             return Ok(());
         }
-        let mut appends = lock(&self.new_log_appends);
+        let mut appends = self.new_log_appends.lock();
         *appends += 1;
         let file = self.disk.open(&self.path.join(NEW_LOGS), OpenMode::Create);
         self.watch(file.and_then(|file| file.write_all_at(lines.as_bytes(), file.len()?)))
@@ -65,9 +65,9 @@ impl LogDir {
 
     /// Calls `store`, which writes the checkpoints, and then forgets the new logs that these name.
     pub(super) fn replacing_new_logs(&self, store: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
-        let before = *lock(&self.new_log_appends);
+        let before = *self.new_log_appends.lock();
         store()?;
-        let mut appends = lock(&self.new_log_appends);
+        let mut appends = self.new_log_appends.lock();
         // A log that was created meanwhile may be missing from the checkpoints.
         if before > 0 && before == *appends {
             *appends = 0;

@@ -13,7 +13,7 @@ use std::path::Path;
 
 use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use record::Offset;
 
 use crate::files::checkpoint::{with_checksum, without_checksum};
@@ -65,19 +65,19 @@ impl OffsetCheckpointFile {
     }
 
     pub(super) fn find(&self, disk: &Disk, dir: &Path, log: &str) -> io::Result<Option<Offset>> {
-        let mut state = lock(&self.offsets);
+        let mut state = self.offsets.lock();
         Ok(self.loaded(disk, dir, &mut state)?.get(log).copied())
     }
 
     /// Returns whether there was a valid checkpoint file when this process read it first.
     pub(super) fn was_found(&self, disk: &Disk, dir: &Path) -> io::Result<bool> {
-        let mut state = lock(&self.offsets);
+        let mut state = self.offsets.lock();
         self.loaded(disk, dir, &mut state)?;
         Ok(state.was_found)
     }
 
     pub(super) fn note(&self, disk: &Disk, dir: &Path, log: &str, offset: Offset) -> io::Result<()> {
-        let mut state = lock(&self.offsets);
+        let mut state = self.offsets.lock();
         let offsets = self.loaded(disk, dir, &mut state)?;
         // Most calls repeat the offset. Then the name isn't allocated again.
         match offsets.get_mut(log) {
@@ -92,7 +92,7 @@ impl OffsetCheckpointFile {
     /// Stores `offset` for the log `log` in memory, unless a higher offset is stored. [`OffsetCheckpointFile::store`]
     /// writes it to the checkpoint file.
     pub(super) fn raise(&self, disk: &Disk, dir: &Path, log: &str, offset: Offset) -> io::Result<()> {
-        let mut state = lock(&self.offsets);
+        let mut state = self.offsets.lock();
         let offsets = self.loaded(disk, dir, &mut state)?;
         if offsets.get(log).is_some_and(|noted| *noted >= offset) {
             return Ok(());
@@ -104,7 +104,7 @@ impl OffsetCheckpointFile {
 
     /// Lowers the offset of the log `log` to `offset` in memory. Returns whether it was higher.
     pub(super) fn lower(&self, disk: &Disk, dir: &Path, log: &str, offset: Offset) -> io::Result<bool> {
-        let mut state = lock(&self.offsets);
+        let mut state = self.offsets.lock();
         let higher = self.loaded(disk, dir, &mut state)?.get_mut(log).filter(|noted| **noted > offset);
         let Some(noted) = higher else { return Ok(false) };
         *noted = offset;
@@ -119,7 +119,7 @@ impl OffsetCheckpointFile {
         dir: &Path,
         logs: impl IntoIterator<Item = &'a str>,
     ) -> io::Result<()> {
-        let mut state = lock(&self.offsets);
+        let mut state = self.offsets.lock();
         let offsets = self.loaded(disk, dir, &mut state)?;
         let before = offsets.len();
         for log in logs {
@@ -138,8 +138,8 @@ impl OffsetCheckpointFile {
 
     /// Replaces the checkpoint file, durably, if the offsets have changed.
     pub(super) fn store(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
-        let _storing = lock(&self.storing);
-        let mut state = lock(&self.offsets);
+        let _storing = self.storing.lock();
+        let mut state = self.offsets.lock();
         let Some(offsets) = state.offsets.as_ref().filter(|_| state.changed) else { return Ok(()) };
         let text = encode(offsets);
         // Cleared before the write, so that a change during the write sets it again.
@@ -148,14 +148,14 @@ impl OffsetCheckpointFile {
         drop(state);
         let stored = self.replace(disk, dir, &text);
         if stored.is_err() {
-            lock(&self.offsets).changed = true;
+            self.offsets.lock().changed = true;
         }
         stored
     }
 
     /// Replaces the checkpoint file if the offsets have changed, or if there was no valid file.
     pub(super) fn ensure(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
-        let mut state = lock(&self.offsets);
+        let mut state = self.offsets.lock();
         self.loaded(disk, dir, &mut state)?;
         state.changed |= !state.was_found;
         drop(state);
@@ -193,10 +193,6 @@ impl OffsetCheckpointFile {
         }
         Ok(state.offsets.get_or_insert_default())
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock()
 }
 
 fn encode(offsets: &BTreeMap<String, Offset>) -> Vec<u8> {

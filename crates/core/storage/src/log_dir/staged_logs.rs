@@ -18,9 +18,9 @@ use std::time::Duration;
 use host::Disk;
 use record::{Offset, PartitionIndex, Uuid};
 
+use super::LogDir;
 use super::leftover_dirs::LeftoverPartitionDir;
 use super::leftover_names::LeftoverPartitionDirKind;
-use super::{LogDir, lock};
 use crate::files::{self, checkpoint};
 
 const HOLDER_TOPIC: &str = "ottla-staged";
@@ -90,7 +90,7 @@ impl LogDir {
         let text = checkpoint::with_checksum(&checkpoint::encode([line].iter()));
         self.watch(self.disk.write_atomic(&log.holder.join(NOTE), &text))?;
         self.watch_sync(self.disk.sync_dir(&self.path))?;
-        lock(&self.staged).push(log);
+        self.staged.lock().push(log);
         Ok(())
     }
 
@@ -100,14 +100,14 @@ impl LogDir {
             return Ok(false);
         }
         let Some(log) = StagedLog::read(&self.disk, self.path.join(&leftover.name), now)? else { return Ok(false) };
-        lock(&self.staged).push(log);
+        self.staged.lock().push(log);
         Ok(true)
     }
 
     /// Removes the staged logs for which `is_taken` is `true` from the list of waiting logs, and returns them. The
     /// caller renames them with [`LogDir::place_staged`], or deletes them. Does no I/O.
     pub fn take_staged(&self, is_taken: impl Fn(&StagedLog) -> bool) -> Vec<StagedLog> {
-        lock(&self.staged).extract_if(.., |log| is_taken(log)).collect()
+        self.staged.lock().extract_if(.., |log| is_taken(log)).collect()
     }
 
     /// Renames staged logs to `<topic>-<partition>`, durably. The logs can then be opened like any other log. No
@@ -118,7 +118,7 @@ impl LogDir {
     pub fn place_staged(&self, logs: Vec<(StagedLog, String)>) -> io::Result<()> {
         self.rename_staged(&logs).inspect_err(|_| {
             let is_waiting = |log: &StagedLog| self.disk.exists(&log.path()).unwrap_or(true);
-            lock(&self.staged).extend(logs.into_iter().map(|(log, _)| log).filter(is_waiting));
+            self.staged.lock().extend(logs.into_iter().map(|(log, _)| log).filter(is_waiting));
         })
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::BrokerId;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::session::{Session, SessionKey};
@@ -48,7 +48,7 @@ impl Sessions {
             let store = Arc::clone(&own);
             peers.serve(Box::new(move |message| {
                 let (id, step): (&str, Step) = serde_json::from_slice(message).ok()?;
-                lock(&store).take(id, step, Instant::now())
+                store.lock().take(id, step, Instant::now())
             }));
         }
         Sessions { own, peers }
@@ -58,7 +58,7 @@ impl Sessions {
     pub fn begin(&self, user: Option<String>, session: &Session) -> SessionKey {
         let key = SessionKey::random(self.peers.as_ref().map_or(BrokerId(0), |peers| peers.own_id()));
         let sealed = key.seal(session);
-        lock(&self.own).begin(key.id(), user, sealed, Instant::now());
+        self.own.lock().begin(key.id(), user, sealed, Instant::now());
         key
     }
 
@@ -66,7 +66,7 @@ impl Sessions {
     pub async fn take(&self, key: &SessionKey, step: Step) -> Result<Option<Vec<u8>>, Problem> {
         let (id, home) = (key.id(), key.home);
         let Some(peers) = self.peers.as_ref().filter(|peers| peers.own_id() != home) else {
-            return Ok(lock(&self.own).take(id.reveal(), step, Instant::now()));
+            return Ok(self.own.lock().take(id.reveal(), step, Instant::now()));
         };
         let message = serde_json::to_vec(&(id.reveal(), step)).expect("a step is JSON");
         let answer = timeout(TIMEOUT, peers.ask(home, &message)).await.ok().flatten();
@@ -75,10 +75,6 @@ impl Sessions {
 
     /// Drops the sessions of this node that have ended.
     pub fn sweep(&self, now: Instant) {
-        lock(&self.own).sweep(now);
+        self.own.lock().sweep(now);
     }
-}
-
-fn lock(store: &Mutex<SessionStore>) -> MutexGuard<'_, SessionStore> {
-    store.lock()
 }
