@@ -5,7 +5,8 @@ mod single_sign_on;
 
 use std::net::Ipv4Addr;
 
-use harness::unused_address;
+use harness::{signal, unused_address};
+use rustix::process::Signal;
 
 use crate::browser::Browser;
 use crate::site::{ACLS, ADMIN, Http, Site, password_of};
@@ -95,11 +96,11 @@ fn log_in_and_out(site: &Site, is_frozen: bool) {
     assert_eq!(statuses(), [200; 3]);
     let page = at(1).send("GET", "/kafka/ui/topics", &[HOST, cookie], b"").text;
     let token = page.split(r#"name="token" value=""#).nth(1).unwrap().split('"').next().unwrap();
-    let signal = |name| site.shell(&format!("kill -{name} {}", site.nodes[0].pid()));
-    is_frozen.then(|| signal("STOP"));
+    is_frozen.then(|| signal(&site.nodes[0], Signal::STOP));
     let logout = at(2).send("POST", "/ui/logout", &[HOST, FORM, cookie], format!("token={token}").as_bytes());
-    signal("CONT");
-    assert!(logout.status == 303 && (is_frozen || statuses() == [401; 3]));
+    signal(&site.nodes[0], Signal::CONT);
+    assert_eq!(logout.status, 303, "{}", logout.text);
+    assert!(is_frozen || statuses() == [401; 3]);
     assert_eventually!(statuses() == [401; 3], "the session has outlasted its logout");
 }
 

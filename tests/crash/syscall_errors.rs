@@ -71,7 +71,11 @@ fn campaign(name: &str, options: &[&str], calls: SystemCalls, in_full: usize) {
     assert_eq!(topic.create(&mut FallibleConnection::to(&node.address()).unwrap(), SMALL_SEGMENTS).unwrap(), 0);
     let load = Load::start(&node, &ledger_dir, &topic, LoadShape::FEW, 1, seed);
     let (mut not_started, mut injected) = (0, 0);
-    for _ in 0..cycles(in_full) {
+    for round in 0..cycles(in_full).max(in_full) {
+        // A case may name a call that the broker doesn't reach, so a slice goes on until one has struck.
+        if round >= cycles(in_full) && injected > 0 {
+            break;
+        }
         node.kill(Kind::Kill);
         let (case, trace) = (InjectedError::choose(calls, &mut random), home.path().join("trace"));
         let started = node.try_start(&case.wrapper(&trace)).is_ok();

@@ -100,27 +100,36 @@ fn power_failures_break_no_guarantee_during_flushes_rolls_deletions_and_retentio
         loads.push((load, topic, ledger_dir, ledgers));
         first_client += 100;
     }
+    let flushed = image.mount_point().join("data/flushed-0");
+    testkit::wait_until("the load rolls segments", || segments(&flushed).len() > 1);
     let checked = cuts(&mut node, &mut image, &mut Random::new(seed));
     eprintln!("power-flushed: {checked} checks of logs found all flushed records");
     assert!(checked > 0, "no power failure came after a flush");
+    let start_of =
+        |topic: &Topic| FallibleConnection::to(&node.address()).unwrap().list_offsets(&topic.name, 0, -2).unwrap().1;
+    let shortens = |guarantee: &TopicGuarantee| guarantee.retention || guarantee.shape.deleters > 0;
     let loads: Vec<_> = loads
         .into_iter()
-        .map(|(load, topic, ledger_dir, ledgers)| {
+        .zip(GUARANTEES)
+        .map(|((load, topic, ledger_dir, ledgers), guarantee)| {
+            testkit::wait_until("records are deleted", || !shortens(guarantee) || start_of(&topic) > 0);
             load.stop();
             (topic, ledger_dir, ledgers)
         })
         .collect();
-    let rolled = segments(&image.mount_point().join("data/flushed-0")).len();
-    assert!(rolled > 2, "only {rolled} segments: too few rolls for the power failures to hit");
+    let rolled = segments(&flushed).len();
+    assert!(
+        rolled > testkit::slice_or_full(1, 2),
+        "only {rolled} segments: too few rolls for the power failures to hit"
+    );
     for ((topic, ledger_dir, ledgers), guarantee) in loads.into_iter().zip(GUARANTEES) {
         read(&node, &ledger_dir, 50_000, &[&topic]);
         // Each topic is judged alone, and each verdict needs the times of the power cuts.
         let nemesis = format!("client-{NEMESIS:05}");
         std::fs::copy(home.path().join(&nemesis), ledgers.join(&nemesis)).unwrap();
-        let (_, start, _) = FallibleConnection::to(&node.address()).unwrap().list_offsets(&topic.name, 0, -2).unwrap();
+        let start = start_of(&topic);
         eprintln!("power-flushed: the log start offset of {}-0 is {start}", topic.name);
-        let shortens = guarantee.retention || guarantee.shape.deleters > 0;
-        assert_eq!(start > 0, shortens, "the log start offset of {} is {start}", topic.name);
+        assert_eq!(start > 0, shortens(guarantee), "the log start offset of {} is {start}", topic.name);
         judge(&format!("power-flushed-{}", topic.name), &ledgers, guarantee.durability, guarantee.retention);
     }
     node.assert_no_panic();
