@@ -41,8 +41,8 @@ use faults::Fault;
 use life::Life;
 use site::{MACHINES, Site};
 
-/// The seed of a run without `OTTLA_LIFE_SECONDS`. It begins with a pause, a fourth node, late metadata, a cut and a
-/// full disk.
+/// The seed of a run without `OTTLA_LIFE_SECONDS`. A full campaign with this seed begins with a pause, a fourth node,
+/// late metadata, a cut and a full disk. A slice may end earlier.
 const SEED: u64 = 3;
 
 /// One step of the thread that has the machines. Only one node is harmed at a time, so all promises hold.

@@ -190,8 +190,8 @@ impl Image {
         self.controllers.get(&node).is_some_and(|controller| features::is_ottla(&controller.features))
     }
 
-    /// Returns whether `node` is a node of Ottla. The registration of its controller decides, and without one that of
-    /// its broker.
+    /// Returns whether `node` is a node of Ottla. The node's registration as a controller decides. Without one, its
+    /// registration as a broker decides.
     pub fn is_ottla(&self, node: BrokerId) -> bool {
         match self.controllers.contains_key(&node) {
             true => self.has_ottla_controller(node),

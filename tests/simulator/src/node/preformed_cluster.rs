@@ -1,7 +1,7 @@
 //! A cluster that was bootstrapped before the simulation: three voters, two nodes that only observe them, and nothing
 //! decided yet.
 //!
-//! Its brokers announce nothing beyond Kafka's protocol, as those of Apache Kafka.
+//! The brokers of this cluster announce no feature of Ottla, so controllers treat them like those of Apache Kafka.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
