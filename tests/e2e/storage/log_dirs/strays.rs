@@ -176,7 +176,8 @@ fn a_commit_waits_for_a_stray_and_no_schema_gets_an_id_of_one() {
     let (code, said) = register(&broker);
     assert!(code != Some(0) && said.contains("has lost the topic `_schemas`"), "{said}");
     restart_with_metadata(&mut broker, "unused", "newer");
-    assert_eventually!(Connection::open(&broker).last_stable_offset("late", 0) == 2, "the transaction hangs");
+    // The coordinator may get a new epoch after the marker, and then writes another one.
+    assert_eventually!(Connection::open(&broker).last_stable_offset("late", 0) >= 2, "the transaction hangs");
 }
 
 #[test]
