@@ -75,7 +75,7 @@ fn kafkas_tools_print_the_same_for_kafka_and_ottla() {
     comparison.finish();
 }
 
-#[test(needs_tools)]
+#[test(slow, needs_tools)]
 fn kafkas_tools_print_the_same_for_three_nodes_of_each() {
     let (kafka, ottla) =
         (Kafka::start_three(), ThreeNodes::new().start_ottla(repository_path(SETTINGS).to_str().unwrap()));

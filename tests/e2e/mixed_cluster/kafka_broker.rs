@@ -28,7 +28,7 @@ fn until_kafka_serves(node: &Broker) -> Value {
 
 /// The broker finds the active controller through a standby. It shares partitions and groups with the nodes of Ottla,
 /// and forwards what only a controller decides. Then the nodes take turns.
-#[test(needs_tools)]
+#[test(slow, needs_tools)]
 fn a_broker_of_apache_kafka_joins_and_shares_the_work() {
     let mut nodes = Nodes::start_with(3, &["--set", LONG_SESSION]);
     let cluster = shown(nodes.node(1), &["cluster"])["cluster"].as_str().unwrap().to_owned();

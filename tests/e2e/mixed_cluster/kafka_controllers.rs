@@ -52,7 +52,7 @@ pub fn join(options: &[String]) -> Broker {
 
 /// Two brokers share partitions and groups with Apache Kafka's broker, and forward what only a controller decides. Then
 /// the nodes take turns.
-#[test(needs_tools)]
+#[test(slow, needs_tools)]
 fn our_brokers_join_apache_kafkas_controllers_and_share_the_work() {
     let controller = unused_address();
     let quorum = format!("controller.quorum.bootstrap.servers={controller}");

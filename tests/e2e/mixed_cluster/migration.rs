@@ -184,7 +184,7 @@ fn logs(data: &Path, topic: &str) -> Vec<Vec<u8>> {
 }
 
 /// `OTTLA_RECORDS` sets the number of records that the cluster has before.
-#[test(needs_tools)]
+#[test(slow, needs_tools)]
 fn apache_kafkas_brokers_and_controllers_are_replaced_one_by_one() {
     let records = std::env::var("OTTLA_RECORDS").map_or(20_000, |count| count.parse().unwrap());
     let mut cluster = Cluster::start(KafkaRelease::chosen(), KAFKAS.len() as i64, NEW_NODE.into());
