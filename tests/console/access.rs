@@ -85,8 +85,7 @@ fn tour_of_a_denial(site: &Site, browser: &mut Browser, user: &str, topic: &str)
     browser.click("Check");
     browser.sees("no ACL allows it");
     browser.open(&refusals);
-    browser.click("Allow");
-    browser.fill("Operation", "read");
+    browser.click("Allow reading");
     browser.fill("Consumer group", "billing");
     browser.apply("Add ACL");
     assert_eventually!(acls() == 2, "the ACLs are missing");
@@ -216,7 +215,7 @@ fn repeated_denials_are_one_refusal_with_the_acl_that_decides() {
 
     let answer = &http.json("/access-check?user=ANONYMOUS&operation=write&resource=orders")["answer"];
     assert_eq!((&answer["allowed"], &answer["reason"]), (&json!(false), &refusal["reason"]));
-    let link = "add-acl?user=ANONYMOUS&amp;operation=write&amp;resource_type=topic&amp;resource=orders";
+    let link = "add-acl?user=ANONYMOUS&amp;resource_type=topic&amp;resource=orders&amp;operation=write";
     assert!(page(&http, "/ui/refusals").contains(link));
     let form = page(&http, &format!("/ui/actions/{}", link.replace("&amp;", "&")));
     assert!(form.contains("An ACL that denies still wins"), "{form}");

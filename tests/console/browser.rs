@@ -110,6 +110,12 @@ impl Browser {
         serde_json::from_value(self.run(json!({"op": "count", "selector": selector}))).unwrap()
     }
 
+    /// Returns the text of each element that matches a CSS selector, with single spaces.
+    #[track_caller]
+    pub fn texts(&mut self, selector: &str) -> Vec<String> {
+        serde_json::from_value(self.run(json!({"op": "texts", "selector": selector}))).unwrap()
+    }
+
     /// Presses a key, such as `Tab`, `Enter` or `/`.
     #[track_caller]
     pub fn press(&mut self, key: &str) {

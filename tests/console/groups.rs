@@ -29,7 +29,7 @@ fn tour_of_groups(site: &Site, browser: &mut Browser) {
     browser.fill("Search", "invoices");
     browser.click("Filter");
     browser.click(group);
-    browser.sees("The group is 105 records behind and has no members.");
+    browser.sees("The group is up to 105 records behind and has no members.");
     assert_eq!(browser.count("main b"), 0, "the id is text");
 
     browser.click("Reset");

@@ -15,6 +15,7 @@
 extern crate testkit;
 
 mod access;
+mod answers;
 mod browser;
 mod closed;
 mod groups;

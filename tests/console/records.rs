@@ -112,8 +112,9 @@ fn pages_and_searches_find_what_the_command_finds() {
     assert_eq!(read_all(&http, &topic, "limit=25&order=oldest"), (all.clone(), 3));
     let time = format!("from=@{}", first_time + 40_000);
     assert_eq!(read_all(&http, &topic, &time).0, all[40..]);
-    assert_eq!(read_all(&http, &topic, &format!("{time}&order=newest")).0, reversed(&all[..=40]));
-    assert_eq!(read_all(&http, &topic, "from=1&order=newest").0, reversed(&all[..6]));
+    assert_eq!(read_all(&http, &topic, &format!("{time}&order=newest")).0, reversed(&all[40..]));
+    assert_eq!(read_all(&http, &topic, "from=1&order=newest").0, reversed(&all[3..]));
+    assert_eq!(read_all(&http, &topic, "until=1").0, reversed(&all[..6]));
     assert_eq!(read_all(&http, &topic, "from=-2").0, all[54..]);
     let searches: [(&str, &[&str], usize); 5] = [
         ("key=order-7", &["--key", "order-7"], 3),

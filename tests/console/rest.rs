@@ -190,7 +190,7 @@ fn a_refusal_names_what_is_missing() {
     allow("read", "t");
     expect(site.http_as("shop"), "t", "may write to no topic");
     let refusals = site.http().get("/ui/refusals").text;
-    assert!(refusals.contains("add-acl?user=shop&amp;operation=write&amp;resource_type=topic"), "{refusals}");
+    assert!(refusals.contains("add-acl?user=shop&amp;resource_type=topic&amp;operation=write"), "{refusals}");
     allow("write", "new");
     expect(site.http_as("shop"), "new", "Create too");
     expect(site.http(), "a%20b", "up to 249");

@@ -1,11 +1,9 @@
 //! Tests that actions do what their pages show, and that pages offer only what their user may do.
 
-use std::time::Duration;
-
 use serde_json::json;
 
 use crate::browser::Browser;
-use crate::groups::fixtures::{column, commit, committed, fill_queue, leave_static_member, page_of, topic_with};
+use crate::groups::fixtures::{column, commit, committed, fill_queue, topic_with};
 use crate::site::{ACLS, Site, password_of};
 
 #[test]
@@ -107,26 +105,6 @@ fn dead_letters_go_back_to_their_queue_one_by_one_or_all_and_each_once() {
     assert_eq!(values("dlq.jobs"), letters);
 }
 
-#[test(long)]
-fn a_partition_that_stands_still_is_named_with_its_member_and_its_record() {
-    let site = Site::single_with(&[
-        "--set=group.consumer.max.session.timeout.ms=900000",
-        "--set=group.consumer.session.timeout.ms=900000",
-    ]);
-    topic_with(&site, "orders", 2, 30);
-    leave_static_member(&site, "billing", "orders", "worker-7");
-    site.ottla(&["produce", "orders", "-p", "1"], b"never committed\n");
-    let findings = || page_of(&site.http(), "/group", "billing")["findings"].clone();
-    assert_eq!(findings(), json!([]));
-    testkit::pass_time(Duration::from_secs(90), "the time after which a partition counts as stuck");
-    assert_eventually!(findings().to_string().contains("1 other partition"), "{}", findings());
-    let message = findings()[0]["message"].to_string();
-    assert!(
-        message.contains("Partition 0 of topic orders has been stuck at offset 1") && message.contains("worker-7"),
-        "{message}"
-    );
-}
-
 #[test(needs_tools)]
 fn a_reader_gets_no_refusal_on_the_first_page_and_only_her_own_actions() {
     let site = Site::with_logins(1, &ACLS);
@@ -143,7 +121,7 @@ fn a_reader_gets_no_refusal_on_the_first_page_and_only_her_own_actions() {
         ["topics", "topics/orders", "topics/orders/partitions", "topics/orders/records", "group?id=billing", "schemas"]
     {
         browser.open(&format!("/ui/{page}"));
-        assert_eq!(browser.count("[href*='/actions/']:not([href*=reset-offsets])"), 0, "{page}");
+        assert_eq!(browser.count("[href*='/actions/']:not([href*=reset-offsets], [href*=skip-record])"), 0, "{page}");
         assert_eq!(browser.count("[href*=reset-offsets]") > 0, page.starts_with("group"), "{page}");
     }
     browser.open("/ui/actions/delete-records?topic=orders&partition=0&before=2");

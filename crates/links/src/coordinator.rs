@@ -13,13 +13,13 @@ mod topics;
 use std::rc::Rc;
 use std::time::Duration;
 
+use metadata::events::{Event, kind};
 use tokio::time::{Instant, sleep, sleep_until};
 use wire::messages::commit_link::LinkState;
 use wire::messages::describe_links::LinkReport;
 
 use crate::decide::selection::Selection;
 use crate::error::LinkError;
-use crate::progress::lock;
 use crate::source::Source;
 use checkpoints::Checkpoints;
 use share_configs::ShareConfigs;
@@ -51,7 +51,7 @@ pub async fn run(source: Rc<Source>) {
         LinkState::Promoted | LinkState::FailedOver => loop {
             let unknown = |error: LinkError| LinkReport { problem: Some(error.text()), ..Default::default() };
             let report = ending::uncopied_records(&source).await.unwrap_or_else(unknown);
-            *lock(&source.cx.progress.of(source.link.id).report) = report;
+            *source.cx.progress.of(source.link.id).report.lock() = report;
             sleep(interval).await;
         },
     }
@@ -96,15 +96,20 @@ async fn follow(source: &Source, selection: &Selection, interval: Duration) {
     }
 }
 
-/// Puts the result of a step into the report, and logs when the link begins or ceases to fail.
+/// Puts the result of a step into the report. Logs it and keeps an event when the link begins or ceases to fail.
 fn note(source: &Source, result: Result<(), LinkError>) {
     let (problem, link) = (result.err().map(|error| error.text()), &*source.link.name);
-    match (
-        std::mem::replace(&mut lock(&source.cx.progress.of(source.link.id).report).problem, problem.clone()),
-        problem,
-    ) {
-        (None, Some(problem)) => tracing::warn!(link, problem = &*problem, "a link is held up, and keeps trying"),
-        (Some(_), None) => tracing::info!(link, "a link works again"),
-        _ => {}
-    }
+    let before = std::mem::replace(&mut source.cx.progress.of(source.link.id).report.lock().problem, problem.clone());
+    let event = match (before, problem) {
+        (None, Some(problem)) => {
+            tracing::warn!(link, problem = &*problem, "a link is held up, and keeps trying");
+            Event::new(kind::LINK, format!("link {link} is held up"), &*problem)
+        }
+        (Some(_), None) => {
+            tracing::info!(link, "a link works again");
+            Event::new(kind::LINK, format!("link {link} works again"), "it has read its source")
+        }
+        _ => return,
+    };
+    source.cx.node.cluster.events.keep_routine(event);
 }

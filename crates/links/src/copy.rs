@@ -23,7 +23,6 @@ use tokio::time::sleep;
 use crate::decide::streams::StreamNumbers;
 use crate::error::LinkError;
 use crate::local_part::led_partitions;
-use crate::progress::lock;
 use crate::source::{Source, SourceTopics};
 use pace::Pace;
 use partition::LedPartition;
@@ -90,7 +89,7 @@ async fn assign(copier: &Copier, led: &[LedPartition], numbers: &mut StreamNumbe
                 partitions.push((leader, one.mirror.topic_id, one.log.index()));
                 copies.push((one.clone(), epoch));
             }
-            Err(error) => lock(&copier.progress.partition(one.mirror.topic_id, one.log.index())).fail(&error),
+            Err(error) => copier.progress.partition(one.mirror.topic_id, one.log.index()).lock().fail(&error),
         }
     }
     *numbers = numbers.for_partitions(&partitions);

@@ -21,7 +21,7 @@ use crate::context::{Context, blocking};
 use crate::decide::coordinator_of;
 use crate::error::LinkError;
 use crate::local_groups;
-use crate::progress::{AllProgress, lock};
+use crate::progress::AllProgress;
 
 /// Returns the partitions of a link's mirrors that this broker leads.
 pub fn led_partitions(view: &View, link: Uuid) -> impl Iterator<Item = (&Arc<MirrorRecord>, &Arc<Partition>)> {
@@ -37,7 +37,7 @@ pub fn figures(node: &Node, view: &View, link: &Arc<LinkRecord>, progress: &AllP
     let status = |(mirror, log): (&Arc<MirrorRecord>, &Arc<Partition>)| {
         let (topic_id, index) = (mirror.topic_id, log.index());
         let is_running = link.state == LinkState::Running && mirror.stop.is_none();
-        let of_source = lock(&progress.partition(topic_id, index)).status(is_running);
+        let of_source = progress.partition(topic_id, index).lock().status(is_running);
         // The phase is read before the ends, which can't grow once it has changed.
         let (is_ending, end) = (log.mirror_phase() == Some(MirrorPhase::Ending), log.high_watermark().offset);
         let unsynced_offsets = (end.0 - log.reader().durable_end().offset.0).max(0);

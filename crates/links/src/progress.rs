@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use metadata::image::Links;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use record::{Offset, PartitionIndex, TopicId, Uuid};
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -83,13 +83,13 @@ impl Delay {
 impl AllProgress {
     /// Returns the progress of a link.
     pub fn of(&self, link: Uuid) -> Arc<LinkProgress> {
-        Arc::clone(lock(&self.0).entry(link).or_default())
+        Arc::clone(self.0.lock().entry(link).or_default())
     }
 
     /// Forgets the links and mirrors that no longer exist.
     pub fn retain(&self, links: &Links) {
-        lock(&self.0).retain(|id, progress| {
-            lock(&progress.partitions).retain(|(topic, _), _| links.mirror(*topic).is_some());
+        self.0.lock().retain(|id, progress| {
+            progress.partitions.lock().retain(|(topic, _), _| links.mirror(*topic).is_some());
             links.by_id(*id).is_some()
         });
     }
@@ -98,18 +98,18 @@ impl AllProgress {
 impl LinkProgress {
     /// Returns the progress of a partition.
     pub fn partition(&self, topic: TopicId, index: PartitionIndex) -> SharedProgress {
-        Arc::clone(lock(&self.partitions).entry((topic, index)).or_default())
+        Arc::clone(self.partitions.lock().entry((topic, index)).or_default())
     }
 
     /// Makes the lag of all partitions unknown until their next fetch.
     pub fn interrupt(&self) {
-        lock(&self.partitions).values().for_each(|partition| lock(partition).interrupt());
+        self.partitions.lock().values().for_each(|partition| partition.lock().interrupt());
     }
 
     /// Returns the coordinator's report as of now.
     pub fn present_report(&self) -> LinkReport {
-        let report = lock(&self.report).clone();
-        LinkReport { checkpoint_age_ms: age_ms(*lock(&self.checkpoint_at)), ..report }
+        let report = self.report.lock().clone();
+        LinkReport { checkpoint_age_ms: age_ms(*self.checkpoint_at.lock()), ..report }
     }
 
     /// Has the coordinator take checkpoints without a pause for a few seconds.
@@ -117,12 +117,12 @@ impl LinkProgress {
         if !self.is_hurried() {
             self.wake.notify_one();
         }
-        *lock(&self.hurried_at) = Some(Instant::now());
+        *self.hurried_at.lock() = Some(Instant::now());
     }
 
     /// Returns whether an operator waits to promote the link.
     pub fn is_hurried(&self) -> bool {
-        lock(&self.hurried_at).is_some_and(|at| at.elapsed() < HURRY_FOR)
+        self.hurried_at.lock().is_some_and(|at| at.elapsed() < HURRY_FOR)
     }
 }
 
@@ -183,11 +183,6 @@ impl PartitionProgress {
 /// Returns the milliseconds since `at`; -1 for `None`.
 pub fn age_ms(at: Option<Instant>) -> i64 {
     at.map_or(-1, |at| at.elapsed().as_millis() as i64)
-}
-
-/// Locks `mutex`, whose value is valid also after a panic.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock()
 }
 
 #[cfg(test)]

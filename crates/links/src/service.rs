@@ -27,7 +27,7 @@ use wire::{ErrorCode, KafkaError};
 use crate::context::{Context, ReadProfile};
 use crate::decide::coordinator_of;
 use crate::error::LinkError;
-use crate::progress::{AllProgress, lock};
+use crate::progress::AllProgress;
 use crate::source::Source;
 use crate::{actions, brokers, compaction, coordinator, copy, local_part};
 
@@ -80,7 +80,7 @@ pub fn start(
 
 impl Service {
     fn submit(&self, job: Job) -> Result<(), KafkaError> {
-        let mut thread = lock(&self.thread);
+        let mut thread = self.thread.lock();
         if let (Thread::Unneeded, Some(node)) = (&*thread, self.node.upgrade()) {
             let started = self.start_thread(node).inspect_err(|error| tracing::error!(%error, "no thread for links"));
             *thread = started.map_err(|_| unavailable())?;
@@ -146,7 +146,7 @@ impl LinkService for Service {
     }
 
     fn stop(&self) {
-        let Thread::Running(jobs, thread) = std::mem::replace(&mut *lock(&self.thread), Thread::Stopped) else {
+        let Thread::Running(jobs, thread) = std::mem::replace(&mut *self.thread.lock(), Thread::Stopped) else {
             return;
         };
         drop(jobs);
@@ -201,7 +201,7 @@ fn adjust(cx: &Rc<Context>, image: &Image, tasks: &mut HashMap<Uuid, LinkTasks>)
         if coordinator_of(image, link.id) != cx.node.config.node_id {
             *coordinator = JoinSet::new();
         } else if coordinator.is_empty() {
-            *lock(&cx.progress.of(link.id).report) = LinkReport::default();
+            *cx.progress.of(link.id).report.lock() = LinkReport::default();
             coordinator.spawn_local(coordinator::run(Rc::clone(source)));
         }
     }

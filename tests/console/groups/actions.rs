@@ -20,11 +20,11 @@ fn each_target_of_a_reset_does_what_its_preview_and_its_command_say() {
     topic_with(&site, "t", 2, 10);
     let rows = [
         (json!({"to": "earliest"}), 0, false),
-        (json!({"to": "latest", "topics": ["t:0", "t:1"]}), 10, true),
+        (json!({"to": "latest", "topics": ["t:0", "t:1"]}), 10, false),
         (json!({"to": "offset", "value": 99}), 10, true),
         (json!({"to": "shift", "value": "-3", "topics": ["t"]}), 1, true),
-        (json!({"to": "time", "value": "2001-01-01 10:00"}), 0, true),
-        (json!({"to": "duration", "value": "1h"}), 0, true),
+        (json!({"to": "time", "value": "2001-01-01 10:00"}), 0, false),
+        (json!({"to": "duration", "value": "1h"}), 0, false),
         (json!({"to": "list", "offsets": "t,0,7\nt,1,0"}), 7, false),
     ];
     for (mut values, expected, has_warning) in rows {

@@ -247,6 +247,10 @@ const jobs = {
 
   text: () => settle().then(mainText),
   count: ({ selector }) => settle().then(() => page.locator(selector).count()),
+  texts: async ({ selector }) => {
+    await settle()
+    return (await page.locator(selector).allTextContents()).map((text) => squeezed(text).trim())
+  },
   path: () => page.evaluate(() => location.pathname + location.search),
   evaluate: ({ script }) => page.evaluate(script),
   holds: ({ script }) => until(script, () => page.evaluate(`Boolean(${script})`)),

@@ -4,4 +4,4 @@ mod decisions;
 mod event;
 
 pub use decisions::{DELETED_TOPICS, cause, describe};
-pub use event::{Event, kind};
+pub use event::{Event, kind, users_first};

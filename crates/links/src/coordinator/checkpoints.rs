@@ -28,7 +28,7 @@ use crate::decide::checkpoint::{Mirrors, is_unchanged, only_seems_included, shou
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
-use crate::progress::{LinkProgress, age_ms, lock};
+use crate::progress::{LinkProgress, age_ms};
 use crate::source::Source;
 
 /// The largest number of cuts that wait for the mirrors. The oldest ones stay, so a link that lags still reaches some.
@@ -95,13 +95,13 @@ impl<'c> Checkpoints<'c> {
         let (mut topics, ended) = (self.read_topics(admin).await?, Instant::now());
         shares.advance(&mut topics);
         share_configs.follow(self.source, admin, &topics).await?;
-        lock(&self.progress.report).repeating_groups = shares.repeating.into_iter().filter(|_| is_hurried).collect();
+        self.progress.report.lock().repeating_groups = shares.repeating.into_iter().filter(|_| is_hurried).collect();
         if self.first_unchanged.take_if(|first| !is_unchanged(&first.topics, &topics)).is_some() {
-            lock(&self.progress.report).quiet_ms = -1;
+            self.progress.report.lock().quiet_ms = -1;
         }
         let groups =
             if is_hurried { quiet::groups_with_members(admin, self.selection, &topics).await? } else { Vec::new() };
-        lock(&self.progress.report).source_groups = groups;
+        self.progress.report.lock().source_groups = groups;
         let has_final_offsets =
             is_hurried && self.first_unchanged.is_some() && quiet::has_final_offsets(admin, &topics).await?;
         let cut = Rc::new(TimedCut { topics, time_ms, began, ended, has_final_offsets });
@@ -117,7 +117,7 @@ impl<'c> Checkpoints<'c> {
         let mirrors: HashMap<&str, _> =
             image.links().mirrors_of(self.source.link.id).map(|one| (&*one.name, one)).collect();
         let skipped: HashSet<_> =
-            lock(&self.progress.report).skipped.iter().map(|note| Arc::clone(&note.topic)).collect();
+            self.progress.report.lock().skipped.iter().map(|note| Arc::clone(&note.topic)).collect();
         // A topic that is too new for a mirror counts too, because a group may have written to it.
         let is_wanted = |topic: &Topic| match mirrors.get(&*topic.name) {
             Some(mirror) => mirror.stop.is_none(),
@@ -125,7 +125,7 @@ impl<'c> Checkpoints<'c> {
         };
         let has_group = |group: &str| selection.has_group(group);
         let mut cut = Cut::read_chosen(admin, selection.schema_topic.clone(), is_wanted, Some(&has_group)).await?;
-        lock(&self.progress.report).denied_groups =
+        self.progress.report.lock().denied_groups =
             cut.denied_groups.into_iter().map(|(group, _)| group.into()).collect();
         if let Some((_, refusal)) = cut.failures.pop() {
             return Err(refusal.into());
@@ -236,7 +236,7 @@ impl<'c> Checkpoints<'c> {
         let mut deleted =
             if cut.has_final_offsets { self.find_deleted(mirrors, cut, &groups).await? } else { Vec::new() };
         groups.extend(deleted.extract_if(.., |group| !group.is_share));
-        lock(&self.progress.report).leftover_share_groups = deleted.into_iter().map(|one| one.group).collect();
+        self.progress.report.lock().leftover_share_groups = deleted.into_iter().map(|one| one.group).collect();
         // Also unchanged offsets, because an operator may have deleted or reset a group here.
         groups::store(&self.source.cx, self.source.link.id, groups).await
     }
@@ -262,8 +262,8 @@ impl<'c> Checkpoints<'c> {
     fn report(&self, cut: &TimedCut, local: LocalGroups) {
         let since = self.first_unchanged.as_ref().filter(|_| cut.has_final_offsets);
         let quiet = since.and_then(|first| cut.began.checked_duration_since(first.ended));
-        *lock(&self.progress.checkpoint_at) = Some(cut.began);
-        let mut report = lock(&self.progress.report);
+        *self.progress.checkpoint_at.lock() = Some(cut.began);
+        let mut report = self.progress.report.lock();
         report.quiet_ms = quiet.map_or(-1, |quiet| quiet.as_millis() as i64);
         (report.local_groups, report.trailing_groups) = (Vec::from_iter(local.all), Vec::from_iter(local.trailing));
         report.conflicting_groups = Vec::from_iter(local.conflicting);
@@ -287,7 +287,7 @@ impl<'c> Checkpoints<'c> {
     /// Reports the oldest records that mirrors and groups lack. The mirrors' records keep that for a failover.
     async fn note_shorter(&self, mirrors: &Mirrors<'_>, cut: &[TopicCut]) -> Result<(), LinkError> {
         let mut compared = mirrors.shorter_than(cut);
-        lock(&self.progress.report).skipping_groups = mirrors.skipping_groups(cut);
+        self.progress.report.lock().skipping_groups = mirrors.skipping_groups(cut);
         compared.retain(|(mirror, is_shorter)| mirror.is_shorter != *is_shorter);
         if compared.is_empty() {
             return Ok(());

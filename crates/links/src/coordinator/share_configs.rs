@@ -18,7 +18,6 @@ use crate::commits::{self, Edit};
 use crate::context::Context;
 use crate::decide::selection::Selection;
 use crate::error::LinkError;
-use crate::progress::lock;
 use crate::source::Source;
 
 /// The configs that decide when a queue gives up a record, and that a group may have from its brokers.
@@ -65,7 +64,7 @@ impl ShareConfigs {
             differing.remove(&*settled.group);
         }
         let progress = source.cx.progress.of(source.link.id);
-        let mut report = lock(&progress.report);
+        let mut report = progress.report.lock();
         report.differing_share_groups = differing.into_iter().map(Arc::from).collect();
         report.knows_share_configs = self.configured.is_some() && unknown.is_empty();
         Ok(())

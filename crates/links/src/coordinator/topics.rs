@@ -22,7 +22,6 @@ use crate::decide::acls;
 use crate::decide::selection::Selection;
 use crate::decide::topics::{accident, compacts, is_repartition, mirror_configs, misses_topic};
 use crate::error::LinkError;
-use crate::progress::lock;
 use crate::source::{Source, SourceTopics};
 
 /// The number of partitions after which the next topic goes into another change of the cluster metadata.
@@ -88,7 +87,7 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
     let mirrored: BTreeSet<_> = view.image().links().mirrors_of(source.link.id).map(|one| one.source_id).collect();
     let left_out = selection.left_out(listed.iter().filter(|topic| !mirrored.contains(&topic.id)));
     let progress = source.cx.progress.of(source.link.id);
-    let mut report = lock(&progress.report);
+    let mut report = progress.report.lock();
     if !refreshes {
         findings.outdated = findings.outdated.or(report.outdated.take());
         findings.ignored_configs.extend(report.ignored_configs.drain(..));
@@ -349,7 +348,7 @@ async fn copy_acls(source: &Source, admin: &Admin) -> Result<(), LinkError> {
     let copied = image.acls().iter().filter(|(id, _)| is_acl_of_link(*id, source.link.id)).map(|(_, acl)| &**acl);
     let own: Vec<Acl> = image.acls().iter().map(|(_, acl)| Acl::clone(acl)).collect();
     let mirrors = image.links().mirrors_of(source.link.id).map(|mirror| &*mirror.name).collect();
-    lock(&source.cx.progress.of(source.link.id).report).local_principals =
+    source.cx.progress.of(source.link.id).report.lock().local_principals =
         acls::principals_with_more(&own, &all.iter().chain(copied).collect(), &mirrors);
     Ok(())
 }

@@ -20,7 +20,7 @@ use crate::commits::Finding;
 use crate::decide::cursor::{Compaction, CopyError, Cursor};
 use crate::decide::topics::{given_up_in, noted_gaps_end, stop, tombstones_ms};
 use crate::error::LinkError;
-use crate::progress::{Delay, LinkProgress, SharedProgress, SourceEnds, age_ms, lock};
+use crate::progress::{Delay, LinkProgress, SharedProgress, SourceEnds, age_ms};
 
 /// The pause after a first failure. It doubles with each further one, up to the second value.
 const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
@@ -179,7 +179,7 @@ impl PartitionCopy {
         if !self.led.log.cleanup().compacts {
             return Compaction::None;
         }
-        let seen = lock(&self.progress).complete_at.map_or(i64::MAX, |at| age_ms(Some(at)));
+        let seen = self.progress.lock().complete_at.map_or(i64::MAX, |at| age_ms(Some(at)));
         let behind_ms = now.0.saturating_sub(tombstones_ms(link, &self.led.mirror)).min(seen);
         if behind_ms < self.led.log.compaction_rules().delete_retention_ms {
             Compaction::KeepsTombstones
@@ -205,9 +205,9 @@ impl PartitionCopy {
         let since = self.withheld_since.or(is_empty.then_some(sent));
         self.withheld_since = since.filter(|_| cursor.next < ends.last_stable);
         if self.withheld_since.is_some_and(|since| sent - since > WITHHELD_AFTER) {
-            lock(&self.progress).fail(&withheld(cursor.next, ends));
+            self.progress.lock().fail(&withheld(cursor.next, ends));
         } else if cursor.is_confirmed() && !is_at_damage {
-            lock(&self.progress).confirm(sent, cursor.log_end, ends);
+            self.progress.lock().confirm(sent, cursor.log_end, ends);
             self.pause = RETRY_PAUSE.0;
         }
     }
@@ -215,7 +215,7 @@ impl PartitionCopy {
     /// Notes for the status that `cause` delays the next fetch until `end`, unless the partition has failed.
     pub fn delay(&self, cause: Delay, end: Instant) {
         if self.cursor.is_some() {
-            lock(&self.progress).delay(cause, end);
+            self.progress.lock().delay(cause, end);
         }
     }
 
@@ -241,7 +241,7 @@ impl PartitionCopy {
             }
         };
         tracing::debug!(partition = %self.name(), %error, "a mirror's partition copies nothing for now");
-        lock(&self.progress).fail(&error);
+        self.progress.lock().fail(&error);
         Some((Arc::clone(&self.led.mirror), finding?))
     }
 }

@@ -9,6 +9,7 @@ pub mod data_risks;
 mod deleted_schemas;
 pub mod disks;
 pub mod drain;
+mod drain_progress;
 pub mod feature_levels;
 pub mod finding;
 pub mod hanging_transactions;

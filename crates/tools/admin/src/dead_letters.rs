@@ -4,10 +4,12 @@ mod error;
 mod letter;
 mod originals;
 mod progress;
+mod progress_group;
 mod redrive;
 mod topic_check;
 
 pub use error::RedriveError;
 pub use letter::{HEADER_PREFIX, LetterId, RedriveDecision, origin_of};
+pub use progress_group::{ProgressLossError, queue_of_progress, refuse_progress_loss};
 pub use redrive::{HandledLetter, Redrive};
 pub use topic_check::{TOPIC_KEY, topic_warning};

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use client::{BrokerId, ClusterEvent, Timestamp};
+use metadata::events::users_first;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -45,7 +46,7 @@ impl EventRow {
 
 /// Returns the sentence of `event` without its cause.
 pub fn sentence(event: &ClusterEvent) -> String {
-    let mut names = event.topics.iter().flat_map(|(topic, partitions)| {
+    let mut names = users_first(&event.topics).flat_map(|(topic, partitions)| {
         let whole = partitions.is_empty().then(|| topic.clone());
         whole.into_iter().chain(partitions.iter().map(move |index| format!("{topic}-{index}")))
     });

@@ -58,7 +58,8 @@ pub use groups::{
 };
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
 pub use nodes::{
-    AdoptedPartition, Adoption, BrokenLink, HistoryStep, Latencies, NodeHistory, Standstill, StrayLog, TopicThroughput,
+    AdoptedPartition, Adoption, BrokenLink, HistoryStep, Latencies, NodeHistory, StandingGroup, Standstill, StrayLog,
+    TopicThroughput,
 };
 pub use nodes::{
     NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StalledDisk,
@@ -113,15 +114,18 @@ pub struct CreatedTopic {
     pub replication_factor: Option<u16>,
     /// The value of `min.insync.replicas` that applies to the topic.
     pub min_insync_replicas: Option<u32>,
+    /// The value of `retention.ms` that applies to the topic.
+    pub retention_ms: Option<i64>,
 }
 
 impl CreatedTopic {
     fn from_wire(topic: &CreatableTopicResult<'_>) -> CreatedTopic {
-        let min = topic.configs.iter().flatten().find(|config| config.name == "min.insync.replicas");
+        let value = |key| Some(topic.configs.iter().flatten().find(|config| config.name == key)?.value?.trim());
         CreatedTopic {
             partitions: u32::try_from(topic.num_partitions).ok(),
             replication_factor: u16::try_from(topic.replication_factor).ok(),
-            min_insync_replicas: min.and_then(|config| config.value?.trim().parse().ok()),
+            min_insync_replicas: value("min.insync.replicas").and_then(|min| min.parse().ok()),
+            retention_ms: value("retention.ms").and_then(|ms| ms.parse().ok()),
         }
     }
 }

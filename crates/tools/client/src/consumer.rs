@@ -33,8 +33,10 @@ use background_task_result::ConsumerTaskResult;
 use fetch_session::FetchSession;
 use partition_reader::PartitionReader;
 
+pub(crate) use batch_reader::whole_batches;
 pub use batch_reader::{BatchReader, BatchReaderConfig, BatchRequest, BatchSpan, PartitionBatches};
 pub use config::{ConsumerConfig, Reset, Start};
+pub(crate) use fetch::LAST_BY_NAME;
 pub use filter::{DecodedParts, JsonField, JsonFieldError, RecordFilter, RecordParts};
 pub use log_fetcher::{FetchedLog, FetchedLogs, LogFetch, LogFetcher};
 pub use record::{ConsumerRecord, Damage, PollError};

@@ -91,7 +91,7 @@ pub use admin::{
     UnknownClients,
 };
 pub use admin::{CopiedPartition, CopiedTopic, DeletedTopic, KeptReplicas, TopicCopy};
-pub use admin::{HistoryStep, Latencies, NodeHistory, Standstill, TopicThroughput};
+pub use admin::{HistoryStep, Latencies, NodeHistory, StandingGroup, Standstill, TopicThroughput};
 pub use admin::{RefusedAttempt, RefusedAttempts, RefusedStep};
 #[doc(hidden)]
 pub use boxed_future::BoxedFuture;
@@ -117,7 +117,10 @@ pub use record::{BrokerId, Compression, Header, LeaderEpoch, Offset, PartitionIn
 pub use sasl::{Mechanism, Password, ScramHash};
 pub use schema_registry::RegistryResponse;
 pub use share::{Acknowledgement, ShareConfig, ShareConsumer, ShareRecord};
-pub use survey::{FirstUnread, GroupScope, HeldPartition, PartitionProgress, Survey, SurveyGap, SurveyedGroup};
+pub use survey::{
+    FirstUnread, GroupScope, HeldPartition, OffsetRange, PartitionProgress, RangeContent, Survey, SurveyGap,
+    SurveyedGroup,
+};
 pub use topic_partition::TopicPartition;
 pub use transactions::{Transaction, TransactionConfig, TransactionError, TransactionalProducer};
 pub use wire::ErrorCode;

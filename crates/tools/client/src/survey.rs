@@ -5,9 +5,9 @@
 
 mod groups;
 mod offsets;
+mod range_content;
 mod requests;
 mod transactions;
-mod unread;
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -16,9 +16,9 @@ use crate::{Broker, BrokerId, Client, ErrorCode, Refusal, RequestError, Topic};
 use requests::BrokerRequests;
 
 pub use groups::{GroupScope, PartitionProgress, SurveyedGroup};
+pub use range_content::{FirstUnread, OffsetRange, RangeContent};
 pub use requests::SurveyGap;
 pub use transactions::HeldPartition;
-pub use unread::FirstUnread;
 
 /// One look at a cluster. A survey keeps the metadata that it has read, and doesn't ask a broker again that was silent,
 /// so it is meant to be used at once and dropped.

@@ -4,5 +4,6 @@ pub mod confirmation;
 pub mod file;
 pub mod key_value;
 pub(crate) mod named_value;
+pub mod progress_loss;
 pub mod schema_loss;
 pub mod signals;

@@ -70,15 +70,15 @@
     return { days, minutes, seconds }[precision] ?? `${precision ? milliseconds : whole} ${offsetAt(date)}`
   }
 
-  // The server reads a time without an offset as UTC, but a user types the times that the pages show.
-  function addOffset({ target }) {
-    const typed = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?$/.exec(target.value.trim())
-    if (!typed || !target.matches('input:is([name=from], [name=since], [name=until], [name=value])')) return
-    const [, day, time = '00:00'] = typed
-    const date = new Date(`${day}T${time}`)
-    if (!date.toJSON()) return
-    target.value = `${day} ${time} ${offsetAt(date)}`
-    target.dispatchEvent(new Event('input', { bubbles: true }))
+  // The server reads a time without an offset as UTC, but a user types the times that the pages show. The offset is
+  // added to all that a form sends, so that a preview and its confirmation have the same time.
+  function addOffsets({ target: form, formData }) {
+    for (const { name, value } of form.querySelectorAll('[data-takes-time]')) {
+      const typed = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d)?(?:\.\d+)?))?$/.exec(value.trim())
+      const [, day, time = '00:00'] = typed ?? []
+      const date = new Date(`${day}T${time}`)
+      if (typed && date.toJSON()) formData.set(name, `${day} ${time} ${offsetAt(date)}`)
+    }
   }
 
   function showLocalTimes(within) {
@@ -357,7 +357,7 @@
     onClick('[data-copy]', copy)
     onClick('[data-back]', () => (history.length > 1 ? history.back() : location.assign(`${root.dataset.prefix}/ui/`)))
     document.addEventListener('keydown', pressKey)
-    document.addEventListener('change', addOffset)
+    document.addEventListener('formdata', addOffsets)
     document.addEventListener('pointermove', point)
     document.addEventListener('pointerdown', point)
 
@@ -369,6 +369,6 @@
     if (byId('page')?.dataset.refreshMs) startRefreshing(byId('page'))
     const form = document.querySelector('form[data-action]')
     if (form) startPreviews(form)
-    document.querySelector('.entrance input:invalid')?.focus()
+    document.querySelector('.entrance input:invalid, .filters [aria-invalid=true]')?.focus()
   })
 }

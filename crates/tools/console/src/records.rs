@@ -23,7 +23,7 @@ pub use findings::{Findings, PartitionProgress, read, read_one};
 pub use found_record::{FoundRecord, content_len};
 pub use order::ReadOrder;
 pub use output::Output;
-pub use query::{Decoding, RecordQuery};
+pub use query::{Decoding, RangeEnd, RecordQuery};
 pub use reading::{DeletedOffsets, LOCAL_START, LeaderWait, Reading, UnreadPartition};
 pub use scan::{ScanLimits, StopReason};
 pub use worker::{Pieces, compute, search, stream};

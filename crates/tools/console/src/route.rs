@@ -8,6 +8,7 @@ mod action_flow;
 mod endpoint;
 mod openapi;
 mod outcome;
+mod receipt;
 mod required_permissions;
 mod view;
 mod visibility;

@@ -19,9 +19,9 @@ mod tests;
 mod tone;
 
 pub use assets::{ASSETS, Asset};
-pub use blocks::{callout, card, card_with, columns, empty, facts, note, part, problem, stats};
+pub use blocks::{callout, card, card_with, columns, empty, facts, note, part, problem, stats, unknown_because};
 pub use chart::{Series, Unit, chart};
-pub use forms::{ActionForm, action_form, field, filters, login_field};
+pub use forms::{ActionForm, FILTERS_ID, action_form, field, filters, login_field};
 pub use frame::{Frame, document};
 pub use inline::{
     ago, badge, button, code, code_block, command, copy_button, count, danger_button, dash, duration, format_name,

@@ -16,6 +16,8 @@ pub struct Standstill {
     pub partition: i32,
     /// The committed offset.
     pub offset: i64,
+    /// The number of offsets from `offset` to the end of the partition.
+    pub lag: i64,
     /// The time of the first measurement with this offset and with lag, on the monotonic clock.
     pub since: Duration,
 }
@@ -33,6 +35,11 @@ impl Standstills {
         if !behind.is_empty() {
             self.0.insert(key, behind);
         }
+    }
+
+    /// Returns each offset with its group and its topic, sorted by these.
+    pub fn all(&self) -> impl Iterator<Item = (&str, &str, &Standstill)> {
+        self.0.iter().flat_map(|((group, topic), offsets)| offsets.iter().map(move |one| (&**group, &**topic, one)))
     }
 
     /// Returns the offsets of `group`, by topic.
@@ -55,7 +62,8 @@ mod tests {
             |earlier, (since, behind)| {
                 let mut next = Standstills::default();
                 for group in ["g", "g2"] {
-                    let behind = behind.iter().map(|&(partition, offset)| Standstill { partition, offset, since });
+                    let behind =
+                        behind.iter().map(|&(partition, offset)| Standstill { partition, offset, lag: 1, since });
                     next.add((group.into(), "t".into()), behind.collect(), &earlier);
                 }
                 next

@@ -19,6 +19,10 @@ pub struct DescribeHistoryRequest<'a> {
     /// The names of at most [`TOPICS_MAX`] topics whose traffic the response shall contain.
     #[kafka(tag = 0)]
     pub topics: Array<'a, &'a str>,
+    /// The time without progress from which [`DescribeHistoryResponse::standing_groups`] has a group, in milliseconds;
+    /// 0 if no such groups are wanted.
+    #[kafka(tag = 1)]
+    pub standing_for_ms: i64,
 }
 
 /// The last hour of one node.
@@ -41,6 +45,9 @@ pub struct DescribeHistoryResponse<'a> {
     /// One result for each topic, in the order of the request.
     #[kafka(tag = 0)]
     pub topics: Array<'a, TopicTraffic>,
+    /// The groups of the node that have a committed offset which has not moved for the requested time.
+    #[kafka(tag = 1)]
+    pub standing_groups: Array<'a, StandingGroup<'a>>,
 }
 
 /// The figures of a node in one step of time.
@@ -98,6 +105,20 @@ pub struct Standstill<'a> {
     /// The committed offset.
     pub offset: i64,
     /// The time for which the node has seen that, in milliseconds.
+    pub duration_ms: i64,
+}
+
+/// A group with the one of its [`Standstill`]s that has the largest lag.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct StandingGroup<'a> {
+    pub group_id: &'a str,
+    pub topic: &'a str,
+    pub partition_index: i32,
+    /// The committed offset.
+    pub offset: i64,
+    /// The number of offsets from the committed one to the end of the partition.
+    pub lag: i64,
+    /// The time for which the node has seen the offset with lag, in milliseconds.
     pub duration_ms: i64,
 }
 

@@ -77,7 +77,7 @@ impl Event {
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)?;
-        let names = self.topics.iter().flat_map(|(topic, partitions)| {
+        let names = users_first(&self.topics).flat_map(|(topic, partitions)| {
             let whole = partitions.is_empty().then(|| topic.clone());
             whole.into_iter().chain(partitions.iter().map(move |index| format!("{topic}-{index}")))
         });
@@ -87,4 +87,11 @@ impl fmt::Display for Event {
         let count: usize = self.topics.values().map(|partitions| partitions.len().max(1)).sum();
         if count > NAMES_MAX { write!(f, " and {} more", count - NAMES_MAX) } else { Ok(()) }
     }
+}
+
+/// Returns `topics` in the order in which a sentence names them. It has room for few, and the 50 partitions of an
+/// internal topic would push out those of the users.
+pub fn users_first<T>(topics: &BTreeMap<String, T>) -> impl Iterator<Item = (&String, &T)> {
+    let of_kind = move |is_internal| topics.iter().filter(move |(name, _)| name.starts_with('_') == is_internal);
+    of_kind(false).chain(of_kind(true))
 }

@@ -135,8 +135,11 @@ struct AllRecords {
 impl TopicBounds {
     /// Returns those of the committed `offsets` that are known to have lag at the time `since`.
     fn behind(&self, offsets: &[(usize, Offset)], since: Duration) -> Box<[Standstill]> {
-        let behind = offsets.iter().filter(|(at, offset)| self.ends[*at] > Some(*offset));
-        behind.map(|(at, offset)| Standstill { partition: *at as i32, offset: offset.0, since }).collect()
+        let standstill = |&(at, offset): &(usize, Offset)| {
+            let lag = self.ends[at]?.0.saturating_sub(offset.0);
+            (lag > 0).then_some(Standstill { partition: at as i32, offset: offset.0, lag, since })
+        };
+        offsets.iter().filter_map(standstill).collect()
     }
 
     fn unknown(topic: &Arc<Topic>) -> TopicBounds {

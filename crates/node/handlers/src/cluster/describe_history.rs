@@ -14,12 +14,12 @@ use metrics::history::steps::{LatencyCounts, STEP_MS, Step};
 use net::Outbox;
 use security::authorization::ClientAuthorization;
 use wire::messages::describe_history::{
-    DescribeHistoryRequest, DescribeHistoryResponse, GROUPS_MAX, GroupLagHistory, HistoryStep, LagPoint, Standstill,
-    TOPICS_MAX, TopicTraffic,
+    DescribeHistoryRequest, DescribeHistoryResponse, GROUPS_MAX, GroupLagHistory, HistoryStep, LagPoint, StandingGroup,
+    Standstill, TOPICS_MAX, TopicTraffic,
 };
 use wire::{Array, ErrorCode};
 
-/// The most standstills of one group in a response.
+/// The most standstills of one group, and the most standing groups, in a response.
 const STANDSTILLS_MAX: usize = 2_000;
 const TURNED_OFF: &str = "the coordinator measures no lag, because its ottla.metrics.lag.max.series is 0";
 const LEFT_OUT: &str = "the coordinator has too many groups to keep the history of all, and keeps those with the \
@@ -53,7 +53,37 @@ fn describe<'s>(
     response.groups =
         request.groups.iter().map(|group| describe_group(node, group, standstills, authorization)).collect();
     response.topics = request.topics.iter().map(|topic| describe_topic(node, topic, authorization)).collect();
+    if request.standing_for_ms > 0 {
+        response.standing_groups = standing_groups(node, standstills, request.standing_for_ms, authorization).into();
+    }
     Ok(response)
+}
+
+/// Returns the groups with an offset that has stood for `duration_ms_min`, those first that have stood the shortest.
+fn standing_groups<'s>(
+    node: &Node,
+    standstills: &'s Standstills,
+    duration_ms_min: i64,
+    authorization: &ClientAuthorization,
+) -> Vec<StandingGroup<'s>> {
+    let (now, mut groups) = (node.clock.monotonic(), Vec::<StandingGroup<'s>>::new());
+    let may_describe = |resource| authorization.may(Operation::Describe, resource);
+    for (group_id, topic, one) in standstills.all() {
+        let duration_ms = now.saturating_sub(one.since).as_millis() as i64;
+        let is_exceeded = groups.last().is_some_and(|last| last.group_id == group_id && last.lag >= one.lag);
+        if duration_ms >= duration_ms_min
+            && !is_exceeded
+            && may_describe(Resource::group(group_id))
+            && may_describe(Resource::topic(topic))
+        {
+            groups.pop_if(|last| last.group_id == group_id);
+            let (partition_index, offset, lag) = (one.partition, one.offset, one.lag);
+            groups.push(StandingGroup { group_id, topic, partition_index, offset, lag, duration_ms });
+        }
+    }
+    groups.sort_by_key(|group| group.duration_ms);
+    groups.truncate(STANDSTILLS_MAX);
+    groups
 }
 
 fn describe_step(step: &Step) -> HistoryStep<'static> {

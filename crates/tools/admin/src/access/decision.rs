@@ -1,11 +1,12 @@
 //! Finds out whether a user may do something, also on a cluster whose brokers don't answer that question.
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use access::{AuthorizationDecision, Authorizer, AuthorizerSettings, Client, Resource};
-use client::{AccessDecision, AccessQuestion, Acl, Admin, Operation, Permission, RequestError};
+use client::{AccessDecision, AccessQuestion, Acl, Admin, Operation, Permission, RequestError, ResourceType};
 
-use super::acls::{self, EVERYBODY};
+use super::acls::{self, CLUSTER_NAME, EVERYBODY};
 
 /// The answer to an [`AccessQuestion`].
 pub struct Verdict {
@@ -35,6 +36,21 @@ pub async fn decide(admin: &Admin, question: &AccessQuestion) -> Result<Verdict,
     let is_from_acls_alone = reported.is_none();
     let decision = reported.unwrap_or_else(|| by_acls(acls.iter().filter(|acl| applies_in_kafka(acl)), question));
     Ok(Verdict { decision, is_from_acls_alone, acls: Some(acls) })
+}
+
+/// Returns whether `super.users` of the responding broker has `user`; `false` for Apache Kafka, which doesn't tell.
+///
+/// # Errors
+/// The broker refused or did not respond.
+pub async fn is_super_user(admin: &Admin, user: &str) -> Result<bool, RequestError> {
+    let question = AccessQuestion {
+        principal: format!("User:{user}"),
+        host: Ipv4Addr::LOCALHOST.into(),
+        operation: Operation::Alter,
+        resource_type: ResourceType::Cluster,
+        resource_name: Some(CLUSTER_NAME.to_owned()),
+    };
+    Ok(decide(admin, &question).await?.decision.reason == AuthorizationDecision::SuperUser.to_string())
 }
 
 /// Returns the decision on `question` of a broker that has `acls`, no super users, and allows nothing without an ACL.

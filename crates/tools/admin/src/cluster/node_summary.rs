@@ -4,6 +4,7 @@ use client::{Broker, BrokerId, Quorum, RegisteredBroker, Topic};
 
 use super::status_poll::{ClusterStatus, QuorumState};
 use crate::follower_lag::FollowerLag;
+use crate::topics::replication::Moves;
 
 /// The milliseconds after which a controller that doesn't answer counts as down, by the times of the quorum.
 const UNHEARD_MS: i64 = 5_000;
@@ -26,6 +27,8 @@ pub struct NodeSummary {
     pub replicas: usize,
     /// The number of the node's replicas that are not in sync.
     pub out_of_sync: usize,
+    /// The number of topics that the user may not describe, and that the three numbers above leave out.
+    pub hidden_topics: usize,
     /// The number of the node's replicas whose logs the node can't open.
     pub offline: usize,
     /// The records that the node's replicas lack; `None` if the leaders don't tell it.
@@ -62,7 +65,7 @@ impl NodeState {
 }
 
 impl NodeSummary {
-    /// Returns all brokers and controllers of the cluster, sorted by id. `behind` is not set.
+    /// Returns all brokers and controllers of the cluster, sorted by id. `behind` and `hidden_topics` are not set.
     pub fn all(survey: &ClusterStatus, topics: &[Topic]) -> Vec<NodeSummary> {
         let former = survey.description.status.as_ref().map_or(&[][..], |status| &status.former_brokers);
         let (registered, controllers) = (&survey.description.brokers, controllers(survey));
@@ -95,6 +98,24 @@ impl NodeSummary {
         matches!(self.state, NodeState::Fenced | NodeState::Down)
     }
 
+    /// Returns whether the node is known to have no replica.
+    pub fn is_empty(&self) -> bool {
+        self.replicas == 0 && self.hidden_topics == 0
+    }
+
+    /// Returns `count`, one of the node's numbers of partitions; `None` if it leaves topics out.
+    pub fn whole(&self, count: usize) -> Option<usize> {
+        (self.hidden_topics == 0).then_some(count)
+    }
+
+    /// Counts the replicas that are out of sync again, without those that are copied to replace others.
+    pub(super) fn leave_out_replacements(&mut self, topics: &[Topic], moves: &Moves) {
+        let (id, partitions) =
+            (self.broker.id, topics.iter().flat_map(|of| of.partitions.iter().map(move |one| (of, one))));
+        let lacking = partitions.filter(|(_, one)| one.replicas.contains(&id) && !one.isr.contains(&id));
+        self.out_of_sync = lacking.filter(|(topic, one)| !moves.is_replacement(&topic.name, one, id)).count();
+    }
+
     fn of_broker(broker: Broker, is_fenced: bool, survey: &ClusterStatus, topics: &[Topic]) -> NodeSummary {
         let (id, answers) = (broker.id, &survey.answers);
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
@@ -115,6 +136,7 @@ impl NodeSummary {
             leads: partitions().filter(|partition| partition.leader == id).count(),
             replicas: partitions().filter(|partition| partition.replicas.contains(&id)).count(),
             out_of_sync: partitions().filter(|one| one.replicas.contains(&id) && !one.isr.contains(&id)).count(),
+            hidden_topics: 0,
             offline: answers.status(id).map_or(0, |status| status.offline_replicas),
             behind: None,
             role: role(id, survey),
@@ -196,6 +218,7 @@ impl NodeSummary {
             leads: 0,
             replicas,
             out_of_sync: 0,
+            hidden_topics: 0,
             offline: 0,
             behind: None,
             role: Some("controller"),

@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
-use client::{Address, BoxedFuture, BrokerId, Partition, RequestError, Topic};
+use client::{Address, BoxedFuture, BrokerId, NodeDescription, Partition, RequestError, Topic};
 
 use super::disks::{self, NodeDisks};
+use super::drain_progress::Drains;
 use super::feature_levels::ClusterFeatures;
 use super::finding::Finding;
 use super::links;
@@ -16,6 +17,8 @@ use super::replication_summary::ReplicationSummary;
 use super::status_poll::ClusterStatus;
 use super::unfinished_restores;
 use super::{data_risks, deleted_schemas, hanging_transactions, mirrors};
+use crate::formatting::plural;
+use crate::topics::replication::Moves;
 
 /// The nodes of a cluster with their partitions and roles, and everything that is wrong with them.
 #[derive(Debug)]
@@ -53,20 +56,20 @@ pub struct ClusterOverview {
 pub struct PartitionHealthCounts {
     /// The number of partitions without a leader.
     pub without_leader: usize,
-    /// The number of partitions with a replica that isn't in sync.
+    /// The number of partitions with a replica that isn't in sync, unless that is copied to replace another one.
     pub under_replicated: usize,
     /// The number of partitions with fewer replicas in sync than `min.insync.replicas` demands.
     pub too_few_in_sync: usize,
 }
 
 impl PartitionHealthCounts {
-    fn of(topics: &[Topic], replication: &ReplicationSummary) -> PartitionHealthCounts {
-        let count = |is_counted: fn(&Partition) -> bool| {
-            topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
+    fn of(topics: &[Topic], replication: &ReplicationSummary, moves: &Moves) -> PartitionHealthCounts {
+        let count = |is_counted: &dyn Fn(&str, &Partition) -> bool| {
+            topics.iter().map(|topic| topic.partitions.iter().filter(|one| is_counted(&topic.name, one)).count()).sum()
         };
         PartitionHealthCounts {
-            without_leader: count(|partition| partition.leader == BrokerId::NONE),
-            under_replicated: count(|partition| partition.isr.len() < partition.replicas.len()),
+            without_leader: count(&|_, partition| partition.leader == BrokerId::NONE),
+            under_replicated: count(&|topic, partition| moves.is_under_replicated(topic, partition)),
             too_few_in_sync: replication.too_few_in_sync,
         }
     }
@@ -83,7 +86,7 @@ impl ClusterOverview {
         let is_waiting = outage.is_some() && status.is_some_and(|status| status.is_starting);
         let mut topics = if is_waiting { Vec::new() } else { admin.list_topics().await? };
         survey.answers.statuses().for_each(|status| data_risks::clear_waiting_leaders(status, &mut topics));
-        let nodes = NodeSummary::all(survey, &topics);
+        let (nodes, drains) = nodes_and_drains(survey, &topics).await;
         let mut with_disks = running_brokers(&nodes);
         with_disks.retain(|id| !is_waiting && survey.denial().is_none() && survey.is_responsive(*id));
         let disks = disks::load(&with_disks, admin).await;
@@ -109,7 +112,7 @@ impl ClusterOverview {
             // Such a broker looks absent, and its partitions seem to have no leader.
             None if !unlisted.is_empty() => unlisted.iter().copied().map(problems::of_unlisted_broker).collect(),
             None => {
-                let mut problems = reported_problems(&survey.answers, &nodes, controllers.len());
+                let mut problems = reported_problems(&survey.answers, &nodes, controllers.len(), &drains);
                 // Only nodes of Ottla tell a status, and only they know the requests.
                 if status.is_some() {
                     let asked = nodes.iter().map(|node| &node.broker).filter(|one| with_disks.contains(&one.id));
@@ -120,7 +123,7 @@ impl ClusterOverview {
                     }
                 }
                 problems.extend(disks.iter().flat_map(NodeDisks::findings));
-                problems.extend(problems::of_partitions(&nodes, &topics, replication.too_few_in_sync));
+                problems.extend(problems::of_partitions(&nodes, &topics, replication.too_few_in_sync, &drains.moves));
                 let (hanging, unknown) = hanging_transactions::search(survey, &topics).await;
                 problems.extend(hanging);
                 unknowns.extend(unknown);
@@ -135,7 +138,7 @@ impl ClusterOverview {
             cluster: survey.description.cluster_id.clone(),
             setting: setting(&nodes, &controllers),
             controller,
-            health: outage.is_none().then(|| PartitionHealthCounts::of(&topics, &replication)),
+            health: outage.is_none().then(|| PartitionHealthCounts::of(&topics, &replication, &drains.moves)),
             metadata_age: status.map(|status| status.metadata_age),
             not_in_force,
             replication,
@@ -162,6 +165,16 @@ impl ClusterOverview {
         self.topics.iter().map(|topic| topic.partitions.len()).sum()
     }
 
+    /// Returns the reason why the numbers of partitions on the nodes are unknown; `None` if the user sees all topics.
+    pub fn hidden_topics(&self) -> Option<String> {
+        let count = self.nodes.first().map(|node| node.hidden_topics).filter(|count| *count > 0)?;
+        Some(format!(
+            "this user may not describe {}, so the partitions of the nodes are unknown, and problems of these topics \
+             are missing",
+            plural(count as u64, "topic")
+        ))
+    }
+
     /// Returns a sentence for each piece of advice that is no problem, or not known to be one.
     pub fn notes(&self) -> Vec<String> {
         let takers = || self.nodes.iter().filter(|node| node.has_partitions && !node.is_cordoned);
@@ -175,16 +188,50 @@ impl ClusterOverview {
                 self.unused_features.join(" ")
             )
         });
-        self.unknowns.iter().cloned().chain(advice).chain(overridden).chain(features).collect()
+        self.unknowns
+            .iter()
+            .cloned()
+            .chain(self.hidden_topics())
+            .chain(advice)
+            .chain(overridden)
+            .chain(features)
+            .collect()
+    }
+}
+
+/// Returns the nodes with their shares of `topics`, and the drains that explain their state.
+async fn nodes_and_drains(survey: &ClusterStatus, topics: &[Topic]) -> (Vec<NodeSummary>, Drains) {
+    let mut nodes = NodeSummary::all(survey, topics);
+    if survey.outage().is_some() || survey.denial().is_some() {
+        return (nodes, Drains::default());
+    }
+    let (hidden_topics, drains) = tokio::join!(count_hidden(survey, topics), Drains::load(&nodes, &survey.admin));
+    for node in &mut nodes {
+        node.hidden_topics = hidden_topics;
+        if node.out_of_sync > 0 {
+            node.leave_out_replacements(topics, &drains.moves);
+        }
+    }
+    (nodes, drains)
+}
+
+/// Returns the number of topics that are missing from `topics` because the user may not describe them.
+async fn count_hidden(survey: &ClusterStatus, topics: &[Topic]) -> usize {
+    let hidden =
+        |node: &NodeDescription| node.status.as_ref().map_or(0, |of| of.topic_count.saturating_sub(topics.len()));
+    match hidden(&survey.description) {
+        0 => 0,
+        // A topic may have been deleted between the status and the list.
+        before => survey.admin.describe_node().await.map_or(before, |node| hidden(&node).min(before)),
     }
 }
 
 /// Returns the problems that need no request beyond those for the statuses. `voters` is the number of controllers.
-fn reported_problems(answers: &NodeStatuses, nodes: &[NodeSummary], voters: usize) -> Vec<Finding> {
+fn reported_problems(answers: &NodeStatuses, nodes: &[NodeSummary], voters: usize, drains: &Drains) -> Vec<Finding> {
     // First, because a stalled disk explains why its node is out of service.
     let mut problems = problems::of_stalled_disks(answers);
     problems.extend(answers.statuses().find_map(data_risks::of_rollback));
-    problems.extend(problems::of_nodes(nodes, voters));
+    problems.extend(problems::of_nodes(nodes, voters, drains));
     problems.extend(answers.statuses().flat_map(problems::of_status));
     problems.extend(answers.statuses().flat_map(data_risks::findings));
     problems

@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use client::{BrokerId, NodeStatus, OverriddenSetting, Partition, Topic};
 use serde_json::{Value, json};
 
+use super::drain_progress::Drains;
 use super::finding::FindingSubject::{Cluster, Node, Partitions};
 use super::finding::{Finding, Severity};
 use super::node_statuses::NodeStatuses;
 use super::node_summary::{NodeState, NodeSummary};
 use crate::formatting::plural;
+use crate::topics::replication::Moves;
 
 /// The number of metadata records that a node may lack before `ottla cluster` warns.
 const LAG_MAX: i64 = 1000;
@@ -17,9 +19,9 @@ const LAG_MAX: i64 = 1000;
 const OF_DISK: &str = "check the disk and the limit of open files; other replicas in sync take over by themselves";
 
 /// Returns the problems of `nodes`. `voters` is the number of controllers, 0 if unknown.
-pub fn of_nodes(nodes: &[NodeSummary], voters: usize) -> Vec<Finding> {
+pub(super) fn of_nodes(nodes: &[NodeSummary], voters: usize, drains: &Drains) -> Vec<Finding> {
     let mut problems: Vec<Finding> =
-        nodes.iter().flat_map(|node| [state(node), cordon(node), offline(node)]).flatten().collect();
+        nodes.iter().flat_map(|node| [state(node, drains), cordon(node, drains), offline(node)]).flatten().collect();
     let is_absent = |node: &&NodeSummary| matches!(node.state, NodeState::Down | NodeState::Silent);
     let absent =
         nodes.iter().filter(is_absent).filter(|node| node.role.is_some_and(|role| role.contains("controller")));
@@ -33,11 +35,17 @@ pub fn of_nodes(nodes: &[NodeSummary], voters: usize) -> Vec<Finding> {
     problems
 }
 
-fn state(node: &NodeSummary) -> Option<Finding> {
+fn state(node: &NodeSummary, drains: &Drains) -> Option<Finding> {
     let (id, address) = (node.broker.id, &node.broker.address);
     let partitions = plural(node.replicas as u64, "partition");
     let if_it_runs = "If it runs, check its advertised.listeners and its log";
+    if let Some((progress, step)) = drains.progress(node).filter(|_| node.state == NodeState::Down) {
+        return Some(Finding::warning(Node(id), format!("node {id} is down and is being drained: {progress}"), step));
+    }
     let (text, remedy) = match (node.state, node.replicas) {
+        (NodeState::Down, _) if node.hidden_topics > 0 => {
+            (format!("node {id} is down, and {}", unknown_replicas(node)), format!("start it. {if_it_runs}"))
+        }
         (NodeState::Down, 0) => (
             format!("node {id} is down"),
             format!("start it, or remove it with `ottla cluster remove {id}`. {if_it_runs}"),
@@ -70,6 +78,13 @@ fn state(node: &NodeSummary) -> Option<Finding> {
         (NodeState::Running, _) => return None,
     };
     Some(Finding::warning(Node(id), text, remedy))
+}
+
+fn unknown_replicas(node: &NodeSummary) -> String {
+    format!(
+        "its partitions are unknown, because this user may not describe {}",
+        plural(node.hidden_topics as u64, "topic")
+    )
 }
 
 /// Returns the problem of a broker in service that lacks the listener at which the cluster was asked.
@@ -120,7 +135,7 @@ pub fn of_stalled_disks(answers: &NodeStatuses) -> Vec<Finding> {
     BTreeMap::from_iter(stalled.map(|disk| (disk.node, &disk.path))).into_iter().map(finding).collect()
 }
 
-fn cordon(node: &NodeSummary) -> Option<Finding> {
+fn cordon(node: &NodeSummary, drains: &Drains) -> Option<Finding> {
     let id = node.broker.id;
     (node.is_cordoned && !node.is_down()).then(|| {
         // The metadata say that all log directories of a node have failed by cordoning them.
@@ -128,7 +143,11 @@ fn cordon(node: &NodeSummary) -> Option<Finding> {
             let text = format!("node {id} is cordoned, or all its disks have failed");
             return Finding::warning(Node(id), text, "it gets no new partitions");
         }
+        if let Some((progress, step)) = drains.progress(node) {
+            return Finding::warning(Node(id), format!("node {id} is being drained: {progress}"), step);
+        }
         let next_step = match node.replicas {
+            0 if !node.is_empty() => format!("{}: have another user check that it is empty", unknown_replicas(node)),
             0 => format!("stop it and run `ottla cluster remove {id}`"),
             _ => format!("empty it with `ottla cluster drain {id}`"),
         };
@@ -144,7 +163,7 @@ fn offline(node: &NodeSummary) -> Option<Finding> {
 }
 
 /// Returns the problems of the partitions. `too_few_in_sync` is the number of those that refuse `acks=all`.
-pub fn of_partitions(nodes: &[NodeSummary], topics: &[Topic], too_few_in_sync: usize) -> Vec<Finding> {
+pub fn of_partitions(nodes: &[NodeSummary], topics: &[Topic], too_few_in_sync: usize, moves: &Moves) -> Vec<Finding> {
     let runs = |id: &BrokerId| {
         nodes.iter().any(|node| node.broker.id == *id && node.has_partitions && node.state == NodeState::Running)
     };
@@ -165,10 +184,13 @@ pub fn of_partitions(nodes: &[NodeSummary], topics: &[Topic], too_few_in_sync: u
         let text = format!("{before} {}{after}", plural(count as u64, "partition"));
         (count > 0).then(|| Finding { severity, text, remedy: remedy.to_owned(), subject: Partitions })
     };
+    let lacking_replicas = |topic: &Topic| {
+        topic.partitions.iter().filter(|one| is_led(one) && moves.is_under_replicated(&topic.name, one)).count()
+    };
     let (abandoned, stuck, out_of_sync) = (
         count(&|one| !is_led(one) && !one.replicas.iter().any(runs)),
         count(&|one| !is_led(one) && all_run(one)),
-        count(&|one| is_led(one) && one.isr.len() < one.replicas.len()),
+        topics.iter().map(lacking_replicas).sum(),
     );
     let refused = ", so producers with acks=all get errors, and consumers may not get the latest records";
     let fragile = ", so no further node should be stopped";
@@ -261,6 +283,7 @@ mod tests {
 
     #[test]
     fn each_problem_of_a_node_has_a_remedy() {
+        let idle = Drains::default();
         let nodes = [
             NodeSummary::example(1, NodeState::Running, 3),
             NodeSummary::example(2, NodeState::Down, 3),
@@ -279,15 +302,15 @@ mod tests {
             "node 7 is cordoned",
             "node 7 can't open the logs of 2 replicas",
         ];
-        assert_begin(&of_nodes(&nodes, 3), &expected);
+        assert_begin(&of_nodes(&nodes, 3, &idle), &expected);
         for (replicas, step) in [(3, "empty it"), (0, "stop it and run `ottla cluster remove 1`")] {
             let drained = NodeSummary { is_cordoned: true, ..NodeSummary::example(1, NodeState::Running, replicas) };
-            assert!(cordon(&drained).unwrap().remedy.contains(step));
+            assert!(cordon(&drained, &idle).unwrap().remedy.contains(step));
         }
-        assert_begin(&of_nodes(&nodes[..1], 1), &[]);
-        assert_begin(&of_nodes(&nodes[..1], 2), &["the cluster has two controllers"]);
+        assert_begin(&of_nodes(&nodes[..1], 1, &idle), &[]);
+        assert_begin(&of_nodes(&nodes[..1], 2, &idle), &["the cluster has two controllers"]);
         let absent = NodeSummary { role: Some("controller"), ..NodeSummary::example(2, NodeState::Down, 0) };
-        assert_begin(&of_nodes(&[absent], 3), &["node 2 is down", "only 2 of 3 controllers are known to run"]);
+        assert_begin(&of_nodes(&[absent], 3, &idle), &["node 2 is down", "only 2 of 3 controllers are known to run"]);
     }
 
     #[test]
@@ -306,6 +329,7 @@ mod tests {
                 &[NodeSummary::example(1, NodeState::Running, 1), NodeSummary::example(2, second, 1)],
                 &[topic],
                 too_few,
+                &Moves::default(),
             )
         };
         let out_of_sync = "replicas are out of sync in 1 partition, so no further node should be stopped";

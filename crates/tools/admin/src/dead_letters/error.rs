@@ -26,7 +26,9 @@ pub enum RedriveError {
     #[error("letters are from the deleted topic `{0}`: undelete it, or discard it to leave them out")]
     DeletedTopic(String),
     /// The progress that this group stores lies beyond the end of a partition, so new letters would be skipped.
-    #[error("{0} has lost letters that were sent back: set the first new one with `ottla group reset {1}`")]
+    #[error(
+        "{0} has lost letters that were sent back: set the first new one with `ottla group reset {1} --lose-progress`"
+    )]
     LostLetters(TopicPartition, String),
     /// A transaction of another producer hides the jobs that the last redrive has sent to this partition.
     #[error("an open transaction in {0} hides what the last redrive has sent; try again when it has ended")]

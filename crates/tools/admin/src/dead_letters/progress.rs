@@ -35,6 +35,8 @@ pub(super) struct PartitionProgress {
     pub partition: TopicPartition,
     /// The offsets that are left to read. The letters of jobs that fail again are for the next redrive.
     pub unread: Range<Offset>,
+    /// The end of the partition when the redrive began. An unfinished redrive may have sent any letter before it.
+    log_end: Offset,
     /// The offsets of the letters that were sent before their turn.
     pub sent_alone: BTreeSet<Offset>,
     group: String,
@@ -70,6 +72,7 @@ impl PartitionProgress {
             }
             all.push(PartitionProgress {
                 unread: stored.offset.max(start?.offset.unwrap_or_default())..end,
+                log_end: end,
                 sent_alone: sent_alone.split(',').filter_map(|offset| offset.parse().ok()).map(Offset).collect(),
                 group: group.to_owned(),
                 mark_prefix: note
@@ -82,6 +85,11 @@ impl PartitionProgress {
         }
         all.retain(|progress| !progress.unread.is_empty());
         Ok(all)
+    }
+
+    /// Leaves the letters from the offset `end` on to a later redrive.
+    pub fn end_at(&mut self, end: Offset) {
+        self.unread.end = self.unread.end.min(end);
     }
 
     /// Returns the value of the header [`MARK_KEY`] for the letter at `offset`.
@@ -102,7 +110,7 @@ impl PartitionProgress {
     pub async fn store(&self, admin: &Admin) -> Result<(), RequestError> {
         let note = self
             .sending_since
-            .filter(|_| !self.unread.is_empty())
+            .filter(|_| self.unread.start < self.log_end)
             .map(|since| format!("{NOTE}{} {}", since.0, self.mark_prefix));
         let listed = Vec::from_iter(self.sent_alone.range(self.unread.start..).map(Offset::to_string)).join(",");
         let listed = (!listed.is_empty()).then(|| format!("sent {listed}; "));

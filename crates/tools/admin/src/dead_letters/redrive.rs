@@ -3,12 +3,13 @@
 //! The jobs go in transactions with one transactional id for each queue. So a new redrive fences an earlier one, and no
 //! job of that one can arrive after the new one has begun. [`progress`](super::progress) finds those that did arrive.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 
 use client::{
     BoxedFuture, Client, Compression, ConfigResource, Consumer, ConsumerConfig, ErrorCode, Header, Isolation, Offset,
-    ProducerConfig, ProducerRecord, Reset, SendError, Start, Timestamp, TopicPartition, Transaction, TransactionConfig,
-    TransactionalProducer,
+    PartitionIndex, ProducerConfig, ProducerRecord, Reset, SendError, Start, Timestamp, TopicPartition, Transaction,
+    TransactionConfig, TransactionalProducer,
 };
 use host::Clock;
 
@@ -16,6 +17,7 @@ use super::error::RedriveError;
 use super::letter::{Job, Letter, LetterId, RedriveDecision};
 use super::originals::Originals;
 use super::progress::{LISTED_MAX, MARK_KEY, PartitionProgress};
+use super::progress_group::PREFIX;
 use super::topic_check::TOPIC_KEY;
 use crate::config_keys::value_of;
 
@@ -101,6 +103,20 @@ impl Redrive {
     /// Leaves out `letters`, such as one whose job the topic refuses.
     pub fn skip(&mut self, letters: &[LetterId]) {
         self.skipped.extend(letters);
+    }
+
+    /// Returns the offsets that are left to read in each partition that has any.
+    pub fn unread(&self) -> impl Iterator<Item = (PartitionIndex, Range<Offset>)> {
+        self.partitions.iter().map(|progress| (progress.partition.partition, progress.unread.clone()))
+    }
+
+    /// Leaves the letters from the offsets `ends` on to a later pass, and all letters of other partitions.
+    pub fn end_at(&mut self, ends: &BTreeMap<PartitionIndex, Offset>) {
+        self.partitions.retain_mut(|progress| {
+            let end = ends.get(&progress.partition.partition).copied().unwrap_or_default();
+            progress.end_at(end);
+            !progress.unread.is_empty()
+        });
     }
 
     /// Returns the name of the topic with the letters.
@@ -203,7 +219,7 @@ impl Redrive {
 
     /// Returns the transactional id for `queue`, which is also the name of the group that stores the progress.
     pub fn name_for(queue: &str) -> String {
-        format!("ottla-redrive.{queue}")
+        format!("{PREFIX}{queue}")
     }
 
     fn name(&self) -> String {

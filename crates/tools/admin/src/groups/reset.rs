@@ -1,9 +1,12 @@
 //! The plan of an offset reset: the partitions that it changes, and the old and the new offset of each.
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
 use std::time::Duration;
 
-use client::{Admin, BrokerId, ErrorCode, Offset, OffsetSpec, Operation, PartitionIndex, Refusal, TopicPartition};
+use client::{
+    Admin, BrokerId, ErrorCode, Offset, OffsetSpec, Operation, PartitionIndex, Refusal, TopicId, TopicPartition,
+};
 use tokio::time::{Instant, sleep};
 
 use super::change_error::GroupChangeError;
@@ -21,6 +24,8 @@ pub type ResetTargets = BTreeMap<TopicPartition, OffsetResetTarget>;
 pub struct OffsetChange {
     /// The partition whose offset changes.
     pub partition: TopicPartition,
+    /// The id of the partition's topic.
+    pub topic_id: TopicId,
     /// The offsets of the partition and of the group before the change.
     pub before: PartitionOffsets,
     /// The committed offset after the change.
@@ -36,7 +41,16 @@ impl OffsetChange {
     /// Returns the number of existing offsets that the change skips; a negative number counts those that are read
     /// again. Without an offset, all records count as unread, as in the lag.
     pub fn distance(&self) -> i64 {
-        self.after - self.before.limit(self.before.committed.unwrap_or_default())
+        self.after - self.first_unread()
+    }
+
+    /// Returns the offsets between the old and the new position, which are skipped or read again.
+    pub fn crossed(&self) -> Range<Offset> {
+        self.first_unread().min(self.after)..self.first_unread().max(self.after)
+    }
+
+    fn first_unread(&self) -> Offset {
+        self.before.limit(self.before.committed.unwrap_or_default())
     }
 }
 
@@ -86,9 +100,9 @@ pub fn listed_targets(offsets: Vec<(TopicPartition, Offset)>) -> ResetTargets {
 pub async fn plan(targets: ResetTargets, stored: &StoredOffsets, admin: &Admin) -> Result<ResetPlan, GroupChangeError> {
     let mut topics: Vec<&str> = targets.keys().map(|partition| partition.topic.as_str()).collect();
     topics.dedup();
-    check_leaders(&topics, &targets, admin).await?;
+    let ids = check_leaders(&topics, &targets, admin).await?;
     let obstacle = check_accepted(&topics, stored, admin).await.err();
-    Ok(ResetPlan { changes: changes(targets, &stored.offsets, admin).await?, obstacle })
+    Ok(ResetPlan { changes: changes(targets, &ids, &stored.offsets, admin).await?, obstacle })
 }
 
 async fn check_accepted(topics: &[&str], stored: &StoredOffsets, admin: &Admin) -> Result<(), GroupChangeError> {
@@ -98,7 +112,12 @@ async fn check_accepted(topics: &[&str], stored: &StoredOffsets, admin: &Admin) 
 }
 
 /// Refuses a partition that gets no leader soon. The lookup of its offsets would wait long, and not name it.
-async fn check_leaders(topics: &[&str], targets: &ResetTargets, admin: &Admin) -> Result<(), GroupChangeError> {
+/// Returns the ids of the topics.
+async fn check_leaders(
+    topics: &[&str],
+    targets: &ResetTargets,
+    admin: &Admin,
+) -> Result<HashMap<String, TopicId>, GroupChangeError> {
     let deadline = Instant::now() + ELECTION_TIME;
     loop {
         let described: Vec<_> =
@@ -107,7 +126,9 @@ async fn check_leaders(topics: &[&str], targets: &ResetTargets, admin: &Admin) -
             let partitions = topic.partitions.iter().filter(|partition| partition.leader == BrokerId::NONE);
             partitions.map(|one| TopicPartition { topic: topic.name.clone(), partition: one.index })
         });
-        let Some(missing) = leaderless.find(|partition| targets.contains_key(partition)) else { return Ok(()) };
+        let Some(missing) = leaderless.find(|partition| targets.contains_key(partition)) else {
+            return Ok(described.iter().map(|topic| (topic.name.clone(), topic.id)).collect());
+        };
         if Instant::now() >= deadline {
             return Err(GroupChangeError::NoLeader(missing));
         }
@@ -117,6 +138,7 @@ async fn check_leaders(topics: &[&str], targets: &ResetTargets, admin: &Admin) -
 
 async fn changes(
     targets: ResetTargets,
+    ids: &HashMap<String, TopicId>,
     committed: &BTreeMap<TopicPartition, Offset>,
     admin: &Admin,
 ) -> Result<Vec<OffsetChange>, GroupChangeError> {
@@ -133,7 +155,8 @@ async fn changes(
             committed: committed.get(&partition).copied(),
         };
         let Some(after) = new_offset(target, before) else { return Err(GroupChangeError::NothingToShift(partition)) };
-        changes.push(OffsetChange { partition, before, after });
+        let topic_id = ids.get(&partition.topic).copied().unwrap_or(TopicId::ZERO);
+        changes.push(OffsetChange { partition, topic_id, before, after });
     }
     Ok(changes)
 }
@@ -180,7 +203,7 @@ mod tests {
                 committed: committed.map(Offset),
             };
             let partition = TopicPartition { topic: "t".to_owned(), partition: PartitionIndex(0) };
-            OffsetChange { partition, before, after: Offset(after) }.distance()
+            OffsetChange { partition, topic_id: TopicId::ZERO, before, after: Offset(after) }.distance()
         };
         assert_eq!([distance(Some(50), 70), distance(Some(50), 10)], [20, -40]);
         assert_eq!(distance(Some(3), 10), 0, "retention has deleted the records in between");

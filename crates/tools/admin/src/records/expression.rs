@@ -4,6 +4,9 @@
 //! the expression, and `variables` builds only the fields that an expression reads.
 
 mod analysis;
+mod arithmetic;
+mod failures;
+mod stored_field;
 mod variables;
 
 use std::panic::AssertUnwindSafe;
@@ -15,7 +18,10 @@ use cel::{Context, Env, IdedExpr, Value};
 use client::{RecordFilter, RecordParts};
 
 use crate::invalid_input::InvalidInput;
+use crate::json_layout;
 use analysis::Analysis;
+pub use failures::ExpressionFailures;
+use stored_field::stored_field;
 
 /// The length of the longest expression, in bytes.
 const BYTES_MAX: usize = 4_000;
@@ -24,13 +30,26 @@ const NESTING_MAX: u16 = 16;
 /// The stack of the parser, which descends once for each operator of a chain.
 const PARSER_STACK_BYTES: usize = 256 << 20;
 
-static ENVIRONMENT: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
+static ENVIRONMENT: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(arithmetic::environment()));
 
 /// A checked expression over the records of one topic.
 pub struct Expression {
     tree: IdedExpr,
     analysis: Arc<Analysis>,
+    /// `false` if the value is never a Boolean.
+    may_be_true: bool,
     topic: String,
+}
+
+/// The value of an expression for one record.
+#[derive(Debug, PartialEq, Eq)]
+pub enum ExpressionValue {
+    /// JSON's `null`, or a null key or value.
+    Null,
+    /// A string, without quotes and escapes.
+    Text(String),
+    /// The JSON of any other value.
+    Json(String),
 }
 
 impl Expression {
@@ -43,31 +62,49 @@ impl Expression {
             return Err(InvalidInput::new(format!("an expression has at most {BYTES_MAX} bytes")));
         }
         let checked = || {
-            let tree = syntax_tree(text)?;
-            Ok(Expression { analysis: Arc::new(Analysis::of(&tree)?), tree, topic: topic.to_owned() })
+            let mut tree = syntax_tree(text)?;
+            let (analysis, may_be_true) = (Arc::new(Analysis::of(&tree)?), analysis::may_be_true(&tree));
+            arithmetic::mix_numbers(&mut tree);
+            Ok(Expression { tree, analysis, may_be_true, topic: topic.to_owned() })
         };
         let parser = thread::Builder::new().name("expression".to_owned()).stack_size(PARSER_STACK_BYTES);
         let parsed = thread::scope(|scope| parser.spawn_scoped(scope, checked).ok()?.join().ok());
         parsed.unwrap_or_else(|| Err(InvalidInput::new("the parser has failed")))
     }
 
-    /// Returns `filter` with the further demand that this expression is true. A record for which it fails doesn't
-    /// match, such as one that lacks a field. A record with too many values matches, so that none is hidden untested.
+    /// Returns `filter` with the further demand that this expression is true. A record for which it fails, such as
+    /// one that lacks a field, doesn't match and counts in `failures`. A record with too many values matches, so that
+    /// none is hidden untested.
     ///
     /// # Errors
     /// The expression can't be true, such as a number.
-    pub fn added_to(self, filter: RecordFilter) -> Result<RecordFilter, InvalidInput> {
-        if !analysis::may_be_true(&self.tree) {
+    pub fn added_to(self, filter: RecordFilter, failures: &ExpressionFailures) -> Result<RecordFilter, InvalidInput> {
+        if !self.may_be_true {
             return Err(InvalidInput::new(r#"a condition is expected, such as value.status == "paid""#));
         }
         // An evaluation changes nothing.
-        let expression = AssertUnwindSafe(self);
-        Ok(filter.predicate(move |record| matches!(expression.evaluate(record), None | Some(Ok(Value::Bool(true))))))
+        let (expression, failures) = (AssertUnwindSafe(self), failures.clone());
+        Ok(filter.predicate(move |record| match expression.evaluate(record) {
+            None => true,
+            Some(Ok(Value::Bool(is_true))) => is_true,
+            Some(failed) => {
+                failures.add(&failed);
+                false
+            }
+        }))
     }
 
-    /// Returns the value of the expression for `record`; `None` if it has none, as for a missing field.
-    pub fn value_for(&self, record: &RecordParts<'_>) -> Option<serde_json::Value> {
-        self.evaluate(record)?.ok().map(|value| variables::to_json(&value))
+    /// Returns the value of the expression for `record`; `None` if it has none, as for a missing field. The numbers in
+    /// a field keep all their digits.
+    pub fn value_for(&self, record: &RecordParts<'_>) -> Option<ExpressionValue> {
+        let value = variables::to_json(&self.evaluate(record)?.ok()?);
+        let may_be_rounded = value.is_f64() || value.is_array() || value.is_object();
+        Some(match (may_be_rounded.then(|| stored_field(&self.tree, record)).flatten(), value) {
+            (Some(stored), _) => ExpressionValue::Json(json_layout::compact(stored.get())),
+            (None, serde_json::Value::String(text)) => ExpressionValue::Text(text),
+            (None, serde_json::Value::Null) => ExpressionValue::Null,
+            (None, other) => ExpressionValue::Json(other.to_string()),
+        })
     }
 
     /// Returns `None` if the record has too many values.
@@ -122,7 +159,8 @@ mod tests {
     fn expressions_read_fields_the_key_and_headers() {
         let mut record = RecordParts::default();
         record.value = Some(
-            br#" {"status":"paid","total":985.6906946328695,"id":9007199254740993,"items":[{"sku":"A7"}],"a-b":null}"#,
+            br#" {"status":"paid","total":985.6906946328695,"id":9007199254740993,"items":[{"sku":"A7"}],"a-b":null,
+                "n":{"qty":3,"big":[1234567890123456.78, 18446744073709551615]}}"#,
         );
         (record.key, record.offset) = (Some(b"\0\0\0\x11".as_slice()), Offset(3));
         record.headers = vec![Header { key: b"trace-id", value: Some(b"t1") }];
@@ -135,14 +173,25 @@ mod tests {
             ("value.id", "9007199254740993"),
             ("value.items.exists(item, item.sku.startsWith('A')) && value.items[0].sku.matches('^A[0-9]$')", "true"),
             ("key == 17 && offset == 3 && headers['trace-id'] == 't1' && !has(headers.other)", "true"),
-            ("value['a-b'] == null && size(value) == 5", "true"),
+            ("value['a-b'] == null && size(value) == 6", "true"),
             ("value.missing == 1 || has(value.items)", "true"),
             ("value.missing != 1", ""),
             ("value.status > 1", ""),
             ("value.items", r#"[{"sku":"A7"}]"#),
+            ("value.n.big[0]", "1234567890123456.78"),
+            ("value['n'].big", "[1234567890123456.78,18446744073709551615]"),
+            ("value.n.qty * value.total > 2957 && 0.5 + value.n.qty == 3.5 && offset * 1.5 == 4.5", "true"),
+            ("value.n.big.exists(one, one - 1 == 18446744073709551614u) && value.status + '!' == 'paid!'", "true"),
+            ("value.id + 2", "9007199254740995"),
+            ("value.id * value.id > 8e31 && value.total % 1 > 0.69", "true"),
+            ("value.n.qty / 2", "1.5"),
+            ("value.n.qty / 3", "1"),
+            ("int(value.n.qty) / 2 + (offset + 2) / 2", "3"),
+            ("value.n.qty / 0", ""),
+            ("value.status * 2", ""),
         ] {
             let value = Expression::parse(text, "t").unwrap().value_for(&record);
-            assert_eq!(value.map(|value| value.to_string()).unwrap_or_default(), expected, "{text}");
+            assert_eq!(value, (!expected.is_empty()).then(|| ExpressionValue::Json(expected.to_owned())), "{text}");
         }
     }
 
@@ -167,7 +216,8 @@ mod tests {
             (&format!("value{}", ".a".repeat(1_900)), ""),
             (&format!("key{} == ''", "+key".repeat(9)), "at most 8"),
         ] {
-            let filter = Expression::parse(text, "t").and_then(|one| one.added_to(RecordFilter::default()));
+            let (filter, failures) = (RecordFilter::default(), ExpressionFailures::default());
+            let filter = Expression::parse(text, "t").and_then(|one| one.added_to(filter, &failures));
             let error = filter.unwrap_err().to_string();
             assert!(error.contains(reason), "{text}: {error}");
         }

@@ -12,7 +12,6 @@ mod wanted;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use client::links::MIRROR;
 use client::{
     Admin, BatchReaderConfig, BoxedFuture, Client, Delivered, ErrorCode, Header, Isolation, OffsetSpec, Operation,
     Producer, ProducerRecord, Refusal, RequestError, SendError, Topic, TopicConfig,
@@ -74,6 +73,11 @@ impl KeyDeletion {
             }
             Ok(plan)
         })
+    }
+
+    /// Returns the topic that was searched.
+    pub fn topic(&self) -> &Topic {
+        &self.topic
     }
 
     /// Returns the stored keys that need a tombstone.
@@ -162,7 +166,7 @@ async fn visible_configs(admin: &Admin, topic: &str) -> Result<Option<Vec<TopicC
 fn check_configs(topic: &str, configs: TopicConfigs<'_>) -> Result<(), KeyDeletionError> {
     if !configs.is_compacted() {
         Err(KeyDeletionError::NotCompacted(topic.to_owned()))
-    } else if !configs.value(MIRROR).is_empty() {
+    } else if configs.is_mirror() {
         Err(KeyDeletionError::Mirror(topic.to_owned()))
     } else if configs.is_being_restored() {
         Err(KeyDeletionError::BeingRestored(topic.to_owned()))

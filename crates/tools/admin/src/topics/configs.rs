@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use client::links::MIRROR;
 use client::{ConfigSource, TopicConfig, UNFINISHED_RESTORE};
 
 use crate::formatting::{count, duration, plural, size};
@@ -35,6 +36,11 @@ impl<'a> TopicConfigs<'a> {
     /// Returns whether the restore of the topic is unfinished.
     pub fn is_being_restored(self) -> bool {
         !self.value(UNFINISHED_RESTORE).is_empty()
+    }
+
+    /// Returns whether a link fills the topic, which takes no records of producers meanwhile.
+    pub fn is_mirror(self) -> bool {
+        !self.value(MIRROR).is_empty()
     }
 
     /// Returns the topic's `min.insync.replicas`; 1 if the value is unknown.

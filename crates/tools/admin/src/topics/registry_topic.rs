@@ -31,6 +31,8 @@ pub enum SchemaLoss {
     Renaming,
     /// The deletion of the oldest records.
     DeletedRecords,
+    /// A record with a null value.
+    Tombstone,
     /// A config by which retention may delete records.
     Retention,
 }
@@ -53,10 +55,7 @@ impl SchemaLoss {
 
     /// Fails if one of `topics` stores the schemas of a registry.
     pub async fn refuse(self, admin: &Admin, topics: &[&str]) -> Result<(), SchemaLossError> {
-        let name = match topics.contains(&DEFAULT_TOPIC) {
-            true => Some(DEFAULT_TOPIC.to_owned()),
-            false => admin.schema_registry_topic().await?.filter(|name| topics.contains(&name.as_str())),
-        };
+        let name = find_among(topics, admin).await?;
         name.map_or(Ok(()), |name| Err(SchemaLossError::Refused(name, self.consequence())))
     }
 
@@ -66,9 +65,21 @@ impl SchemaLoss {
             SchemaLoss::Discard => "discarding the deleted topic loses all schemas permanently",
             SchemaLoss::Renaming => "an undelete under another name takes all schemas from the registry",
             SchemaLoss::DeletedRecords => "deleting its records loses schemas permanently",
+            SchemaLoss::Tombstone => "a tombstone there deletes a schema permanently",
             SchemaLoss::Retention => "unless the topic has cleanup.policy=compact, retention deletes schemas",
         }
     }
+}
+
+/// Returns the one of `topics` that stores the schemas of a registry.
+///
+/// # Errors
+/// No broker has responded.
+pub async fn find_among(topics: &[&str], admin: &Admin) -> Result<Option<String>, RequestError> {
+    Ok(match topics.contains(&DEFAULT_TOPIC) {
+        true => Some(DEFAULT_TOPIC.to_owned()),
+        false => admin.schema_registry_topic().await?.filter(|name| topics.contains(&name.as_str())),
+    })
 }
 
 fn deletes(policy: &str) -> bool {

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use client::{Admin, NodeDescription, Partition, Reassignment, Topic, TopicPartition};
+use client::{Admin, BrokerId, NodeDescription, Partition, Reassignment, Topic, TopicPartition};
 
 use crate::follower_lag::FollowerLag;
 use crate::formatting::duration;
@@ -28,6 +28,24 @@ impl Moves {
     /// Returns the move of a partition of `topic`; `None` if the partition stays where it is.
     pub fn of(&self, topic: &str, partition: &Partition) -> Option<&Reassignment> {
         self.moving.get(&TopicPartition { topic: topic.to_owned(), partition: partition.index })
+    }
+
+    /// Returns the number of partitions that are moving away from `node`.
+    pub fn leaving(&self, node: BrokerId) -> usize {
+        self.moving.values().filter(|one| one.removing.contains(&node)).count()
+    }
+
+    /// Returns whether the replica on `node` is out of sync only because it is copied to replace another one. The
+    /// partition has all the replicas in sync that it had before the move.
+    pub fn is_replacement(&self, topic: &str, partition: &Partition, node: BrokerId) -> bool {
+        self.of(topic, partition)
+            .is_some_and(|one| one.adding.contains(&node) && one.adding.len() <= one.removing.len())
+    }
+
+    /// Returns whether a replica of the partition is out of sync, other than one that is copied to replace another.
+    pub fn is_under_replicated(&self, topic: &str, partition: &Partition) -> bool {
+        let mut lacking = partition.replicas.iter().filter(|node| !partition.isr.contains(node));
+        lacking.any(|node| !self.is_replacement(topic, partition, *node))
     }
 
     /// Returns the number of replicas that must be in sync for a record with `acks=all`: the topic's

@@ -10,7 +10,7 @@ mod status;
 mod stop_safety;
 mod strays;
 
-pub use history::{HistoryStep, Latencies, NodeHistory, Standstill, TopicThroughput};
+pub use history::{HistoryStep, Latencies, NodeHistory, StandingGroup, Standstill, TopicThroughput};
 pub use links::BrokenLink;
 pub use losses::{RecordLoss, RecordLossKind};
 pub use registration::RegisteredBroker;

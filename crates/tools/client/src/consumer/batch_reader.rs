@@ -364,7 +364,7 @@ fn read_response(
     for (position, data) in all.iter().enumerate() {
         let Some(request) = wanted.get(&PartitionIndex(data.partition_index)) else { continue };
         let refused = |code, message| Err(refusal(&leader.topic, request.partition, code, message));
-        let mut read = whole_batches(frame.share(records_of(data)), data, request.from);
+        let mut read = whole_batches(frame, data, request.from);
         let result = match data.error_code {
             ErrorCode::NONE if data.preferred_read_replica >= 0 => refused(ErrorCode::OFFSET_NOT_AVAILABLE, None),
             ErrorCode::NONE if !read.batches.is_empty() => Ok(read),
@@ -390,8 +390,9 @@ fn records_of<'a>(data: &PartitionData<'a>) -> &'a [u8] {
     data.records.and_then(|records| records.bytes()).unwrap_or_default()
 }
 
-/// Finds the batches in `bytes`, up to the first one that is cut or has an invalid header.
-fn whole_batches(bytes: Bytes, data: &PartitionData<'_>, from: Offset) -> PartitionBatches {
+/// Finds the batches of `data`, a part of `frame`, up to the first one that is cut or has an invalid header.
+pub(crate) fn whole_batches(frame: &ResponseFrame, data: &PartitionData<'_>, from: Offset) -> PartitionBatches {
+    let bytes = frame.share(records_of(data));
     let aborted = data.aborted_transactions.iter().flat_map(|aborted| aborted.iter());
     let mut aborted =
         AbortedTransactions::new(aborted.map(|one| (Offset(one.first_offset), ProducerId(one.producer_id))));

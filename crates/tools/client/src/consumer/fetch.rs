@@ -17,7 +17,7 @@ use crate::aborted_transactions::AbortedTransactions;
 use crate::{CallError, Client, Refusal, RequestError};
 
 /// The last version of Fetch that names topics. Later versions use topic ids.
-pub(super) const LAST_BY_NAME: i16 = 12;
+pub(crate) const LAST_BY_NAME: i16 = 12;
 
 /// The requests that a consumer must send next.
 #[derive(Default)]

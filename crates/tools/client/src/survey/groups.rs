@@ -7,6 +7,7 @@ use tokio::time::timeout;
 
 use super::Survey;
 use super::offsets::{Bound, PartitionKey, look_up};
+use super::range_content::OffsetRange;
 use super::requests::{Role, timed_out};
 use crate::{
     AnyGroup, Broker, BrokerId, Client, ErrorCode, GroupListing, Offset, Refusal, RequestError, SharePartitionLag,
@@ -120,6 +121,11 @@ impl PartitionProgress {
     /// Returns the offset at which the unread records begin; `None` if it is unknown.
     pub fn first_unread(&self) -> Option<Offset> {
         self.committed.max(self.start)
+    }
+
+    /// Returns the offsets from [`PartitionProgress::first_unread`] to the end; `None` if they are unknown.
+    pub fn unread(&self) -> Option<OffsetRange> {
+        Some((self.partition.clone(), self.first_unread()?..self.end?))
     }
 
     pub(super) fn key(&self) -> PartitionKey<'_> {

@@ -21,6 +21,7 @@ use super::coordinators::check_all_groups_listed;
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
+use crate::input::progress_loss::ProgressLossArgs;
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
@@ -77,6 +78,8 @@ pub struct GroupDeleteArgs {
     /// Delete without confirmation; implied if stdin is not a terminal
     #[arg(short, long)]
     yes: bool,
+    #[command(flatten)]
+    progress_loss: ProgressLossArgs,
 }
 
 /// Runs a subcommand of `ottla group`.
@@ -122,6 +125,7 @@ fn listed(group: &GroupListing) -> serde_json::Value {
 }
 
 async fn delete(args: &GroupDeleteArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    args.groups.iter().try_for_each(|group| args.progress_loss.check(group))?;
     let groups = args.groups.join(", ");
     let question = format!("delete {} and all offsets ({groups})?", plural(args.groups.len() as u64, "group"));
     let groups: Vec<&str> = args.groups.iter().map(String::as_str).collect();

@@ -70,6 +70,10 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
             consumer.unassign(&TopicPartition { topic: record.topic.to_string(), partition: record.partition });
             continue;
         }
+        // Timestamps need not ascend, so older records may follow the first one of the range.
+        if matches!(args.from, StartPosition::At(Start::Timestamp(since)) if record.timestamp < since) {
+            continue;
+        }
         if let Some(decoded) = search.take(&record, &mut decoding).await? {
             formatter.write(&mut out, &record, &decoded)?;
         }

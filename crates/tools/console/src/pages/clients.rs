@@ -1,8 +1,10 @@
 //! The pages about clients: who is connected, and who was refused.
 
 mod connections;
+mod grants;
 mod refusals;
 mod shared;
+mod traffic;
 
 use crate::route::Route;
 

@@ -10,14 +10,20 @@ mod group;
 mod lag;
 mod lists;
 mod members;
+mod next_records;
 mod problems;
+mod progress_loss;
 mod queue;
 mod redrive;
 mod removal;
 mod reset;
+mod skip;
+mod standing;
 mod summary;
+mod unfinished;
 
 use crate::route::Route;
+pub(super) use standing::StandingGroups;
 
 /// Returns the views and actions for groups and queues.
 pub fn routes() -> Vec<Route> {
@@ -27,6 +33,7 @@ pub fn routes() -> Vec<Route> {
         Route::view::<lists::QueueList>(),
         Route::view::<queue::QueueView>(),
         Route::action::<reset::ResetOffsets>(),
+        Route::action::<skip::SkipRecord>(),
         Route::action::<redrive::SendBack>(),
         Route::action::<removal::DeleteGroup>(),
         Route::action::<removal::DeleteGroupOffsets>(),

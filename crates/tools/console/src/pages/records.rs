@@ -18,9 +18,11 @@ mod shown_bytes;
 mod shown_guess;
 mod shown_schema;
 mod single;
+mod tally;
 
 use crate::route::Route;
-pub(super) use rows::in_brief;
+pub(super) use rows::{in_brief, on_one_line, time};
+pub(super) use single::read_briefly;
 
 /// Returns the routes that read and produce records, and delete keys.
 pub fn routes() -> Vec<Route> {
@@ -31,6 +33,7 @@ pub fn routes() -> Vec<Route> {
         Route::endpoint(events::EVENTS),
         Route::endpoint(live::LIVE),
         Route::endpoint(export::EXPORT),
+        Route::endpoint(export::OF_FORM),
         Route::action::<produce::ProduceRecord>(),
         Route::action::<produce::ProduceAgain>(),
         Route::action::<delete_key::DeleteKey>(),

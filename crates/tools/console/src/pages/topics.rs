@@ -9,11 +9,15 @@ mod findings;
 mod health;
 mod lookup;
 mod reports;
+mod role;
 mod tiering;
 mod usage;
 mod views;
+mod write_check;
 
 use crate::route::Route;
+pub(super) use actions::schema_loss::LOSE_SCHEMAS;
+pub(super) use write_check::check_writable;
 
 /// Returns the routes of the pages and actions about topics.
 pub fn routes() -> Vec<Route> {

@@ -2,13 +2,15 @@
 //!
 //! ```text
 //! format u8 | topic id, 16 bytes | order u8 | partition i32, or -1 for all | count | positions | epochs | [time]
+//!           | [1 | earliest time | floors]
 //! ```
 //!
 //! Count, positions and leader epochs are varints, and the whole is URL-safe base64. In both lists a number is written
 //! as its difference from the one before, because the partitions of a topic mostly have similar ones. A difference of 0
 //! is followed by the number of its repetitions, so that idle partitions cost nothing. Only if a partition has no
-//! position, the time at which the read began follows as a varint. Further bytes are ignored, so that a later release
-//! can append fields and still give its cursors to older nodes.
+//! position, the time at which the read began follows as a varint. The last part keeps the start of the range, which
+//! `-1h` or `-10` would otherwise move with each step. Further bytes are ignored, so that a later release can append
+//! fields and still give its cursors to older nodes.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -17,6 +19,8 @@ use client::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId};
 use super::order::ReadOrder;
 
 const FORMAT: u8 = 1;
+/// The byte before the start of the range.
+const HAS_START: u8 = 1;
 /// The number that stands for a partition which the read hasn't reached yet, and for an unknown epoch.
 const NONE: i64 = -1;
 
@@ -32,7 +36,7 @@ pub struct CursorScope {
 }
 
 /// The content of a cursor.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CursorContent {
     /// The position in each partition; `None` for one that the read hasn't reached.
     pub positions: Vec<Option<Offset>>,
@@ -40,6 +44,10 @@ pub struct CursorContent {
     pub epochs: Vec<Option<LeaderEpoch>>,
     /// The time at which the read began; `None` if it has reached all partitions.
     pub began: Option<Timestamp>,
+    /// The earliest time of a wanted record; `None` unless the range begins at a time.
+    pub since: Option<Timestamp>,
+    /// The offset at which a backward read ends in each partition; empty if it ends at their beginnings.
+    pub floors: Vec<Option<Offset>>,
 }
 
 /// The reason why a cursor is refused.
@@ -57,15 +65,20 @@ pub enum CursorError {
 }
 
 impl CursorScope {
-    /// Returns the cursor with `positions` and `epochs`, one of each for each partition that is read, of a read from
-    /// the time `began`.
-    pub fn encode(&self, positions: &[Option<Offset>], epochs: &[Option<LeaderEpoch>], began: Timestamp) -> String {
+    /// Returns the cursor with `content`, which has a position and an epoch for each partition that is read.
+    pub fn encode(&self, content: &CursorContent) -> String {
+        let CursorContent { positions, epochs, began, since, floors } = content;
         let mut bytes = [&[FORMAT][..], &self.topic_id.0, &self.read()].concat();
         put_varint(&mut bytes, positions.len() as i64);
-        put_list(&mut bytes, positions.iter().map(|position| position.map_or(NONE, |offset| offset.0)).collect());
+        put_offsets(&mut bytes, positions.iter().copied());
         put_list(&mut bytes, epochs.iter().map(|epoch| epoch.map_or(NONE, |epoch| epoch.0.into())).collect());
         if positions.contains(&None) {
-            put_varint(&mut bytes, began.0);
+            put_varint(&mut bytes, began.unwrap_or_default().0);
+        }
+        if since.is_some() || !floors.is_empty() {
+            bytes.push(HAS_START);
+            put_varint(&mut bytes, since.map_or(NONE, |time| time.0));
+            put_offsets(&mut bytes, (0..positions.len()).map(|index| floors.get(index).copied().flatten()));
         }
         URL_SAFE_NO_PAD.encode(bytes)
     }
@@ -93,11 +106,24 @@ impl CursorScope {
 
 fn content(mut bytes: &[u8], count_max: usize) -> Option<CursorContent> {
     let count = usize::try_from(take_varint(&mut bytes)?).ok().filter(|&count| count <= count_max)?;
-    let positions: Vec<_> = take_list(&mut bytes, count)?.into_iter().map(|number| number.map(Offset)).collect();
+    let positions = take_offsets(&mut bytes, count)?;
     let epoch = |number: Option<i64>| number?.try_into().ok().map(LeaderEpoch);
     let epochs = take_list(&mut bytes, count)?.into_iter().map(epoch).collect();
     let began = if positions.contains(&None) { Some(Timestamp(take_varint(&mut bytes)?)) } else { None };
-    Some(CursorContent { positions, epochs, began })
+    let mut content = CursorContent { positions, epochs, began, ..CursorContent::default() };
+    if bytes.split_off_first() == Some(&HAS_START) {
+        content.since = Some(take_varint(&mut bytes)?).filter(|time| *time != NONE).map(Timestamp);
+        content.floors = take_offsets(&mut bytes, count)?;
+    }
+    Some(content)
+}
+
+fn put_offsets(bytes: &mut Vec<u8>, offsets: impl Iterator<Item = Option<Offset>>) {
+    put_list(bytes, offsets.map(|offset| offset.map_or(NONE, |offset| offset.0)).collect());
+}
+
+fn take_offsets(bytes: &mut &[u8], count: usize) -> Option<Vec<Option<Offset>>> {
+    Some(take_list(bytes, count)?.into_iter().map(|number| number.map(Offset)).collect())
 }
 
 fn put_list(bytes: &mut Vec<u8>, numbers: Vec<i64>) {
@@ -157,16 +183,25 @@ mod tests {
     const SCOPE: CursorScope =
         CursorScope { topic_id: record::Uuid([7; 16]), order: ReadOrder::Newest, partition: None };
 
+    fn content_of(positions: &[Option<Offset>], epochs: &[Option<LeaderEpoch>]) -> CursorContent {
+        CursorContent {
+            positions: positions.to_vec(),
+            epochs: epochs.to_vec(),
+            began: Some(BEGAN),
+            ..Default::default()
+        }
+    }
+
     #[test]
     fn positions_come_back_and_no_part_of_a_cursor_is_taken() {
         let positions = [None, None, Some(i64::MAX), Some(0), Some(0), Some(0), None, Some(5), Some(4), Some(4)];
         let positions = positions.map(|position| position.map(Offset));
         let epochs = [-1, 0, 0, i32::MAX, 3, 3, -1, -1, 2, 0].map(|epoch| (epoch >= 0).then_some(LeaderEpoch(epoch)));
-        let cursor = SCOPE.encode(&positions, &epochs, BEGAN);
-        assert_eq!(
-            SCOPE.decode(&cursor, 12),
-            Ok(CursorContent { positions: positions.to_vec(), epochs: epochs.to_vec(), began: Some(BEGAN) })
-        );
+        let whole = content_of(&positions, &epochs);
+        let in_range = CursorContent { since: Some(Timestamp(5)), floors: positions.to_vec(), ..whole.clone() };
+        assert_eq!(SCOPE.decode(&SCOPE.encode(&in_range), 12), Ok(in_range));
+        let cursor = SCOPE.encode(&whole);
+        assert_eq!(SCOPE.decode(&cursor, 12), Ok(whole));
         let longer = URL_SAFE_NO_PAD.encode([URL_SAFE_NO_PAD.decode(&cursor).unwrap(), vec![7]].concat());
         assert_eq!(SCOPE.decode(&longer, 12), SCOPE.decode(&cursor, 12));
         assert_eq!(SCOPE.decode(&cursor, 9), Err(CursorError::Malformed));
@@ -182,7 +217,8 @@ mod tests {
         let busy: Vec<_> =
             (0..1000).map(|index| Some(Offset(5_000_000_000 + index * 7_919_113 % 100_000_000))).collect();
         let epochs: Vec<_> = (0..1000).map(|index| Some(LeaderEpoch(index % 7))).collect();
-        assert!(SCOPE.encode(&busy, &epochs, BEGAN).len() < 7000);
-        assert!(SCOPE.encode(&vec![Some(Offset(0)); 10_000], &vec![Some(LeaderEpoch(0)); 10_000], BEGAN).len() < 60);
+        assert!(SCOPE.encode(&content_of(&busy, &epochs)).len() < 7000);
+        let idle = content_of(&vec![Some(Offset(0)); 10_000], &vec![Some(LeaderEpoch(0)); 10_000]);
+        assert!(SCOPE.encode(&idle).len() < 60);
     }
 }

@@ -10,7 +10,7 @@ use super::found_record::FoundRecord;
 use super::order::ReadOrder;
 use super::query::{Decoding, RecordQuery};
 use super::reading::{DeletedOffsets, LeaderWait, Reading, UnreadPartition, offset_count};
-use super::scan::{ScanLimits, StopReason};
+use super::scan::{ScanLimits, ScanResult, StopReason};
 use super::worker;
 use crate::web::{Call, Problem};
 
@@ -34,6 +34,10 @@ pub struct Findings {
     pub deleted: Vec<DeletedOffsets>,
     /// The number of uncompressed bytes that were searched.
     pub scanned_bytes: u64,
+    /// The number of searched records for which the expression has failed.
+    pub failed_records: u64,
+    /// The reason of one such failure.
+    pub failure: Option<String>,
     /// The number of partitions that the topic has.
     pub partition_count: usize,
     /// The number of offsets that the step has left out because of [`RecordQuery::is_local_only`].
@@ -64,7 +68,7 @@ pub async fn read<T: Send + 'static>(
 }
 
 async fn find(client: &Client, query: RecordQuery, limits: ScanLimits) -> Result<Findings, Problem> {
-    let RecordQuery { order, is_local_only, .. } = query;
+    let (order, is_local_only, failures) = (query.order, query.is_local_only, query.failures.clone());
     let mut reading = Reading::open(client, query, LeaderWait::Short).await?;
     let ends: Vec<_> = reading.places.iter().map(|place| (!place.has_failed).then_some(place.log.end)).collect();
     let (remaining, stored_offsets) =
@@ -72,7 +76,7 @@ async fn find(client: &Client, query: RecordQuery, limits: ScanLimits) -> Result
     if remaining.is_empty() {
         reading.check_right().await?;
     }
-    let (records, stop, scanned_bytes) = reading.step(remaining, limits).await?;
+    let ScanResult { records, stop, scanned_bytes, failed_records, .. } = reading.step(remaining, limits).await?;
     let positions = reading.positions();
     let progress = reading.places.iter().filter(|place| !place.has_failed).map(|place| PartitionProgress {
         partition: place.partition.0,
@@ -91,6 +95,8 @@ async fn find(client: &Client, query: RecordQuery, limits: ScanLimits) -> Result
         },
         partitions: progress.collect(),
         scanned_bytes,
+        failed_records,
+        failure: failures.first_reason().filter(|_| failed_records > 0).map(str::to_owned),
         stored_offsets,
         partition_count: reading.partition_count(),
         unread: reading.unread,

@@ -1,8 +1,9 @@
 //! [`RecordQuery`]: the records that a request asks for.
 
+use admin::records::expression::ExpressionFailures;
 use admin::records::start_position::StartPosition;
 use admin::schemas::{Decoder, Registry, Remote};
-use client::{Client, Isolation, PartitionIndex, RecordFilter, Start, Timestamp};
+use client::{Client, Isolation, Offset, PartitionIndex, RecordFilter, Start, Timestamp};
 
 use super::order::ReadOrder;
 use crate::web::Call;
@@ -15,20 +16,31 @@ pub struct RecordQuery {
     pub partition: Option<PartitionIndex>,
     /// The direction of the read.
     pub order: ReadOrder,
-    /// The place at which the read begins. A record at this offset or time is included in both directions.
+    /// The first record of the range, in both directions. A time also leaves out older records that follow.
     pub from: StartPosition,
-    /// The time before whose first later record each partition ends.
-    pub until: Option<Timestamp>,
+    /// The last record of the range; `None` for the end of each partition.
+    pub until: Option<RangeEnd>,
     /// The cursor that an earlier read has returned. It replaces `from` for each partition that was reached.
     pub cursor: Option<String>,
     /// The isolation level, which decides on records of open and aborted transactions.
     pub isolation: Isolation,
     /// The conditions that a record must meet.
     pub filter: RecordFilter,
+    /// The failures of the expression among the conditions.
+    pub failures: ExpressionFailures,
     /// The source of the schemas for keys and values that name one.
     pub decoding: Decoding,
     /// `true` if a read of one step stops before the records that only tiered storage has.
     pub is_local_only: bool,
+}
+
+/// The place at which a read ends in each partition.
+#[derive(Clone, Copy)]
+pub enum RangeEnd {
+    /// The last offset that is read.
+    Offset(Offset),
+    /// The time before whose first later record a partition ends.
+    Time(Timestamp),
 }
 
 /// The source of the schemas with which a read decodes records.
@@ -47,11 +59,12 @@ impl RecordQuery {
             topic: topic.to_owned(),
             partition: None,
             order: ReadOrder::Newest,
-            from: StartPosition::At(Start::End),
+            from: StartPosition::At(Start::Beginning),
             until: None,
             cursor: None,
             isolation: Isolation::ReadCommitted,
             filter: RecordFilter::default(),
+            failures: ExpressionFailures::default(),
             decoding: Decoding::Off,
             is_local_only: false,
         }

@@ -1,5 +1,6 @@
 //! A [`Reading`] holds the position of a query in each partition, and takes steps with the brokers' help.
 
+use std::collections::HashMap;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -18,8 +19,8 @@ use tokio::time::{Instant, sleep};
 use super::cursor::{CursorContent, CursorError, CursorScope};
 use super::found_record::FoundRecord;
 use super::order::ReadOrder;
-use super::query::RecordQuery;
-use super::scan::{Scan, ScanLimits, ScanResult, StopReason};
+use super::query::{RangeEnd, RecordQuery};
+use super::scan::{Scan, ScanLimits, ScanResult};
 use super::truncation;
 use crate::web::Problem;
 
@@ -85,6 +86,8 @@ pub(super) struct PartitionPlace {
     pub(super) log: Range<Offset>,
     /// The border between read and unread offsets; `None` until the partition was reached for the first time.
     pub(super) position: Option<Offset>,
+    /// The offset at which a backward read ends; `None` until it is looked up, and for a read to the beginning.
+    floor: Option<Offset>,
     pub(super) has_failed: bool,
     /// The leader epoch in which the log had the records before the position; `None` if no such epoch is known.
     epoch: Option<LeaderEpoch>,
@@ -103,6 +106,7 @@ impl Reading {
         let count = reader.topic().partitions.len();
         if let Some(missing) = query.partition.filter(|&partition| reader.topic().partition(partition).is_none()) {
             let problem = Problem::not_found(format!("Topic `{}` has no partition {missing}.", query.topic));
+            let problem = Problem { parameter: Some("partition"), ..problem };
             return Err(problem.advice(format!("Its partitions have the numbers 0 to {}.", count.saturating_sub(1))));
         }
         let (unread, deleted, places) = (Vec::new(), Vec::new(), Vec::new());
@@ -110,14 +114,23 @@ impl Reading {
         let mut reading = Reading { unread, deleted, places, query, reader, decoder, refreshed, began };
         let content = match &reading.query.cursor {
             Some(cursor) => reading.scope(reading.query.order).decode(cursor, count).map_err(refused_cursor)?,
-            None => CursorContent { positions: vec![None; count], epochs: Vec::new(), began: None },
+            None => CursorContent { positions: vec![None; count], ..CursorContent::default() },
         };
         reading.began = content.began.unwrap_or(began);
         reading.add_partitions(&content.positions);
         reading.places.iter_mut().zip(content.epochs).for_each(|(place, epoch)| place.epoch = epoch);
+        reading.places.iter_mut().zip(content.floors).for_each(|(place, floor)| place.floor = floor);
+        if let Some(since) = content.since.or(reading.since()) {
+            reading.query.from = StartPosition::At(Start::Timestamp(since));
+            reading.query.filter = std::mem::take(&mut reading.query.filter).since(since);
+        }
         reading.look_up(content.began).await?;
-        if let Some(until) = reading.query.until {
-            reading.end_after(until).await?;
+        match reading.query.until {
+            Some(RangeEnd::Time(until)) => reading.end_after(until).await?,
+            Some(RangeEnd::Offset(last)) => {
+                (0..reading.places.len()).for_each(|index| reading.end_before(index, Offset(last.0.saturating_add(1))));
+            }
+            None => {}
         }
         Ok(reading)
     }
@@ -155,9 +168,10 @@ impl Reading {
     /// Returns the cursor that continues at `positions` in the direction `order`.
     pub fn cursor(&self, order: ReadOrder, positions: &[Option<Offset>]) -> String {
         // A backward read leaves the end of a log behind, where a truncation happens.
-        let epochs: Vec<_> =
-            self.places.iter().map(|place| place.epoch.filter(|_| order == ReadOrder::Oldest)).collect();
-        self.scope(order).encode(positions, &epochs, self.began)
+        let epochs = self.places.iter().map(|place| place.epoch.filter(|_| order == ReadOrder::Oldest)).collect();
+        let floors = self.places.iter().filter(|_| self.has_floors()).map(|place| place.floor).collect();
+        let (positions, began, since) = (positions.to_vec(), Some(self.began), self.since());
+        self.scope(order).encode(&CursorContent { positions, epochs, began, since, floors })
     }
 
     /// Returns the offsets that are left to read, for each partition that has some and hasn't failed.
@@ -197,14 +211,14 @@ impl Reading {
         &mut self,
         ranges: Vec<(PartitionIndex, Range<Offset>)>,
         limits: ScanLimits,
-    ) -> Result<(Vec<FoundRecord>, StopReason, u64), Problem> {
+    ) -> Result<ScanResult, Problem> {
         let result = self.scan(ranges, self.query.order, limits).await?;
         for scan in &result.partitions {
             let index = self.index_of(scan.partition);
             let is_forward = self.query.order == ReadOrder::Oldest;
             self.places[index].position = Some(if is_forward { scan.unread.start } else { scan.unread.end });
         }
-        Ok((result.records, result.stop, result.scanned_bytes))
+        Ok(result)
     }
 
     /// Returns the first matches in the offsets `unread` of one partition, oldest first, and removes the offsets that
@@ -256,6 +270,15 @@ impl Reading {
         Ok(())
     }
 
+    fn since(&self) -> Option<Timestamp> {
+        if let StartPosition::At(Start::Timestamp(time)) = self.query.from { Some(time) } else { None }
+    }
+
+    /// Returns whether the read goes backwards, and ends before it reaches the beginnings of the partitions.
+    fn has_floors(&self) -> bool {
+        self.query.order == ReadOrder::Newest && self.query.from != StartPosition::At(Start::Beginning)
+    }
+
     fn scope(&self, order: ReadOrder) -> CursorScope {
         CursorScope { topic_id: self.reader.topic().id, order, partition: self.query.partition }
     }
@@ -268,7 +291,7 @@ impl Reading {
             // All records of a partition that was added during a read are newer than those that were read.
             let position = positions.get(index).copied().unwrap_or(Some(Offset(0)));
             let log = Offset(0)..Offset(0);
-            self.places.push(PartitionPlace { partition, log, position, has_failed: false, epoch: None });
+            self.places.push(PartitionPlace { partition, log, position, floor: None, has_failed: false, epoch: None });
         }
     }
 
@@ -280,46 +303,47 @@ impl Reading {
             self.places[index].log.start = start.unwrap_or_default();
         }
         self.look_up_ends().await?;
-        // A backward read begins behind the record that `from` names.
-        let behind = i64::from(self.query.order == ReadOrder::Newest);
-        let (time, back) = match self.query.from {
-            StartPosition::At(Start::Timestamp(time)) if behind == 0 => {
-                self.begin_at_time(time).await?;
-                (None, 0)
-            }
-            StartPosition::At(Start::Timestamp(time)) => (Some(Timestamp(time.0.saturating_add(behind))), 0),
-            // The present end of a partition that is reached late lies behind the records that have arrived meanwhile.
-            StartPosition::At(Start::End) if behind == 0 => (began, 0),
-            StartPosition::Last(count) if behind == 0 => (began, count),
-            _ => (None, 0),
-        };
-        if let Some(time) = time {
-            for (index, found) in self.offsets(OffsetSpec::At(time), |place| place.position.is_none()).await? {
-                let place = &mut self.places[index];
-                let found = found.map_or(place.log.end, |found| found.min(place.log.end));
-                place.position = Some(Offset(found.0.saturating_sub(back)).max(place.log.start));
-            }
+        if self.query.order == ReadOrder::Oldest || self.has_floors() {
+            self.find_firsts(began).await?;
         }
-        for place in self.places.iter_mut().filter(|place| !place.has_failed && place.position.is_none()) {
-            let Range { start, end } = place.log;
-            place.position = Some(match self.query.from {
-                StartPosition::At(Start::Beginning) => start,
-                StartPosition::At(Start::Offset(offset)) if behind == 0 => offset,
-                StartPosition::At(Start::Offset(offset)) if offset < end => offset + 1,
-                StartPosition::At(_) => end,
-                StartPosition::Last(count) => Offset(end.0.saturating_sub(count)).max(start),
-            });
-        }
-        for place in self.places.iter_mut().filter(|place| !place.has_failed && place.position <= Some(place.log.end)) {
-            place.epoch = place.epoch.or_else(|| truncation::leader_epoch(&self.reader, place.partition));
+        for place in self.places.iter_mut().filter(|place| !place.has_failed) {
+            if *place.position.get_or_insert(place.log.end) <= place.log.end {
+                place.epoch = place.epoch.or_else(|| truncation::leader_epoch(&self.reader, place.partition));
+            }
         }
         self.fail_beyond_ends().await
     }
 
-    /// Gives each partition without a position that of its first record since `time`, or else its high watermark. The
-    /// last stable offset would not do: behind an open transaction there may be records from before that time.
+    /// Finds the first offset of the range in each partition that lacks it. It is the same in both directions.
+    async fn find_firsts(&mut self, began: Option<Timestamp>) -> Result<(), Problem> {
+        let (order, from) = (self.query.order, self.query.from);
+        let back = match from {
+            StartPosition::At(Start::Timestamp(time)) => return self.begin_at_time(time).await,
+            StartPosition::At(Start::End) => Some(0),
+            StartPosition::Last(count) => Some(count),
+            StartPosition::At(_) => None,
+        };
+        // The present end of a partition that is reached late lies behind the records that have arrived meanwhile.
+        let mut ends = HashMap::new();
+        if let Some(began) = began.filter(|_| back.is_some()) {
+            ends.extend(self.offsets(OffsetSpec::At(began), |place| place.lacks_first(order)).await?);
+        }
+        for (index, place) in self.places.iter_mut().enumerate().filter(|(_, place)| place.lacks_first(order)) {
+            let end = ends.remove(&index).flatten().map_or(place.log.end, |end| end.min(place.log.end));
+            *place.first_mut(order) = Some(match (from, back) {
+                (StartPosition::At(Start::Offset(offset)), _) => offset,
+                (_, Some(back)) => Offset(end.0.saturating_sub(back)).max(place.log.start),
+                (_, None) => place.log.start,
+            });
+        }
+        Ok(())
+    }
+
+    /// Begins the range at the first record since `time`, or else at the high watermark. The last stable offset would
+    /// not do: behind an open transaction there may be records from before that time.
     async fn begin_at_time(&mut self, time: Timestamp) -> Result<(), Problem> {
-        let unplaced = self.places.iter().filter(|place| !place.has_failed && place.position.is_none());
+        let order = self.query.order;
+        let unplaced = self.places.iter().filter(|place| place.lacks_first(order));
         let partitions: Vec<_> = unplaced.map(|place| place.partition).collect();
         // The ends come first, so that no record between the two lookups is skipped.
         let ends = self.reader.high_watermarks(&partitions).await;
@@ -327,7 +351,7 @@ impl Reading {
         for ((partition, end), found) in partitions.into_iter().zip(ends).zip(found) {
             let index = self.index_of(partition);
             match end.and_then(|end| Ok(found?.or(end))) {
-                Ok(position) => self.places[index].position = position,
+                Ok(first) => *self.places[index].first_mut(order) = first,
                 Err(refusal) => self.fail(partition, refusal)?,
             }
         }
@@ -382,15 +406,18 @@ impl Reading {
                 let Some(end) = fetched.ok().and_then(|fetched| end_within(&fetched, probe.from, until)) else {
                     continue;
                 };
-                let index = self.index_of(probe.partition);
-                let place = &mut self.places[index];
-                place.log.end = end.clamp(place.log.start, place.log.end);
-                if self.query.order == ReadOrder::Newest {
-                    place.position = place.position.min(Some(place.log.end));
-                }
+                self.end_before(self.index_of(probe.partition), end);
             }
         }
         Ok(())
+    }
+
+    fn end_before(&mut self, index: usize, end: Offset) {
+        let place = &mut self.places[index];
+        place.log.end = end.clamp(place.log.start, place.log.end);
+        if self.query.order == ReadOrder::Newest {
+            place.position = place.position.min(Some(place.log.end));
+        }
     }
 
     async fn look_up_ends(&mut self) -> Result<(), Problem> {
@@ -405,7 +432,7 @@ impl Reading {
     async fn offsets(
         &mut self,
         spec: OffsetSpec,
-        is_wanted: fn(&PartitionPlace) -> bool,
+        is_wanted: impl Fn(&PartitionPlace) -> bool,
     ) -> Result<Vec<(usize, Option<Offset>)>, Problem> {
         let wanted = self.places.iter().filter(|place| !place.has_failed && is_wanted(place));
         let partitions: Vec<_> = wanted.map(|place| place.partition).collect();
@@ -426,8 +453,7 @@ impl Reading {
         order: ReadOrder,
         limits: ScanLimits,
     ) -> Result<ScanResult, Problem> {
-        let RecordQuery { topic, filter, .. } = &self.query;
-        let mut scan = Scan::new(topic, ranges, filter, self.decoder.as_mut(), order, limits.records);
+        let mut scan = Scan::new(&self.query, ranges, self.decoder.as_mut(), order, limits.records);
         let (deadline, mut scratch) = (Instant::now() + limits.time, Vec::new());
         'rounds: loop {
             let requests = scan.requests();
@@ -494,8 +520,17 @@ impl PartitionPlace {
         match (self.position.filter(|_| !self.has_failed), order) {
             (None, _) => Offset(0)..Offset(0),
             (Some(position), ReadOrder::Oldest) => position..self.log.end,
-            (Some(position), ReadOrder::Newest) => self.log.start..position,
+            (Some(position), ReadOrder::Newest) => self.floor.unwrap_or_default().max(self.log.start)..position,
         }
+    }
+
+    /// Returns the field with the first offset of the range, at which a forward read begins and a backward read ends.
+    fn first_mut(&mut self, order: ReadOrder) -> &mut Option<Offset> {
+        if order == ReadOrder::Oldest { &mut self.position } else { &mut self.floor }
+    }
+
+    fn lacks_first(&self, order: ReadOrder) -> bool {
+        !self.has_failed && if order == ReadOrder::Oldest { self.position } else { self.floor }.is_none()
     }
 }
 

@@ -24,8 +24,7 @@ use admin::formatting::size;
 use admin::schemas::Decoder;
 use bytes::Bytes;
 use client::{
-    BatchRequest, BatchSpan, ConsumerRecord, Damage, ErrorCode, Offset, PartitionBatches, PartitionIndex, RecordFilter,
-    Refusal,
+    BatchRequest, BatchSpan, ConsumerRecord, Damage, ErrorCode, Offset, PartitionBatches, PartitionIndex, Refusal,
 };
 use record::{CodecError, Record, RecordError};
 use schemars::JsonSchema;
@@ -33,6 +32,7 @@ use serde::Serialize;
 
 use super::found_record::{FoundRecord, memory};
 use super::order::ReadOrder;
+use super::query::RecordQuery;
 use batch_search::{BATCH_BYTES_MAX, BatchSearch};
 use window::{FetchWindow, WINDOW_BYTES_MAX};
 
@@ -96,6 +96,8 @@ pub struct PartitionScan {
     pub deleted: Option<Range<Offset>>,
     /// The reason why the offsets `unread` can't be read.
     pub failure: Option<Refusal>,
+    /// The offsets for which the expression has failed. Those behind a match that was given back are searched again.
+    failed: Vec<Offset>,
     /// The offset of the first match that was given back.
     given_back: Option<Offset>,
     /// The worst key of a time that the partition has had.
@@ -116,6 +118,8 @@ pub struct ScanResult {
     pub stop: StopReason,
     /// The number of uncompressed bytes that were searched.
     pub scanned_bytes: u64,
+    /// The number of records for which the expression has failed, in the offsets that the step has passed.
+    pub failed_records: u64,
 }
 
 /// The place of a match in the result. Times and offsets are keys of [`ReadOrder::key`].
@@ -128,11 +132,10 @@ struct Rank {
 }
 
 impl<'f> Scan<'f> {
-    /// Begins a step that finds up to `records_max` matches in `ranges`, which are sorted by partition.
+    /// Begins a step that finds up to `records_max` matches of `query` in `ranges`, which are sorted by partition.
     pub fn new(
-        topic: &str,
+        RecordQuery { topic, filter, failures, .. }: &'f RecordQuery,
         ranges: Vec<(PartitionIndex, Range<Offset>)>,
-        filter: &'f RecordFilter,
         decoder: Option<&'f mut Decoder>,
         order: ReadOrder,
         records_max: usize,
@@ -144,15 +147,16 @@ impl<'f> Scan<'f> {
             log_start: Offset(0),
             deleted: None,
             failure: None,
+            failed: Vec::new(),
             given_back: None,
             time: i64::MIN,
             has_advanced: false,
             window: window.clone(),
         };
         Scan {
-            topic: topic.into(),
+            topic: topic.as_str().into(),
             // One more than fits, so that a batch with further matches always has one given back.
-            search: BatchSearch { filter, decoder, order, matches_max: records_max + 1 },
+            search: BatchSearch { filter, failures, decoder, order, matches_max: records_max + 1 },
             records_max,
             partitions: ranges.into_iter().map(begin).collect(),
             best: BTreeMap::new(),
@@ -260,7 +264,9 @@ impl<'f> Scan<'f> {
             }
         }
         let Scan { best, partitions, scanned_bytes, .. } = self;
-        ScanResult { records: best.into_values().collect(), partitions, stop, scanned_bytes }
+        let passed = |scan: &PartitionScan| scan.failed.iter().filter(|offset| !scan.unread.contains(offset)).count();
+        let failed_records = partitions.iter().map(passed).sum::<usize>() as u64;
+        ScanResult { records: best.into_values().collect(), partitions, stop, scanned_bytes, failed_records }
     }
 
     fn index_of(&self, partition: PartitionIndex) -> usize {
@@ -350,6 +356,7 @@ impl<'f> Scan<'f> {
             }
         };
         self.scanned_bytes += found.len as u64;
+        self.partitions[index].failed.extend(&found.failed);
         // The time of a batch without a match tells how far a search has come, so that other partitions don't wait.
         if let Some(time) = found.time.filter(|_| found.records.is_empty() && !self.search.filter.is_empty()) {
             let scan = &mut self.partitions[index];

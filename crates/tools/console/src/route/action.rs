@@ -31,6 +31,18 @@ pub trait Action: Serialize + JsonSchema + Sized + 'static {
     /// Finds out what would happen, and changes nothing.
     async fn plan(call: &Call) -> Result<Self, Problem>;
 
+    /// Returns the facts on which the plan relies. A confirmation is refused unless they are those of its preview. An
+    /// action overrides this only to leave out figures that change under traffic and don't decide what it does.
+    fn basis(&self) -> serde_json::Value {
+        serde_json::to_value(self).expect("all keys of maps are text")
+    }
+
+    /// Returns the choices of the plan that would come out differently later, such as the end of a partition. The plan
+    /// of a confirmation takes them from [`Call::previewed_choices`].
+    fn choices(&self) -> serde_json::Value {
+        serde_json::Value::Null
+    }
+
     /// Returns the command that does the same.
     fn command(&self, call: &Call) -> Command;
 
@@ -96,6 +108,8 @@ fn plan<A: Action>(call: &Call) -> Pending<'_, Box<dyn Plan>> {
 pub(super) trait Plan {
     /// Returns the plan as JSON.
     fn json(&self) -> String;
+    /// Returns the results of [`Action::basis`] and [`Action::choices`].
+    fn basis_and_choices(&self) -> [serde_json::Value; 2];
     /// Returns the result of [`Action::command`].
     fn same_command(&self, call: &Call) -> Command;
     /// Returns the result of [`Action::preview`].
@@ -107,6 +121,10 @@ pub(super) trait Plan {
 impl<A: Action> Plan for A {
     fn json(&self) -> String {
         serde_json::to_string(self).expect("all keys of maps are text")
+    }
+
+    fn basis_and_choices(&self) -> [serde_json::Value; 2] {
+        [self.basis(), self.choices()]
     }
 
     fn same_command(&self, call: &Call) -> Command {

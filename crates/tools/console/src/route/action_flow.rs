@@ -6,6 +6,7 @@ use serde_json::value::RawValue;
 
 use super::action::{ActionRoute, Done, Plan};
 use super::outcome::Outcome;
+use super::receipt::{self, PREVIEWED, Receipt};
 use super::required_permissions;
 use crate::ui::{self, ActionForm, Page};
 use crate::web::{Call, Command, Fields, Param, ParamKind, Problem, Reply, Url, Values};
@@ -14,21 +15,19 @@ use crate::web::{Call, Command, Fields, Param, ParamKind, Problem, Reply, Url, V
 pub(super) const PREVIEW: Param =
     Param::new("preview", "Preview", ParamKind::Flag, "Only return the plan, and change nothing.");
 
-/// The hidden field with the fingerprint of the values whose preview the form shows.
-const PREVIEWED: &str = "previewed";
-
 #[derive(Serialize)]
 struct ActionResponse {
     applied: bool,
     plan: Box<RawValue>,
     command: Command,
     message: Option<String>,
+    previewed: Option<String>,
 }
 
 /// The content of a form beside its fields.
 #[derive(Default)]
 struct FormState {
-    preview: Option<(Markup, Command)>,
+    preview: Option<(Markup, Command, Receipt)>,
     problem: Option<Problem>,
 }
 
@@ -58,16 +57,16 @@ impl ActionRoute {
         if !wants_to_apply {
             return Ok(self.form(&call, 200, self.preview(&call).await));
         }
-        if posted.first(PREVIEWED) != Some(call.values().fingerprint(self.params).as_str()) {
-            let state = self.preview(&call).await;
-            let changed =
-                Problem::new(409, "The values differ from those of the last preview, so nothing was changed.")
-                    .advice("Check this preview, and confirm again.");
-            return Ok(self.form(&call, 409, FormState { problem: state.problem.or(Some(changed)), ..state }));
-        }
-        let applied = async { self.checked_plan(&call).await?.carry_out(&call).await.map_err(Problem::of_change) };
+        let applied = async {
+            let plan = self.confirmed_plan(&call, Receipt::parse(posted.first(PREVIEWED.name).unwrap_or_default()));
+            plan.await?.carry_out(&call).await.map_err(Problem::of_change)
+        };
         Ok(match applied.await {
             Ok(Done { message, next }) => Outcome::Notice { message, next },
+            Err(outdated) if receipt::is_outdated(&outdated) => {
+                let state = self.preview(&call).await;
+                self.form(&call, 409, FormState { problem: state.problem.or(Some(outdated)), ..state })
+            }
             Err(problem) => self.form(&call, problem.status, FormState { preview: None, problem: Some(problem) }),
         })
     }
@@ -81,18 +80,22 @@ impl ActionRoute {
         if !call.request().query.0.is_empty() {
             return Err(Problem::new(400, "An action takes its values in the body, not in the query."));
         }
-        let values = Values::of_json(&[self.params, &[PREVIEW]].concat(), call.body())?;
+        let values = Values::of_json(&[self.params, &[PREVIEW, PREVIEWED]].concat(), call.body())?;
         let call = call.with_own_client().with_values(values);
         call.values().check_kinds(&[PREVIEW])?;
         let applied = !call.flag(&PREVIEW);
         if applied && call.is_read_only() {
             return Err(Problem::read_only());
         }
-        let plan = self.checked_plan(&call).await?;
+        let plan = match call.text(&PREVIEWED).filter(|_| applied) {
+            Some(previewed) => self.confirmed_plan(&call, Receipt::parse(previewed)).await?,
+            None => self.checked_plan(&call).await?,
+        };
+        let previewed = (!applied).then(|| Receipt::of(&*plan, &call, self.params).to_string());
         let (json, command) = (RawValue::from_string(plan.json()).expect("a plan is JSON"), plan.same_command(&call));
         let message =
             if applied { Some(plan.carry_out(&call).await.map_err(Problem::of_change)?.message) } else { None };
-        Ok(Outcome::Reply(Reply::json(200, &ActionResponse { applied, plan: json, command, message })))
+        Ok(Outcome::Reply(Reply::json(200, &ActionResponse { applied, plan: json, command, message, previewed })))
     }
 
     /// Returns `call` with the values of `fields`. Refuses a link that lacks a value which no field can give.
@@ -123,6 +126,13 @@ impl ActionRoute {
         (self.plan)(call).await
     }
 
+    /// Returns the plan of a confirmation, if it is the one that was `previewed`.
+    async fn confirmed_plan(&self, call: &Call, previewed: Receipt) -> Result<Box<dyn Plan>, Problem> {
+        previewed.check_values(call, self.params)?;
+        let plan = self.checked_plan(&call.with_choices(previewed.choices.clone())).await?;
+        previewed.check_plan(&Receipt::of(&*plan, call, self.params)).map(|()| plan)
+    }
+
     async fn preview(&self, call: &Call) -> FormState {
         let values = Fields(call.values().given().map(|(name, value)| (name.to_owned(), value.to_owned())).collect());
         let plan = match required_permissions::missing(call.permissions(), self.name, &values) {
@@ -130,14 +140,17 @@ impl ActionRoute {
             None => self.checked_plan(call).await,
         };
         match plan {
-            Ok(plan) => FormState { preview: Some((plan.markup(), plan.same_command(call))), problem: None },
+            Ok(plan) => {
+                let receipt = Receipt::of(&*plan, call, self.params);
+                FormState { preview: Some((plan.markup(), plan.same_command(call), receipt)), problem: None }
+            }
             Err(problem) => FormState { preview: None, problem: Some(problem) },
         }
     }
 
     fn form(&self, call: &Call, status: u16, state: FormState) -> Outcome {
         let mut hidden = vec![("token", call.request().visitor.form_token.reveal().to_owned())];
-        hidden.extend(state.preview.is_some().then(|| (PREVIEWED, call.values().fingerprint(self.params))));
+        hidden.extend(state.preview.as_ref().map(|(.., receipt)| (PREVIEWED.name, receipt.to_string())));
         // An empty fixed field is a value, so an absent one has no field.
         let shown = self.params.iter().filter(|param| !is_fixed(param) || call.text(param).is_some());
         let refused = state.problem.as_ref().and_then(|problem| problem.parameter);
@@ -151,7 +164,7 @@ impl ActionRoute {
             is_read_only: call.is_read_only(),
             hidden,
             fields: shown.map(|param| (param, call.values().shown(param))).collect(),
-            preview: state.preview,
+            preview: state.preview.map(|(markup, command, _)| (markup, command)),
             problem: state.problem.as_ref(),
         };
         Outcome::Page { status, page: Box::new(Page::new(self.title, ui::action_form(&form))), json: None }

@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 use super::action::ActionRoute;
 use super::action_flow::PREVIEW;
 use super::endpoint::Endpoint;
+use super::receipt::PREVIEWED;
 use super::view::ViewRoute;
 use crate::web::{Param, ParamKind, Problem};
 
@@ -51,7 +52,7 @@ impl OpenApi {
 
     /// Adds an action.
     pub fn add_action(&mut self, action: &ActionRoute) {
-        let params = || action.params.iter().chain([&PREVIEW]);
+        let params = || action.params.iter().chain([&PREVIEW, &PREVIEWED]);
         let properties: Map<String, Value> = params().map(|param| (param.name.to_owned(), schema(param))).collect();
         let required: Vec<&str> = params().filter(|param| must_be_given(param)).map(|param| param.name).collect();
         let body = json!({
@@ -67,8 +68,9 @@ impl OpenApi {
                 "plan": (action.schema)(&mut self.schemas).to_value(),
                 "command": { "type": "string", "description": "The command that does the same." },
                 "message": { "type": ["string", "null"], "description": "The result in words; null for a preview." },
+                "previewed": { "type": ["string", "null"], "description": "The value that confirms this preview." },
             },
-            "required": ["applied", "plan", "command", "message"],
+            "required": ["applied", "plan", "command", "message", "previewed"],
         });
         let operation = json!({
             "operationId": action.name.replace('-', "_"),
@@ -121,7 +123,7 @@ fn parameter(path: &str, param: &Param) -> Value {
         "name": param.name,
         "in": if is_in_path { "path" } else { "query" },
         "required": is_in_path || must_be_given(param),
-        "description": param.help,
+        "description": param.whole_help(false),
         "schema": schema(param),
     })
 }
@@ -143,7 +145,7 @@ fn schema(param: &Param) -> Value {
             json!({ "type": "string", "enum": values })
         }
     };
-    schema["description"] = param.help.into();
+    schema["description"] = param.whole_help(false).into();
     if let Some(default) = param.default {
         schema["default"] = match param.kind {
             ParamKind::Integer | ParamKind::Number | ParamKind::Flag => default.parse::<Value>().unwrap_or_default(),

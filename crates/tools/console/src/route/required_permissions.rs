@@ -29,6 +29,7 @@ pub(super) fn missing(permissions: &Permissions, action: &str, values: &Fields) 
         "delete-key" => (on(Read, "topic") && on(Write, "topic"), "Read and Write on the topic"),
         "produce-again" => (on(Write, "to_topic"), "Write on the topic"),
         "reset-offsets" => (on_group(Read) && on(Read, "topics"), "Read on the group and the topics"),
+        "skip-record" => (on_group(Read) && on(Read, "topic"), "Read on the group and the topic"),
         "delete-group" => (on_group(Delete), "Delete on the group"),
         "delete-offsets" => (on_group(Delete) && on(Read, "topic"), "Delete on the group, and Read on the topic"),
         "remove-member" => (on_group(Read), "Read on the group"),

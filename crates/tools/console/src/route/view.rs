@@ -5,8 +5,8 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 
 use super::outcome::Outcome;
-use crate::ui::{Page, Section};
-use crate::web::{Call, Param, Problem, Reply};
+use crate::ui::{self, LIMIT, PAGE, Page, Section};
+use crate::web::{Call, Param, ParamKind, Problem, Reply};
 
 /// A page that only reads. The struct is the page's JSON, and its doc comments are the OpenAPI text.
 pub trait View: Serialize + JsonSchema + Sized + 'static {
@@ -24,6 +24,11 @@ pub trait View: Serialize + JsonSchema + Sized + 'static {
 
     /// Renders the page.
     fn page(&self, call: &Call) -> Page;
+
+    /// Renders the page for [`Call::mistake`], unless a form with the parameters of the query will do.
+    fn page_of_mistake(_call: &Call) -> Option<Page> {
+        None
+    }
 }
 
 /// A view without its type.
@@ -37,6 +42,7 @@ pub struct ViewRoute {
     pub(super) params: &'static [Param],
     pub(super) schema: fn(&mut SchemaGenerator) -> Schema,
     show: for<'a> fn(&'a Call) -> LocalBoxFuture<'a, Result<Outcome, Problem>>,
+    page_of_mistake: fn(&Call) -> Option<Page>,
 }
 
 impl ViewRoute {
@@ -48,13 +54,29 @@ impl ViewRoute {
             params: V::PARAMS,
             schema: SchemaGenerator::subschema_for::<V>,
             show: show::<V>,
+            page_of_mistake: V::page_of_mistake,
         }
     }
 
     /// Checks the parameters of `call`, and returns the page or its JSON.
     pub async fn respond(&self, call: &Call) -> Result<Outcome, Problem> {
-        let call = call.with_url_values(self.params)?;
-        (self.show)(&call).await
+        let shown = async { (self.show)(&call.with_url_values(self.params)?).await };
+        shown.await.or_else(|problem| self.form_again(call, problem))
+    }
+
+    /// Returns the form as it was typed if `problem` is about one of its fields, and otherwise fails with `problem`.
+    fn form_again(&self, call: &Call, problem: Problem) -> Result<Outcome, Problem> {
+        let is_in_query = |param: &&Param| call.request().path_fields.first(param.name).is_none();
+        let fields = Vec::from_iter(self.params.iter().filter(is_in_query).copied());
+        let is_wrong = |param: &Param| problem.parameter == Some(param.name);
+        if !call.is_page() || !fields.iter().any(|param| is_wrong(param) && !matches!(param.kind, ParamKind::Fixed)) {
+            return Err(problem);
+        }
+        let is_shown = |param: &Param| is_wrong(param) || ![PAGE.name, LIMIT.name].contains(&param.name);
+        let (fields, status) = (Vec::from_iter(fields.into_iter().filter(is_shown)), problem.status);
+        let call = call.with_mistake(self.params, problem)?;
+        let plain = || Page::new(self.section.label(), ui::filters(&call, &fields, "Filter"));
+        Ok(Outcome::Page { status, page: Box::new((self.page_of_mistake)(&call).unwrap_or_else(plain)), json: None })
     }
 }
 

@@ -75,7 +75,16 @@ pub fn note(remark: impl Render) -> Markup {
 pub fn part<T>(part: &Part<T>, show: impl FnOnce(&T) -> Markup) -> Markup {
     match part {
         Part::Known(value) => show(value),
+        Part::Unknown { unknown } if unknown.is_denied() => unknown_because(unknown),
         Part::Unknown { unknown } => explained(Tone::Unknown, unknown),
+    }
+}
+
+/// Returns the reason why figures are unknown. A missing permission is no fault, and stands out less.
+pub fn unknown_because(reason: &Problem) -> Markup {
+    match reason.is_denied() {
+        true => note(text(&reason.message)),
+        false => callout(Tone::Unknown, text(&reason.message), reason.advice.as_deref().map(prose)),
     }
 }
 

@@ -7,6 +7,10 @@ use super::inline::{command, name, text};
 use super::tone::Tone;
 use crate::web::{Call, Command, Param, ParamKind, Problem, Url};
 
+/// The id of the form that [`filters`] returns.
+pub const FILTERS_ID: &str = "filters";
+const MISTAKE_ID: &str = "filters-mistake";
+
 /// The state of an action's form.
 pub struct ActionForm<'a> {
     /// The label of the button that applies the action.
@@ -103,17 +107,19 @@ fn field_with(param: &Param, value: &str, error: Option<&str>, autocomplete: Opt
                 _ => { label for=(id) { (param.label) } (control) }
             }
             p.error id={ (id) "-error" } data-error { @if let Some(error) = error { (text(error)) } }
-            @if !matches!(param.kind, ParamKind::Fixed) { p.help id={ (id) "-help" } { (param.help) } }
+            @if !matches!(param.kind, ParamKind::Fixed) { p.help id={ (id) "-help" } { (param.whole_help(true)) } }
         }
     }
 }
 
 /// Returns a form that loads the present page with other values of `params`. The key `/` moves the focus there.
+/// If one of the values is wrong, its field is marked, and the reason follows.
 pub fn filters(call: &Call, params: &[Param], button: &str) -> Markup {
+    let is_invalid = |param: &Param| call.mistake().is_some_and(|mistake| mistake.parameter == Some(param.name));
     html! {
-        form.filters method="get" role="search" autocomplete="off" data-keep {
+        form.filters id=(FILTERS_ID) method="get" role="search" autocomplete="off" data-keep {
             @for param in params {
-                @let control = control(param, &value_of(call, param), Place::Filter);
+                @let control = control(param, &value_of(call, param), Place::Filter { is_invalid: is_invalid(param) });
                 @let label = html! { label for=(id_of(param)) { (param.label) } };
                 @match param.kind {
                     ParamKind::Fixed => { @if call.text(param).is_some() { (control) } }
@@ -124,6 +130,7 @@ pub fn filters(call: &Call, params: &[Param], button: &str) -> Markup {
             }
             button { (button) }
         }
+        @if let Some(mistake) = call.mistake() { div id=(MISTAKE_ID) { (problem(mistake)) } }
     }
 }
 
@@ -144,8 +151,8 @@ fn id_of(param: &Param) -> String {
 enum Place<'a> {
     /// The help and the error are below the control, in the elements with the ids `described_by`.
     Form { described_by: &'a str, is_invalid: bool, autocomplete: Option<&'static str> },
-    /// The help is a tool tip.
-    Filter,
+    /// The help is a tool tip, and the error is below the form.
+    Filter { is_invalid: bool },
 }
 
 fn control(param: &Param, value: &str, place: Place<'_>) -> Markup {
@@ -155,10 +162,12 @@ fn control(param: &Param, value: &str, place: Place<'_>) -> Markup {
         Place::Form { described_by, is_invalid, .. } => {
             (Some(described_by), is_invalid.then_some("true"), None, "Not set")
         }
-        Place::Filter => (None, None, Some(param.help), "Any"),
+        Place::Filter { is_invalid } => {
+            (is_invalid.then_some(MISTAKE_ID), is_invalid.then_some("true"), Some(param.whole_help(true)), "Any")
+        }
     };
     let rows = match (place, param.kind) {
-        (Place::Filter, _) => 1,
+        (Place::Filter { .. }, _) => 1,
         (_, ParamKind::Multiline) => 6,
         _ => 3,
     };
@@ -191,7 +200,7 @@ fn control(param: &Param, value: &str, place: Place<'_>) -> Markup {
                 input type=(if is_password { "password" } else { "text" }) id=(id) name=(key) required[is_required]
                     value=[(!is_password).then_some(value)] placeholder=[placeholder] title=[tip] spellcheck="false"
                     autocapitalize="none" autocomplete=[autocomplete] aria-describedby=[described_by]
-                    aria-invalid=[invalid];
+                    aria-invalid=[invalid] data-takes-time[param.takes_time];
             }
         }
     }

@@ -86,16 +86,16 @@ fn cluster_name(label: &ClusterLabel) -> Markup {
 }
 
 fn sidebar(frame: &Frame<'_>, current: Section) -> Markup {
-    let entries: [(Section, &str, Icon, Url); 9] = [
-        (Section::Overview, "Overview", icons::OVERVIEW, links::overview()),
-        (Section::Topics, "Topics", icons::TOPICS, links::topics()),
-        (Section::Schemas, "Schemas", icons::SCHEMAS, links::schemas()),
-        (Section::Groups, "Groups", icons::GROUPS, links::groups()),
-        (Section::Queues, "Queues", icons::QUEUES, links::queues()),
-        (Section::Transactions, "Transactions", icons::TRANSACTIONS, links::transactions()),
-        (Section::Clients, "Clients", icons::CLIENTS, links::clients()),
-        (Section::Access, "Access", icons::ACCESS, links::users()),
-        (Section::Cluster, "Cluster", icons::CLUSTER, links::cluster()),
+    let entries: [(Section, Icon, Url); 9] = [
+        (Section::Overview, icons::OVERVIEW, links::overview()),
+        (Section::Topics, icons::TOPICS, links::topics()),
+        (Section::Schemas, icons::SCHEMAS, links::schemas()),
+        (Section::Groups, icons::GROUPS, links::groups()),
+        (Section::Queues, icons::QUEUES, links::queues()),
+        (Section::Transactions, icons::TRANSACTIONS, links::transactions()),
+        (Section::Clients, icons::CLIENTS, links::clients()),
+        (Section::Access, icons::ACCESS, links::users()),
+        (Section::Cluster, icons::CLUSTER, links::cluster()),
     ];
     let entries = entries
         .iter()
@@ -109,8 +109,10 @@ fn sidebar(frame: &Frame<'_>, current: Section) -> Markup {
                 @if frame.is_read_only { (badge(Tone::Neutral, "Read-only")) }
             }
             nav.sections aria-label="Sections" {
-                @for (section, label, icon, url) in entries {
-                    a href=(url) aria-current=[(*section == current).then_some("true")] { (icon) span { (label) } }
+                @for (section, icon, url) in entries {
+                    a href=(url) aria-current=[(*section == current).then_some("true")] {
+                        (icon) span { (section.label()) }
+                    }
                 }
             }
             div.account {

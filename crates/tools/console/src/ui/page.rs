@@ -31,6 +31,23 @@ pub enum Section {
     Cluster,
 }
 
+impl Section {
+    /// Returns the label of the entry.
+    pub fn label(self) -> &'static str {
+        match self {
+            Section::Overview => "Overview",
+            Section::Topics => "Topics",
+            Section::Schemas => "Schemas",
+            Section::Groups => "Groups",
+            Section::Queues => "Queues",
+            Section::Transactions => "Transactions",
+            Section::Clients => "Clients",
+            Section::Access => "Access",
+            Section::Cluster => "Cluster",
+        }
+    }
+}
+
 /// The content of a page.
 pub struct Page {
     pub(super) title: String,

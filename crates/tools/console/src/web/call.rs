@@ -3,11 +3,13 @@
 use std::rc::Rc;
 use std::str::FromStr;
 
+use admin::access::acls::CLUSTER_NAME;
 use admin::schemas::{Registry, Remote};
 use bytes::Bytes;
-use client::{Admin, Client, Producer, Timestamp};
+use client::{Admin, Client, ErrorCode, Operation, Producer, ResourceType, Timestamp};
 use host::Clock;
 use http::HeaderMap;
+use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
 use super::command::Command;
@@ -28,6 +30,10 @@ pub struct Call {
     values: Rc<Values>,
     /// The client of this call alone; `None` for the one that the user's requests share.
     own_client: Option<Client>,
+    /// The choices of the preview that the request confirms; null for other requests.
+    choices: Rc<serde_json::Value>,
+    /// The problem of a wrong value, for a page that shows its form again.
+    mistake: Option<Rc<Problem>>,
 }
 
 /// The parts of a request that don't depend on the parameters of its route.
@@ -85,7 +91,13 @@ pub enum LongWork {
 impl Call {
     /// Creates a call that has no values yet.
     pub fn new(request: CallRequest) -> Call {
-        Call { request: Rc::new(request), values: Rc::default(), own_client: None }
+        Call {
+            request: Rc::new(request),
+            values: Rc::default(),
+            own_client: None,
+            choices: Rc::default(),
+            mistake: None,
+        }
     }
 
     /// Returns the same request with `values` for its parameters.
@@ -97,6 +109,17 @@ impl Call {
     /// waits for a quorum would otherwise hold all pages of its user.
     pub fn with_own_client(&self) -> Call {
         Call { own_client: Some(self.connector().client()), ..self.clone() }
+    }
+
+    /// Returns the same request as the confirmation of a preview with `choices`.
+    pub fn with_choices(&self, choices: serde_json::Value) -> Call {
+        Call { choices: Rc::new(choices), ..self.clone() }
+    }
+
+    /// Returns the same request with the values of its address as they were typed, of which one has the `mistake`.
+    pub fn with_mistake(&self, params: &[Param], mistake: Problem) -> Result<Call, Problem> {
+        let values = Values::of_form(params, &self.request.path_fields.or(&self.request.query))?;
+        Ok(Call { mistake: Some(Rc::new(mistake)), ..self.with_values(values) })
     }
 
     /// Returns the same request with the checked values that its path and its query give for `params`.
@@ -115,6 +138,16 @@ impl Call {
     /// Returns the values of all parameters.
     pub fn values(&self) -> &Values {
         &self.values
+    }
+
+    /// Returns the choices of the preview that the request confirms; `None` if it confirms none.
+    pub fn previewed_choices<T: DeserializeOwned>(&self) -> Option<T> {
+        T::deserialize(&*self.choices).ok()
+    }
+
+    /// Returns the problem of a wrong value, if the page is to show only its form.
+    pub fn mistake(&self) -> Option<&Problem> {
+        self.mistake.as_deref()
     }
 
     /// Returns a client that acts as the user, from the browser's address.
@@ -162,6 +195,24 @@ impl Call {
     /// Returns what the user may do.
     pub fn permissions(&self) -> &Permissions {
         &self.request.visitor.permissions
+    }
+
+    /// Fails like a broker if the user lacks a permission. A page checks that before a request for one of its parts,
+    /// because the broker would list and audit the denial, although the user has only opened a page.
+    pub fn check_allowed(&self, operation: Operation, kind: ResourceType, name: &str) -> Result<(), Problem> {
+        let (code, resource) = match kind {
+            _ if self.permissions().allow(operation, kind, Some(name)) => return Ok(()),
+            ResourceType::Topic => (ErrorCode::TOPIC_AUTHORIZATION_FAILED, "the topic"),
+            ResourceType::Group => (ErrorCode::GROUP_AUTHORIZATION_FAILED, "the group"),
+            _ => (ErrorCode::CLUSTER_AUTHORIZATION_FAILED, "the cluster"),
+        };
+        let message = format!("This part needs the permission {operation:?} on {resource}.");
+        Err(Problem { code: Some(code.name().to_owned()), ..Problem::new(403, message) })
+    }
+
+    /// Fails like [`Call::check_allowed`] if the user may not describe the cluster.
+    pub fn check_sees_cluster(&self) -> Result<(), Problem> {
+        self.check_allowed(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME)
     }
 
     /// Returns whether the console refuses all changes.

@@ -19,6 +19,8 @@ pub struct Param {
     pub example: Option<&'static str>,
     /// `true` if a form has the field only with a value, or after a refusal that names the parameter.
     pub is_on_demand: bool,
+    /// `true` if the value may be a time, to which the script adds the viewer's offset from UTC.
+    pub takes_time: bool,
 }
 
 /// The kind of values that a parameter takes.
@@ -47,7 +49,17 @@ pub enum ParamKind {
 impl Param {
     /// Declares an optional parameter without a default.
     pub const fn new(name: &'static str, label: &'static str, kind: ParamKind, help: &'static str) -> Param {
-        Param { name, label, help, kind, is_required: false, default: None, example: None, is_on_demand: false }
+        Param {
+            name,
+            label,
+            help,
+            kind,
+            is_required: false,
+            default: None,
+            example: None,
+            is_on_demand: false,
+            takes_time: false,
+        }
     }
 
     /// Refuses requests without a value of the parameter.
@@ -63,6 +75,21 @@ impl Param {
     /// Leaves the field out of a form until a refusal names the parameter.
     pub const fn on_demand(self) -> Param {
         Param { is_on_demand: true, ..self }
+    }
+
+    /// Declares that the value may be a time. The help then says which zone a time without an offset has.
+    pub const fn taking_time(self) -> Param {
+        Param { takes_time: true, ..self }
+    }
+
+    /// Returns the help for a page, or for the API.
+    pub fn whole_help(&self, is_page: bool) -> String {
+        let zone = if is_page { "the zone that the console shows" } else { "UTC" };
+        if self.takes_time {
+            format!("{} A time without an offset is in {zone}.", self.help)
+        } else {
+            self.help.to_owned()
+        }
     }
 
     /// Sets the placeholder of the empty field.

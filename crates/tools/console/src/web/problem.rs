@@ -73,6 +73,7 @@ impl Problem {
                         | ErrorCode::INVALID_RECORD
                         | ErrorCode::INVALID_TIMESTAMP
                         | ErrorCode::INVALID_TOPIC_EXCEPTION
+                        | ErrorCode::POLICY_VIOLATION
                         | ErrorCode::TOPIC_AUTHORIZATION_FAILED
                         | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
                 )

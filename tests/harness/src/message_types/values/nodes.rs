@@ -234,9 +234,9 @@ structs! {
     schema_registry::SchemaRegistryResponse<'static> {
         throttle_time_ms, error_code, error_message, leader_host, leader_port, status, body, topic,
     }
-    describe_history::DescribeHistoryRequest<'static> { include_node, groups, topics }
+    describe_history::DescribeHistoryRequest<'static> { include_node, groups, topics, standing_for_ms }
     describe_history::DescribeHistoryResponse<'static> {
-        throttle_time_ms, error_code, step_ms, latency_bounds_us, steps, groups, topics,
+        throttle_time_ms, error_code, step_ms, latency_bounds_us, steps, groups, topics, standing_groups,
     }
     describe_history::HistoryStep<'static> {
         timestamp, measured_ms, records_in, bytes_in, bytes_out, produce_latencies, commit_latencies, lag,
@@ -245,6 +245,7 @@ structs! {
     describe_history::GroupLagHistory<'static> { error_code, error_message, points, standstills }
     describe_history::LagPoint { timestamp, lag }
     describe_history::Standstill<'static> { topic, partition_index, offset, duration_ms }
+    describe_history::StandingGroup<'static> { group_id, topic, partition_index, offset, lag, duration_ms }
     describe_history::TopicTraffic { measured_ms, records_in, bytes_in, bytes_out }
 
     explain_group::ExplainGroupRequest<'static> { group_id }

@@ -67,6 +67,18 @@ pub struct Standstill {
     pub duration: Duration,
 }
 
+/// A group that has not moved on in some of its partitions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StandingGroup {
+    /// The id of the group.
+    pub group: String,
+    /// The offset with the largest lag among those that have not moved.
+    pub standstill: Standstill,
+    /// The number of offsets from that one to the end of its partition.
+    pub lag: i64,
+}
+
 /// The traffic of clients with one topic per second, in about the last minute.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 #[non_exhaustive]
@@ -116,12 +128,31 @@ impl Admin {
         let request = DescribeHistoryRequest { groups: vec![group].into(), ..Default::default() };
         let frame = self.client.call_own(&coordinator.address, &request, "the history of lag").await?;
         let reported = frame.read::<DescribeHistoryResponse<'_>>()?.groups.iter().next().unwrap_or_default();
-        let standstill = |one: describe_history::Standstill<'_>| Standstill {
-            partition: TopicPartition { topic: one.topic.to_owned(), partition: PartitionIndex(one.partition_index) },
-            offset: Offset(one.offset),
-            duration: Duration::from_millis(unsigned(one.duration_ms)),
+        let standstill = |one: describe_history::Standstill<'_>| {
+            Standstill::from_wire(one.topic, one.partition_index, one.offset, one.duration_ms)
         };
         Ok(reported.standstills.iter().map(standstill).collect())
+    }
+
+    /// Returns the groups of `node` that have a committed offset with lag which has not moved for the time `standing`.
+    /// Leaves out groups and topics that this client may not describe. The client must have listed or described a topic.
+    ///
+    /// # Errors
+    /// The node keeps no history, or did not respond.
+    pub async fn standing_groups(
+        &self,
+        node: BrokerId,
+        standing: Duration,
+    ) -> Result<Vec<StandingGroup>, RequestError> {
+        let standing_for_ms = i64::try_from(standing.as_millis()).unwrap_or(i64::MAX).max(1);
+        let request = DescribeHistoryRequest { standing_for_ms, ..Default::default() };
+        let frame = self.client.call_own(&self.client.address_of(node)?, &request, "the history of lag").await?;
+        let group = |one: describe_history::StandingGroup<'_>| StandingGroup {
+            group: one.group_id.to_owned(),
+            standstill: Standstill::from_wire(one.topic, one.partition_index, one.offset, one.duration_ms),
+            lag: one.lag,
+        };
+        Ok(frame.read::<DescribeHistoryResponse<'_>>()?.standing_groups.iter().map(group).collect())
     }
 
     /// Returns the rates of each of `topics` at one node; `None` where the node has measured nothing yet, or doesn't
@@ -162,6 +193,13 @@ impl Admin {
             steps: response.steps.iter().map(|step| HistoryStep::from_wire(&step, &bounds_us)).collect(),
             groups: groups.map(|(group, reported)| (group.to_owned(), lag_points(group, &reported))).collect(),
         })
+    }
+}
+
+impl Standstill {
+    fn from_wire(topic: &str, partition: i32, offset: i64, duration_ms: i64) -> Standstill {
+        let partition = TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(partition) };
+        Standstill { partition, offset: Offset(offset), duration: Duration::from_millis(unsigned(duration_ms)) }
     }
 }
 

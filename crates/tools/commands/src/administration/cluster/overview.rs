@@ -54,12 +54,13 @@ fn print_nodes(overview: &ClusterOverview, output: OutputFormat) -> Result<(), C
     let mut table = table(&head, &[0, 3, 4, 7]);
     for node in &overview.nodes {
         let role = if node.state == NodeState::Running { node.role.unwrap_or("-") } else { node.state.word() };
+        let count = |count| node.whole(count).map_or("unknown".to_owned(), |count| count.to_string());
         table.add_row([
             node.broker.id.to_string(),
             node.broker.address.to_string(),
             node.broker.rack.clone().unwrap_or_else(|| "-".to_owned()),
-            node.leads.to_string(),
-            node.replicas.to_string(),
+            count(node.leads),
+            count(node.replicas),
             node.behind.filter(|behind| behind.is_shown()).map_or("-".to_owned(), FollowerLag::text),
             if node.is_cordoned { format!("cordoned, {role}") } else { role.to_owned() },
             node.lag.map_or("-".to_owned(), |lag| lag.to_string()),
@@ -77,8 +78,8 @@ pub fn json(overview: &ClusterOverview) -> Value {
             "rack": node.broker.rack,
             "state": node.state.word(),
             "cordoned": node.is_cordoned,
-            "leads": node.leads,
-            "replicas": node.replicas,
+            "leads": node.whole(node.leads),
+            "replicas": node.whole(node.replicas),
             "offline_replicas": node.offline,
             "behind_records": node.behind.map(|behind| behind.records),
             "behind_ms": node.behind.and_then(|behind| behind.time).map(|time| time.as_millis() as u64),

@@ -29,8 +29,8 @@ Examples:
   ottla group lag readers --trend 70s               for a group that commits every 30 s
   ottla group lag readers --trend 12s --json | jq -s '.[0].group_trend'
 
-Without a committed offset all records of a partition count. The lag of a share group counts the records that wait or
-are with a member. All before START are finished.")]
+Without a committed offset all records of a partition count. Lag counts offsets, so with compaction or transactions
+there are fewer records. The lag of a share group counts what waits or is with a member. All before START is finished.")]
 pub struct GroupLagArgs {
     /// Groups to show [default: all]
     groups: Vec<String>,

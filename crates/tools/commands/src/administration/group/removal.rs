@@ -6,6 +6,7 @@ use serde_json::json;
 
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
+use crate::input::progress_loss::ProgressLossArgs;
 use crate::output::OutputFormat;
 
 /// Delete the offsets of a group in a topic that its members no longer read
@@ -25,6 +26,8 @@ pub struct GroupDeleteOffsetsArgs {
     /// Delete without confirmation; implied if stdin is not a terminal
     #[arg(short, long)]
     yes: bool,
+    #[command(flatten)]
+    progress_loss: ProgressLossArgs,
 }
 
 /// Remove a static member that has stopped, so that the others get its partitions before its session ends
@@ -48,7 +51,8 @@ pub async fn delete_offsets(
     admin: &Admin,
     output: OutputFormat,
 ) -> Result<(), CommandError> {
-    let GroupDeleteOffsetsArgs { group, topic, yes } = args;
+    let GroupDeleteOffsetsArgs { group, topic, yes, progress_loss } = args;
+    progress_loss.check(group)?;
     let stored = StoredOffsets::read(group, None, admin).await?;
     let partitions = removal::deletable_offsets(&stored, topic)?.len();
     let offsets = format!("the offsets of group `{group}` in topic `{topic}`");

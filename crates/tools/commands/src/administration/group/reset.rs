@@ -15,6 +15,7 @@ use config::text_encoding::{decode_with_comments, is_hash_comment};
 use serde_json::{Value, json};
 
 use crate::command_error::CommandError;
+use crate::input::progress_loss::ProgressLossArgs;
 use crate::output::{OutputFormat, table};
 
 /// Change the offsets at which a group of any type resumes; without --execute only show the changes
@@ -47,6 +48,8 @@ pub struct GroupResetArgs {
     /// Make the changes
     #[arg(long)]
     execute: bool,
+    #[command(flatten)]
+    progress_loss: ProgressLossArgs,
 }
 
 /// The options for the new offsets, exactly one of which must be given.
@@ -103,6 +106,7 @@ enum GroupTypeArg {
 
 /// Computes the new committed offsets, shows them, and with `--execute` commits them.
 pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    args.progress_loss.check(&args.group)?;
     let kind = args.group_type.map(|wanted| match wanted {
         GroupTypeArg::Consumer => OffsetKind::Committed,
         GroupTypeArg::Share => OffsetKind::ShareStart,
@@ -176,7 +180,7 @@ fn show(changes: &[OffsetChange], outcomes: Option<&CommitResults>, output: Outp
     }
     let mut table = table(&["TOPIC", "PARTITION", "FROM", "TO", "NEW LAG"], &[1, 2, 3, 4]);
     for change in changes {
-        let OffsetChange { partition, before, after } = change;
+        let OffsetChange { partition, before, after, .. } = change;
         let fails = outcomes.is_some() && !is_done(change);
         table.add_row([
             partition.topic.clone(),

@@ -70,8 +70,8 @@ pub struct ConsumeArgs {
     #[arg(short, long, value_name = "N", conflicts_with = "group")]
     pub partition: Vec<i32>,
     /// First record to read: beginning, end, an OFFSET, -N for the last N records of each partition, a TIME such as
-    /// 2026-11-21T14:00:00+01:00 (in UTC without a zone), -1h for an hour ago, or @MS since 1970. A group begins at its
-    /// committed offsets, if it has any
+    /// 2026-11-21T14:00:00+01:00 (in UTC without a zone), -1h for an hour ago, or @MS since 1970. A time leaves out
+    /// all older records. A group begins at its committed offsets if it has any, and leaves out nothing
     #[arg(long, value_name = "WHERE", default_value = "beginning", value_parser = read_from, allow_hyphen_values = true)]
     pub from: StartPosition,
     /// End each partition before its first record that is later than TIME, such as 2026-11-21T15:00+01:00 or -30m
@@ -206,7 +206,7 @@ impl ConsumeArgs {
     /// Returns the search that the options describe. Refuses one that would take the records that don't match from a
     /// group or queue, unless the user has asked for that.
     pub fn search(&self) -> Result<RecordSearch, CommandError> {
-        let search = RecordSearch::new(self.search.filter(&self.topics)?, self.search.hint());
+        let search = self.search.search(&self.topics)?;
         let (message, hint) = match (&self.group, &self.queue) {
             (Some(_), _) if search.is_filtering() && !self.search.commits_unmatched() => (
                 "the group would also commit the records that don't match, and never get them again",

@@ -5,8 +5,9 @@ use std::io::{self, IsTerminal, Write};
 use std::os::unix::ffi::OsStrExt;
 use std::time::Duration;
 
+use admin::escape::on_one_line;
 use admin::formatting::{count, plural};
-use admin::records::expression::{Expression, hint_for_field};
+use admin::records::expression::{Expression, ExpressionFailures, hint_for_field};
 use admin::records::hex;
 use admin::schemas::DecodedRecord;
 use clap::builder::NonEmptyStringValueParser;
@@ -56,13 +57,20 @@ fn field_with_hint(text: &str) -> Result<(JsonField, Option<String>), JsonFieldE
 }
 
 impl SearchArgs {
-    /// Returns advice for the case that no record matches.
-    pub fn hint(&self) -> Option<String> {
-        self.field.iter().find_map(|(_, hint)| hint.clone())
+    /// Returns the search that the options describe for `topics`, with counts of zero.
+    pub fn search(&self, topics: &[String]) -> Result<RecordSearch, CommandError> {
+        let failures = ExpressionFailures::default();
+        Ok(RecordSearch {
+            filter: Some(self.filter(topics, &failures)?).filter(|filter| !filter.is_empty()),
+            failures,
+            hint: self.field.iter().find_map(|(_, hint)| hint.clone()),
+            tested: 0,
+            matched: 0,
+            last_progress: (Instant::now(), 0),
+        })
     }
 
-    /// Returns the filter that the options describe for `topics`.
-    pub fn filter(&self, topics: &[String]) -> Result<RecordFilter, CommandError> {
+    fn filter(&self, topics: &[String], failures: &ExpressionFailures) -> Result<RecordFilter, CommandError> {
         let mut filter = self.key.iter().fold(RecordFilter::default(), |filter, key| filter.key(key.as_bytes()));
         for digits in &self.key_hex {
             filter = filter.key(hex::decode(digits).map_err(|why| CommandError::usage(format!("--key-hex: {why}")))?);
@@ -73,7 +81,7 @@ impl SearchArgs {
         }
         for text in &self.filter {
             let added = Expression::parse(text, if let [only] = topics { only } else { "" })
-                .and_then(|one| one.added_to(filter));
+                .and_then(|one| one.added_to(filter, failures));
             filter = added.map_err(|why| CommandError::usage(format!("--filter: {why}")))?;
         }
         let filter = self.field.iter().map(|(field, _)| field.clone()).fold(filter, RecordFilter::json_field);
@@ -93,6 +101,7 @@ impl SearchArgs {
 pub struct RecordSearch {
     /// The conditions of the search; `None` if all records are printed.
     filter: Option<RecordFilter>,
+    failures: ExpressionFailures,
     /// The advice for a search without a match.
     hint: Option<String>,
     tested: u64,
@@ -102,12 +111,6 @@ pub struct RecordSearch {
 }
 
 impl RecordSearch {
-    /// Starts a search with counts of zero.
-    pub fn new(filter: RecordFilter, hint: Option<String>) -> RecordSearch {
-        let filter = (!filter.is_empty()).then_some(filter);
-        RecordSearch { filter, hint, tested: 0, matched: 0, last_progress: (Instant::now(), 0) }
-    }
-
     /// Returns whether the search has a condition.
     pub fn is_filtering(&self) -> bool {
         self.filter.is_some()
@@ -147,6 +150,10 @@ impl RecordSearch {
             // A closed stderr must not fail the command.
             let _ =
                 writeln!(io::stderr(), "{} of {} matched{more}", count(self.matched), plural(self.tested, "record"));
+            if let Some(reason) = self.failures.first_reason() {
+                let failed = plural(self.failures.count(), "record");
+                let _ = writeln!(io::stderr(), "warning: --filter failed on {failed}: {}", on_one_line(reason));
+            }
             if let Some(hint) = self.hint.as_ref().filter(|_| self.matched == 0) {
                 let _ = writeln!(io::stderr(), "hint: {hint}");
             }

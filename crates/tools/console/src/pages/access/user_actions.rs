@@ -1,6 +1,6 @@
 //! The actions that add a user, set a password and remove a user. No plan contains a password.
 
-use admin::access::users;
+use admin::access::{decision, users};
 use admin::formatting::plural;
 use client::{AclFilter, Password, RequestError, ScramUser};
 use maud::{Markup, html};
@@ -33,6 +33,8 @@ pub struct AddUser {
     mechanisms: Vec<&'static str>,
     /// The number of ACLs that name the user already; null if the cluster has no authorizer.
     acls: Option<u64>,
+    /// True if the name is in `super.users`, so that the user may do everything.
+    is_super_user: bool,
 }
 
 impl Action for AddUser {
@@ -50,7 +52,9 @@ impl Action for AddUser {
         }
         users::check_new(name).map_err(|error| fields::invalid(&NEW_USER, &error))?;
         check_nodes(call, name, call.text(&PASSWORD)).await?;
-        Ok(AddUser { user: name.to_owned(), mechanisms: users::new_mechanisms(), acls: count_acls(call, name).await? })
+        let (acls, mechanisms) = (count_acls(call, name).await?, users::new_mechanisms());
+        let is_super_user = within(PART_DEADLINE, decision::is_super_user(&call.admin(), name)).await?;
+        Ok(AddUser { user: name.to_owned(), mechanisms, acls, is_super_user })
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -65,6 +69,9 @@ impl Action for AddUser {
             p {
                 @match self.acls {
                     None => { "The user may do everything, because the cluster has no authorizer." }
+                    _ if self.is_super_user => {
+                        strong { "The user may do everything, because super.users has this name." }
+                    }
                     Some(0) => { "No ACL names the user yet. Add one next, to let the user produce or consume." }
                     Some(acls) => { "The user gets the permissions in " (plural(acls, "ACL")) " with this name." }
                 }

@@ -10,7 +10,8 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::shared::{self, DEADLINE, GROUP, HOST, NODE, NODE_TIMEOUT, TOPIC, USER, UnknownClientsNode};
+use super::shared::{self, CLIENT_ID, DEADLINE, GROUP, HOST, NODE, NODE_TIMEOUT, TOPIC, USER, UnknownClientsNode};
+use super::traffic::{self, SORT, TrafficSum};
 use crate::links;
 use crate::route::View;
 use crate::ui::{self, Column, LIMIT, PAGE, Page, Paging, Section, Tone};
@@ -21,7 +22,6 @@ const CLOSED_WITHIN: Duration = Duration::from_secs(60 * 60);
 /// The most written topics, read topics or groups in one row of the table. The JSON has all.
 const NAMES_MAX: usize = 2;
 
-const CLIENT_ID: Param = Param::new("client_id", "Client id", ParamKind::Text, "Only clients with this client id.");
 const SHOW: Param = Param::new(
     "show",
     "Show",
@@ -41,12 +41,18 @@ const RATES: Param = Param::new(
     "The time that the rates are about. The response waits for the end of a measurement.",
 )
 .default("average");
-const FILTERS: [Param; 8] = [USER, CLIENT_ID, HOST, TOPIC, GROUP, NODE, SHOW, RATES];
+/// The fields of the form, which keeps the order that a column has chosen.
+const FILTERS: [Param; 9] =
+    [USER, CLIENT_ID, HOST, TOPIC, GROUP, NODE, SHOW, RATES, Param { kind: ParamKind::Fixed, default: None, ..SORT }];
 
 /// The connections of clients to all nodes.
 #[derive(Serialize, JsonSchema)]
 pub struct ClientsView {
-    /// The connections on this page of the list, the busiest first.
+    /// The traffic of each client over all its connections. Averages leave closed connections out.
+    clients: Vec<TrafficSum>,
+    /// The traffic of each user, summed up in the same way.
+    users: Vec<TrafficSum>,
+    /// The connections on this page of the list, by default the busiest first.
     connections: Vec<ClientConnectionRow>,
     /// The place of this page in the list.
     paging: Paging,
@@ -149,7 +155,7 @@ impl View for ClientsView {
     const PATH: &'static str = "/clients";
     const SUMMARY: &'static str = "The connections of clients to all nodes, with their traffic and their last errors.";
     const SECTION: Section = Section::Clients;
-    const PARAMS: &'static [Param] = &[USER, CLIENT_ID, HOST, TOPIC, GROUP, NODE, SHOW, RATES, PAGE, LIMIT];
+    const PARAMS: &'static [Param] = &[USER, CLIENT_ID, HOST, TOPIC, GROUP, NODE, SHOW, RATES, SORT, PAGE, LIMIT];
 
     async fn load(call: &Call) -> Result<ClientsView, Problem> {
         let (admin, filter) = (call.admin(), filter(call)?);
@@ -171,9 +177,13 @@ impl View for ClientsView {
             activity.connections.retain(|one| one.client.client_id != admin.client_id() || !one.topics.is_empty());
         }
         let notes = activity.nodes.iter().filter_map(clients::missing).collect();
+        // The averages of connections that have followed each other don't add up.
+        let at_once = activity.connections.iter().filter(|one| one.closed.is_none() || measured_ms.is_some());
+        let [clients, users] = traffic::sums(call, at_once);
+        traffic::sort(call, &mut activity.connections);
         let (connections, paging) = ui::paged(call, activity.connections)?;
         let connections = connections.into_iter().map(ClientConnectionRow::of).collect();
-        Ok(ClientsView { connections, paging, measured_ms, unknown_nodes, notes, knows_nothing })
+        Ok(ClientsView { clients, users, connections, paging, measured_ms, unknown_nodes, notes, knows_nothing })
     }
 
     fn page(&self, call: &Call) -> Page {
@@ -201,18 +211,16 @@ impl View for ClientsView {
 
 impl ClientsView {
     fn list(&self, call: &Call) -> Markup {
-        let columns = [
-            Column::text("Client"),
-            Column::text("User"),
-            Column::text("Address"),
-            Column::text("Activity"),
-            Column::number("In"),
-            Column::number("Out"),
-            Column::number("Requests"),
-        ];
-        html! {
+        let (names, rates) = traffic::columns(call);
+        let columns = Vec::from_iter(names.into_iter().chain(["Address", "Activity"].map(Column::text)).chain(rates));
+        let connections = html! {
             (ui::table("Connections", &columns, self.connections.iter().map(|row| row.cells(call)).collect()))
             (ui::pager(call, &self.paging))
+        };
+        html! {
+            @if !self.clients.is_empty() { (traffic::card(call, "By client", &self.clients)) }
+            @if self.users.len() > 1 { (traffic::card(call, "By user", &self.users)) }
+            (ui::card("Connections", connections))
             (ui::note(match self.measured_ms {
                 Some(ms) => format!("Rates were measured for {} s. Totals are below them.", ms / 1000),
                 None => "Rates are averages since each connection began. Totals are below them.".to_owned(),
@@ -270,7 +278,7 @@ impl ClientConnectionRow {
 
     fn cells(&self, call: &Call) -> Vec<Markup> {
         let now_ms = call.now().0;
-        let only = |param: &Param, value: &str| ui::link(value, call.url().without(PAGE.name).with(param.name, value));
+        let only = |param: &Param, value: &str| traffic::only(call, param, value);
         let software = format!("{} {}", self.software_name, self.software_version);
         let activity = html! { (self.purposes()) (self.problems(now_ms)) };
         // The connections of a node's console have the address of the browser, and no port.
@@ -278,7 +286,7 @@ impl ClientConnectionRow {
             if self.port == 0 { self.host.to_string() } else { SocketAddr::new(self.host, self.port).to_string() };
         vec![
             html! {
-                @if self.client_id.is_empty() { (ui::name("")) } @else { (only(&CLIENT_ID, &self.client_id)) }
+                (only(&CLIENT_ID, &self.client_id))
                 @if self.is_node { " " (ui::badge(Tone::Neutral, "Node")) }
                 @if !self.software_name.is_empty() { (ui::note(ui::name(software.trim()))) }
             },
@@ -301,10 +309,7 @@ impl ClientConnectionRow {
             if activity.0.is_empty() { ui::dash() } else { activity },
             html! { (ui::rate(self.bytes_in_per_second)) (ui::note(ui::size(self.in_bytes))) },
             html! { (ui::rate(self.bytes_out_per_second)) (ui::note(ui::size(self.out_bytes))) },
-            html! {
-                span.figure { (format!("{:.1}/s", self.requests_per_second)) }
-                (ui::note(ui::count(self.requests)))
-            },
+            html! { (traffic::request_rate(self.requests_per_second)) (ui::note(ui::count(self.requests))) },
         ]
     }
 

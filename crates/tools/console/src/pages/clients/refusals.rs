@@ -10,6 +10,7 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::grants::{self, Grant};
 use super::shared::{self, DEADLINE, GROUP, HOST, NODE, NODE_TIMEOUT, TOPIC, USER, UnknownClientsNode};
 use crate::links;
 use crate::route::View;
@@ -230,19 +231,22 @@ impl RefusalRow {
                 .with("resource_type", request.resource_type)
                 .with_some("resource", Some(&request.resource).filter(|_| request.resource_type != "cluster"))
         };
-        let allow = match request.operation {
-            // With this permission alone the producer would fail at its topic, and Write on that topic is enough for
-            // both.
-            "idempotent-write" => {
-                with_user(Url::action("add-acl")).with("operation", "write").with("resource_type", "topic")
-            }
-            _ => with_request(Url::action("add-acl")),
+        let allow = |grant: &Grant| {
+            let form = match grant.other_type {
+                Some(kind) => with_user(Url::action("add-acl")).with("resource_type", kind),
+                None => with_request(Url::action("add-acl")),
+            };
+            form.with("operation", grant.operation)
         };
         // The client chooses these names, and in an ACL `*` stands for all users or all resources.
         let has_exact_acl = user != "*" && !matches!(request.resource.as_str(), "*" | "");
         html! {
             (ui::button("Check", with_request(links::access_check()).with("host", self.host)))
-            @if has_exact_acl { (ui::button("Allow", allow)) }
+            @if has_exact_acl {
+                @for grant in grants::after_denial(&request.api, request.operation, request.resource_type) {
+                    (ui::button(grant.label, allow(&grant)))
+                }
+            }
         }
     }
 }

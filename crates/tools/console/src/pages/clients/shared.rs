@@ -21,6 +21,8 @@ pub const DEADLINE: Duration = Duration::from_secs(5);
 /// The filter for a user.
 pub const USER: Param =
     Param::new("user", "User", ParamKind::Text, "Only clients that have logged in as this user, or tried to.");
+/// The filter for a client id.
+pub const CLIENT_ID: Param = Param::new("client_id", "Client id", ParamKind::Text, "Only clients with this client id.");
 /// The filter for an address.
 pub const HOST: Param = Param::new("host", "IP address", ParamKind::Text, "Only clients from this IP address.");
 /// The filter for a topic.

@@ -162,6 +162,11 @@ impl Action for SetBalancerMode {
         Ok(SetBalancerMode { mode: call.required(&MODE).to_owned(), before: BalancerBefore::load(call).await? })
     }
 
+    /// Returns nothing, because the switch does the same whichever moves run.
+    fn basis(&self) -> serde_json::Value {
+        serde_json::Value::Null
+    }
+
     fn command(&self, call: &Call) -> Command {
         balance_command(call).option("--mode", &self.mode)
     }
@@ -195,6 +200,11 @@ impl Action for PauseBalancer {
         BalancerBefore::load(call).await.map(PauseBalancer)
     }
 
+    /// Returns nothing, because the switch does the same whichever moves run.
+    fn basis(&self) -> serde_json::Value {
+        serde_json::Value::Null
+    }
+
     fn command(&self, call: &Call) -> Command {
         balance_command(call).flag("--pause", true)
     }
@@ -221,6 +231,11 @@ impl Action for ResumeBalancer {
 
     async fn plan(call: &Call) -> Result<ResumeBalancer, Problem> {
         BalancerBefore::load(call).await.map(ResumeBalancer)
+    }
+
+    /// Returns nothing, because the switch does the same whichever moves run.
+    fn basis(&self) -> serde_json::Value {
+        serde_json::Value::Null
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -250,6 +265,11 @@ impl Action for CancelMoves {
 
     async fn plan(call: &Call) -> Result<CancelMoves, Problem> {
         BalancerBefore::load(call).await.map(CancelMoves)
+    }
+
+    /// Returns nothing, because the switch does the same whichever moves run.
+    fn basis(&self) -> serde_json::Value {
+        serde_json::Value::Null
     }
 
     fn command(&self, call: &Call) -> Command {

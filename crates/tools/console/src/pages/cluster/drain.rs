@@ -67,6 +67,10 @@ impl Action for DrainNode {
         Ok(DrainNode { node: broker.broker.id.0, plan, broker, admin })
     }
 
+    fn basis(&self) -> serde_json::Value {
+        serde_json::json!(self.node)
+    }
+
     fn command(&self, call: &Call) -> Command {
         call.command(&["cluster", "drain"]).arg(self.node).flag("--no-wait", true)
     }
@@ -112,6 +116,10 @@ impl Action for CancelDrain {
         let (broker, admin) = find_node(call).await?;
         let leaving = within(PART_DEADLINE, drain::leaving(broker.broker.id, &admin)).await?;
         Ok(CancelDrain { node: broker.broker.id.0, running_moves: leaving.len() as u64, broker, admin })
+    }
+
+    fn basis(&self) -> serde_json::Value {
+        serde_json::json!(self.node)
     }
 
     fn command(&self, call: &Call) -> Command {

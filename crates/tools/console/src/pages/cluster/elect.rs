@@ -47,6 +47,11 @@ impl Action for ElectLeaders {
         })
     }
 
+    /// Returns nothing, because the controller elects preferred leaders by itself meanwhile.
+    fn basis(&self) -> serde_json::Value {
+        serde_json::Value::Null
+    }
+
     fn command(&self, call: &Call) -> Command {
         call.command(&["cluster", "balance"]).flag("--apply", true)
     }

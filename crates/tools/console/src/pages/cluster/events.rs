@@ -15,8 +15,9 @@ use crate::web::{Call, Command, Param, ParamKind, Problem, within};
 
 const TOPIC: Param = Param::new("topic", "Topic", ParamKind::Text, "Only events of this topic.");
 const SINCE: Param =
-    Param::new("since", "Since", ParamKind::Text, "The earliest time, or a time before now, such as 1h.");
-const UNTIL: Param = Param::new("until", "Until", ParamKind::Text, "The latest time, or a time before now.");
+    Param::new("since", "Since", ParamKind::Text, "The earliest time, or a time before now, such as 1h.").taking_time();
+const UNTIL: Param =
+    Param::new("until", "Until", ParamKind::Text, "The latest time, or a time before now.").taking_time();
 /// The largest number of events on all pages.
 const EVENTS_MAX: usize = 5_000;
 /// The time for which the response of one node is awaited.

@@ -67,7 +67,10 @@ impl ClusterHealth {
             (None, _) => (Tone::Unknown, "The health of the cluster is unknown.".to_owned()),
         };
         let notes = overview.ok().filter(|overview| overview.health.is_some()).map(ClusterOverview::notes);
-        let notes = notes.iter().flatten().map(|note| sentence(note)).collect();
+        // The table of the nodes has that note.
+        let hidden = overview.ok().and_then(ClusterOverview::hidden_topics);
+        let notes =
+            notes.iter().flatten().filter(|note| Some(*note) != hidden.as_ref()).map(|note| sentence(note)).collect();
         ClusterHealth { tone, summary, incomplete, problems, notes }
     }
 
@@ -151,6 +154,7 @@ fn healthy(overview: &ClusterOverview) -> String {
         nodes => format!("all {nodes} nodes run"),
     };
     match overview.partitions() {
+        _ if overview.hidden_topics().is_some() => format!("The cluster is healthy as far as you may see it: {nodes}."),
         0 => format!("The cluster is healthy: {nodes}."),
         _ => format!("The cluster is healthy: {nodes}, and all partitions are in sync."),
     }

@@ -92,6 +92,7 @@ impl View for NodeView {
         let body = html! {
             @for problem in &self.problems { (problem.show()) }
             (ui::stats(figures))
+            (node.unknown_note())
             (ui::part(&self.history, |history| history.show_all(call.now().0)))
             @if node.is_broker {
                 (ui::card("Disks", ui::part(&self.disks, |of| disks::table(std::slice::from_ref(of)))))

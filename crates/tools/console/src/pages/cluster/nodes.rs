@@ -11,8 +11,8 @@ use crate::links;
 use crate::ui::{self, Column, Tone};
 use crate::web::sentence;
 
-/// A broker or controller. Its numbers of partitions are null for a user who may not describe the cluster, and
-/// without a quorum.
+/// A broker or controller. Its numbers of partitions are null for a user who may not describe the cluster
+/// and all its topics, and without a quorum.
 #[derive(Serialize, JsonSchema)]
 pub struct ClusterNode {
     /// The id of the node.
@@ -38,6 +38,9 @@ pub struct ClusterNode {
     pub replicas: Option<u64>,
     /// The number of the node's replicas that are not in sync.
     pub replicas_out_of_sync: Option<u64>,
+    /// The reason why the numbers are null, if it lies in the topics that the user may not describe.
+    #[serde(skip)]
+    unknown_reason: Option<String>,
     #[serde(skip)]
     tone: Tone,
 }
@@ -46,11 +49,12 @@ impl ClusterNode {
     /// Returns all nodes, sorted by id.
     pub fn all(status: &ClusterStatus, overview: &ClusterOverview) -> Vec<ClusterNode> {
         let has_counts = status.denial().is_none() && overview.health.is_some();
-        overview.nodes.iter().map(|node| ClusterNode::of(node, has_counts)).collect()
+        let reason = overview.hidden_topics().map(|reason| sentence(&reason));
+        overview.nodes.iter().map(|node| ClusterNode::of(node, has_counts, reason.clone())).collect()
     }
 
-    fn of(node: &NodeSummary, has_counts: bool) -> ClusterNode {
-        let count = |count: usize| has_counts.then_some(count as u64);
+    fn of(node: &NodeSummary, has_counts: bool, unknown_reason: Option<String>) -> ClusterNode {
+        let count = |count: usize| node.whole(count).filter(|_| has_counts).map(|count| count as u64);
         ClusterNode {
             id: node.broker.id.0,
             address: node.broker.address.to_string(),
@@ -63,12 +67,18 @@ impl ClusterNode {
             leaders: count(node.leads),
             replicas: count(node.replicas),
             replicas_out_of_sync: count(node.out_of_sync),
+            unknown_reason,
             tone: match node.state {
                 NodeState::Running => Tone::Good,
                 NodeState::Fenced => Tone::Warning,
                 NodeState::Silent | NodeState::Down => Tone::Bad,
             },
         }
+    }
+
+    /// Says why the numbers of partitions are unknown, if topics are hidden from the user.
+    pub fn unknown_note(&self) -> Markup {
+        self.unknown_reason.as_deref().map(ui::note).unwrap_or_default()
     }
 
     /// Shows the state, and whether the node is cordoned.
@@ -113,5 +123,8 @@ pub fn table(nodes: &[ClusterNode]) -> Markup {
         cells.extend(has_shares.then(|| ui::meter(share(), Tone::Neutral)));
         cells
     };
-    ui::table("Nodes", &columns, nodes.iter().map(row).collect())
+    html! {
+        (ui::table("Nodes", &columns, nodes.iter().map(row).collect()))
+        (nodes.first().map(ClusterNode::unknown_note).unwrap_or_default())
+    }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use admin::cluster::overview::ClusterOverview;
 use admin::cluster::status_poll::ClusterStatus;
-use client::{Operation, Topic};
+use client::{BrokerId, Operation, Topic};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -15,6 +15,7 @@ use super::history::LastHour;
 use super::nodes::{self, ClusterNode};
 use super::survey;
 use crate::links;
+use crate::pages::groups::StandingGroups;
 use crate::route::View;
 use crate::ui::{self, Page, Section, Tone};
 use crate::web::{Call, PART_DEADLINE, Part, Problem, Url, within};
@@ -30,6 +31,8 @@ pub struct Overview {
     topics: Part<OverviewTopics>,
     /// The number of groups of all kinds that the user may describe.
     groups: Part<u64>,
+    /// The groups that don't move on although records wait.
+    standing_groups: StandingGroups,
     /// The brokers and controllers, sorted by id.
     nodes: Part<Vec<ClusterNode>>,
     /// The disks of each broker.
@@ -72,12 +75,14 @@ impl View for Overview {
         let (overview, groups, history) =
             tokio::join!(survey::overview(&status), count_groups(&status), LastHour::load(&status, &brokers));
         let known = || overview.as_ref().map_err(Problem::clone);
+        let standing_groups = standing_groups(call, |id| survey::is_serving(&status, id)).await;
         let disks = survey::check_right(&status).and_then(|()| known());
         Ok(Overview {
             cluster_id: Some(status.description.cluster_id.clone()),
             health: ClusterHealth::of(&status, overview.as_ref()),
             topics: known().and_then(OverviewTopics::of).into(),
             groups: groups.into(),
+            standing_groups,
             nodes: known().map(|overview| ClusterNode::all(&status, overview)).into(),
             disks: disks.map(|of| brokers.iter().map(|id| BrokerDisks::of(*id, of)).collect::<Vec<_>>()).into(),
             history: history.into(),
@@ -89,12 +94,13 @@ impl View for Overview {
         {
             let note = "These are the topics and groups that you may see. The health of the cluster, its nodes and its \
                         charts need Describe on the cluster.";
-            return Page::new("Overview", html! { (self.figures()) (ui::note(note)) })
+            return Page::new("Overview", html! { (self.standing_groups.show()) (self.figures()) (ui::note(note)) })
                 .command(call.command(&["topic", "list"]));
         }
         let is_new = self.topics.known().is_some_and(|topics| topics.count == 0) && self.disks.known().is_some();
         let body = html! {
             (self.health.show())
+            (self.standing_groups.show())
             @if self.cluster_id.is_some() {
                 @if is_new { (self.first_steps(call)) } @else { (self.figures()) }
                 (ui::part(&self.history, |history| history.show(call.now().0)))
@@ -122,6 +128,7 @@ impl Overview {
         Overview {
             topics: topics.map(|topics| OverviewTopics::counted(&topics)).into(),
             groups: groups.map(|groups| groups.len() as u64).into(),
+            standing_groups: standing_groups(call, |_| true).await,
             ..Overview::unknown(&Problem::new(403, "You may not describe the cluster."))
         }
     }
@@ -132,6 +139,7 @@ impl Overview {
             health: ClusterHealth::unknown(problem.clone()),
             topics: Part::Unknown { unknown: problem.clone() },
             groups: Part::Unknown { unknown: problem.clone() },
+            standing_groups: StandingGroups::default(),
             nodes: Part::Unknown { unknown: problem.clone() },
             disks: Part::Unknown { unknown: problem.clone() },
             history: Part::Unknown { unknown: problem.clone() },
@@ -220,4 +228,11 @@ async fn count_groups(status: &ClusterStatus) -> Result<u64, Problem> {
         survey::check_serving(status, registered.broker.id)?;
     }
     within(PART_DEADLINE, status.admin.list_groups(&[], &[])).await.map(|groups| groups.len() as u64)
+}
+
+/// Returns the standing groups of the brokers that `is_asked` selects.
+async fn standing_groups(call: &Call, is_asked: impl Fn(BrokerId) -> bool) -> StandingGroups {
+    let cluster = within(PART_DEADLINE, call.admin().describe_cluster()).await;
+    let brokers = cluster.iter().flat_map(|cluster| &cluster.brokers).map(|broker| broker.id);
+    StandingGroups::load(call, brokers.filter(|id| is_asked(*id))).await
 }

@@ -1,6 +1,6 @@
 //! Finds the problems of a group, and their remedies. This file sends no requests.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use admin::formatting::{duration, plural};
@@ -9,12 +9,11 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::events::GroupEventView;
-use super::lag::{GroupPartitionLag, GroupTopicLag};
+use super::lag::{GroupPartitionLag, GroupTopicLag, has_record};
 use super::members::GroupMemberView;
+use super::next_records::{self, NextRecord};
 use super::summary::GroupSummary;
-use crate::links;
 use crate::ui::{self, Tone};
-use crate::web::Url;
 
 const MINUTE_MS: i64 = 60_000;
 /// The number of minutes in which rebalances and the growth of lag are judged.
@@ -23,7 +22,13 @@ const RECENT_MINUTES: i64 = 15;
 /// causes many rebalances too, but in one or two minutes.
 const UNSTABLE_MINUTES: usize = 4;
 /// The time without progress from which a partition counts as stuck. Kafka Connect commits once a minute.
-const STUCK_AFTER: Duration = Duration::from_secs(90);
+pub const STUCK_AFTER: Duration = Duration::from_secs(90);
+/// The time without progress from which a further partition of a stuck member is named too. The coordinator may have
+/// measured it a minute later than the first one.
+pub const STANDING_AFTER: Duration = Duration::from_secs(20);
+/// The largest number of stuck members that get a finding each.
+const STUCK_MEMBERS_MAX: usize = 10;
+const NO_MEMBERS: &str = "no_members";
 /// The kind of the finding for such a partition.
 pub const STUCK: &str = "stuck_partition";
 
@@ -38,9 +43,8 @@ pub struct GroupFinding {
     pub message: String,
     /// The remedy for the finding.
     pub advice: &'static str,
-    /// The page of the record that the finding is about.
-    #[serde(skip)]
-    pub record: Option<Url>,
+    /// The next records in the partitions that the finding is about, the oldest first.
+    pub records: Vec<NextRecord>,
 }
 
 /// The facts about a group from which findings follow.
@@ -61,33 +65,36 @@ pub struct GroupFacts<'a> {
 
 /// Returns the findings about a group.
 pub fn findings(facts: &GroupFacts<'_>) -> Vec<GroupFinding> {
-    let checks: [fn(&GroupFacts<'_>) -> Option<GroupFinding>; 10] = [
-        lost,
-        not_ready,
-        stalled,
-        beyond_the_end,
-        held,
-        stuck,
-        frequent_rebalances,
-        unread_topics,
-        unknown_lag,
-        idle_members,
-    ];
-    checks.iter().filter_map(|check| check(facts)).collect()
+    if facts.summary.internal {
+        return Vec::new();
+    }
+    let first = [lost, not_ready, stalled, beyond_the_end, held].into_iter().filter_map(|check| check(facts));
+    let last = [frequent_rebalances, unread_topics, unknown_lag, idle_members].into_iter();
+    first.chain(stuck(facts)).chain(last.filter_map(|check| check(facts))).collect()
 }
 
-/// Shows findings, the most serious first.
-pub fn show(findings: &[GroupFinding]) -> Markup {
+/// Adds the finding that a queue can write no dead letters, after which a worker alone is no remedy.
+pub fn add_unusable_dead_letter_topic(findings: &mut Vec<GroupFinding>, unusable: GroupFinding) {
+    for finding in findings.iter_mut().filter(|finding| finding.kind == NO_MEMBERS) {
+        finding.advice = "Mend the dead-letter topic first: some of these records may only wait for their letters.";
+    }
+    findings.push(unusable);
+}
+
+/// Shows the findings about `group`, the most serious first.
+pub fn show(group: &str, findings: &[GroupFinding]) -> Markup {
     let mut sorted: Vec<&GroupFinding> = findings.iter().collect();
     sorted.sort_by_key(|finding| std::cmp::Reverse(finding.tone));
-    let advice = |one: &GroupFinding| {
-        html! { (ui::prose(one.advice)) @if let Some(url) = &one.record { " " a href=(url) { "Show the record" } } }
-    };
-    html! { @for one in sorted { (ui::callout(one.tone, ui::text(&one.message), Some(advice(one)))) } }
+    html! {
+        @for one in sorted {
+            (ui::callout(one.tone, ui::text(&one.message), Some(ui::prose(one.advice))))
+            @if !one.records.is_empty() { (next_records::table(group, &one.records)) }
+        }
+    }
 }
 
 fn finding(kind: &'static str, tone: Tone, message: String, advice: &'static str) -> Option<GroupFinding> {
-    Some(GroupFinding { kind, tone, message, advice, record: None })
+    Some(GroupFinding { kind, tone, message, advice, records: Vec::new() })
 }
 
 /// Returns the number of the partitions for which `test` holds, with its noun; `None` if there are none.
@@ -121,19 +128,22 @@ fn not_ready(facts: &GroupFacts<'_>) -> Option<GroupFinding> {
 }
 
 fn stalled(facts: &GroupFacts<'_>) -> Option<GroupFinding> {
-    let records =
-        facts.summary.is_stalled().then(|| plural(facts.summary.known_lag_records.unsigned_abs(), "record"))?;
-    let (message, advice) = match facts.summary.is_queue() {
-        true => {
-            (format!("The queue has {records} and no workers."), "Start a worker. Retention doesn't wait for a queue.")
-        }
-        false => (
-            format!("The group is {records} behind and has no members."),
-            "Start its consumers, or delete the group if it is no longer used. Consumers that choose their partitions \
-             themselves commit offsets without being members.",
-        ),
-    };
-    finding("no_members", Tone::Warning, message, advice)
+    let (summary, waiting) =
+        (facts.summary, || facts.partitions.iter().filter(|one| one.first_unread_offset.is_some()));
+    waiting().next().filter(|_| summary.is_stalled())?;
+    let records = plural(summary.known_lag_records.unsigned_abs(), "record");
+    if summary.is_queue() {
+        let message = format!(
+            "The queue has {}{records} and no workers.",
+            if summary.is_lag_upper_bound { "at most " } else { "" }
+        );
+        return finding(NO_MEMBERS, Tone::Warning, message, "Start a worker. Retention doesn't wait for a queue.");
+    }
+    let message = format!("The group is up to {records} behind and has no members.");
+    let advice = "Start its consumers. If they fail on a record, skip only the one that their log names: the others are \
+                  merely next. Consumers that choose their partitions themselves commit offsets without being members.";
+    let records = next_records::of(waiting().filter(|one| has_record(&one.unread)));
+    Some(GroupFinding { kind: NO_MEMBERS, tone: Tone::Warning, message, advice, records })
 }
 
 fn beyond_the_end(facts: &GroupFacts<'_>) -> Option<GroupFinding> {
@@ -155,37 +165,53 @@ fn held(facts: &GroupFacts<'_>) -> Option<GroupFinding> {
     )
 }
 
-fn stuck(facts: &GroupFacts<'_>) -> Option<GroupFinding> {
-    // Without a known record, a small lag may consist of transaction markers, which many consumers don't commit.
-    let has_record =
-        |one: &&GroupPartitionLag| !one.is_held_by_transaction && (one.lag_ms > Some(0) || one.lag_records > Some(10));
-    // Without a committed offset, the member has had the record at least since the group's latest event.
-    let settled_ms =
-        facts.events.first().filter(|_| !facts.summary.is_queue()).map(|event| facts.now_ms - event.time_ms);
-    let stood = |one: &GroupPartitionLag| match one.committed_offset {
-        Some(_) => one.standstill,
-        None => Duration::from_millis(settled_ms.min(one.lag_ms).unwrap_or(0).max(0).unsigned_abs()),
+/// Returns a finding for each member with a partition that is stuck. A member that blocks on one record stands still
+/// in all its partitions, and no offset shows in which one the cause lies.
+fn stuck(facts: &GroupFacts<'_>) -> Vec<GroupFinding> {
+    if facts.summary.is_queue() || facts.members.is_empty() {
+        return Vec::new();
+    }
+    let stood =
+        |one: &GroupPartitionLag| one.committed_offset.map_or_else(|| uncommitted_for(one, facts), |_| one.standstill);
+    let mut by_member: BTreeMap<Option<usize>, Vec<&GroupPartitionLag>> = BTreeMap::new();
+    for one in facts.partitions.iter().filter(|one| has_record(&one.unread) && stood(one) >= STANDING_AFTER) {
+        let member = facts.members.iter().position(|member| member.reads(&one.topic, one.partition));
+        // A member that crashes and restarts keeps its group rebalancing. In a stable group the topic is no longer read.
+        if member.is_some() || facts.summary.state != "Stable" {
+            by_member.entry(member).or_default().push(one);
+        }
+    }
+    let of_member = |(member, partitions): (Option<usize>, Vec<&GroupPartitionLag>)| {
+        let longest = partitions.iter().map(|one| stood(one)).max().filter(|time| *time >= STUCK_AFTER)?;
+        Some(stuck_finding(member.map(|member| &facts.members[member]), &partitions, longest))
     };
-    let stands = |one: &&GroupPartitionLag| stood(one) >= STUCK_AFTER && !one.readers.is_empty();
-    let all = Vec::from_iter(facts.partitions.iter().filter(has_record).filter(stands));
-    let worst = all.iter().max_by_key(|one| (one.committed_offset.is_some(), stood(one), one.lag_records))?;
-    let (topic, partition, offset) = (&worst.topic, worst.partition, worst.first_unread_offset?);
-    let member = facts.members.iter().find(|member| member.reads(topic, partition));
-    let (member, time) =
-        (member.map_or_else(|| worst.readers[0].clone(), GroupMemberView::in_words), duration(stood(worst)));
-    let mut message =
-        format!("Partition {partition} of topic {topic} has been stuck at offset {offset} for at least {time}.");
-    message += &format!(" Its reader is {member}.");
-    if worst.committed_offset.is_none() {
-        message += " The group has never committed there, so it may also have begun at the end by auto.offset.reset.";
+    by_member.into_iter().filter_map(of_member).take(STUCK_MEMBERS_MAX).collect()
+}
+
+/// Returns the time for which members have had the first record of a partition in which the group never committed: at
+/// least since the group's latest event, or through several recent rebalances.
+fn uncommitted_for(partition: &GroupPartitionLag, facts: &GroupFacts<'_>) -> Duration {
+    let recent = facts.events.iter().filter(|event| event.time_ms >= facts.now_ms - RECENT_MINUTES * MINUTE_MS);
+    let since = recent.filter(|event| event.is_rebalance).nth(UNSTABLE_MINUTES - 1).or(facts.events.first());
+    let ms = since.map(|event| facts.now_ms - event.time_ms).min(partition.lag_ms);
+    Duration::from_millis(ms.unwrap_or(0).max(0).unsigned_abs())
+}
+
+fn stuck_finding(
+    member: Option<&GroupMemberView>,
+    partitions: &[&GroupPartitionLag],
+    longest: Duration,
+) -> GroupFinding {
+    let who = member.map_or("The group".to_owned(), |member| format!("Member {}", member.in_words()));
+    let (count, time) = (plural(partitions.len() as u64, "partition"), duration(longest));
+    let mut message = format!("{who} stands still in {count}, for up to {time} so far.");
+    if partitions.iter().any(|one| one.committed_offset.is_none()) {
+        message += " Where the group has never committed, it may also have begun at the end by auto.offset.reset.";
     }
-    if all.len() > 1 {
-        message += &format!(" The group is stuck in {} too.", plural(all.len() as u64 - 1, "other partition"));
-    }
-    let advice = "The member may fail on this record or one soon after it, hang, or no longer commit: look at its log. \
-                  To skip a record, stop the members and reset the offset of the partition.";
-    let record = Some(links::record(topic, partition, offset));
-    Some(GroupFinding { kind: STUCK, tone: Tone::Warning, message, advice, record })
+    let advice = "The consumer may fail on one of these records or on a later one, hang, or no longer commit. Only its log \
+                  tells. To skip the record that the log names, stop the members first.";
+    let records = next_records::of(partitions.iter().copied());
+    GroupFinding { kind: STUCK, tone: Tone::Warning, message, advice, records }
 }
 
 fn frequent_rebalances(facts: &GroupFacts<'_>) -> Option<GroupFinding> {

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use admin::dead_letters::{LetterId, Redrive, TOPIC_KEY};
+use admin::dead_letters::{LetterId, Redrive, TOPIC_KEY, topic_warning};
 use admin::escape::{KeptControlChars, escaped};
-use client::{
-    ConfigResource, ConsumerRecord, ErrorCode, Offset, Operation, PartitionIndex, RecordFilter, ResourceType,
-};
+use client::{ConsumerRecord, Offset, Operation, PartitionIndex, RecordFilter, ResourceType};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -16,7 +14,7 @@ use super::summary::{self, GroupSummary};
 use crate::links;
 use crate::records::{self, Findings, RecordQuery, ScanLimits, StopReason};
 use crate::ui::{self, Column, Tone};
-use crate::web::{Call, PART_DEADLINE, Part, Problem, within};
+use crate::web::{Call, PART_DEADLINE, Part, Problem, sentence, within};
 
 /// The config of a group that gives dead letters a copy of their record.
 pub const COPY_KEY: &str = "errors.deadletterqueue.copy.record.enable";
@@ -31,8 +29,10 @@ const EXCERPT_BYTES: usize = 120;
 pub struct DeadLetters {
     /// The name of the topic.
     topic: String,
-    /// False if the topic is missing or doesn't allow dead letters; null if that is unknown.
+    /// False if the topic is missing, has an unfit name or doesn't allow dead letters; null if that is unknown.
     is_usable: Option<bool>,
+    #[serde(skip)]
+    fault: Option<String>,
     /// The newest dead letters of this queue in the topic.
     newest: Part<NewestDeadLetters>,
 }
@@ -86,27 +86,37 @@ impl DeadLetters {
     pub async fn load(call: &Call, queue: &str, topic: &str) -> DeadLetters {
         let filter = RecordFilter::default().header(GROUP_HEADER, Some(queue.as_bytes().to_vec()));
         let limits = ScanLimits { records: 10, time: Duration::from_millis(100), ..ScanLimits::PAGE };
-        let search = records::read(call, RecordQuery { filter, ..RecordQuery::newest(topic) }, limits, newest_of);
-        let (is_usable, mut newest) =
-            tokio::join!(within(PART_DEADLINE, is_usable(call, topic)), within(PART_DEADLINE * 2, search));
+        let search = async {
+            call.check_allowed(Operation::Read, ResourceType::Topic, topic)?;
+            records::read(call, RecordQuery { filter, ..RecordQuery::newest(topic) }, limits, newest_of).await
+        };
+        let check = async {
+            call.check_allowed(Operation::Describe, ResourceType::Topic, topic)?;
+            Ok::<_, Problem>(topic_warning(topic, &call.admin()).await)
+        };
+        let (fault, mut newest) = tokio::join!(within(PART_DEADLINE, check), within(PART_DEADLINE * 2, search));
         if let Ok(newest) = &mut newest
             && call.is_page()
             && !newest.letters.is_empty()
         {
             mark_handled(call, queue, topic, &mut newest.letters).await;
         }
-        DeadLetters { topic: topic.to_owned(), is_usable: is_usable.ok(), newest: newest.into() }
+        let is_checked =
+            fault.is_ok() && call.check_allowed(Operation::DescribeConfigs, ResourceType::Topic, topic).is_ok();
+        let fault = fault.unwrap_or_default();
+        let is_usable = (is_checked || fault.is_some()).then_some(fault.is_none());
+        DeadLetters { topic: topic.to_owned(), is_usable, fault, newest: newest.into() }
     }
 
     /// Returns a finding if the broker can't write dead letters to the topic.
     pub fn finding(&self) -> Option<GroupFinding> {
-        (self.is_usable == Some(false)).then(|| GroupFinding {
+        self.fault.as_deref().map(|fault| GroupFinding {
             kind: "unusable_dead_letter_topic",
             tone: Tone::Bad,
-            message: format!("Topic {} is missing, or doesn't allow dead letters.", self.topic),
-            advice: "Create the topic with errors.deadletterqueue.group.enable=true. Until then, failed records stay \
-                     unfinished, and enough of them stop their partition.",
-            record: None,
+            message: sentence(fault),
+            advice: "Give the queue a topic that has an allowed name and `errors.deadletterqueue.group.enable=true`. No \
+                     worker can finish a failed record until then, and enough of them stop their partition.",
+            records: Vec::new(),
         })
     }
 }
@@ -122,17 +132,6 @@ async fn mark_handled(call: &Call, queue: &str, topic: &str, letters: &mut [Dead
 impl DeadLetter {
     fn id(&self) -> LetterId {
         LetterId { partition: PartitionIndex(self.partition), offset: Offset(self.offset) }
-    }
-}
-
-async fn is_usable(call: &Call, topic: &str) -> Result<bool, Problem> {
-    match call.admin().describe_configs(&ConfigResource::Topic(topic.to_owned())).await {
-        Ok(configs) => Ok(configs.iter().any(|config| {
-            config.key == ENABLE_KEY
-                && config.value.as_ref().is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
-        })),
-        Err(error) if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => Ok(false),
-        Err(error) => Err(error.into()),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use admin::dead_letters::queue_of_progress;
 use client::{Survey, SurveyedGroup};
 use maud::{Markup, html};
 use schemars::JsonSchema;
@@ -12,10 +13,10 @@ use super::advice::{self, GroupFacts, GroupFinding};
 use super::events::{self, GroupEventView};
 use super::lag::{self, GroupPartitionLag, GroupTopicLag};
 use super::members::{self, GroupMemberView};
-use super::problems;
 use super::summary::{self, GroupSummary};
+use super::{next_records, problems};
 use crate::links;
-use crate::ui::{self, Page, Paging};
+use crate::ui::{self, Page, Paging, Tone};
 use crate::web::{Call, PART_DEADLINE, Param, ParamKind, Part, Problem, Url, within};
 
 /// The parameter that names the group of a page.
@@ -52,28 +53,23 @@ pub struct GroupDetail {
 
 impl GroupDetail {
     /// Completes `group`, which `survey` has found.
-    pub async fn load(call: &Call, mut survey: Survey, group: &SurveyedGroup) -> Result<GroupDetail, Problem> {
-        let (summary, progress) = (GroupSummary::of(group), group.partitions.as_deref().unwrap_or_default());
-        let is_listed = |topic: &str| call.text(&TOPIC).is_none_or(|only| only == topic);
-        let timed = lag::most_behind(progress.iter().filter(|one| is_listed(&one.partition.topic)));
-        let admin = call.admin();
-        let standstills = within(PART_DEADLINE, admin.standstills(&summary.id));
-        let (unread, events, standstills) =
-            tokio::join!(survey.first_unread(&timed), events::load(call, &summary.id), standstills);
+    pub async fn load(call: &Call, mut survey: Survey, group: &mut SurveyedGroup) -> Result<GroupDetail, Problem> {
+        let summary = GroupSummary::of_all(&mut survey, std::slice::from_mut(group)).await.remove(0);
+        let (admin, progress) = (call.admin(), group.partitions.as_deref().unwrap_or_default());
+        let (events, standstills) =
+            tokio::join!(events::load(call, &summary.id), within(PART_DEADLINE, admin.standstills(&summary.id)));
         // The place of the chart says why a coordinator has no history.
         let standstills = standstills.unwrap_or_default();
         let (now_ms, events) = (call.now().0, Part::from(events));
         let described = group.description.as_ref().ok().map(|group| group.description());
-        let mut partitions = lag::by_partition(
-            progress,
-            described.map_or(&[], |group| group.members.as_slice()),
-            &unread,
-            &standstills,
-            now_ms,
-        );
+        let mut partitions =
+            lag::by_partition(progress, described.map_or(&[], |group| group.members.as_slice()), &standstills);
+        let is_listed = |topic: &str| call.text(&TOPIC).is_none_or(|only| only == topic);
+        let priority = |one: &GroupPartitionLag| (is_listed(&one.topic), one.standstill >= advice::STANDING_AFTER);
+        lag::add_next_records(&mut survey, &mut partitions, progress, priority, now_ms).await;
         let (topic_lags, lag_ms) = (lag::by_topic(&partitions), lag::oldest_ms(&partitions));
         let members = Part::from(group.description.as_ref().map(members::of));
-        let findings = advice::findings(&GroupFacts {
+        let mut findings = advice::findings(&GroupFacts {
             summary: &summary,
             members: members.known().map_or(&[], Vec::as_slice),
             topics: &topic_lags,
@@ -81,6 +77,11 @@ impl GroupDetail {
             events: events.known().map_or(&[], Vec::as_slice),
             now_ms,
         });
+        if call.is_page() {
+            let records = findings.iter_mut().flat_map(|finding| &mut finding.records);
+            // The records keep their links if their contents take too long.
+            let _ = tokio::time::timeout(PART_DEADLINE, next_records::add_contents(call, records)).await;
+        }
         partitions.retain(|one| is_listed(&one.topic));
         partitions.sort_by_key(|one| Reverse(one.lag_records.unwrap_or(i64::MAX)));
         let (partitions, paging) = ui::paged(call, partitions)?;
@@ -100,7 +101,8 @@ impl GroupDetail {
         let body = html! {
             (summary::gaps(&self.gaps))
             (summary::gaps(group.problem.as_slice()))
-            (advice::show(&self.findings))
+            (self.purpose())
+            (advice::show(&group.id, &self.findings))
             (ui::stats(vec![
                 (lag_label, group.lag_cell()),
                 (time_label, lag::age(self.lag_ms)),
@@ -135,11 +137,24 @@ impl GroupDetail {
         }
     }
 
+    /// Explains a group that is Ottla's own.
+    fn purpose(&self) -> Markup {
+        let Some(queue) = queue_of_progress(&self.summary.id) else { return Markup::default() };
+        let queue = ui::link(queue, links::queue(queue));
+        let message =
+            html! { "This is Ottla's own group. It stores which dead letters of " (queue) " were sent back." };
+        let advice =
+            ui::text("It needs no members. Without its offsets, the next redrive would run finished jobs again.");
+        ui::callout(Tone::Neutral, message, Some(advice))
+    }
+
     fn buttons(&self) -> Markup {
         let action = |name: &str| Url::action(name).with("group", &self.summary.id);
         html! {
-            @if !self.summary.has_other_protocol() { (ui::button("Reset offsets", action("reset-offsets"))) }
-            (ui::danger_button("Delete group", action("delete-group")))
+            @if !self.summary.internal {
+                @if !self.summary.has_other_protocol() { (ui::button("Reset offsets", action("reset-offsets"))) }
+                (ui::danger_button("Delete group", action("delete-group")))
+            }
         }
     }
 

@@ -43,9 +43,9 @@ impl View for GroupView {
 
     async fn load(call: &Call) -> Result<GroupView, Problem> {
         let (id, admin, mut survey) = (call.required(&ID), call.admin(), call.client().survey(PART_DEADLINE));
-        let group = survey.group(id).await?;
+        let mut group = survey.group(id).await?;
         let (detail, history) =
-            tokio::join!(GroupDetail::load(call, survey, &group), within(PART_DEADLINE, admin.lag_history(id)));
+            tokio::join!(GroupDetail::load(call, survey, &mut group), within(PART_DEADLINE, admin.lag_history(id)));
         let mut detail = detail?;
         let history = history.map(|points| points.into_iter().map(|(time, lag)| (time.0, lag)).collect::<Vec<_>>());
         // A partition that stands still explains a growing lag.
@@ -66,7 +66,7 @@ impl View for GroupView {
             @if group.is_queue() {
                 @let link = ui::link("Show its settings and dead letters", links::queue(&group.id));
                 (ui::callout(Tone::Neutral, "This share group is a queue.", Some(link)))
-            } @else if !group.topics.is_empty() {
+            } @else if !group.topics.is_empty() && !group.internal {
                 (ui::part(&self.lag_history, |points| chart(points, call.now().0)))
             }
             @if !self.subtopologies.is_empty() { (ui::card("Topology", members::topology_table(&self.subtopologies))) }

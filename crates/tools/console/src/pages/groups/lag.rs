@@ -4,18 +4,20 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::time::Duration;
 
-use client::{FirstUnread, GroupMember, PartitionProgress, Standstill, TopicPartition};
+use client::{GroupMember, PartitionProgress, RangeContent, Standstill, Survey, TopicPartition};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::summary::{self, GroupSummary, lag_figure};
+use super::summary::{self, GroupSummary};
 use crate::links;
 use crate::ui::{self, Column};
 use crate::web::{Call, Url};
 
-/// The number of partitions whose lag in time is read for one page. Each costs a fetch of one batch.
-const TIMED_PARTITIONS_MAX: usize = 50;
+/// The number of partitions whose next record is read for one page. Each costs a fetch of one batch.
+pub const EXAMINED_PARTITIONS_MAX: usize = 50;
+/// The largest number of offsets that may be only transaction markers, which many consumers never commit.
+const MARKERS_MAX: u64 = 10;
 const TOPIC_ROWS_MAX: usize = 50;
 
 /// The progress of a group in one partition.
@@ -31,10 +33,10 @@ pub struct GroupPartitionLag {
     pub first_unread_offset: Option<i64>,
     /// The offset that the next record will get; null if no leader has told it.
     pub end_offset: Option<i64>,
-    /// The records that the group has still to read; null if the number is unknown.
+    /// The offsets that the group has still to read, or the records for a queue; null if the number is unknown.
     pub lag_records: Option<i64>,
     /// The age of the first unread record by its timestamp; 0 without lag. Null if the user may not read the topic,
-    /// and for all but the 50 partitions with the largest lag.
+    /// and for all but 50 partitions: those that stand still, and those with the largest lag.
     pub lag_ms: Option<i64>,
     /// The offsets that were deleted before the group had read them.
     pub lost_records: i64,
@@ -45,6 +47,9 @@ pub struct GroupPartitionLag {
     /// The time for which the committed offset has had lag and has not moved, as far as the coordinator has seen.
     #[serde(skip)]
     pub standstill: Duration,
+    /// The first records that the group has not read, as far as they were looked for.
+    #[serde(skip)]
+    pub unread: RangeContent,
 }
 
 /// The progress of a group in one topic.
@@ -66,21 +71,17 @@ pub struct GroupTopicLag {
     pub has_offsets: bool,
 }
 
-/// Returns the partitions whose lag in time is worth a fetch: those with the largest lag.
-pub fn most_behind<'a>(partitions: impl Iterator<Item = &'a PartitionProgress>) -> Vec<&'a PartitionProgress> {
-    let mut behind: Vec<&PartitionProgress> = partitions.filter(|progress| progress.lag > Some(0)).collect();
-    behind.sort_by_key(|progress| Reverse(progress.lag));
-    behind.truncate(TIMED_PARTITIONS_MAX);
-    behind
+/// Returns whether a record is known to wait in a range of offsets, or if the range is too long for only markers.
+/// A record that an open transaction holds back doesn't wait for its consumer.
+pub fn has_record(content: &RangeContent) -> bool {
+    content.first.map_or(content.uncounted > MARKERS_MAX, |first| !first.is_held)
 }
 
-/// Returns the lag of each of `partitions`, in their order.
+/// Returns the lag of each of `partitions`, in their order, without their next records.
 pub fn by_partition(
     partitions: &[PartitionProgress],
     members: &[GroupMember],
-    unread: &HashMap<TopicPartition, FirstUnread>,
     standstills: &[Standstill],
-    now_ms: i64,
 ) -> Vec<GroupPartitionLag> {
     let mut readers: HashMap<&TopicPartition, Vec<String>> = HashMap::new();
     for member in members {
@@ -88,31 +89,47 @@ pub fn by_partition(
         member.assigned.iter().for_each(|partition| readers.entry(partition).or_default().push(name.clone()));
     }
     let stood: HashMap<_, _> = standstills.iter().map(|one| ((&one.partition, one.offset), one.duration)).collect();
-    let mut rows = Vec::with_capacity(partitions.len());
-    for progress in partitions {
-        let first = unread.get(&progress.partition);
-        let age = first.map(|first| now_ms.saturating_sub(first.timestamp.0).max(0));
-        rows.push(GroupPartitionLag {
-            topic: progress.partition.topic.clone(),
-            partition: progress.partition.partition.0,
-            committed_offset: progress.committed.map(|offset| offset.0),
-            first_unread_offset: progress.first_unread().filter(|_| progress.lag > Some(0)).map(|offset| offset.0),
-            end_offset: progress.end.map(|offset| offset.0),
-            lag_records: progress.lag,
-            lag_ms: if progress.lag == Some(0) { Some(0) } else { age },
-            lost_records: progress
-                .start
-                .zip(progress.committed)
-                .map_or(0, |(start, committed)| (start - committed).max(0)),
-            is_held_by_transaction: first.is_some_and(|first| first.is_held),
-            standstill: progress
-                .committed
-                .and_then(|offset| stood.get(&(&progress.partition, offset)).copied())
-                .unwrap_or_default(),
-            readers: readers.remove(&progress.partition).unwrap_or_default(),
-        });
+    let row = |progress: &PartitionProgress| GroupPartitionLag {
+        topic: progress.partition.topic.clone(),
+        partition: progress.partition.partition.0,
+        committed_offset: progress.committed.map(|offset| offset.0),
+        first_unread_offset: progress.first_unread().filter(|_| progress.lag > Some(0)).map(|offset| offset.0),
+        end_offset: progress.end.map(|offset| offset.0),
+        lag_records: progress.lag,
+        lag_ms: progress.lag.filter(|lag| *lag == 0),
+        lost_records: progress.start.zip(progress.committed).map_or(0, |(start, committed)| (start - committed).max(0)),
+        standstill: progress
+            .committed
+            .and_then(|offset| stood.get(&(&progress.partition, offset)).copied())
+            .unwrap_or_default(),
+        readers: readers.remove(&progress.partition).unwrap_or_default(),
+        ..GroupPartitionLag::default()
+    };
+    partitions.iter().map(row).collect()
+}
+
+/// Adds the next records to the `rows` of `partitions` that have lag. If they are too many, those are read that have
+/// the highest `priority`, and then the largest lag.
+pub async fn add_next_records<K: Ord>(
+    survey: &mut Survey,
+    rows: &mut [GroupPartitionLag],
+    partitions: &[PartitionProgress],
+    priority: impl Fn(&GroupPartitionLag) -> K,
+    now_ms: i64,
+) {
+    let behind = rows.iter_mut().zip(partitions).filter(|(row, _)| row.lag_records > Some(0));
+    let mut behind = Vec::from_iter(behind.filter_map(|(row, progress)| Some((row, progress.unread()?))));
+    behind.sort_by_key(|(row, _)| Reverse((priority(row), row.lag_records)));
+    let (rows, ranges): (Vec<_>, Vec<_>) = behind.into_iter().unzip();
+    for (row, unread) in rows.into_iter().zip(survey.examine(&ranges, EXAMINED_PARTITIONS_MAX, 0).await) {
+        row.unread = unread;
+        if let Some(first) = unread.first {
+            (row.first_unread_offset, row.is_held_by_transaction) = (Some(first.offset.0), first.is_held);
+            row.lag_ms = (first.timestamp.0 >= 0).then(|| now_ms.saturating_sub(first.timestamp.0).max(0));
+        } else if unread.uncounted == 0 {
+            (row.first_unread_offset, row.lag_ms) = (None, Some(0));
+        }
     }
-    rows
 }
 
 /// Sums up `partitions`, which are sorted by topic. Returns the topic with the largest lag first.
@@ -153,12 +170,14 @@ pub fn topic_table(call: &Call, group: &GroupSummary, topics: &[GroupTopicLag], 
         let action = |name: &str| Url::action(name).with("group", &group.id);
         let partitions = call.url().without(ui::PAGE.name).with(filter, &one.topic);
         let buttons = html! {
-            (ui::button("Reset", action("reset-offsets").with("topics", &one.topic)))
-            @if one.has_offsets { (ui::button("Delete offsets", action("delete-offsets").with("topic", &one.topic))) }
+            @if !group.internal {
+                (ui::button("Reset", action("reset-offsets").with("topics", &one.topic)))
+                @if one.has_offsets { (ui::button("Delete offsets", action("delete-offsets").with("topic", &one.topic))) }
+            }
         };
         vec![
             ui::link(&one.topic, links::topic(&one.topic)),
-            lag_figure(one.lag_records, one.known_lag_records),
+            group.figure(one.lag_records, one.known_lag_records),
             age(one.lag_ms),
             html! { a href=(partitions) title="Show only these partitions" { (ui::count(one.partitions as u64)) } },
             buttons,
@@ -185,13 +204,12 @@ pub fn partition_table(group: &GroupSummary, partitions: &[GroupPartitionLag]) -
     ];
     let row = |one: &GroupPartitionLag| {
         let committed = ui::optional(one.committed_offset, ui::offset);
-        // The record at the committed offset is often the reason why a group is stuck.
-        let next = one.first_unread_offset.filter(|first| Some(*first) == one.committed_offset);
-        let next = next.map(|offset| links::record(&one.topic, one.partition, offset));
+        let next = one.unread.first.filter(|_| one.committed_offset.is_some());
+        let next = next.map(|next| links::record(&one.topic, one.partition, next.offset.0));
         vec![
             ui::name(&one.topic),
             ui::offset(one.partition.into()),
-            lag_figure(one.lag_records, 0),
+            group.figure(one.lag_records, 0),
             age(one.lag_ms),
             match next {
                 Some(url) => html! { a href=(url) title="Show the first unread record" { (committed) } },

@@ -1,17 +1,19 @@
 //! The lists of groups and of queues, which answer who is behind.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use client::GroupScope;
+use client::{BrokerId, GroupScope};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::problems;
+use super::standing::StandingGroups;
 use super::summary::{self, GroupSummary};
 use crate::route::View;
-use crate::ui::{self, Column, Order, Page, Paging, Section};
+use crate::ui::{self, Column, Order, Page, Paging, Section, Tone};
 use crate::web::{Call, PART_DEADLINE, Param, ParamKind, Problem};
 
 const REFRESH: Duration = Duration::from_secs(15);
@@ -73,6 +75,8 @@ struct GroupListFrame {
     paging: Paging,
     /// The sums over all groups, whether they match the filters or not.
     totals: GroupTotals,
+    /// The groups that don't move on although records wait, whether they match the filters or not.
+    standing: StandingGroups,
     /// The nodes that did not answer. Their groups are missing, or the lag in their partitions is unknown.
     gaps: Vec<Problem>,
 }
@@ -90,6 +94,8 @@ struct GroupTotals {
     lag_records: Option<i64>,
     /// The part of the lag that is known.
     known_lag_records: i64,
+    #[serde(skip)]
+    is_lag_upper_bound: bool,
 }
 
 impl View for GroupList {
@@ -112,9 +118,10 @@ impl View for GroupList {
         let body = html! {
             (summary::gaps(&frame.gaps))
             @if frame.totals.groups > 0 {
-                (frame.totals.stats(["Groups", "Behind", "Behind without members", "Lag in records"]))
+                (frame.standing.show())
+                (frame.totals.stats(["Groups", "Behind", "Behind without members", "Lag"]))
                 (ui::filters(call, &[SEARCH, TYPE, STATE], "Filter"))
-                (table(call, groups, false))
+                (table(call, groups, &frame.standing, false))
                 (ui::pager(call, &frame.paging))
             } @else if frame.gaps.is_empty() {
                 (ui::empty(if call.user().is_some() { "No groups that you may see" } else { "No groups" }, begin))
@@ -149,7 +156,7 @@ impl View for QueueList {
             @if frame.totals.groups > 0 {
                 (frame.totals.stats(["Queues", "With work", "With work and no workers", "Unfinished records"]))
                 (ui::filters(call, &[SEARCH, STATE], "Filter"))
-                (table(call, queues, true))
+                (table(call, queues, &frame.standing, true))
                 (ui::pager(call, &frame.paging))
             } @else if frame.gaps.is_empty() {
                 (ui::empty(if call.user().is_some() { "No queues that you may see" } else { "No queues" }, begin))
@@ -168,7 +175,11 @@ async fn load(
     wanted_type: Option<&str>,
 ) -> Result<(Vec<GroupSummary>, GroupListFrame), Problem> {
     let mut survey = call.client().survey(PART_DEADLINE);
-    let mut groups: Vec<GroupSummary> = survey.groups(scope).await?.iter().map(GroupSummary::of).collect();
+    let mut surveyed = survey.groups(scope).await?;
+    let behind = surveyed.iter().filter(|group| !group.is_share_group() && group.known_lag() > 0);
+    let coordinators: BTreeSet<BrokerId> = behind.map(|group| group.coordinator).collect();
+    let (mut groups, standing) =
+        tokio::join!(GroupSummary::of_all(&mut survey, &mut surveyed), StandingGroups::load(call, coordinators));
     let gaps = problems::of_gaps(survey.into_gaps());
     let totals = GroupTotals::of(&groups, gaps.is_empty());
     if let Some(search) = call.text(&SEARCH).map(|search| search.trim().to_lowercase()) {
@@ -183,7 +194,7 @@ async fn load(
         _ => {}
     }
     let (groups, paging) = ui::paged(call, groups)?;
-    Ok((groups, GroupListFrame { paging, totals, gaps }))
+    Ok((groups, GroupListFrame { paging, totals, standing, gaps }))
 }
 
 fn has_type(group: &GroupSummary, wanted: Option<&str>) -> bool {
@@ -212,6 +223,7 @@ impl GroupTotals {
             lag_records: (is_complete && !groups.iter().any(GroupSummary::has_unknown_lag))
                 .then_some(known_lag_records),
             known_lag_records,
+            is_lag_upper_bound: groups.iter().any(|group| group.is_lag_upper_bound),
         }
     }
 
@@ -220,12 +232,12 @@ impl GroupTotals {
             (groups, ui::count(self.groups as u64)),
             (behind, ui::count(self.behind as u64)),
             (stalled, ui::count(self.stalled as u64)),
-            (lag, summary::lag_figure(self.lag_records, self.known_lag_records)),
+            (lag, summary::lag_figure(self.lag_records, self.known_lag_records, self.is_lag_upper_bound)),
         ])
     }
 }
 
-fn table(call: &Call, groups: &[GroupSummary], are_queues: bool) -> Markup {
+fn table(call: &Call, groups: &[GroupSummary], standing: &StandingGroups, are_queues: bool) -> Markup {
     let sortable = |column: Column, key: &str, order: Order| {
         let url = call.url().without(ui::PAGE.name).with(SORT.name, key);
         column.sorted_by(url, (call.required(&SORT) == key).then_some(order))
@@ -240,7 +252,11 @@ fn table(call: &Call, groups: &[GroupSummary], are_queues: bool) -> Markup {
     ];
     columns.extend((!are_queues).then(|| Column::text("Type")));
     let row = |group: &GroupSummary| {
-        let link = ui::link(&group.id, group.url());
+        let link = html! {
+            (ui::link(&group.id, group.url()))
+            @if standing.has(&group.id) { " " (ui::badge(Tone::Warning, "Stands still")) }
+            @if group.internal { " " (ui::badge(Tone::Neutral, "Internal")) }
+        };
         let mut cells = vec![link, group.lag_cell(), group.members_cell(), group.state_badge(), group.topics_cell()];
         cells.extend((!are_queues).then(|| ui::name(group.kind())));
         cells

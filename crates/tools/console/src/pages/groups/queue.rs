@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use admin::dead_letters::TOPIC_KEY;
-use client::{Config, ConfigOrigin, ConfigResource};
+use client::{Config, ConfigOrigin, ConfigResource, Operation, ResourceType};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::advice;
 use super::dead_letters::{self, DeadLetters};
 use super::detail::{self, GroupDetail, ID};
 use crate::route::View;
@@ -61,13 +62,17 @@ impl View for QueueView {
 
     async fn load(call: &Call) -> Result<QueueView, Problem> {
         let (id, mut survey) = (call.required(&ID), call.client().survey(PART_DEADLINE));
-        let group = survey.group(id).await?;
+        let mut group = survey.group(id).await?;
         if !group.is_share_group() {
             let message = format!("Group `{id}` is a {} group, not a queue.", group.listing.group_type);
             return Err(Problem::not_found(message).advice("The Groups page lists the groups of all types."));
         }
         let resource = ConfigResource::Group(id.to_owned());
-        let configs = within(PART_DEADLINE, call.admin().describe_configs(&resource)).await;
+        let configs = async {
+            call.check_allowed(Operation::DescribeConfigs, ResourceType::Group, id)?;
+            within(PART_DEADLINE, call.admin().describe_configs(&resource)).await
+        };
+        let configs = configs.await;
         let letters = async {
             let topic = configs.as_ref().map_err(Clone::clone)?.iter().find(|config| config.key == TOPIC_KEY);
             let topic = topic
@@ -77,9 +82,11 @@ impl View for QueueView {
                 None => Ok(None),
             }
         };
-        let (detail, letters) = tokio::join!(GroupDetail::load(call, survey, &group), letters);
+        let (detail, letters) = tokio::join!(GroupDetail::load(call, survey, &mut group), letters);
         let mut detail = detail?;
-        detail.findings.extend(letters.iter().flatten().filter_map(DeadLetters::finding));
+        if let Some(unusable) = letters.iter().flatten().find_map(DeadLetters::finding) {
+            advice::add_unusable_dead_letter_topic(&mut detail.findings, unusable);
+        }
         Ok(QueueView {
             detail,
             settings: Part::from(configs).map(|configs| settings(&configs)),

@@ -1,11 +1,12 @@
 //! The action that sends one dead letter of a queue, or all, back to the partitions of their jobs.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use admin::dead_letters::{HandledLetter, LetterId, Redrive, RedriveDecision, RedriveError};
 use admin::formatting::plural;
-use client::{Operation, TransactionError};
+use client::{Offset, Operation, PartitionIndex, TransactionError};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -42,6 +43,9 @@ pub struct SendBack {
     gone: u64,
     /// True if the plan has not counted all letters.
     may_have_more: bool,
+    /// The offsets of the dead-letter topic that the plan covers, by partition.
+    #[serde(skip)]
+    unread: BTreeMap<PartitionIndex, Range<Offset>>,
 }
 
 impl Action for SendBack {
@@ -54,7 +58,11 @@ impl Action for SendBack {
     async fn plan(call: &Call) -> Result<SendBack, Problem> {
         let (mut plan, letter) = (SendBack::default(), letter(call)?);
         let count = async {
-            let redrive = Redrive::plan(call.client(), call.required(&GROUP), call.text(&FROM_TOPIC)).await?;
+            let mut redrive = Redrive::plan(call.client(), call.required(&GROUP), call.text(&FROM_TOPIC)).await?;
+            if let Some(ends) = call.previewed_choices::<Vec<(i32, i64)>>() {
+                redrive.end_at(&ends.into_iter().map(|(index, end)| (PartitionIndex(index), Offset(end))).collect());
+            }
+            plan.unread = redrive.unread().collect();
             plan.run(redrive, letter, COUNT_TIME).await
         };
         within(PLAN_DEADLINE, count).await.map_err(|problem| match problem.status {
@@ -66,6 +74,14 @@ impl Action for SendBack {
             Some(topic) => Err(Problem::new(403, format!("You may not write to topic `{topic}`."))),
             None => Ok(plan),
         }
+    }
+
+    fn basis(&self) -> serde_json::Value {
+        self.unread.values().map(|offsets| offsets.start.0).collect()
+    }
+
+    fn choices(&self) -> serde_json::Value {
+        self.unread.iter().map(|(partition, offsets)| serde_json::json!([partition.0, offsets.end.0])).collect()
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -84,7 +100,7 @@ impl Action for SendBack {
                 p { "Topic " (ui::link(topic, links::records(topic))) " gets " (plural(*count, "job")) " again." }
             }
             @if self.may_have_more {
-                p { "Further letters are not counted here, and are sent too." }
+                p { "Further letters that wait now are not counted here, and are sent too." }
             } @else if self.jobs.is_empty() {
                 p { "No job waits to be sent back." }
             }
@@ -95,7 +111,8 @@ impl Action for SendBack {
 
     async fn apply(self, call: &Call) -> Result<Done, Problem> {
         let (queue, mut done) = (call.required(&GROUP), SendBack::default());
-        let redrive = Redrive::start(call.client(), queue, call.text(&FROM_TOPIC)).await?;
+        let mut redrive = Redrive::start(call.client(), queue, call.text(&FROM_TOPIC)).await?;
+        redrive.end_at(&self.unread.iter().map(|(partition, offsets)| (*partition, offsets.end)).collect());
         let ended = done.run(redrive, letter(call)?, Duration::MAX).await;
         let mut message = format!("Sent {} back.", plural(done.jobs.values().sum(), "letter"));
         if done.gone > 0 {

@@ -9,6 +9,7 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::progress_loss::{self, LOSE_PROGRESS};
 use super::summary;
 use crate::links;
 use crate::route::{Action, Done};
@@ -53,11 +54,12 @@ impl Action for DeleteGroup {
     const TITLE: &'static str = "Delete group";
     const SUMMARY: &'static str = "Deletes a group or a queue without members, with all its offsets. The records stay.";
     const SECTION: Section = Section::Groups;
-    const PARAMS: &'static [Param] = &[GROUP];
+    const PARAMS: &'static [Param] = &[GROUP, LOSE_PROGRESS];
     const IS_DESTRUCTIVE: bool = true;
 
     async fn plan(call: &Call) -> Result<DeleteGroup, Problem> {
         let (group, admin) = (call.required(&GROUP), call.admin());
+        progress_loss::check(call, group)?;
         let checked = async {
             removal::check_deletable(&[group], &admin).await?;
             StoredOffsets::read(group, None, &admin).await
@@ -68,7 +70,7 @@ impl Action for DeleteGroup {
     }
 
     fn command(&self, call: &Call) -> Command {
-        call.command(&["group", "delete"]).arg(&self.group)
+        progress_loss::command(call, &["group", "delete"]).arg(&self.group)
     }
 
     fn preview(&self) -> Markup {
@@ -107,11 +109,12 @@ impl Action for DeleteGroupOffsets {
     const TITLE: &'static str = "Delete offsets";
     const SUMMARY: &'static str = "Deletes the offsets of a group in a topic that its members no longer read.";
     const SECTION: Section = Section::Groups;
-    const PARAMS: &'static [Param] = &[GROUP, TOPIC];
+    const PARAMS: &'static [Param] = &[GROUP, TOPIC, LOSE_PROGRESS];
     const IS_DESTRUCTIVE: bool = true;
 
     async fn plan(call: &Call) -> Result<DeleteGroupOffsets, Problem> {
         let (group, topic, admin) = (call.required(&GROUP), call.required(&TOPIC), call.admin());
+        progress_loss::check(call, group)?;
         let planned = async {
             let stored = StoredOffsets::read(group, None, &admin).await?;
             let offsets = removal::deletable_offsets(&stored, topic)?.into_iter().map(deleted).collect();
@@ -128,7 +131,7 @@ impl Action for DeleteGroupOffsets {
     }
 
     fn command(&self, call: &Call) -> Command {
-        call.command(&["group", "delete-offsets"]).arg(&self.group).option("--topic", &self.topic)
+        progress_loss::command(call, &["group", "delete-offsets"]).arg(&self.group).option("--topic", &self.topic)
     }
 
     fn preview(&self) -> Markup {

@@ -6,16 +6,16 @@ use admin::groups::reset::{self, OffsetChange, ResetPlan, ResetTargets};
 use admin::groups::reset_plan::{OffsetResetTarget, TopicPartitionSelection, from_file, topic_partitions};
 use admin::groups::{OffsetKind, StoredOffsets};
 use admin::invalid_input::InvalidInput;
-use admin::records::start_position::StartPosition;
-use client::{Isolation, Offset, Start, Timestamp};
+use client::{Offset, OffsetRange, PartitionIndex, RangeContent, Timestamp, TopicPartition};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
+use serde_json::{Value, json};
 
+use super::progress_loss::{self, LOSE_PROGRESS};
 use super::removal::{GROUP, PLAN_DEADLINE};
 use super::summary;
-use crate::pages::records::in_brief;
-use crate::records::{self, Decoding, ReadOrder, RecordQuery, ScanLimits};
+use crate::pages::records::{in_brief, read_briefly};
 use crate::route::{Action, Done};
 use crate::ui::{self, Column, Section, Tone};
 use crate::web::{Call, Command, PART_DEADLINE, Param, ParamKind, Part, Problem, within};
@@ -26,7 +26,7 @@ const TARGETS: &[(&str, &str)] = &[
     ("time", "A time"),
     ("duration", "A duration before now"),
     ("offset", "An offset"),
-    ("shift", "A number of records from here"),
+    ("shift", "A number of offsets from here"),
     ("list", "A list of offsets"),
 ];
 const TO: Param =
@@ -35,9 +35,10 @@ const VALUE: Param = Param::new(
     "value",
     "Value",
     ParamKind::Text,
-    "The time (2026-11-21 14:00 +01:00), the duration (2h), the offset (1200), or the number of records \
+    "The time (2026-11-21 14:00 +01:00), the duration (2h), the offset (1200), or the number of offsets \
      (-100 goes back).",
-);
+)
+.taking_time();
 const TOPICS: Param = Param::new(
     "topics",
     "Topics",
@@ -53,8 +54,11 @@ const OFFSETS: Param = Param::new(
 )
 .example("orders,0,1200");
 const ROWS_MAX: usize = 500;
-/// The number of partitions whose next record a preview shows.
-const FIRST_RECORDS_MAX: usize = 3;
+/// The number of partitions whose first skipped record, and of those whose next record, a preview shows.
+const SHOWN_RECORDS_MAX: usize = 3;
+/// The number of partitions in which a plan counts records, and the number of bytes that it reads for that.
+const COUNTED_PARTITIONS_MAX: usize = 100;
+const COUNTED_BYTES: usize = 8 << 20;
 
 /// The plan of an offset reset.
 #[derive(Serialize, JsonSchema)]
@@ -63,19 +67,21 @@ pub struct ResetOffsets {
     group: String,
     /// The old and the new offset of each partition.
     partitions: Vec<PartitionReset>,
-    /// The offsets that the group will never read. Without an old offset they count from the first record.
-    skipped_records: i64,
-    /// The offsets that the group will read again.
-    repeated_records: i64,
-    /// The warnings before the reset, such as that its target moves.
-    warnings: Vec<&'static str>,
+    /// The records that the group will never read. Without an old offset they count from the first record.
+    skipped_records: u64,
+    /// The records that the group will read again.
+    repeated_records: u64,
+    /// True if all numbers of records were counted. Otherwise they are upper bounds.
+    is_counted: bool,
+    /// The warnings before the reset.
+    warnings: Vec<String>,
     #[serde(skip)]
     stored: StoredOffsets,
     #[serde(skip)]
     changes: Vec<OffsetChange>,
-    /// The records at some of the new offsets, for the page.
+    /// Some of the skipped records, and the records at some of the new offsets, for the page.
     #[serde(skip)]
-    first_records: Part<Vec<Markup>>,
+    shown_records: Part<[Vec<Markup>; 2]>,
 }
 
 /// The change of a group's offset in one partition.
@@ -89,12 +95,15 @@ struct PartitionReset {
     old_offset: Option<i64>,
     /// The offset after the reset.
     new_offset: i64,
-    /// The offsets that the group will never read; null without an old offset.
-    skipped_records: Option<i64>,
-    /// The offsets that the group will read again; null without an old offset.
-    repeated_records: Option<i64>,
-    /// The lag after the reset.
+    /// The records that the group will never read; null without an old offset.
+    skipped_records: Option<u64>,
+    /// The records that the group will read again; null without an old offset.
+    repeated_records: Option<u64>,
+    /// The lag after the reset, in offsets.
     lag_records: i64,
+    /// The records between the old and the new offset.
+    #[serde(skip)]
+    crossed: RangeContent,
 }
 
 impl Action for ResetOffsets {
@@ -102,19 +111,29 @@ impl Action for ResetOffsets {
     const TITLE: &'static str = "Reset offsets";
     const SUMMARY: &'static str = "Changes the offsets at which a group or a queue without members resumes.";
     const SECTION: Section = Section::Groups;
-    const PARAMS: &'static [Param] = &[GROUP, TO, VALUE, TOPICS, OFFSETS];
+    const PARAMS: &'static [Param] = &[GROUP, TO, VALUE, TOPICS, OFFSETS, LOSE_PROGRESS];
     const IS_DESTRUCTIVE: bool = true;
 
     async fn plan(call: &Call) -> Result<ResetOffsets, Problem> {
         let mut plan = within(PLAN_DEADLINE, plan(call)).await?;
         if call.is_page() {
-            plan.first_records = within(PART_DEADLINE, first_records(call, &plan.changes)).await.into();
+            plan.shown_records = within(PART_DEADLINE, plan.some_records(call)).await.into();
         }
         Ok(plan)
     }
 
+    fn basis(&self) -> Value {
+        let origin =
+            |one: &OffsetChange| json!([one.topic_id.to_string(), one.before.committed.map(|offset| offset.0)]);
+        self.changes.iter().map(origin).collect()
+    }
+
+    fn choices(&self) -> Value {
+        self.partitions.iter().map(|one| json!([one.topic, one.partition, one.new_offset])).collect()
+    }
+
     fn command(&self, call: &Call) -> Command {
-        let command = call.command(&["group", "reset"]).arg(&self.group);
+        let command = progress_loss::command(call, &["group", "reset"]).arg(&self.group);
         let (value, topics) = (call.text(&VALUE).unwrap_or_default().trim(), call.lines(&TOPICS));
         let command = match call.required(&TO) {
             "list" => {
@@ -139,26 +158,28 @@ impl Action for ResetOffsets {
                 ui::offset(one.partition.into()),
                 ui::optional(one.old_offset, ui::offset),
                 ui::offset(one.new_offset),
-                ui::optional(Some(change.distance()).filter(|count| *count > 0), ui::count),
-                ui::optional(one.repeated_records.filter(|count| *count > 0), ui::count),
+                ui::optional((change.distance() > 0).then_some(one.crossed), crossed_cell),
+                ui::optional((change.distance() < 0).then_some(one.crossed), crossed_cell),
                 ui::count(one.lag_records),
             ]
         };
         let rows = self.partitions.iter().zip(&self.changes).take(ROWS_MAX).map(row).collect();
-        let first_records = ui::part(&self.first_records, |records| {
+        let records = ui::part(&self.shown_records, |lists| {
             html! {
-                @if !records.is_empty() { p { strong { "The group resumes with" } } }
-                @for record in records { (record) }
+                @for (heading, records) in ["The group skips first", "The group resumes with"].iter().zip(lists) {
+                    @if !records.is_empty() { p { strong { (heading) } } }
+                    @for record in records { (record) }
+                }
             }
         });
         let mut columns = vec![Column::text("Topic")];
         columns.extend(["Partition", "Old", "New", "Skipped", "Read again", "Lag"].map(Column::number));
         html! {
             p { (self.effect()) }
-            @for warning in &self.warnings { (ui::callout(Tone::Warning, *warning, None)) }
+            @for warning in &self.warnings { (ui::callout(Tone::Warning, warning, None)) }
             (ui::table("Old and new offsets", &columns, rows))
             (summary::cut_off(self.partitions.len(), ROWS_MAX))
-            (first_records)
+            (records)
         }
     }
 
@@ -175,62 +196,103 @@ impl Action for ResetOffsets {
 
 impl ResetOffsets {
     fn effect(&self) -> String {
-        let records = |count: i64| plural(count.unsigned_abs(), "record");
+        let records = |count: u64| {
+            format!("{}{}", if self.is_counted || count == 0 { "" } else { "at most " }, plural(count, "record"))
+        };
         let partitions = plural(self.partitions.len() as u64, "partition");
         let (skipped, repeated) = (records(self.skipped_records), records(self.repeated_records));
         format!("In {partitions}, the group skips {skipped} and reads {repeated} again.")
+    }
+
+    /// Shows the first skipped record of some partitions, and the next record in those with the largest lag.
+    async fn some_records(&self, call: &Call) -> Result<[Vec<Markup>; 2], Problem> {
+        let skipping = self.changes.iter().zip(&self.partitions).filter(|(change, _)| change.distance() > 0);
+        let skipped = skipping.filter_map(|(change, one)| Some((&change.partition, one.crossed.first?.offset)));
+        let mut behind = Vec::from_iter(self.changes.iter().filter(|change| change.lag() > 0));
+        behind.sort_by_key(|change| -change.lag());
+        behind.truncate(SHOWN_RECORDS_MAX);
+        let ranges = Vec::from_iter(behind.iter().map(|one| (one.partition.clone(), one.after..one.before.latest)));
+        let contents = call.client().survey(PART_DEADLINE).examine(&ranges, SHOWN_RECORDS_MAX, 0).await;
+        let next =
+            ranges.iter().zip(contents).filter_map(|((partition, _), next)| Some((partition, next.first?.offset)));
+        let skipped = read_briefly(call, skipped.take(SHOWN_RECORDS_MAX), in_brief).await?;
+        Ok([skipped, read_briefly(call, next, in_brief).await?])
     }
 }
 
 async fn plan(call: &Call) -> Result<ResetOffsets, Problem> {
     let (group, admin) = (call.required(&GROUP), call.admin());
+    progress_loss::check(call, group)?;
     let stored = StoredOffsets::read(group, None, &admin).await?;
     stored.check_exists()?;
-    let targets = targets(call, &stored).await?;
+    let targets = match call.previewed_choices() {
+        Some(chosen) => previewed_targets(chosen),
+        None => targets(call, &stored).await?,
+    };
     let ResetPlan { changes, obstacle } = reset::plan(targets.clone(), &stored, &admin).await?;
     obstacle.map_or(Ok(()), Err)?;
-    let partitions: Vec<PartitionReset> = changes.iter().map(partition_reset).collect();
+    let crossed = count_crossed(call, &changes).await;
+    let partitions = Vec::from_iter(changes.iter().zip(&crossed).map(partition_reset));
+    let sum = |direction: i64| {
+        let moving = changes.iter().zip(&crossed).filter(|(change, _)| change.distance().signum() == direction);
+        moving.map(|(_, content)| records_in(content)).fold(0, u64::saturating_add)
+    };
+    let mut warnings = warnings(&targets, &changes, &stored);
+    warnings.extend(aborted_warning(&crossed));
     Ok(ResetOffsets {
         group: group.to_owned(),
-        skipped_records: changes.iter().map(|change| change.distance().max(0)).fold(0, i64::saturating_add),
-        repeated_records: partitions.iter().filter_map(|one| one.repeated_records).fold(0, i64::saturating_add),
+        skipped_records: sum(1),
+        repeated_records: sum(-1),
+        is_counted: crossed.iter().all(|content| content.uncounted == 0),
         partitions,
-        warnings: warnings(call.required(&TO), &targets, &changes, &stored),
+        warnings,
         stored,
         changes,
-        first_records: Part::Known(Vec::new()),
+        shown_records: Part::Known(Default::default()),
     })
 }
 
-/// Shows the first record that the group will read, in the partitions with the largest lag.
-async fn first_records(call: &Call, changes: &[OffsetChange]) -> Result<Vec<Markup>, Problem> {
-    let (mut behind, mut shown) = (Vec::from_iter(changes.iter().filter(|change| change.lag() > 0)), Vec::new());
-    behind.sort_by_key(|change| -change.lag());
-    for OffsetChange { partition, after, .. } in behind.into_iter().take(FIRST_RECORDS_MAX) {
-        let query = RecordQuery {
-            partition: Some(partition.partition),
-            order: ReadOrder::Oldest,
-            from: StartPosition::At(Start::Offset(*after)),
-            isolation: Isolation::ReadUncommitted,
-            decoding: Decoding::of(call),
-            ..RecordQuery::newest(&partition.topic)
-        };
-        let limits = ScanLimits { records: 1, ..ScanLimits::PAGE };
-        shown.extend(records::read(call, query, limits, |found| found.records.first().map(in_brief)).await?);
-    }
-    Ok(shown)
+/// Returns the records between the old and the new offset of each of `changes`.
+async fn count_crossed(call: &Call, changes: &[OffsetChange]) -> Vec<RangeContent> {
+    let ranges: Vec<OffsetRange> = changes.iter().map(|change| (change.partition.clone(), change.crossed())).collect();
+    call.client().survey(PART_DEADLINE / 2).examine(&ranges, COUNTED_PARTITIONS_MAX, COUNTED_BYTES).await
 }
 
-fn partition_reset(change: &OffsetChange) -> PartitionReset {
+/// Returns the number of records that are not aborted, or its upper bound.
+fn records_in(content: &RangeContent) -> u64 {
+    content.committed.saturating_add(content.uncounted)
+}
+
+fn crossed_cell(content: RangeContent) -> Markup {
+    html! { @if content.uncounted > 0 { "≤ " } (ui::count(records_in(&content))) }
+}
+
+fn aborted_warning(crossed: &[RangeContent]) -> Option<String> {
+    let aborted = Some(crossed.iter().map(|content| content.aborted).sum()).filter(|count| *count > 0)?;
+    Some(format!(
+        "The numbers leave out {}, which only consumers with isolation.level=read_uncommitted get.",
+        plural(aborted, "aborted record")
+    ))
+}
+
+fn partition_reset((change, crossed): (&OffsetChange, &RangeContent)) -> PartitionReset {
+    let records_if = |moves: bool| change.before.committed.map(|_| if moves { records_in(crossed) } else { 0 });
     PartitionReset {
         topic: change.partition.topic.clone(),
         partition: change.partition.partition.0,
         old_offset: change.before.committed.map(|offset| offset.0),
         new_offset: change.after.0,
-        skipped_records: change.before.committed.map(|_| change.distance().max(0)),
-        repeated_records: change.before.committed.map(|_| (-change.distance()).max(0)),
+        skipped_records: records_if(change.distance() > 0),
+        repeated_records: records_if(change.distance() < 0),
         lag_records: change.lag(),
+        crossed: *crossed,
     }
+}
+
+/// Returns the targets for the new offsets that a preview has shown, each with its topic and its partition.
+fn previewed_targets(chosen: Vec<(String, i32, i64)>) -> ResetTargets {
+    let listed = |(topic, index, offset)| (TopicPartition { topic, partition: PartitionIndex(index) }, Offset(offset));
+    reset::listed_targets(chosen.into_iter().map(listed).collect())
 }
 
 /// Returns the partitions that the form chooses, each with its target.
@@ -282,19 +344,13 @@ fn invalid(param: &Param, wrong: &InvalidInput) -> Problem {
     Problem::invalid(param, format!("{}: {wrong}.", param.label))
 }
 
-fn warnings(to: &str, targets: &ResetTargets, changes: &[OffsetChange], stored: &StoredOffsets) -> Vec<&'static str> {
+fn warnings(targets: &ResetTargets, changes: &[OffsetChange], stored: &StoredOffsets) -> Vec<String> {
     let wishes = || changes.iter().map(|change| (change, targets[&change.partition].wanted(change.before)));
-    let is_at_the_end = |change: &OffsetChange| to == "latest" || (to == "time" && change.before.at_time.is_none());
     let is_streams = stored.described.as_ref().is_some_and(|group| group.type_name() == "streams");
     let all = [
         (
-            wishes().any(|(change, wanted)| is_at_the_end(change) || wanted > Some(change.after)),
-            "The new offset is the end of a partition, which moves: records that arrive before you confirm are \
-             skipped too.",
-        ),
-        (
-            to == "duration",
-            "The duration counts back from the moment at which you confirm, so the offsets may be later than these.",
+            wishes().any(|(change, wanted)| wanted > Some(change.after)),
+            "An offset lies beyond the end of its partition, so the group continues at that end.",
         ),
         (
             wishes().any(|(change, wanted)| wanted < Some(change.after)),
@@ -306,5 +362,5 @@ fn warnings(to: &str, targets: &ResetTargets, changes: &[OffsetChange], stored: 
         ),
         (is_streams, "The application keeps its state, so records that it reads again count twice."),
     ];
-    all.into_iter().filter_map(|(applies, warning)| applies.then_some(warning)).collect()
+    all.into_iter().filter_map(|(applies, warning)| applies.then(|| warning.to_owned())).collect()
 }

@@ -1,10 +1,12 @@
 //! A group in one line: its type, its state, its topics and its lag.
 
-use client::SurveyedGroup;
+use admin::dead_letters::queue_of_progress;
+use client::{Survey, SurveyedGroup};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::unfinished;
 use crate::links;
 use crate::ui::{self, Tone};
 use crate::web::{Problem, Url};
@@ -30,18 +32,29 @@ pub struct GroupSummary {
     pub member_count: Option<usize>,
     /// The topics in which the group has an offset or an assignment.
     pub topics: Vec<String>,
-    /// The records that the group has still to read; for a queue, those that wait or are with a worker. Null if the
-    /// number is unknown in a partition, or if the group has no topics.
+    /// The offsets that the group has still to read; for a queue, the records that wait or are with a worker. Null if
+    /// the number is unknown in a partition, or if the group has no topics.
     pub lag_records: Option<i64>,
     /// The lag in the partitions in which it is known.
     pub known_lag_records: i64,
+    /// True if the records of a queue were not counted, so that its lag may include transaction markers and gaps.
+    pub is_lag_upper_bound: bool,
+    /// True for a group in which Ottla stores the progress of redrives. It reads nothing, and has no lag.
+    pub internal: bool,
     /// The reason why the offsets of the group are unknown, if they are.
     pub problem: Option<Problem>,
 }
 
 impl GroupSummary {
-    /// Sums up a group.
-    pub fn of(group: &SurveyedGroup) -> GroupSummary {
+    /// Sums up `groups`, which `survey` has found. Corrects the lag in the partitions of queues and of Ottla's own groups.
+    pub async fn of_all(survey: &mut Survey, groups: &mut [SurveyedGroup]) -> Vec<GroupSummary> {
+        let own = groups.iter_mut().filter(|group| queue_of_progress(&group.listing.group_id).is_some());
+        own.flat_map(|group| group.partitions.iter_mut().flatten()).for_each(|progress| progress.lag = Some(0));
+        let are_bounds = unfinished::count(survey, groups).await;
+        groups.iter().zip(are_bounds).map(|(group, is_bound)| GroupSummary::of(group, is_bound)).collect()
+    }
+
+    fn of(group: &SurveyedGroup, is_lag_upper_bound: bool) -> GroupSummary {
         let partitions = group.partitions.as_deref().unwrap_or_default();
         let topics = partitions.chunk_by(|a, b| a.partition.topic == b.partition.topic);
         GroupSummary {
@@ -55,6 +68,8 @@ impl GroupSummary {
             // Brokers leave out the topics that the user may not describe, so no topics doesn't mean no lag.
             lag_records: group.lag().filter(|_| !partitions.is_empty()),
             known_lag_records: group.known_lag(),
+            is_lag_upper_bound,
+            internal: queue_of_progress(&group.listing.group_id).is_some(),
             problem: group.partitions.as_ref().err().map(Problem::from),
         }
     }
@@ -71,7 +86,11 @@ impl GroupSummary {
 
     /// Returns the word for the group's type, which is the protocol if the members are no consumers.
     pub fn kind(&self) -> &str {
-        if self.has_other_protocol() { &self.protocol } else { &self.group_type }
+        match self.has_other_protocol() {
+            _ if self.internal => "internal",
+            true => &self.protocol,
+            false => &self.group_type,
+        }
     }
 
     /// Returns whether records wait while the group has no members.
@@ -122,8 +141,14 @@ impl GroupSummary {
     pub fn lag_cell(&self) -> Markup {
         match self.lag_records {
             None if !self.has_unknown_lag() => ui::dash(),
-            lag => lag_figure(lag, self.known_lag_records),
+            _ if self.internal => ui::dash(),
+            lag => self.figure(lag, self.known_lag_records),
         }
+    }
+
+    /// Shows a part of the group's lag like [`lag_figure`], or as an upper bound if it is one.
+    pub fn figure(&self, lag: Option<i64>, known: i64) -> Markup {
+        lag_figure(lag, known, self.is_lag_upper_bound)
     }
 }
 
@@ -133,10 +158,11 @@ pub fn page_of(id: &str, is_queue: bool) -> Url {
 }
 
 /// Shows a lag, or its `known` part if the whole is unknown.
-pub fn lag_figure(lag: Option<i64>, known: i64) -> Markup {
+pub fn lag_figure(lag: Option<i64>, known: i64, is_upper_bound: bool) -> Markup {
     match lag {
+        Some(lag @ 1..) if is_upper_bound => html! { "≤ " (ui::count(lag)) },
         Some(lag) => ui::count(lag),
-        None if known > 0 => html! { "≥ " (ui::count(known)) },
+        None if known > 0 && !is_upper_bound => html! { "≥ " (ui::count(known)) },
         None => ui::unknown(),
     }
 }

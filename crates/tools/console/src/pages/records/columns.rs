@@ -1,9 +1,8 @@
 //! The fields that a list of records shows as columns, in place of whole values.
 
-use admin::records::expression::Expression;
+use admin::records::expression::{Expression, ExpressionValue};
 use client::RecordParts;
 use maud::{Markup, html};
-use serde_json::Value;
 
 use super::params::{TOPIC, invalid};
 use super::shown_bytes::line;
@@ -49,10 +48,9 @@ impl Columns {
     /// Shows the fields of `found`, and a dash for each that it lacks.
     pub fn cells(&self, found: &FoundRecord) -> Markup {
         let record = RecordParts::of(&found.record, found.decoded.parts());
-        let shown = |value: Value| match value {
-            Value::Null => line(None, "null", 0),
-            Value::String(text) => line(Some(text.as_bytes()), "", CELL_BYTES),
-            other => line(Some(other.to_string().as_bytes()), "", CELL_BYTES),
+        let shown = |value: ExpressionValue| match value {
+            ExpressionValue::Null => line(None, "null", 0),
+            ExpressionValue::Text(text) | ExpressionValue::Json(text) => line(Some(text.as_bytes()), "", CELL_BYTES),
         };
         html! {
             span.record-columns {

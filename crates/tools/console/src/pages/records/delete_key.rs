@@ -101,6 +101,11 @@ impl Action for DeleteKey {
         Ok(DeleteKey { topic: topic.to_owned(), places: places.collect(), notes: notes.collect(), key, deletion })
     }
 
+    fn basis(&self) -> serde_json::Value {
+        let places = Vec::from_iter(self.places.iter().map(|one| (one.partition, &one.key_hex, one.is_deleted)));
+        serde_json::json!([self.deletion.topic().id.to_string(), places])
+    }
+
     fn command(&self, call: &Call) -> Command {
         command(call, &self.topic, &self.key)
     }

@@ -154,7 +154,7 @@ async fn follow(client: Client, query: RecordQuery, out: Output) -> Result<(), P
         let remaining = stream.reading.remaining();
         for ranges in remaining.chunks(STEP_PARTITIONS) {
             let before = stream.reading.positions();
-            let (records, ..) = stream.reading.step(ranges.to_vec(), STEP_LIMITS).await?;
+            let records = stream.reading.step(ranges.to_vec(), STEP_LIMITS).await?.records;
             let count = records.len();
             stream.send_records(records, before).await?;
             if count >= POSITION_AFTER_RECORDS {

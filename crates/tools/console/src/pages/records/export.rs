@@ -10,6 +10,7 @@ use super::params::{
     self, CONTAINS, FIELD, FILTER, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION, TOPIC, UNCOMMITTED, UNTIL,
 };
 use super::{csv, json};
+use crate::links;
 use crate::records::{self, FoundRecord, LeaderWait, Output, Pieces, Reading, RecordQuery, ScanLimits};
 use crate::route::Endpoint;
 use crate::web::{BodySender, Call, Param, ParamKind, Problem, Reply};
@@ -48,6 +49,22 @@ pub(super) const EXPORT: Endpoint = Endpoint {
     media_type: "application/x-ndjson",
     handle: |call| Box::pin(export(call)),
 };
+
+/// The export for the buttons of the search form, which has further fields.
+pub(super) const OF_FORM: Endpoint =
+    Endpoint { path: "/ui/topics/{topic}/export", handle: |call| Box::pin(export_of_form(call)), ..EXPORT };
+
+/// Exports the records, or leads back to the form if one of its fields is wrong.
+async fn export_of_form(call: &Call) -> Result<Reply, Problem> {
+    export(call).await.or_else(|problem| match problem.parameter {
+        Some(_) => {
+            let typed = call.request().query.iter().filter(|(name, _)| *name != FORMAT.name);
+            let form = links::records(call.required(&TOPIC));
+            Ok(Reply::redirect(&typed.fold(form, |url, (name, value)| url.with(name, value))))
+        }
+        None => Err(problem),
+    })
+}
 
 async fn export(call: &Call) -> Result<Reply, Problem> {
     if call.request().version < http::Version::HTTP_11 {

@@ -13,6 +13,7 @@ use super::params::{
     TOPIC, UNCOMMITTED, UNTIL, carry,
 };
 use super::rows;
+use super::tally::SearchTally;
 use crate::links;
 use crate::records::{
     self, DeletedOffsets, Findings, PartitionProgress, ReadOrder, RecordQuery, ScanLimits, StopReason, UnreadPartition,
@@ -60,6 +61,10 @@ pub struct RecordList {
     deleted: Vec<DeletedOffsets>,
     /// The number of uncompressed bytes that were searched.
     searched_bytes: u64,
+    /// The number of searched records that don't match because the expression has failed, as for a missing field.
+    failed_records: u64,
+    /// The reason of one such failure; null without any.
+    failure: Option<String>,
     /// Advice for a search by `field` that has found nothing, and looks like an expression for `filter`.
     #[serde(skip_serializing_if = "Option::is_none")]
     hint: Option<String>,
@@ -68,7 +73,6 @@ pub struct RecordList {
 }
 
 /// The parts of a list that only its page has.
-#[derive(Default)]
 struct ShownRecords {
     heading: Markup,
     rows: Markup,
@@ -77,8 +81,6 @@ struct ShownRecords {
     end_cursor: String,
     /// The number of offsets in tiered storage that the search reads only if the user agrees.
     stored_offsets: u64,
-    /// The mistake in the form, because of which nothing was read.
-    mistake: Option<Problem>,
 }
 
 impl View for RecordList {
@@ -108,11 +110,7 @@ impl View for RecordList {
 
     async fn load(call: &Call) -> Result<RecordList, Problem> {
         let (order, is_page) = (params::order(call), call.is_page());
-        let (query, limits, columns) = match request(call) {
-            Ok(request) => request,
-            Err(mistake) if is_page => return Ok(RecordList::refused(order, mistake)),
-            Err(mistake) => return Err(mistake),
-        };
+        let (query, limits, columns) = request(call)?;
         let mut list =
             records::read(call, query, limits, move |found| RecordList::new(found, order, is_page, &columns)).await?;
         let in_vain = call.text(&FIELD).filter(|_| list.records.is_empty() && list.shown.count == 0);
@@ -126,31 +124,27 @@ impl View for RecordList {
     }
 
     fn page(&self, call: &Call) -> Page {
-        let topic = call.required(&TOPIC);
-        let export = |format: &str| {
-            let url = carry(call, &CONDITIONS, links::topic(topic).segment("export").api());
-            carry(call, &[FROM, UNTIL, ORDER], url).with("format", format)
-        };
         let body = html! {
-            div.record-search { (form(call)) }
             @if let Some(hint) = &self.hint { (ui::callout(Tone::Warning, ui::text(hint), None)) }
-            @match &self.shown.mistake {
-                Some(mistake) => { (ui::problem(mistake)) }
-                None => { (self.list(call)) }
-            }
+            (self.list(call))
         };
-        let buttons = html! {
-            (ui::button("Export JSON lines", export("jsonl")))
-            (ui::button("Export CSV", export("csv")))
-            (ui::button("Delete key", super::delete_key::form_url(topic)))
-            (ui::primary_button("Produce", Url::action("produce").with("topic", topic)))
-        };
-        Page::new(topic, body)
-            .parent("Topics", links::topics())
-            .tabs(ui::topic_tabs(topic, "Records"))
-            .actions(buttons)
-            .command(params::command(call, limit(call).unwrap_or(ScanLimits::PAGE.records)))
+        frame(call, body).command(params::command(call, limit(call).unwrap_or(ScanLimits::PAGE.records)))
     }
+
+    fn page_of_mistake(call: &Call) -> Option<Page> {
+        Some(frame(call, Markup::default()))
+    }
+}
+
+/// Returns the page with the form of the search, and with `results` below it.
+fn frame(call: &Call, results: Markup) -> Page {
+    let topic = call.required(&TOPIC);
+    let buttons = html! {
+        (ui::button("Delete key", super::delete_key::form_url(topic)))
+        (ui::primary_button("Produce", Url::action("produce").with("topic", topic)))
+    };
+    let body = html! { div.record-search { (form(call)) } (results) };
+    Page::new(topic, body).parent("Topics", links::topics()).tabs(ui::topic_tabs(topic, "Records")).actions(buttons)
 }
 
 impl RecordList {
@@ -167,6 +161,8 @@ impl RecordList {
             unread: found.unread,
             deleted: found.deleted,
             searched_bytes: found.scanned_bytes,
+            failed_records: found.failed_records,
+            failure: found.failure,
             hint: None,
             shown: ShownRecords {
                 heading: rows::heading(columns),
@@ -175,25 +171,7 @@ impl RecordList {
                 partition_count: found.partition_count,
                 end_cursor: found.end_cursor,
                 stored_offsets: found.stored_offsets,
-                mistake: None,
             },
-        }
-    }
-
-    fn refused(order: ReadOrder, mistake: Problem) -> RecordList {
-        RecordList {
-            records: Vec::new(),
-            order,
-            stopped_by: StopReason::End,
-            is_complete: false,
-            cursor: String::new(),
-            next_offset: None,
-            partitions: Vec::new(),
-            unread: Vec::new(),
-            deleted: Vec::new(),
-            searched_bytes: 0,
-            hint: None,
-            shown: ShownRecords { mistake: Some(mistake), ..ShownRecords::default() },
         }
     }
 
@@ -210,6 +188,11 @@ impl RecordList {
                     div.records-progress role="status" { (self.progress(call)) }
                     div.buttons {
                         button type="button" data-stop hidden { "Stop" }
+                        // These send the form as it is typed. They follow it, because Enter presses its first button.
+                        @for (format, label) in [("jsonl", "Export JSON lines"), ("csv", "Export CSV")] {
+                            button form=(ui::FILTERS_ID) formaction=(links::topic(topic).segment("export"))
+                                name="format" value=(format) { (label) }
+                        }
                         @if is_at_end {
                             button.scripted type="button" data-toggle-live { "Live" }
                         } @else {
@@ -248,7 +231,18 @@ impl RecordList {
                 progress max=(total) value=(total - remaining) aria-label="Search progress" {}
                 span.muted { (count(remaining)) " of " (plural(total, "offset")) " left to search" }
             }
+            @if params::is_search(call) { (self.tally(call).show(self.failure.as_deref())) }
         }
+    }
+
+    fn tally(&self, call: &Call) -> SearchTally {
+        SearchTally::before(call).and(self.shown.count as u64, self.failed_records)
+    }
+
+    /// Returns the address of the next step, which counts on.
+    fn next_url(&self, call: &Call) -> Url {
+        let next = call.url().with(CURSOR.name, &self.cursor);
+        if params::is_search(call) { self.tally(call).added_to(next) } else { next }
     }
 
     /// Returns the part below the rows: the way to further records, or the reason why there are none.
@@ -258,7 +252,7 @@ impl RecordList {
             &[FROM, UNTIL, ORDER, COLUMNS, STORE],
             carry(call, &CONDITIONS, links::records(call.required(&TOPIC))),
         );
-        let next = call.url().with(CURSOR.name, &self.cursor);
+        let next = self.next_url(call);
         let label = match (self.stopped_by, self.order) {
             (StopReason::Budget, _) => Some("Continue the search"),
             (StopReason::Limit, ReadOrder::Newest) => Some("Older records"),
@@ -281,7 +275,7 @@ impl RecordList {
 
     /// Asks whether the search is to continue in tiered storage. The script never follows this link by itself.
     fn store_question(&self, call: &Call) -> Markup {
-        let agreed = call.url().with(CURSOR.name, &self.cursor).with(STORE.name, "true");
+        let agreed = self.next_url(call).with(STORE.name, "true");
         let question = html! {
             p {
                 "Only the store has " (plural(self.shown.stored_offsets, "offset")) " of this search. "
@@ -338,8 +332,9 @@ fn form(call: &Call) -> Markup {
     // Only a link from a record with a binary key sets the key in hex.
     let key = if call.text(&KEY_HEX).is_some() { KEY_HEX } else { KEY };
     let (partition, order) = (PARTITION.example("all"), Param { kind: ORDERS, ..ORDER });
-    // The form keeps a limit that the URL has.
-    let limit = Param { kind: ParamKind::Fixed, default: None, ..LIMIT };
+    // The form keeps a limit that the URL has, and has a field for it only if it is wrong.
+    let is_wrong = call.mistake().is_some_and(|mistake| mistake.parameter == Some(LIMIT.name));
+    let limit = if is_wrong { LIMIT } else { Param { kind: ParamKind::Fixed, default: None, ..LIMIT } };
     ui::filters(
         call,
         &[

@@ -1,12 +1,12 @@
 //! The parameters that choose records. They have the names and meanings of the options of `ottla consume`.
 
 use admin::datetime;
-use admin::records::expression::Expression;
+use admin::records::expression::{Expression, ExpressionFailures};
 use admin::records::hex;
 use admin::records::start_position::{StartPosition, read_from};
 use client::{Isolation, JsonField, Offset, PartitionIndex, RecordFilter, Start, Timestamp};
 
-use crate::records::{Decoding, ReadOrder, RecordQuery};
+use crate::records::{Decoding, RangeEnd, ReadOrder, RecordQuery};
 use crate::web::{Call, Command, Param, ParamKind, Problem, Url};
 
 pub(super) const TOPIC: Param = Param::new("topic", "Topic", ParamKind::Fixed, "The name of the topic.").required();
@@ -44,17 +44,20 @@ pub(super) const FROM: Param = Param::new(
     "from",
     "From",
     ParamKind::Text,
-    "The first record: an offset, a time such as 2026-11-21 14:00 +01:00 (UTC without an offset) or -1h, @ and \
-     milliseconds since 1970, -N for N offsets before the end of each partition, beginning, or end.",
+    "The oldest record, in both orders: an offset, a time such as 2026-11-21 14:00 +01:00 or -1h, @ and milliseconds \
+     since 1970, -N for N offsets before the end of each partition, beginning, or end.",
 )
+.taking_time()
 .example("offset, time or -1h");
 pub(super) const UNTIL: Param = Param::new(
     "until",
     "Until",
     ParamKind::Text,
-    "A time such as 2026-11-21 15:00 +01:00 or -30m. Each partition ends before its first later record.",
+    "The newest record: an offset, or a time such as 2026-11-21 15:00 +01:00 or -30m, before whose first later \
+     record each partition ends.",
 )
-.example("time or -30m");
+.taking_time()
+.example("offset, time or -30m");
 pub(super) const ORDER: Param = Param::new(
     "order",
     "Order",
@@ -86,14 +89,16 @@ pub(super) const CONDITIONS: [Param; 9] =
 
 /// Returns the query of a request that has the parameter [`ORDER`].
 pub(super) fn query(call: &Call) -> Result<RecordQuery, Problem> {
-    let order = order(call);
-    let start = if order == ReadOrder::Oldest { Start::Beginning } else { Start::End };
-    let until = call.text(&UNTIL).map(|text| datetime::parse_or_ago(text.trim()).map(Timestamp)).transpose();
-    let until = until.map_err(|why| invalid(&UNTIL, &why))?;
-    if until.is_some() && order == ReadOrder::Newest && call.text(&FROM).is_some() {
-        return Err(Problem::invalid(&ORDER, "A range from one place until a time is read with the oldest first."));
+    Ok(RecordQuery { until: until(call)?, ..query_from(call, order(call), Start::Beginning)? })
+}
+
+fn until(call: &Call) -> Result<Option<RangeEnd>, Problem> {
+    let Some(text) = call.text(&UNTIL).map(str::trim) else { return Ok(None) };
+    if let Some(last) = text.parse().ok().filter(|last| *last >= 0) {
+        return Ok(Some(RangeEnd::Offset(Offset(last))));
     }
-    Ok(RecordQuery { until, ..query_from(call, order, start)? })
+    let time = datetime::parse_or_ago(text).map_err(|why| invalid(&UNTIL, &why))?;
+    Ok(Some(RangeEnd::Time(Timestamp(time))))
 }
 
 /// Returns the query of a stream, which begins with the next new record unless the request says otherwise.
@@ -113,6 +118,7 @@ pub(super) fn order(call: &Call) -> ReadOrder {
 
 fn query_from(call: &Call, order: ReadOrder, start: Start) -> Result<RecordQuery, Problem> {
     let from = call.text(&FROM).map(|text| read_from(text.trim())).transpose();
+    let failures = ExpressionFailures::default();
     Ok(RecordQuery {
         topic: call.required(&TOPIC).to_owned(),
         partition: call.number(&PARTITION)?.map(PartitionIndex),
@@ -121,13 +127,14 @@ fn query_from(call: &Call, order: ReadOrder, start: Start) -> Result<RecordQuery
         until: None,
         cursor: call.text(&CURSOR).map(str::to_owned),
         isolation: if call.flag(&UNCOMMITTED) { Isolation::ReadUncommitted } else { Isolation::ReadCommitted },
-        filter: filter(call)?,
+        filter: filter(call, &failures)?,
+        failures,
         decoding: Decoding::of(call),
         is_local_only: false,
     })
 }
 
-fn filter(call: &Call) -> Result<RecordFilter, Problem> {
+fn filter(call: &Call, failures: &ExpressionFailures) -> Result<RecordFilter, Problem> {
     let mut filter = RecordFilter::default();
     if let Some(key) = call.text(&KEY) {
         filter = filter.key(key);
@@ -143,7 +150,7 @@ fn filter(call: &Call) -> Result<RecordFilter, Problem> {
         filter = filter.json_field(field.parse::<JsonField>().map_err(|why| invalid(&FIELD, &why))?);
     }
     if let Some(text) = call.text(&FILTER) {
-        let added = Expression::parse(text, call.required(&TOPIC)).and_then(|one| one.added_to(filter));
+        let added = Expression::parse(text, call.required(&TOPIC)).and_then(|one| one.added_to(filter, failures));
         filter = added.map_err(|why| invalid(&FILTER, &why))?;
     }
     Ok(match call.text(&CONTAINS) {
@@ -187,20 +194,25 @@ pub(super) fn carry(call: &Call, params: &[Param], url: Url) -> Url {
 pub(super) fn command(call: &Call, limit: usize) -> Command {
     let is_forward = order(call) == ReadOrder::Oldest;
     let from = match call.text(&FROM) {
-        from if is_forward => from.map(|from| from.trim().to_owned()),
-        None if !is_search(call) && call.text(&UNTIL).is_none() => Some(format!("-{limit}")),
-        _ => None,
+        None if !is_forward && !is_search(call) && call.text(&UNTIL).is_none() => Some(format!("-{limit}")),
+        from => from.map(|from| from.trim().to_owned()),
+    };
+    // The command ends only at a time, so its expression leaves out later offsets.
+    let (until, filter) = match (until(call), call.text(&FILTER)) {
+        (Ok(Some(RangeEnd::Offset(last))), Some(filter)) => (None, Some(format!("offset <= {last} && ({filter})"))),
+        (Ok(Some(RangeEnd::Offset(last))), None) => (None, Some(format!("offset <= {last}"))),
+        (_, filter) => (call.text(&UNTIL).map(str::trim), filter.map(str::to_owned)),
     };
     call.schema_command(&["consume"])
         .arg(call.required(&TOPIC))
         .option_some("--partition", call.text(&PARTITION))
         .option_some("--from", from)
-        .option_some("--until", call.text(&UNTIL).map(str::trim))
+        .option_some("--until", until)
         .option_some("--key", call.text(&KEY))
         .option_some("--key-hex", call.text(&KEY_HEX))
         .option_some("--header", call.text(&HEADER))
         .option_some("--field", call.text(&FIELD))
-        .option_some("--filter", call.text(&FILTER))
+        .option_some("--filter", filter)
         .option_some("--contains", call.text(&CONTAINS))
         .flag("--ignore-case", call.flag(&IGNORE_CASE) && call.text(&CONTAINS).is_some())
         .flag("--read-uncommitted", call.flag(&UNCOMMITTED))

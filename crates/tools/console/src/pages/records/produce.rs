@@ -17,6 +17,7 @@ use super::record_form::{self, HEADERS, HEADERS_ENCODING, KEY, KEY_ENCODING, TOM
 use super::rows;
 use super::schema_form::{self, OF_KEY, OF_VALUE, SchemaChoice};
 use crate::links;
+use crate::pages::topics::{LOSE_SCHEMAS, check_writable};
 use crate::records::{Decoding, FoundRecord, content_len, read_one};
 use crate::route::{Action, Done};
 use crate::ui::{self, Section, Tone};
@@ -54,6 +55,8 @@ const TO_PARTITION: Param = Param::new(
 pub struct ProduceRecord {
     /// The topic that gets the record.
     topic: String,
+    /// The id of that topic.
+    id: String,
     /// The partition that gets the record; null for any, if neither the user nor a key has chosen one.
     partition: Option<i32>,
     /// The key, the value and the headers.
@@ -69,6 +72,9 @@ pub struct ProduceRecord {
     /// `true` if the record is an edited one of another topic, such as a dead letter.
     #[serde(skip)]
     is_of_other_topic: bool,
+    /// The warning about the topic.
+    #[serde(skip)]
+    warning: Markup,
 }
 
 /// A copy of a stored record that is to be produced.
@@ -98,6 +104,7 @@ impl Action for ProduceRecord {
         HEADERS_ENCODING,
         PARTITION,
         ORIGINAL,
+        LOSE_SCHEMAS,
     ];
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
@@ -159,6 +166,7 @@ impl Action for ProduceRecord {
                 }
                 " in " (ui::link(&self.topic, links::records(&self.topic))) "."
             }
+            (self.warning)
             (rows::content(&self.content))
             @if self.content.record.key.is_some() && self.content.record.value.is_none() {
                 @let message = "A tombstone deletes only these exact bytes, in this one partition. To delete the key \
@@ -233,6 +241,8 @@ impl ProduceRecord {
             choices: Vec::new(),
             unencoded: None,
             is_of_other_topic: false,
+            id: String::new(),
+            warning: Markup::default(),
         })
     }
 
@@ -255,6 +265,8 @@ impl ProduceRecord {
                 let count = plural(count as u64, "partition");
                 return Err(Problem::invalid(partition_param, format!("Topic `{name}` has {count}, numbered from 0.")));
             }
+            self.warning = check_writable(call, &topic, self.content.record.value.is_none()).await?;
+            self.id = topic.id.to_string();
             let key = self.content.record.key.as_deref().filter(|_| count > 0);
             self.partition = self.partition.or(key.map(|key| partition_of(key, count as i32).0));
         }
@@ -272,7 +284,7 @@ impl Action for ProduceAgain {
     const SUMMARY: &'static str =
         "Appends a copy of a record, with the same key, value and headers, and the present time.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[params::TOPIC, ITS_PARTITION, OFFSET, TO_TOPIC, TO_PARTITION];
+    const PARAMS: &'static [Param] = &[params::TOPIC, ITS_PARTITION, OFFSET, TO_TOPIC, TO_PARTITION, LOSE_SCHEMAS];
 
     async fn plan(call: &Call) -> Result<ProduceAgain, Problem> {
         let (source, source_partition, offset) = place(call)?;

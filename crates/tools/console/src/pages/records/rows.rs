@@ -40,7 +40,7 @@ pub(super) fn rows(records: &[FoundRecord], columns: &Columns) -> Markup {
 }
 
 /// Shows the key or the value of `found` on one line, behind the name of its format.
-fn on_one_line(found: &FoundRecord, side: Side) -> Markup {
+pub fn on_one_line(found: &FoundRecord, side: Side) -> Markup {
     let (bytes, decoded, null) = match side {
         Side::Key => (found.readable().0, &found.decoded.key, "null"),
         Side::Value => (found.readable().1, &found.decoded.value, "tombstone"),
@@ -152,7 +152,7 @@ pub(super) fn produce_buttons(record: &ConsumerRecord) -> Markup {
 }
 
 /// Shows the time of a record with its milliseconds, in UTC until the script changes it to the viewer's zone.
-pub(super) fn time(timestamp: Timestamp) -> Markup {
+pub fn time(timestamp: Timestamp) -> Markup {
     if timestamp == Timestamp::NONE {
         return ui::dash();
     }

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::delete_key::{self, LINKED_KEY_BYTES};
 use super::json::RecordJson;
-use super::params::{FROM, ITS_PARTITION, KEY, KEY_HEX, OFFSET, ORDER, PARTITION, TOPIC, place};
+use super::params::{FROM, ITS_PARTITION, KEY, KEY_HEX, OFFSET, PARTITION, TOPIC, UNTIL, place};
 use super::rows;
 use super::shown_bytes::{block, hex_block, hex_digits, is_hidden};
 use super::{shown_guess, shown_schema};
@@ -88,10 +88,8 @@ fn body(found: &FoundRecord, is_committed: bool) -> Markup {
     let [key, value] = [(Side::Key, key), (Side::Value, value)]
         .map(|(side, bytes)| html! { (shown_guess::above_bytes(found, side, SHOWN_BYTES)) (bytes) });
     let (topic, partition, offset) = (&*record.topic, record.partition.0, record.offset.0);
-    let from_here =
-        |order| links::records(topic).with(PARTITION.name, partition).with(FROM.name, offset).with(ORDER.name, order);
-    let (older, newer) =
-        (ui::link("Older records", from_here("newest")), ui::link("Newer records", from_here("oldest")));
+    let from_here = |bound: &Param| links::records(topic).with(PARTITION.name, partition).with(bound.name, offset);
+    let (older, newer) = (ui::link("Older records", from_here(&UNTIL)), ui::link("Newer records", from_here(&FROM)));
     let facts = vec![
         ("Time", rows::time(record.timestamp)),
         ("Timestamp", ui::offset(record.timestamp.0)),
@@ -140,4 +138,18 @@ async fn download(call: &Call) -> Result<Reply, Problem> {
     let value = read_one(call, (topic, partition, offset), Decoding::Off, |found, _| found.record.value).await?;
     let value = value.ok_or_else(|| Problem::not_found("The record is a tombstone, which has no value."))?;
     Ok(Reply::bytes(200, VALUE.media_type, value).attachment(&format!("{topic}-{partition}-{offset}.bin")))
+}
+
+/// Reads the records at `places` one after the other, also aborted ones, and returns what `show` makes of each.
+pub async fn read_briefly<'p, T: Send + 'static>(
+    call: &Call,
+    places: impl IntoIterator<Item = (&'p client::TopicPartition, client::Offset)>,
+    show: fn(&FoundRecord) -> T,
+) -> Result<Vec<T>, Problem> {
+    let mut shown = Vec::new();
+    for (named, offset) in places {
+        let place = (named.topic.as_str(), named.partition, offset);
+        shown.push(read_one(call, place, Decoding::of(call), move |found, _| show(&found)).await?);
+    }
+    Ok(shown)
 }

@@ -8,5 +8,5 @@ pub mod delete;
 pub mod delete_records;
 pub mod discard;
 mod new_partitions;
-mod schema_loss;
+pub mod schema_loss;
 mod settings_field;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use admin::dead_letters::queue_of_progress;
 use client::{BrokerId, GroupScope, Topic, TopicThroughput};
 use futures_util::future::join_all;
 use maud::{Markup, html};
@@ -63,7 +64,7 @@ async fn lags(call: &Call, topics: &[&Topic]) -> Vec<TopicActivity> {
     let is_partial = groups.is_err() || survey.into_gaps().iter().any(|gap| gap.is_coordinator);
     let mut by_name: HashMap<&str, TopicActivity> = HashMap::new();
     let mut lacks_a_group = false;
-    for group in groups.iter().flatten() {
+    for group in groups.iter().flatten().filter(|group| queue_of_progress(&group.listing.group_id).is_none()) {
         lacks_a_group |= group.partitions.is_err();
         for of_topic in
             group.partitions.as_deref().unwrap_or_default().chunk_by(|a, b| a.partition.topic == b.partition.topic)

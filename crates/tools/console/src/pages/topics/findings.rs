@@ -87,12 +87,10 @@ impl UnknownFigures {
         if self.0.iter().all(Problem::is_denied) { page } else { page.refreshing(REFRESH_WHILE_UNKNOWN) }
     }
 
-    /// Shows each reason as a callout.
+    /// Shows each reason.
     pub fn callouts(&self) -> Markup {
         html! {
-            @for problem in &self.0 {
-                (ui::callout(Tone::Unknown, ui::text(&problem.message), problem.advice.as_deref().map(ui::prose)))
-            }
+            @for problem in &self.0 { (ui::unknown_because(problem)) }
         }
     }
 }

@@ -190,7 +190,8 @@ impl Evidence<'_> {
 
 /// Returns the moves of replicas, if `topics` have a replica that is not in sync. A move ends when all replicas are.
 pub async fn moves(call: &Call, topics: &[Topic]) -> Moves {
-    if topics.iter().flat_map(|topic| &topic.partitions).all(|one| one.isr.len() >= one.replicas.len()) {
+    let are_in_sync = topics.iter().flat_map(|topic| &topic.partitions).all(|one| one.isr.len() >= one.replicas.len());
+    if are_in_sync || call.check_sees_cluster().is_err() {
         return Moves::default();
     }
     // The request waits while there is no active controller, and would hold up all others on a shared connection.

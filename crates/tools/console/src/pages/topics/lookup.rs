@@ -1,7 +1,7 @@
 //! Finds the topic that a page or an action is about.
 
 use admin::topics::deletion::{KeptTopicError, find_kept};
-use client::{Admin, DeletedTopic, ErrorCode, Topic, TopicConfig, TopicId};
+use client::{Admin, DeletedTopic, ErrorCode, Operation, ResourceType, Topic, TopicConfig, TopicId};
 
 use crate::web::{Call, PART_DEADLINE, Param, ParamKind, Problem, Url, sentence, within};
 
@@ -62,6 +62,13 @@ pub async fn previewed_topic(call: &Call) -> Result<Topic, Problem> {
     Ok(topic)
 }
 
+/// Refuses a topic in which the brokers keep their state, and whose partitions they find by their number.
+pub fn refuse_internal(topic: &Topic) -> Result<(), Problem> {
+    let message =
+        format!("The brokers keep groups or transactions in `{}`, so the console doesn't do this.", topic.name);
+    if topic.is_internal { Err(Problem::new(400, message)) } else { Ok(()) }
+}
+
 /// Returns the id of the topic in [`TOPIC`] as a value for a form; no value if there is no such topic.
 pub async fn prefilled_id(call: &Call) -> Vec<(&'static str, String)> {
     topic(call).await.into_iter().map(|topic| (ID.name, topic.id.to_string())).collect()
@@ -93,8 +100,9 @@ impl From<KeptTopicError> for Problem {
 }
 
 /// Returns the configs of the topic `name`.
-pub async fn configs(admin: &Admin, name: &str) -> Result<Vec<TopicConfig>, Problem> {
-    let described = within(PART_DEADLINE, admin.describe_topic_configs(&[name])).await?.pop();
+pub async fn configs(call: &Call, name: &str) -> Result<Vec<TopicConfig>, Problem> {
+    call.check_allowed(Operation::DescribeConfigs, ResourceType::Topic, name)?;
+    let described = within(PART_DEADLINE, call.admin().describe_topic_configs(&[name])).await?.pop();
     let (_, configs) = described.ok_or_else(left_out)?;
     configs.map_err(unknown_configs)
 }

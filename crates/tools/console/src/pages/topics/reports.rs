@@ -6,7 +6,7 @@ use std::ops::Range;
 use client::{Admin, BrokerId, Offset, OffsetFound, OffsetSpec, Partition, Refusal, Replica, Topic, TopicPartition};
 use futures_util::future::join_all;
 
-use crate::web::{PART_DEADLINE, Problem, within};
+use crate::web::{Call, PART_DEADLINE, Problem, within};
 
 /// A partition with the name of its topic.
 #[derive(Clone, Copy)]
@@ -41,7 +41,7 @@ pub struct Replicas {
 
 impl Replicas {
     /// Asks each running broker that has a replica of one of `partitions`.
-    pub async fn load(admin: &Admin, partitions: &[NamedPartition<'_>]) -> Replicas {
+    pub async fn load(call: &Call, partitions: &[NamedPartition<'_>]) -> Replicas {
         let mut by_broker: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
         for named in partitions {
             let Partition { replicas, offline_replicas, .. } = named.partition;
@@ -49,20 +49,22 @@ impl Replicas {
                 by_broker.entry(*broker).or_default().push(named.key());
             }
         }
-        Replicas::ask(admin, by_broker).await
+        Replicas::ask(call, by_broker).await
     }
 
     /// Asks the leaders of `topics` for no replica, only to learn which of them are [silent](Replicas::is_silent).
-    pub async fn probe_leaders(admin: &Admin, topics: &[Topic]) -> Replicas {
+    pub async fn probe_leaders(call: &Call, topics: &[Topic]) -> Replicas {
         let leaders = topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.leader);
         let leaders: BTreeSet<BrokerId> = leaders.filter(|leader| *leader != BrokerId::NONE).collect();
-        Replicas::ask(admin, leaders.into_iter().map(|leader| (leader, Vec::new())).collect()).await
+        Replicas::ask(call, leaders.into_iter().map(|leader| (leader, Vec::new())).collect()).await
     }
 
-    async fn ask(admin: &Admin, by_broker: BTreeMap<BrokerId, Vec<TopicPartition>>) -> Replicas {
-        let requests = by_broker
-            .iter()
-            .map(|(broker, wanted)| within(PART_DEADLINE, admin.replicas_of_broker(*broker, Some(wanted.as_slice()))));
+    async fn ask(call: &Call, by_broker: BTreeMap<BrokerId, Vec<TopicPartition>>) -> Replicas {
+        let admin = &call.admin();
+        let requests = by_broker.iter().map(|(broker, wanted)| async move {
+            call.check_sees_cluster()?;
+            within(PART_DEADLINE, admin.replicas_of_broker(*broker, Some(wanted.as_slice()))).await
+        });
         let mut replicas = Replicas::default();
         for (&broker, response) in by_broker.keys().zip(join_all(requests).await) {
             match response {

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use admin::dead_letters::queue_of_progress;
 use client::{ClientConnection, ClientFilter, GroupScope, Operation, SurveyedGroup};
 use maud::{Markup, html};
 use schemars::JsonSchema;
@@ -62,7 +63,10 @@ pub fn groups_table(groups: &[TopicGroup]) -> Markup {
     let row = |group: &TopicGroup| {
         let (members, lag) = (findings::count(group.members), findings::count(group.lag));
         let state = ui::badge(if group.state == "Stable" { Tone::Good } else { Tone::Neutral }, &group.state);
-        vec![group.link(), ui::text(&group.group_type), state, members, lag]
+        match queue_of_progress(&group.id) {
+            Some(_) => vec![group.link(), ui::badge(Tone::Neutral, "Internal"), state, members, ui::dash()],
+            None => vec![group.link(), ui::text(&group.group_type), state, members, lag],
+        }
     };
     ui::table("Groups that read the topic", &columns, groups.iter().map(row).collect())
 }
@@ -107,14 +111,17 @@ pub async fn connections(call: &Call, topic: &str, closed_within: Duration) -> (
     // The monitor gives up on a silent node before the page gives up on the monitor.
     let mut monitor = call.admin().client_monitor().with_patience(PART_DEADLINE * 2 / 3);
     let mut unknown = UnknownFigures::default();
-    let Some(activity) = unknown.note(within(PART_DEADLINE, monitor.snapshot(&filter)).await) else {
+    let activity = async {
+        call.check_sees_cluster().map_err(without_connections)?;
+        within(PART_DEADLINE, monitor.snapshot(&filter)).await
+    };
+    let Some(activity) = unknown.note(activity.await) else {
         return (Vec::new(), unknown);
     };
     for node in &activity.nodes {
         match &node.unknown {
             Some(client::UnknownClients::Request(error)) if Problem::from(error).is_denied() => {
-                let message = "Connections are shown only with the Describe permission on the cluster.".to_owned();
-                unknown.add(Problem { message, ..Problem::from(error) });
+                unknown.add(without_connections(error.into()));
             }
             Some(client::UnknownClients::OtherSoftware) => unknown.add(Problem::only_ottla("its connections")),
             _ => {
@@ -124,4 +131,8 @@ pub async fn connections(call: &Call, topic: &str, closed_within: Duration) -> (
         }
     }
     (activity.connections, unknown)
+}
+
+fn without_connections(denial: Problem) -> Problem {
+    Problem { message: "Connections are shown only with the Describe permission on the cluster.".to_owned(), ..denial }
 }

@@ -65,6 +65,10 @@ impl Action for AbortTransaction {
         })
     }
 
+    fn basis(&self) -> serde_json::Value {
+        serde_json::json!([self.producer_id, self.started_ms])
+    }
+
     fn command(&self, call: &Call) -> Command {
         call.command(&["txn", "abort"]).arg(&self.transactional_id)
     }

@@ -135,6 +135,8 @@ async fn confirm(
         None
     } else if survey.misses_coordinator() || later.values().any(Result::is_err) {
         Some(Problem::new(503, "A node that may know the transaction did not answer."))
+    } else if call.check_sees_cluster().is_err() {
+        Some(Problem::from(NotHanging::MaybeHidden))
     } else {
         match within(PART_DEADLINE, sees_all_ids(&call.admin())).await {
             Ok(true) => None,

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::Duration;
 
+use admin::records::expression::ExpressionFailures;
 use admin::schemas::{Decoder, FramedRecord, may_name_schemas};
 use client::{Damage, Offset, RecordFilter, Timestamp};
 use record::{Batch, DecompressionLimits, Record, Records};
@@ -28,6 +29,8 @@ const RECORDS_PER_YIELD: usize = 32;
 pub struct BatchSearch<'f> {
     /// The conditions that a record must meet.
     pub filter: &'f RecordFilter,
+    /// The failures of the expression among the conditions.
+    pub failures: &'f ExpressionFailures,
     /// The decoder for keys and values that name a schema; `None` to search only the bytes.
     pub decoder: Option<&'f mut Decoder>,
     /// The direction of the read.
@@ -40,6 +43,8 @@ pub struct BatchSearch<'f> {
 pub struct BatchMatches<'b> {
     /// The first matches in the order of the read.
     pub records: VecDeque<Record<'b>>,
+    /// The offsets of the records for which the expression has failed.
+    pub failed: Vec<Offset>,
     /// The size of the uncompressed batch and of the JSON that was searched, in bytes.
     pub len: usize,
     /// The largest timestamp in the batch; `None` if a compaction has removed all its records, or if the search has
@@ -67,7 +72,7 @@ impl BatchSearch<'_> {
         let records = batch.records(&limits, scratch)?;
         let time = (batch.header().record_count > 0).then_some(batch.header().max_timestamp);
         let len = record::HEADER_LEN + records.rest().len();
-        let mut found = BatchMatches { records: VecDeque::new(), len, time, stopped_at: None };
+        let mut found = BatchMatches { records: VecDeque::new(), failed: Vec::new(), len, time, stopped_at: None };
         let reads_json = self.filter.reads_decoded_key() || self.filter.reads_decoded_value();
         // Only that search can stop within a batch.
         let may_be_slow = self.filter.has_predicate() && self.filter.may_match_within(records.rest());
@@ -109,8 +114,11 @@ impl BatchSearch<'_> {
             let decoded = decode(&framed, self.decoder.as_deref_mut()).await;
             let json = decoded.parts();
             found.len += json.key.map_or(0, str::len) + json.value.map_or(0, str::len);
+            let failures_before = self.failures.count();
             if self.filter.matches_decoded_in_batch(&record, json) {
                 found.records.push_back(record);
+            } else if self.failures.count() > failures_before {
+                found.failed.push(record.offset);
             }
             if found.records.len() == self.matches_max {
                 break;

@@ -6,6 +6,8 @@ use futures_util::FutureExt;
 use host::Rng;
 use record::{BatchBuilder, BatchHeader, HEADER_LEN, Header};
 
+use client::RecordFilter;
+
 use super::*;
 
 /// A record of the plain list: its partition, offset and time.
@@ -113,7 +115,8 @@ impl SimulatedRead {
     }
 
     fn step(&mut self, logs: &[SimulatedLog]) -> ScanResult {
-        let mut scan = Scan::new("t", self.ranges.clone(), &self.filter, None, self.order, self.limits.records);
+        let query = RecordQuery { filter: self.filter.clone(), ..RecordQuery::newest("t") };
+        let mut scan = Scan::new(&query, self.ranges.clone(), None, self.order, self.limits.records);
         'rounds: while let requests @ [_, ..] = &scan.requests()[..] {
             let mut is_first = true;
             for request in requests {

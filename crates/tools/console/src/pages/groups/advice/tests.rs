@@ -16,6 +16,8 @@ fn group(members: usize, lag: i64) -> GroupSummary {
         topics: vec!["t".to_owned()],
         lag_records: Some(lag),
         known_lag_records: lag,
+        is_lag_upper_bound: false,
+        internal: false,
         problem: None,
     }
 }
@@ -23,6 +25,7 @@ fn group(members: usize, lag: i64) -> GroupSummary {
 fn partition(committed: i64, end: i64) -> GroupPartitionLag {
     GroupPartitionLag {
         committed_offset: Some(committed),
+        first_unread_offset: (committed < end).then_some(committed),
         end_offset: Some(end),
         lag_records: Some((end - committed).max(0)),
         ..GroupPartitionLag::default()

@@ -48,6 +48,7 @@ impl Action for AddPartitions {
 
     async fn plan(call: &Call) -> Result<AddPartitions, Problem> {
         let (admin, topic) = (call.admin(), lookup::previewed_topic(call).await?);
+        lookup::refuse_internal(&topic)?;
         let (before, partitions) = (topic.partitions.len() as u64, call.number::<i32>(&PARTITIONS)?.unwrap_or(0));
         let Some(after) = u64::try_from(partitions).ok().filter(|after| *after > before) else {
             let message = format!("The topic has {} already. Choose a larger number.", plural(before, "partition"));
@@ -59,13 +60,9 @@ impl Action for AddPartitions {
         let advice = "Their old records stay where they are, so consumers may get a new record before an older one.";
         let mut warnings = vec![TopicFinding::warning(&moved).advice(advice)];
         // Adding partitions needs no permission to read the configs.
-        if TopicConfigs(&lookup::configs(&admin, &topic.name).await.unwrap_or_default()).is_compacted() {
+        if TopicConfigs(&lookup::configs(call, &topic.name).await.unwrap_or_default()).is_compacted() {
             let message = "The topic is compacted. A key that moves keeps its old value in the old partition.";
             warnings.push(TopicFinding::new(Tone::Bad, message).advice("A tombstone no longer deletes that value."));
-        }
-        if topic.is_internal {
-            let message = "The brokers find their state in this internal topic by its number of partitions.";
-            warnings.insert(0, TopicFinding::new(Tone::Bad, message));
         }
         Ok(AddPartitions {
             id: topic.id.to_string(),
@@ -91,7 +88,7 @@ impl Action for AddPartitions {
     async fn apply(self, call: &Call) -> Result<Done, Problem> {
         let admin = call.admin();
         admin.create_partitions(&self.topic, self.partitions).await?;
-        new_partitions::wait_until_served(&admin, &self.topic, self.partitions_before as usize).await;
+        new_partitions::wait_until_served(call, &self.topic, self.partitions_before as usize).await;
         let message = format!("Topic {} now has {} partitions.", self.topic, self.partitions);
         Ok(Done { message, next: links::topic_partitions(&self.topic) })
     }

@@ -72,7 +72,7 @@ impl Action for AlterTopic {
         let (admin, topic) = (call.admin(), lookup::previewed_topic(call).await?);
         let (set, unset) = requested(call)?;
         let (resource, configs) =
-            (ConfigResource::Topic(topic.name.clone()), lookup::configs(&admin, &topic.name).await?);
+            (ConfigResource::Topic(topic.name.clone()), lookup::configs(call, &topic.name).await?);
         check_unset(&resource, &unset, &admin).await.map_err(|error| match error {
             ConfigKeyError::Request(error) => error.into(),
             unknown => Problem::invalid(&UNSET, sentence(&unknown.to_string())),
@@ -99,12 +99,16 @@ impl Action for AlterTopic {
         let validated = admin.validate_configs(&resource, &requested).await;
         validated.map_err(|error| at_field(error.into(), &[(ErrorCode::INVALID_CONFIG, SET)]))?;
         let after = changed(&configs, &changes);
-        let mut warnings = retention_warnings(&admin, &topic, before, TopicConfigs(&after), call.now()).await;
+        let mut warnings = retention_warnings(call, &topic, before, TopicConfigs(&after), call.now()).await;
         if is_tiered(before) && !is_tiered(TopicConfigs(&after)) {
             warnings.insert(0, end_of_tiering_warning(&admin, &topic).await);
         }
         warnings.extend(changes.iter().filter_map(|change| change.warning(&topic)));
         Ok(AlterTopic { id: topic.id.to_string(), topic: topic.name, changes, warnings })
+    }
+
+    fn basis(&self) -> serde_json::Value {
+        serde_json::json!([self.id, self.changes])
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -134,7 +138,7 @@ impl Action for AlterTopic {
         let admin = call.admin();
         admin.alter_topic_configs(&self.topic, &requests(&self.changes)).await?;
         let is_visible = async || {
-            let configs = lookup::configs(&admin, &self.topic).await.unwrap_or_default();
+            let configs = lookup::configs(call, &self.topic).await.unwrap_or_default();
             self.changes.iter().all(|change| change.is_in(TopicConfigs(&configs)))
         };
         wait_until_visible(is_visible).await;
@@ -209,14 +213,14 @@ impl TopicSettingChange {
 
 /// Returns a warning for each rule of retention that becomes stricter, with the records that it will delete.
 async fn retention_warnings(
-    admin: &Admin,
+    call: &Call,
     topic: &Topic,
     before: TopicConfigs<'_>,
     after: TopicConfigs<'_>,
     now: Timestamp,
 ) -> Vec<TopicFinding> {
     let (stricter, partitions) = (after.retention().stricter_than(before.retention()), partitions_of(topic));
-    let mut warnings = Vec::new();
+    let (admin, mut warnings) = (&call.admin(), Vec::new());
     if let Some(ms) = stricter.ms {
         let since = Timestamp(now.0.saturating_sub_unsigned(ms).max(0));
         let loss = records_before(admin, &partitions, OffsetSpec::At(since)).await;
@@ -227,7 +231,7 @@ async fn retention_warnings(
         let loss = if is_tiered(before) {
             TopicTiering::load(admin, topic).await.ok().and_then(|tiering| tiering.bytes_above(limit))
         } else {
-            let replicas = Replicas::load(admin, &partitions).await;
+            let replicas = Replicas::load(call, &partitions).await;
             let excess =
                 |named: &NamedPartition<'_>| Some(replicas.of_leader(*named).ok()?.size_bytes.saturating_sub(limit));
             partitions.iter().map(excess).sum()

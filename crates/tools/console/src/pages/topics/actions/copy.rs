@@ -33,9 +33,9 @@ const UNTIL: Param = Param::new(
     "until",
     "Until",
     ParamKind::Text,
-    "Each partition ends before its first batch with a later record. A time (UTC without an offset), or @ and \
-     milliseconds since 1970.",
+    "Each partition ends before its first batch with a later record. A time, or @ and milliseconds since 1970.",
 )
+.taking_time()
 .example("2026-11-21T14:00");
 const SETTINGS: Param =
     Param::new("settings", "Settings", ParamKind::Lines, "Settings that differ from the source's, each as KEY=VALUE.")
@@ -110,6 +110,10 @@ impl Action for ForkTopic {
         TopicCopyPlan::of(call, source, topic.id.to_string(), lookup::name(call, &FORK_NAME)?).await.map(ForkTopic)
     }
 
+    fn basis(&self) -> serde_json::Value {
+        serde_json::json!([self.0.id, self.0.partitions.len()])
+    }
+
     fn command(&self, call: &Call) -> Command {
         let TopicCopyPlan { topic, new_name, until_ms, settings, .. } = &self.0;
         let command = schema_loss::command(call, &["topic", "fork"]).arg(topic).arg(new_name);
@@ -144,6 +148,10 @@ impl Action for UndeleteTopic {
         let (id, name) = (kept.id.to_string(), name.unwrap_or(call.required(&TOPIC)));
         schema_loss::check(call, (name != kept.name).then_some(SchemaLoss::Renaming), &kept.name).await?;
         TopicCopyPlan::of(call, CopySource::Deleted(kept), id, name).await.map(UndeleteTopic)
+    }
+
+    fn basis(&self) -> serde_json::Value {
+        serde_json::json!([self.0.id, self.0.partitions.len()])
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -235,7 +243,7 @@ impl TopicCopyPlan {
         let (admin, request) = (call.admin(), request(&self.new_name, &self.settings, false));
         let copied =
             self.source.copy(&admin, &request).await.map_err(|error| failure(&error, &self.source, &request))?;
-        new_partitions::wait_until_served(&admin, &self.new_name, 0).await;
+        new_partitions::wait_until_served(call, &self.new_name, 0).await;
         let said = [Some(self.source.report(&self.new_name, &copied)), replicas_warning(&self.new_name, &copied)];
         let message = said.iter().flatten().map(|text| sentence(text)).collect::<Vec<_>>().join(" ");
         Ok(Done { message, next: links::topic(&self.new_name) })

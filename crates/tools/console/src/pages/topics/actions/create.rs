@@ -2,6 +2,8 @@
 
 use std::slice;
 
+use admin::datetime::parse_duration;
+use admin::topics::configs::span;
 use admin::topics::registry_topic::SchemaLoss;
 use client::{CreatedTopic, ErrorCode, NewTopic, Outcomes};
 use maud::{Markup, html};
@@ -33,9 +35,16 @@ const REPLICAS: Param = Param::new(
     ParamKind::Integer,
     "The number of nodes that store each partition. Without a value, the cluster chooses.",
 );
+const RETENTION: Param = Param::new(
+    "retention",
+    "Retention",
+    ParamKind::Text,
+    "The age from which records are deleted, such as 12h or 30d, or forever. Without a value, the cluster chooses.",
+);
+const RETENTION_KEY: &str = "retention.ms";
 const SETTINGS: Param =
     Param::new("settings", "Settings", ParamKind::Lines, "Settings that differ from the defaults, each as KEY=VALUE.")
-        .example("retention.ms=86400000");
+        .example("cleanup.policy=compact");
 
 /// The plan to create a topic.
 #[derive(Serialize, JsonSchema)]
@@ -48,6 +57,8 @@ pub struct CreateTopic {
     replication_factor: Option<u16>,
     /// The number of replicas that must be in sync for a record with `acks=all`; null if the cluster doesn't tell.
     min_insync_replicas: Option<u32>,
+    /// The value of `retention.ms` that will apply, -1 for no limit; null if the cluster doesn't tell.
+    retention_ms: Option<i64>,
     /// The settings that differ from the defaults.
     settings: Settings,
     /// The risks of the plan.
@@ -61,10 +72,10 @@ impl Action for CreateTopic {
     const TITLE: &'static str = "Create topic";
     const SUMMARY: &'static str = "Creates an empty topic.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[NAME, PARTITIONS, REPLICAS, SETTINGS, LOSE_SCHEMAS];
+    const PARAMS: &'static [Param] = &[NAME, PARTITIONS, REPLICAS, RETENTION, SETTINGS, LOSE_SCHEMAS];
 
     async fn plan(call: &Call) -> Result<CreateTopic, Problem> {
-        let (admin, settings) = (call.admin(), settings_field::parse(call, &SETTINGS)?);
+        let (admin, settings) = (call.admin(), settings(call)?);
         let request = NewTopic {
             name: lookup::name(call, &NAME)?.to_owned(),
             partitions: call.number(&PARTITIONS)?,
@@ -89,6 +100,7 @@ impl Action for CreateTopic {
             partitions: created.partitions.or(request.partitions.map(i32::unsigned_abs)),
             replication_factor,
             min_insync_replicas,
+            retention_ms: created.retention_ms.or_else(|| settings.get(RETENTION_KEY)?.parse().ok()),
             settings,
             warnings: warning(replication_factor, min_insync_replicas, brokers).into_iter().collect(),
             request,
@@ -110,6 +122,7 @@ impl Action for CreateTopic {
             ("Partitions", chosen(self.partitions)),
             ("Replicas", chosen(self.replication_factor.map(u32::from))),
             ("In sync for acks=all", chosen(self.min_insync_replicas)),
+            ("Retention", ui::text(&self.retention())),
         ];
         facts.extend(settings_field::facts(&self.settings));
         html! { (findings::callouts(&self.warnings)) (ui::facts(facts)) }
@@ -118,8 +131,32 @@ impl Action for CreateTopic {
     async fn apply(self, call: &Call) -> Result<Done, Problem> {
         let admin = call.admin();
         only_outcome(admin.create_and_describe_topics(slice::from_ref(&self.request)).await?)?;
-        new_partitions::wait_until_served(&admin, &self.topic, 0).await;
+        new_partitions::wait_until_served(call, &self.topic, 0).await;
         Ok(Done { message: format!("Created topic {}.", self.topic), next: links::topic(&self.topic) })
+    }
+}
+
+impl CreateTopic {
+    fn retention(&self) -> String {
+        let policy = self.settings.get("cleanup.policy");
+        match self.retention_ms.map(u64::try_from) {
+            _ if policy.is_some_and(|policy| !policy.contains("delete")) => "no limit by age".to_owned(),
+            Some(Ok(ms)) => span(ms),
+            Some(Err(_)) => "forever".to_owned(),
+            None => "the cluster's default".to_owned(),
+        }
+    }
+}
+
+/// Returns the settings in the form, with the retention among them.
+fn settings(call: &Call) -> Result<Settings, Problem> {
+    let mut settings = settings_field::parse(call, &SETTINGS)?;
+    let Some(retention) = call.text(&RETENTION).map(str::trim) else { return Ok(settings) };
+    let ms = if retention.eq_ignore_ascii_case("forever") { Ok(-1) } else { parse_duration(retention) };
+    let ms = ms.map_err(|_| Problem::invalid(&RETENTION, "Enter a duration such as 90m, 12h or 30d, or forever."))?;
+    match settings.insert(RETENTION_KEY.to_owned(), ms.to_string()) {
+        Some(_) => Err(Problem::invalid(&RETENTION, "The settings have retention.ms too. Give only one of them.")),
+        None => Ok(settings),
     }
 }
 

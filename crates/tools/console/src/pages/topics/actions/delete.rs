@@ -6,7 +6,7 @@ use admin::formatting::plural;
 use admin::topics::configs::{TopicConfigs, span};
 use admin::topics::deletion::{kept_topics, undelete_notice};
 use admin::topics::registry_topic::SchemaLoss;
-use client::{Admin, ClientConnection, Operation, Topic};
+use client::{ClientConnection, Operation, Topic};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -72,15 +72,16 @@ impl Action for DeleteTopic {
 
     async fn plan(call: &Call) -> Result<DeleteTopic, Problem> {
         let (admin, topic) = (call.admin(), lookup::previewed_topic(call).await?);
+        lookup::refuse_internal(&topic)?;
         schema_loss::check(call, Some(SchemaLoss::Deletion), &topic.name).await?;
         let (partitions, names, keep_nothing) =
             (partitions_of(&topic), [topic.name.as_str()], call.flag(&KEEP_NOTHING));
         let (replicas, bounds, groups, connections, kept_for, unauthorized) = tokio::join!(
-            Replicas::load(&admin, &partitions),
+            Replicas::load(call, &partitions),
             Bounds::load(&admin, &partitions),
             usage::groups(call, &topic.name),
             usage::connections(call, &topic.name, Duration::ZERO),
-            kept_for(&admin, &topic.name, keep_nothing),
+            kept_for(call, &topic.name, keep_nothing),
             within(PART_DEADLINE, admin.unauthorized_topics(&names, Operation::Delete)),
         );
         let ((groups, mut unknown), (connections, unknown_connections)) = (groups, connections);
@@ -105,6 +106,10 @@ impl Action for DeleteTopic {
         };
         plan.warnings = plan.consequences(unauthorized.is_ok_and(|names| !names.is_empty()));
         Ok(plan)
+    }
+
+    fn basis(&self) -> serde_json::Value {
+        serde_json::json!([self.id, self.kept_for_ms])
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -163,10 +168,6 @@ impl DeleteTopic {
             }
             None => TopicFinding::warning("It is unknown whether the topic can be undeleted."),
         }];
-        if self.described.is_internal {
-            let message = "The brokers keep the state of groups or transactions in this internal topic.";
-            warnings.insert(0, TopicFinding::new(Tone::Bad, message));
-        }
         if let Some(connections @ 1..) = self.connections {
             let message = format!("The topic is in use on {}.", plural(connections, "open connection"));
             let advice = "Stop these clients first. With auto.create.topics.enable they re-create the topic.";
@@ -185,9 +186,9 @@ impl DeleteTopic {
 }
 
 /// Returns the time for which the cluster would keep the topic `name` after its deletion.
-async fn kept_for(admin: &Admin, name: &str, keep_nothing: bool) -> Result<Duration, Problem> {
-    if keep_nothing || within(PART_DEADLINE, kept_topics(admin, Some(name))).await?.is_none() {
+async fn kept_for(call: &Call, name: &str, keep_nothing: bool) -> Result<Duration, Problem> {
+    if keep_nothing || within(PART_DEADLINE, kept_topics(&call.admin(), Some(name))).await?.is_none() {
         return Ok(Duration::ZERO);
     }
-    Ok(TopicConfigs(&lookup::configs(admin, name).await?).kept_for())
+    Ok(TopicConfigs(&lookup::configs(call, name).await?).kept_for())
 }

@@ -4,7 +4,7 @@ use admin::formatting::plural;
 use admin::topics::configs::TopicConfigs;
 use admin::topics::deletion::parse_before;
 use admin::topics::registry_topic::SchemaLoss;
-use client::{Admin, DeleteBefore, Operation, PartitionIndex, SurveyedGroup, Topic, TopicPartition};
+use client::{DeleteBefore, Offset, Operation, PartitionIndex, SurveyedGroup, Topic, TopicPartition};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -36,7 +36,7 @@ pub struct DeleteRecords {
     partition: i32,
     /// The first offset that is deleted.
     earliest: i64,
-    /// The first offset that is kept. With `end`, records that arrive before the deletion raise it.
+    /// The first offset that is kept.
     before: i64,
     /// The number of offsets that are deleted.
     records: u64,
@@ -48,8 +48,6 @@ pub struct DeleteRecords {
     warnings: Vec<TopicFinding>,
     /// The reasons why groups may be missing.
     unknown_reasons: UnknownFigures,
-    #[serde(skip)]
-    request: DeleteBefore,
 }
 
 impl Action for DeleteRecords {
@@ -74,7 +72,7 @@ impl Action for DeleteRecords {
         let request = parse_before(call.required(&BEFORE).trim())
             .map_err(|error| Problem::invalid(&BEFORE, sentence(&error.to_string())))?;
         schema_loss::check(call, Some(SchemaLoss::DeletedRecords), &topic.name).await?;
-        check_allowed(&admin, &topic).await?;
+        check_allowed(call, &topic).await?;
         let named = [NamedPartition { topic: &topic.name, partition }];
         let (bounds, (groups, unknown_reasons)) =
             tokio::join!(Bounds::load(&admin, &named), usage::groups(call, &topic.name));
@@ -84,7 +82,7 @@ impl Action for DeleteRecords {
                 return Err(Problem::invalid(&BEFORE, format!("The partition ends at offset {}.", all.end)));
             }
             DeleteBefore::Offset(offset) => offset.0.max(all.start),
-            DeleteBefore::End => all.end,
+            DeleteBefore::End => call.previewed_choices().map_or(all.end, |end: i64| end.clamp(all.start, all.end)),
         };
         let is_behind = |group: &&SurveyedGroup| {
             let mut here = group.partitions.iter().flatten().filter(|progress| progress.partition.partition == index);
@@ -100,20 +98,23 @@ impl Action for DeleteRecords {
             before,
             records,
             kept_records: length(&(before..all.end)),
-            warnings: warnings(records, request, groups_behind.len() as u64),
+            warnings: warnings(records, groups_behind.len() as u64),
             groups_behind,
             unknown_reasons,
-            request,
         })
     }
 
+    fn basis(&self) -> serde_json::Value {
+        serde_json::json!(self.id)
+    }
+
+    fn choices(&self) -> serde_json::Value {
+        self.before.into()
+    }
+
     fn command(&self, call: &Call) -> Command {
-        let before = match self.request {
-            DeleteBefore::Offset(offset) => offset.to_string(),
-            DeleteBefore::End => "end".to_owned(),
-        };
         let command = schema_loss::command(call, &["topic", "delete-records"]).arg(&self.topic);
-        command.option("--partition", self.partition).option("--before", before)
+        command.option("--partition", self.partition).option("--before", self.before)
     }
 
     fn preview(&self) -> Markup {
@@ -121,7 +122,7 @@ impl Action for DeleteRecords {
             (ui::facts(vec![
                 ("First offset now", ui::offset(self.earliest)),
                 ("First offset then", ui::offset(self.before)),
-                ("Records that stay", ui::count(self.kept_records)),
+                ("Offsets that stay", ui::count(self.kept_records)),
             ]))
             (findings::callouts(&self.warnings))
             (usage::first_groups(&self.groups_behind))
@@ -131,37 +132,38 @@ impl Action for DeleteRecords {
 
     async fn apply(self, call: &Call) -> Result<Done, Problem> {
         let partition = TopicPartition { topic: self.topic, partition: PartitionIndex(self.partition) };
-        let start = call.admin().delete_records(&partition, self.request).await?;
+        let start = call.admin().delete_records(&partition, DeleteBefore::Offset(Offset(self.before))).await?;
         let message = format!("The first offset of partition {} is now {start}.", self.partition);
         Ok(Done { message, next: links::topic_partitions(&partition.topic) })
     }
 }
 
 /// Refuses what the broker would refuse. DeleteRecords has no dry run.
-async fn check_allowed(admin: &Admin, topic: &Topic) -> Result<(), Problem> {
-    if topic.is_internal {
-        return Err(Problem::new(400, "The records of an internal topic can't be deleted."));
-    }
+async fn check_allowed(call: &Call, topic: &Topic) -> Result<(), Problem> {
+    lookup::refuse_internal(topic)?;
+    let admin = call.admin();
     if !within(PART_DEADLINE, admin.unauthorized_topics(&[topic.name.as_str()], Operation::Delete)).await?.is_empty() {
         return Err(Problem::new(403, "Deleting records needs the Delete permission on the topic."));
     }
     // Deleting records needs no permission to read the configs.
-    if !TopicConfigs(&lookup::configs(admin, &topic.name).await.unwrap_or_default()).allows_delete_records() {
+    let configs = lookup::configs(call, &topic.name).await.unwrap_or_default();
+    if TopicConfigs(&configs).is_mirror() {
+        return Err(Problem::new(
+            409,
+            "The topic is a read-only mirror, which loses records only when its source does.",
+        ));
+    }
+    if !TopicConfigs(&configs).allows_delete_records() {
         return Err(Problem::new(400, "The topic is only compacted, so keys would lose their latest records.")
             .advice("Use “Delete key” among the records, or set cleanup.policy=compact,delete first."));
     }
     Ok(())
 }
 
-fn warnings(records: u64, request: DeleteBefore, groups_behind: u64) -> Vec<TopicFinding> {
-    let deleted = plural(records, "record");
-    let loss = match request {
-        DeleteBefore::End => TopicFinding::new(
-            Tone::Bad,
-            &format!("This deletes {deleted} permanently, and all that arrive until then."),
-        ),
-        _ if records == 0 => TopicFinding::new(Tone::Neutral, "The partition has no records before this offset."),
-        _ => TopicFinding::new(Tone::Bad, &format!("This deletes {deleted} permanently.")),
+fn warnings(records: u64, groups_behind: u64) -> Vec<TopicFinding> {
+    let loss = match records {
+        0 => TopicFinding::new(Tone::Neutral, "The partition has no records before this offset."),
+        _ => TopicFinding::new(Tone::Bad, &format!("This deletes up to {} permanently.", plural(records, "record"))),
     };
     let unread = (groups_behind > 0).then(|| {
         TopicFinding::warning(&format!("Some of these records are unread by {}.", plural(groups_behind, "group")))

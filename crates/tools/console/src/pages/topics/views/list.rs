@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use admin::formatting::plural;
 use admin::topics::configs::TopicConfigs;
 use admin::topics::replication::replication_factor;
-use client::{Refusal, Topic, TopicConfig};
+use client::{Operation, Refusal, ResourceType, Topic, TopicConfig};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -17,6 +17,7 @@ use crate::pages::topics::findings::{self, UnknownFigures};
 use crate::pages::topics::health::{self, Evidence, TopicHealth};
 use crate::pages::topics::lookup;
 use crate::pages::topics::reports::{Bounds, NamedPartition, Replicas, partitions_of};
+use crate::pages::topics::role::{self, TopicRole};
 use crate::route::View;
 use crate::ui::{self, Column, LIMIT, Order, PAGE, Page, Paging, Section, Tone};
 use crate::web::{Call, PART_DEADLINE, Param, ParamKind, Problem, Url, within};
@@ -67,6 +68,8 @@ struct ListedTopic {
     id: String,
     /// `true` for a topic that the brokers use themselves.
     internal: bool,
+    /// The reason why producers don't write to the topic; null for an ordinary one.
+    role: Option<TopicRole>,
     /// The worst state of the topic's partitions.
     health: TopicHealth,
     /// The number of partitions.
@@ -94,7 +97,7 @@ impl View for TopicList {
         let all = within(PART_DEADLINE, admin.list_topics()).await?;
         let (moves, leaders, outdated) = tokio::join!(
             health::moves(call, &all),
-            Replicas::probe_leaders(&admin, &all),
+            Replicas::probe_leaders(call, &all),
             health::outdated_metadata(&admin),
         );
         // Configs and replicas would cost too much for all topics. The rows of the page are judged again with them.
@@ -184,7 +187,7 @@ async fn sort(call: &Call, topics: &mut [(&Topic, TopicHealth)]) {
     let mut replicas = Replicas::default();
     if order == "size" {
         let all: Vec<NamedPartition<'_>> = topics.iter().flat_map(|(topic, _)| partitions_of(topic)).collect();
-        replicas = Replicas::load(&call.admin(), &all).await;
+        replicas = Replicas::load(call, &all).await;
     }
     topics.sort_by_cached_key(|(topic, health)| {
         Reverse(match order {
@@ -209,9 +212,13 @@ async fn describe(
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
     let all: Vec<NamedPartition<'_>> = topics.iter().flat_map(|topic| partitions_of(topic)).collect();
     let admin = &call.admin();
-    let (configs, replicas, bounds, activities) = tokio::join!(
-        within(PART_DEADLINE, admin.describe_topic_configs(&names)),
-        Replicas::load(admin, &all),
+    let may_see_configs =
+        |name: &&str| unknown.note(call.check_allowed(Operation::DescribeConfigs, ResourceType::Topic, name)).is_some();
+    let with_configs = Vec::from_iter(names.iter().copied().filter(may_see_configs));
+    let (configs, of_registry, replicas, bounds, activities) = tokio::join!(
+        within(PART_DEADLINE, admin.describe_topic_configs(&with_configs)),
+        role::registry_among(call, &names),
+        Replicas::load(call, &all),
         Bounds::load(admin, &all),
         activity::load(call, topics),
     );
@@ -226,6 +233,7 @@ async fn describe(
             name: topic.name.clone(),
             id: topic.id.to_string(),
             internal: topic.is_internal,
+            role: TopicRole::of(topic, configs.unwrap_or_default(), of_registry.as_deref()),
             health: Evidence { configs: configs.unwrap_or_default(), replicas: &replicas, ..known }.worst(&partitions),
             partitions: partitions.len() as u64,
             replication_factor: replication_factor(topic) as u64,
@@ -261,7 +269,7 @@ impl ListedTopic {
     fn row(&self) -> Vec<Markup> {
         let name = html! {
             (ui::link(&self.name, links::topic(&self.name)))
-            @if self.internal { " " (ui::badge(Tone::Neutral, "Internal")) }
+            @if let Some(role) = self.role { " " (role.badge()) }
         };
         let [rate_in, rate_out, lag] = self.activity.cells();
         vec![

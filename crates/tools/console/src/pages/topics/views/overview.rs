@@ -18,6 +18,7 @@ use crate::pages::topics::findings::{self, TopicFinding, UnknownFigures};
 use crate::pages::topics::health::{self, Evidence, TopicHealth};
 use crate::pages::topics::lookup::{self, TOPIC, action_url};
 use crate::pages::topics::reports::{Bounds, Replicas, partitions_of};
+use crate::pages::topics::role::{self, TopicRole};
 use crate::pages::topics::tiering::{TopicTiering, is_tiered};
 use crate::route::View;
 use crate::ui::{self, Page, Section, Tone};
@@ -32,6 +33,8 @@ pub struct TopicOverview {
     id: String,
     /// `true` for a topic that the brokers use themselves.
     internal: bool,
+    /// The reason why producers don't write to the topic; null for an ordinary one.
+    role: Option<TopicRole>,
     /// The worst state of the topic's partitions.
     health: TopicHealth,
     /// The problems of the topic, the worst first, or one finding that it has none.
@@ -93,15 +96,16 @@ impl View for TopicOverview {
 
     async fn load(call: &Call) -> Result<TopicOverview, Problem> {
         let (admin, topic) = (call.admin(), lookup::topic(call).await?);
-        let partitions = partitions_of(&topic);
-        let (configs, node, moves, replicas, bounds, page_cache, subjects) = tokio::join!(
-            lookup::configs(&admin, &topic.name),
+        let (partitions, names) = (partitions_of(&topic), [topic.name.as_str()]);
+        let (configs, node, moves, replicas, bounds, page_cache, subjects, of_registry) = tokio::join!(
+            lookup::configs(call, &topic.name),
             within(PART_DEADLINE, admin.describe_node()),
             health::moves(call, slice::from_ref(&topic)),
-            Replicas::load(&admin, &partitions),
+            Replicas::load(call, &partitions),
             Bounds::load(&admin, &partitions),
-            TopicPageCache::load(&admin, &topic),
+            TopicPageCache::load(call, &topic),
             TopicSubjects::load(call, &topic.name),
+            role::registry_among(call, &names),
         );
         let known = TopicConfigs(configs.as_deref().unwrap_or_default());
         let is_outdated = node.as_ref().is_ok_and(|node| outdated_metadata_warning(node).is_some());
@@ -121,6 +125,7 @@ impl View for TopicOverview {
             name: topic.name.clone(),
             id: topic.id.to_string(),
             internal: topic.is_internal,
+            role: TopicRole::of(&topic, known, of_registry.as_deref()),
             health: evidence.worst(&partitions),
             findings,
             partitions: partitions.len() as u64,
@@ -148,6 +153,7 @@ impl View for TopicOverview {
             ("Topic id", ui::code(&self.id)),
         ]);
         let body = html! {
+            (findings::callouts(self.role.map(TopicRole::finding).as_slice()))
             (findings::callouts(&self.findings))
             (self.unknown_reasons.callouts())
             (ui::stats(vec![
@@ -156,7 +162,7 @@ impl View for TopicOverview {
                 ("Partitions", ui::count(self.partitions)),
                 ("Replicas", ui::count(self.replication_factor)),
             ]))
-            @if self.records == Some(0) && !self.internal { (self.how_to_begin(call)) }
+            @if self.records == Some(0) && self.role.is_none() { (self.how_to_begin(call)) }
             (ui::columns(html! {
                 (ui::card_with("Storage", settings, storage))
                 (ui::card("Page cache", ui::part(&self.page_cache, |cache| cache.show(self.partitions))))
@@ -192,8 +198,8 @@ impl TopicOverview {
             @if !self.internal {
                 (ui::danger_button("Delete", action_url("delete-topic", &self.name, &self.id)))
                 (ui::button("Fork", action_url("fork-topic", &self.name, &self.id)))
-                (ui::primary_button("Produce", Url::action("produce").with(TOPIC.name, &self.name)))
             }
+            @if self.role.is_none() { (ui::primary_button("Produce", Url::action("produce").with(TOPIC.name, &self.name))) }
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use admin::formatting::plural;
-use client::{Admin, BrokerId, LogDescription, Topic};
+use client::{BrokerId, LogDescription, Topic};
 use futures_util::future::join_all;
 use maud::{Markup, html};
 use schemars::JsonSchema;
@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use crate::pages::topics::reports::failure_of;
 use crate::ui::{self, Tone};
-use crate::web::{PART_DEADLINE, Problem, within};
+use crate::web::{Call, PART_DEADLINE, Problem, within};
 
 /// The largest number of partitions that a page measures. Each segment costs a broker a system call.
 const PARTITIONS_MAX: usize = 256;
@@ -33,7 +33,9 @@ pub struct TopicPageCache {
 
 impl TopicPageCache {
     /// Asks the leaders of `topic`, side by side.
-    pub async fn load(admin: &Admin, topic: &Topic) -> Result<TopicPageCache, Problem> {
+    pub async fn load(call: &Call, topic: &Topic) -> Result<TopicPageCache, Problem> {
+        call.check_sees_cluster()?;
+        let admin = call.admin();
         let mut by_leader: BTreeMap<BrokerId, Topic> = BTreeMap::new();
         let without_partitions = || Topic { name: topic.name.clone(), partitions: Vec::new(), ..*topic };
         for partition in topic.partitions.iter().filter(|one| one.leader != BrokerId::NONE).take(PARTITIONS_MAX) {

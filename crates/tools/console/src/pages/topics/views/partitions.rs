@@ -93,7 +93,7 @@ impl View for TopicPartitions {
         let (admin, topic) = (call.admin(), lookup::topic(call).await?);
         let (moves, leaders, outdated) = tokio::join!(
             health::moves(call, slice::from_ref(&topic)),
-            Replicas::probe_leaders(&admin, slice::from_ref(&topic)),
+            Replicas::probe_leaders(call, slice::from_ref(&topic)),
             health::outdated_metadata(&admin),
         );
         let (configs, is_outdated) = (TopicConfigs::default(), outdated.is_some());
@@ -106,8 +106,8 @@ impl View for TopicPartitions {
         all.sort_by_cached_key(|named| Reverse(problem(named)));
         let (visible, paging) = ui::paged(call, all)?;
         let (configs, replicas, bounds) = tokio::join!(
-            lookup::configs(&admin, &topic.name),
-            Replicas::load(&admin, &visible),
+            lookup::configs(call, &topic.name),
+            Replicas::load(call, &visible),
             Bounds::load(&admin, &visible),
         );
         // The configs only tell more about partitions that have a problem anyway.

@@ -113,7 +113,7 @@ impl View for TopicSettings {
 
     async fn load(call: &Call) -> Result<TopicSettings, Problem> {
         let topic = lookup::topic(call).await?;
-        let configs = lookup::configs(&call.admin(), &topic.name).await?;
+        let configs = lookup::configs(call, &topic.name).await?;
         let mut settings: Vec<TopicSetting> = configs.into_iter().map(TopicSetting::of).collect();
         settings.sort_by_cached_key(|setting| setting.source);
         Ok(TopicSettings { name: topic.name, id: topic.id.to_string(), settings })
