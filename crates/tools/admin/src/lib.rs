@@ -19,6 +19,7 @@ pub mod json_layout;
 pub mod key_value;
 pub mod links;
 pub mod min_isr_warning;
+pub mod moves;
 pub mod records;
 pub mod schemas;
 pub mod topics;

@@ -15,8 +15,8 @@ use std::time::Duration;
 use crate::{Broker, BrokerId, Client, ErrorCode, Refusal, RequestError, Topic};
 use requests::BrokerRequests;
 
-pub use groups::{GroupScope, PartitionProgress, SurveyedGroup};
-pub use range_content::{FirstUnread, OffsetRange, RangeContent};
+pub use groups::{GroupScope, OffsetRange, PartitionProgress, SurveyedGroup};
+pub use range_content::{FirstUnread, RangeContent};
 pub use requests::SurveyGap;
 pub use transactions::HeldPartition;
 

@@ -4,7 +4,7 @@ use client::{Admin, BalancerStatus, BrokerId};
 
 use super::node_summary::NodeSummary;
 use crate::formatting::{plural, size};
-use crate::topics::replication::Moves;
+use crate::moves::Moves;
 
 /// The facts that tell a node which is being drained from one that is only cordoned or down.
 #[derive(Default)]

@@ -4,7 +4,7 @@ use client::{Broker, BrokerId, Quorum, RegisteredBroker, Topic};
 
 use super::status_poll::{ClusterStatus, QuorumState};
 use crate::follower_lag::FollowerLag;
-use crate::topics::replication::Moves;
+use crate::moves::Moves;
 
 /// The milliseconds after which a controller that doesn't answer counts as down, by the times of the quorum.
 const UNHEARD_MS: i64 = 5_000;

@@ -18,7 +18,7 @@ use super::status_poll::ClusterStatus;
 use super::unfinished_restores;
 use super::{data_risks, deleted_schemas, hanging_transactions, mirrors};
 use crate::formatting::plural;
-use crate::topics::replication::Moves;
+use crate::moves::Moves;
 
 /// The nodes of a cluster with their partitions and roles, and everything that is wrong with them.
 #[derive(Debug)]

@@ -11,7 +11,7 @@ use super::finding::{Finding, Severity};
 use super::node_statuses::NodeStatuses;
 use super::node_summary::{NodeState, NodeSummary};
 use crate::formatting::plural;
-use crate::topics::replication::Moves;
+use crate::moves::Moves;
 
 /// The number of metadata records that a node may lack before `ottla cluster` warns.
 const LAG_MAX: i64 = 1000;

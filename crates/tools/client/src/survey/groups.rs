@@ -1,18 +1,21 @@
 //! Groups of all types with their members and their lag.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::Range;
 use std::time::Duration;
 
 use tokio::time::timeout;
 
 use super::Survey;
 use super::offsets::{Bound, PartitionKey, look_up};
-use super::range_content::OffsetRange;
 use super::requests::{Role, timed_out};
 use crate::{
     AnyGroup, Broker, BrokerId, Client, ErrorCode, GroupListing, Offset, Refusal, RequestError, SharePartitionLag,
     Topic, TopicPartition,
 };
+
+/// A range of offsets in a partition. It may end behind the partition's end.
+pub type OffsetRange = (TopicPartition, Range<Offset>);
 
 /// The groups that [`Survey::groups`] returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

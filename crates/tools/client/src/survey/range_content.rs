@@ -11,7 +11,7 @@ use record::{Batch, DecompressionLimits};
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 
 use super::Survey;
-use super::groups::PartitionProgress;
+use super::groups::{OffsetRange, PartitionProgress};
 use super::offsets::{by_leader, leader_of};
 use super::requests::Role;
 use crate::consumer::{LAST_BY_NAME, whole_batches};
@@ -22,9 +22,6 @@ use crate::{
 /// The sizes of the fetches that search for a first record, in bytes. The first one reaches past a few transaction
 /// markers, the others past aborted transactions. A larger batch comes whole.
 const SEARCH_BYTES: [usize; 4] = [1 << 10, 64 << 10, 1 << 20, 1 << 20];
-
-/// A range of offsets in a partition. It may end behind the partition's end.
-pub type OffsetRange = (TopicPartition, Range<Offset>);
 
 /// The first record of a partition that a group has not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +64,7 @@ impl RangeContent {
 
 impl Survey {
     /// Returns the content of each of `ranges`. Reads the first `ranges_max` that have offsets up to their first
-    /// records, and counts the records in about `counted_bytes` of them all. Reads no topic that the client may not read.
+    /// records, and counts the records in about `counted_bytes` of all. Skips topics that the client may not read.
     pub async fn examine(
         &mut self,
         ranges: &[OffsetRange],

@@ -135,7 +135,7 @@ impl Admin {
     }
 
     /// Returns the groups of `node` that have a committed offset with lag which has not moved for the time `standing`.
-    /// Leaves out groups and topics that this client may not describe. The client must have listed or described a topic.
+    /// Omits groups and topics that this client may not describe. The client must have listed or described a topic.
     ///
     /// # Errors
     /// The node keeps no history, or did not respond.

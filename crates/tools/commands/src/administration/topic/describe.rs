@@ -9,8 +9,9 @@ use admin::cluster::data_risks::clear_waiting_leaders;
 use admin::cluster::move_progress::SIZES_WITHIN;
 use admin::follower_lag::FollowerLag;
 use admin::formatting::{or_dash, plural};
+use admin::moves::Moves;
 use admin::topics::configs::TopicConfigs;
-use admin::topics::replication::{Moves, lag_text, outdated_metadata_warning};
+use admin::topics::replication::{lag_text, outdated_metadata_warning};
 use client::{
     Admin, Broker, BrokerId, ErrorCode, Follower, Offset, OffsetSpec, Partition, Reassignment, Refusal, Replica, Topic,
     TopicConfig, TopicPartition,

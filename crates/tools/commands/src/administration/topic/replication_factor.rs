@@ -7,7 +7,7 @@ use admin::cluster::placement::ReplicaPlacer;
 use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::plural;
 use admin::min_isr_warning;
-use admin::topics::replication::Moves;
+use admin::moves::Moves;
 use client::{Admin, BrokerId, Client, Partition, Topic, TopicPartition};
 use serde_json::json;
 

@@ -176,7 +176,7 @@ fn stuck(facts: &GroupFacts<'_>) -> Vec<GroupFinding> {
     let mut by_member: BTreeMap<Option<usize>, Vec<&GroupPartitionLag>> = BTreeMap::new();
     for one in facts.partitions.iter().filter(|one| has_record(&one.unread) && stood(one) >= STANDING_AFTER) {
         let member = facts.members.iter().position(|member| member.reads(&one.topic, one.partition));
-        // A member that crashes and restarts keeps its group rebalancing. In a stable group the topic is no longer read.
+        // A member that crashes and restarts keeps its group rebalancing. A stable group no longer reads the topic.
         if member.is_some() || facts.summary.state != "Stable" {
             by_member.entry(member).or_default().push(one);
         }

@@ -46,7 +46,7 @@ pub struct GroupSummary {
 }
 
 impl GroupSummary {
-    /// Sums up `groups`, which `survey` has found. Corrects the lag in the partitions of queues and of Ottla's own groups.
+    /// Sums up `groups`, which `survey` has found. Corrects the lag of queues and of Ottla's own groups.
     pub async fn of_all(survey: &mut Survey, groups: &mut [SurveyedGroup]) -> Vec<GroupSummary> {
         let own = groups.iter_mut().filter(|group| queue_of_progress(&group.listing.group_id).is_some());
         own.flat_map(|group| group.partitions.iter_mut().flatten()).for_each(|progress| progress.lag = Some(0));

@@ -3,8 +3,8 @@
 
 use client::{OffsetRange, RangeContent, Survey, SurveyedGroup};
 
-use super::lag::EXAMINED_PARTITIONS_MAX;
-
+/// The number of partitions whose jobs one page counts.
+const COUNTED_PARTITIONS_MAX: usize = 50;
 /// The largest number of offsets from a queue's start to the end of a partition that is worth a count.
 const COUNTED_OFFSETS_MAX: i64 = 10_000;
 /// The number of bytes that one page reads for its counts.
@@ -25,7 +25,7 @@ pub async fn count(survey: &mut Survey, groups: &mut [SurveyedGroup]) -> Vec<boo
             }
         }
     }
-    let contents = survey.examine(&ranges, EXAMINED_PARTITIONS_MAX, COUNTED_BYTES).await;
+    let contents = survey.examine(&ranges, COUNTED_PARTITIONS_MAX, COUNTED_BYTES).await;
     for (((place, progress), (_, offsets)), content) in wanted.into_iter().zip(&ranges).zip(&contents) {
         let (jobs, is_exact) = jobs(progress.lag.unwrap_or(0), offsets.end - offsets.start, content);
         progress.lag = Some(jobs);

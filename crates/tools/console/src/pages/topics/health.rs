@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use admin::formatting::count;
+use admin::moves::Moves;
 use admin::topics::configs::TopicConfigs;
-use admin::topics::replication::{Moves, outdated_metadata_warning};
+use admin::topics::replication::outdated_metadata_warning;
 use client::{Admin, BrokerId, Topic};
 use maud::Markup;
 use schemars::JsonSchema;
