@@ -362,5 +362,5 @@ fn warnings(targets: &ResetTargets, changes: &[OffsetChange], stored: &StoredOff
         ),
         (is_streams, "The application keeps its state, so records that it reads again count twice."),
     ];
-    all.into_iter().filter_map(|(applies, warning)| applies.then(|| warning.to_owned())).collect()
+    all.into_iter().filter(|(applies, _)| *applies).map(|(_, warning)| warning.to_owned()).collect()
 }
