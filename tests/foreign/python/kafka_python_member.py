@@ -74,7 +74,7 @@ def run(asked):
 
 
 def finish_joins(coordinator: ConsumerCoordinator) -> None:
-    """Works around two faults of kafka-python 3.0.12 with a join that outlasts a poll. If it ends between two polls, the
+    """Works around two faults of kafka-python 3.0.13 with a join that outlasts a poll. If it ends between two polls, the
     client drops its result and causes another rebalance. If changed metadata has caused it, the client forgets it: it
     never reads its assignment, and sends no heartbeats. So no join ends with the timeout of its poll."""
     join = coordinator.join_group_async
