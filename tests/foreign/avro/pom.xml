@@ -18,6 +18,7 @@
     <dependency>
       <groupId>org.apache.avro</groupId>
       <artifactId>avro</artifactId>
+      <!-- 1.12.2 refuses {"type": "NAME"} for a named type, which this release and Ottla accept. -->
       <version>1.12.0</version>
     </dependency>
   </dependencies>

@@ -12,7 +12,7 @@
 
   <properties>
     <kafka.version>4.3.1</kafka.version>
-    <log4j.version>2.25.3</log4j.version>
+    <log4j.version>2.26.1</log4j.version>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 

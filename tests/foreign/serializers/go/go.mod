@@ -1,9 +1,9 @@
 module ottla/serializers
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/twmb/avro v1.11.0
+	github.com/twmb/avro v1.12.1
 	github.com/twmb/franz-go/pkg/sr v1.9.0
 	google.golang.org/protobuf v1.36.12
 )
