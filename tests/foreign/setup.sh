@@ -10,18 +10,19 @@
 #
 # `setup.sh seaweedfs` installs only that object store, with micromamba. The tests that need it do so themselves.
 #
-# It needs Debian or Ubuntu, and root or sudo. Elsewhere, first install the packages of `install_packages`.
-# Distributions have old versions of Go and Node.js: if one is missing or too old, both come as wheels from PyPI.
+# It needs the Python of .python-version, Go 1.27, Node.js 26 with npm, JDK 25 and Maven 3.10. It also needs Debian or
+# Ubuntu, and root or sudo. Elsewhere, first install the packages of `install_packages`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
+python=python$(< .python-version)
+java_release=25
 venv=target/foreign/python
 kafka=target/foreign/kafka
 releases=(2.8.2 3.9.1 4.4.0 ${OTTLA_KAFKA:+"$OTTLA_KAFKA"})
 flink=target/foreign/flink-jars
 junit=target/foreign/junit
 avro=target/foreign/avro-jars
-toolchains=target/foreign/toolchains
 node=target/foreign/node
 go=target/foreign/go
 sarama=target/foreign/sarama
@@ -51,14 +52,11 @@ export -f as_root apt apt_update apt_install
 install_packages() {
   local missing=() pair
   # Each pair is a program and its package.
-  for pair in kcat:kcat strace:strace valgrind:valgrind openssl:openssl python3:python3 perl:perl nft:nftables ip:iproute2 \
+  for pair in kcat:kcat strace:strace valgrind:valgrind openssl:openssl perl:perl nft:nftables ip:iproute2 \
     mkfs.ext4:e2fsprogs jq:jq; do
     PATH=$PATH:/usr/sbin:/sbin command -v "${pair%:*}" > /dev/null || missing+=("${pair#*:}")
   done
   command -v "${OTTLA_CHROMIUM:-chromium-headless-shell}" > /dev/null || missing+=(chromium-headless-shell)
-  python3 -c 'import ensurepip' 2> /dev/null || missing+=(python3-venv)
-  command -v javac > /dev/null || missing+=(default-jdk-headless)
-  command -v mvn > /dev/null || has_all_jars || missing+=(maven)
   ((${#missing[@]})) || return 0
   fetch 180 bash -c apt_update
   fetch 300 bash -c 'apt_install "$@"' apt_install "${missing[@]}"
@@ -84,7 +82,7 @@ install_python_clients() { # DIRECTORY MODULES
   local requirements=tests/foreign/$1/requirements.txt to=target/foreign/$1
   if cmp -s "$requirements" "$to/requirements.txt"; then return 0; fi
   rm -rf "$to"
-  python3 -m venv "$to"
+  "$python" -m venv "$to"
   fetch 300 "$to/bin/python" -m pip install --quiet --disable-pip-version-check --require-hashes --only-binary :all: -r "$requirements"
   "$to/bin/python" -c "import $2"
   # Copied last, so that the next run replaces a venv that was not finished.
@@ -110,7 +108,7 @@ install_jars() { # DIRECTORY TO [MAVEN_OPTION...]
 }
 copy_jars() { # POM TO [MAVEN_OPTION...]
   MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS-}" mvn "${@:3}" -B -q -f "$1" \
-    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+    org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
     -DoutputDirectory="$PWD/$2/libs" -DincludeScope=runtime
 }
 export -f copy_jars
@@ -138,7 +136,7 @@ compile() { # DIRECTORY JARS FILE...
   local from=tests/foreign/$1 to=target/foreign/$1 jars=$2 files=("${@:3}")
   if same_files "$from" "$to" "${files[@]}" && [[ -e $to/${files[0]%.java}.class ]]; then return 0; fi
   rm -rf "$to"
-  javac -J-XX:TieredStopAtLevel=1 -Xlint:all,-path,-classfile -Werror -proc:none \
+  javac -J-XX:TieredStopAtLevel=1 --release "$java_release" -Xlint:all,-path,-classfile -Werror -proc:none \
     -cp "$jars/libs/*" -d "$to" "${files[@]/#/$from/}"
   cp "${files[@]/#/$from/}" "$to"
 }
@@ -164,28 +162,25 @@ archive_classes() {
   rm -rf "$home"
 }
 
-go_is_new() { # as go.mod wants it
-  local version
-  version=$(go env GOVERSION 2> /dev/null) || return 1
-  [[ $(printf '%s\ngo1.26.0\n' "$version" | sort -V | head -n 1) == go1.26.0 ]]
+# Fails unless the first number that the command prints is the wanted version or a later one.
+require() { # NAME VERSION COMMAND...
+  local found
+  found=$("${@:3}" 2> /dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) || true
+  printf '%s\n' "$2" "$found" | sort --version-sort --check=quiet && return
+  echo "$1 $2 or later is needed, but the PATH has ${found:-none}" >&2
+  return 1
 }
-node_is_new() { # as ESLint wants it
-  local version
-  command -v npm > /dev/null && version=$(node --version 2> /dev/null) || return 1
-  [[ $(printf '%s\nv20.19.0\n' "$version" | sort -V | head -n 1) == v20.19.0 ]]
-}
-
-# Installs Go and Node.js together, so that there is only one combination to support.
-install_toolchains() {
-  local wanted=tests/foreign/toolchains.txt
-  if go_is_new && node_is_new; then return 0; fi
-  if ! cmp -s "$wanted" "$toolchains/toolchains.txt"; then
-    rm -rf "$toolchains"
-    python3 -m venv "$toolchains"
-    fetch 300 "$toolchains/bin/python" -m pip install --quiet --disable-pip-version-check --require-hashes --only-binary :all: -r "$wanted"
-    cp "$wanted" "$toolchains/toolchains.txt"
+check_toolchains() {
+  local status=0
+  if ! "$python" -c 'import ensurepip' 2> /dev/null; then
+    echo "$python with its module venv is needed: .python-version names the version of the pinned wheels" >&2
+    status=1
   fi
-  export PATH="$PWD/$toolchains/bin:$PATH"
+  require Go 1.27 go env GOVERSION || status=1
+  require Node.js 26 node --version || status=1
+  require JDK "$java_release" javac --version || status=1
+  has_all_jars || require Maven 3.10 mvn --batch-mode --version || status=1
+  return "$status"
 }
 
 install_node_modules() { # DIRECTORY
@@ -260,10 +255,10 @@ if [[ ${1-} == seaweedfs ]]; then
   exit
 fi
 
+check_toolchains
 install_packages
 unpack_package prometheus
 unpack_package nginx
-install_toolchains
 install_clients
 kcat -V 2>&1 | grep Version
 strace -V | head -n 1

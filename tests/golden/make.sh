@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Creates the golden directories anew: KAFKA_HOME=/path/to/kafka_2.13-4.3.1 tests/golden/make.sh
 #
-# This needs that installation of Apache Kafka, a JDK of version 17 or later, and the free ports 19092 and 19093 on the loopback
+# This needs that installation of Apache Kafka, a JDK of version 25 or later, and the free ports 19092 and 19093 on the loopback
 # address. The tests need none of them, because they read the committed files. Offsets, timestamps, records and producer states
 # are the same in each run, but topic ids are not.
 set -euo pipefail
