@@ -26,6 +26,24 @@ fn write_aged(site: &Site, topic: &str, partition: i32, records: &[(&str, u64)])
     site.ottla(&["produce", topic, "--input", "json", "-p", &partition.to_string()], lines.as_bytes());
 }
 
+/// Aborts a transaction with `count` records of 1,000 bytes.
+fn write_aborted(site: &Site, topic: &str, count: usize) {
+    site.block_on(async {
+        let mut producer = site.client().transactional_producer(topic, TransactionConfig::default()).await.unwrap();
+        let transaction = producer.begin().await.unwrap();
+        for hundred in Vec::from_iter(0..count).chunks(100) {
+            let mut sent = Vec::new();
+            for _ in hundred {
+                sent.push(transaction.send(ProducerRecord::to(topic).value(&[b'x'; 1000])).await.unwrap());
+            }
+            for stored in sent {
+                stored.await.unwrap();
+            }
+        }
+        transaction.abort().await.unwrap();
+    });
+}
+
 /// Commits a transaction for each of `values`, so that a marker follows each record. `topic` has one partition.
 fn write_transactions(site: &Site, topic: &str, values: &[&str]) {
     site.block_on(async {

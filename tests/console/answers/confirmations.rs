@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::browser::Browser;
-use crate::groups::fixtures::{commit, committed, topic_with};
+use crate::groups::fixtures::{commit, committed, fill_queue, topic_with};
 use crate::site::Site;
 
 #[test(needs_tools)]
@@ -82,4 +82,37 @@ fn a_program_confirms_a_preview_once() {
     changed["value"] = json!(2);
     assert_eq!([changed, values.clone(), values].map(status), [409, 200, 409]);
     assert_eq!(committed(&site, "billing", "orders"), [5]);
+}
+
+#[test]
+fn no_action_on_a_group_is_confirmed_after_one_of_its_topics_was_re_created() {
+    let site = Site::single();
+    let is_refused = |action: &str, mut values: serde_json::Value, re_create: &dyn Fn()| {
+        values["preview"] = json!(true);
+        values["previewed"] = site.http().act(action, values.clone()).ok()["previewed"].take();
+        values["preview"] = json!(false);
+        re_create();
+        site.http().act(action, values).status == 409
+    };
+    let fill = || {
+        topic_with(&site, "orders", 1, 10);
+        commit(&site, "billing", "orders", 4);
+    };
+    let refill = || {
+        site.ottla(&["topic", "delete", "orders", "--now"], b"");
+        fill();
+    };
+    fill();
+    assert!(is_refused("delete-offsets", json!({"group": "billing", "topic": "orders"}), &refill));
+    assert!(is_refused("delete-group", json!({"group": "billing"}), &refill));
+
+    fill_queue(&site, "workers", "jobs");
+    let other_letters = || {
+        site.ottla(&["topic", "delete", "dlq.jobs", "--now"], b"");
+        site.ottla(&["topic", "create", "dlq.jobs", "--config", "errors.deadletterqueue.group.enable=true"], b"");
+        site.ottla(&["consume", "jobs", "--queue", "workers", "--ack", "reject", "--max", "2"], b"");
+        assert_eventually!(site.json(&["consume", "dlq.jobs"]).len() == 2, "the letters are missing");
+    };
+    assert!(is_refused("redrive", json!({"group": "workers"}), &other_letters));
+    assert_eq!(site.json(&["consume", "jobs"]).len(), 5);
 }

@@ -1,6 +1,8 @@
 //! Numbers of records, and the time by which a group is behind.
 
-use super::{write_aged, write_transactions};
+use serde_json::json;
+
+use super::{write_aborted, write_aged, write_transactions};
 use crate::browser::Browser;
 use crate::groups::fixtures::{commit, committed, page_of, topic_with};
 use crate::site::Site;
@@ -48,4 +50,16 @@ fn compact(site: &Site, topic: &str) -> usize {
     write(r#"{"key":"last","value":"x"}"#.to_owned());
     assert_eventually!(site.json(&["consume", topic]).len() == 11, "the topic is not compacted");
     11
+}
+
+#[test]
+fn the_reset_of_a_queue_allows_for_aborted_records() {
+    let site = Site::single();
+    topic_with(&site, "jobs", 1, 0);
+    write_aborted(&site, "jobs", 5);
+    write_transactions(&site, "jobs", &["done"]);
+    site.ottla(&["group", "reset", "workers", "--type", "share", "--topic", "jobs", "--to-latest", "--execute"], b"");
+    let reset = site.http().act("reset-offsets", json!({"group": "workers", "to": "earliest"})).ok();
+    assert!(reset["message"].as_str().unwrap().contains("reads at most 6 records again"), "{reset}");
+    assert_eq!(site.json(&["consume", "jobs", "--queue", "workers"]).len(), 6);
 }

@@ -29,6 +29,10 @@ fn own_groups_and_topics_are_marked_and_guarded() {
     browser.open("/ui/queue?id=workers");
     browser.sees("Mend the dead-letter topic first");
     assert!(!browser.text().contains("Start a worker"));
+    site.ottla(&["config", "alter", "--group", "workers", "--set", "errors.deadletterqueue.topic.name=dlq.jobs"], b"");
+    site.ottla(&["topic", "alter", "dlq.jobs", "--set", "max.message.bytes=100"], b"");
+    browser.open("/ui/queue?id=workers");
+    browser.sees("into which no letter fits");
 }
 
 fn guard_the_progress_of_redrives(site: &Site, browser: &mut Browser) {

@@ -84,3 +84,32 @@ fn show_columns_in_full(site: &Site, browser: &mut Browser) {
     assert_eq!(browser.evaluate(cut), 0);
     browser.look("six columns");
 }
+
+#[test]
+fn a_record_from_a_wrong_clock_does_not_end_a_range_of_times() {
+    let site = Site::single();
+    // The wrong time comes far before the end of the range in one topic, and close to it in the other.
+    for (topic, within) in [("far", 2500), ("close", 5)] {
+        topic_with(&site, topic, 1, 0);
+        write_aged(&site, topic, 0, &[("within", 50), ("wrong", 0)]);
+        write_aged(&site, topic, 0, &[vec![("within", 40); within], vec![("last", 30)]].concat());
+        write_aged(&site, topic, 0, &[("later", 5); 3000]);
+        for order in ["oldest", "newest"] {
+            let found = site.http().json(&format!("/topics/{topic}/records?from=-1h&until=-10m&order={order}&contains=la"));
+            assert_eq!(column(&found["records"], "value"), serde_json::json!(["last"]), "{topic} {order}");
+        }
+    }
+}
+
+#[test]
+fn whole_numbers_that_come_from_no_field_divide_as_in_cel() {
+    let site = Site::single();
+    site.ottla(&["produce", "texts"], b"plain\n");
+    for filter in ["(offset >= 0 ? 7 : 9) / 2 == 3", "[7][0] / 2 == 3"] {
+        assert_eq!(site.ottla(&["consume", "texts", "--filter", filter], b""), "plain\n", "{filter}");
+    }
+    let said = site.shell("ottla consume texts --filter 'value.price > 1' 2>&1");
+    assert!(said.contains("a field of something that is no object"), "{said}");
+    let page = site.http().get("/ui/topics/texts/records?columns=value.a/value.b").text;
+    assert!(page.contains("<span>value.a/value.b</span>"), "{page}");
+}

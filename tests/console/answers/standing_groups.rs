@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use super::{write_aged, write_transactions};
+use serde_json::json;
+
+use super::{write_aborted, write_aged, write_transactions};
 use crate::browser::Browser;
 use crate::groups::fixtures::{column, commit, committed, leave_static_member, page_of, topic_with};
 use crate::site::Site;
@@ -71,4 +73,27 @@ fn skip_the_record_of_a_stopped_group(site: &Site, browser: &mut Browser) {
     assert_eq!(browser.texts(PLACES), ["payments / 0 / 4"]);
     browser.open(&form);
     browser.sees("is not that of the group's next record");
+}
+
+#[test]
+fn the_next_record_is_found_among_many_partitions_and_behind_a_large_aborted_transaction() {
+    let site = Site::single();
+    let named = |group| page_of(&site.http(), "/group", group)["findings"][0]["records"].take();
+    topic_with(&site, "many", 60, 0);
+    (0..60).for_each(|partition| match partition {
+        57 => write_aged(&site, "many", partition, &[("bad", 9)]),
+        _ => write_aged(&site, "many", partition, &[("good", 1); 3]),
+    });
+    commit(&site, "wide", "many", 0);
+    let partitions = column(&named("wide"), "partition");
+    assert_eq!((partitions.as_array().unwrap().len(), &partitions[0]), (60, &json!(57)));
+
+    topic_with(&site, "payments", 1, 0);
+    write_aborted(&site, "payments", 4000);
+    write_transactions(&site, "payments", &["bad"]);
+    commit(&site, "ledger", "payments", 0);
+    assert_eq!(column(&named("ledger"), "offset"), json!([0, 4001]));
+    let skip = json!({"group": "ledger", "topic": "payments", "partition": 0, "offset": 4001});
+    site.http().act("skip-record", skip).ok();
+    assert_eq!(committed(&site, "ledger", "payments"), [4002]);
 }

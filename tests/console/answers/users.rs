@@ -74,4 +74,10 @@ fn visit_with_rights_on_a_prefix(site: &Site, browser: &mut Browser) {
         let refusals = site.http().json("/refusals?user=hanna").to_string();
         assert!(!refusals.contains("hanna"), "{page}: {refusals}");
     }
+    // These pages say that they need a permission.
+    for page in ["cluster", "links"] {
+        assert_ne!(site.http_as("hanna").get(&format!("/ui/{page}")).status, 404, "{page}");
+        let refusals = site.http().json("/refusals?user=hanna").to_string();
+        assert!(!refusals.contains("hanna"), "{page}: {refusals}");
+    }
 }

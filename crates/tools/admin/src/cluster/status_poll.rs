@@ -7,7 +7,7 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use client::{
-    Address, Admin, BoxedFuture, BrokerId, CallError, Client, ConnectError, ErrorCode, NodeDescription, Quorum,
+    Address, Admin, BoxedFuture, BrokerId, CallError, Client, ConnectError, ErrorCode, NodeDescription, Operation, Quorum,
     Refusal, RequestError,
 };
 use tokio::sync::mpsc::{self, Sender};
@@ -85,7 +85,7 @@ impl ClusterStatus {
         let (address, description) = source.unwrap_or((address, first));
         let admin = admin.at(&address);
         let quorum =
-            if verdict == QuorumHealthVerdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin).await };
+            if verdict == QuorumHealthVerdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin, &description).await };
         Ok(ClusterStatus { client: client.clone(), admin, description, answers, quorum })
     }
 
@@ -236,8 +236,13 @@ fn answer(result: Result<NodeDescription, RequestError>) -> NodeStatusPollResult
     }
 }
 
-async fn describe_quorum(admin: &Admin) -> QuorumState {
+async fn describe_quorum(admin: &Admin, node: &NodeDescription) -> QuorumState {
     let described = async {
+        // A request that is refused would be audited as a denial.
+        if node.status.is_none() && admin.is_unauthorized_on_cluster(Operation::Describe).await.unwrap_or(false) {
+            let (subject, code) = ("the metadata quorum".to_owned(), ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+            return QuorumState::Unreported(Refusal { subject, code, message: None }.into());
+        }
         loop {
             match admin.describe_quorum().await {
                 Ok(quorum) if quorum.leader.is_some() => return QuorumState::Working(quorum),

@@ -9,6 +9,8 @@ use crate::escape::on_one_line;
 pub const TOPIC_KEY: &str = "errors.deadletterqueue.topic.name";
 const PREFIX_KEY: &str = "errors.deadletterqueue.topic.name.prefix";
 const DEFAULT_PREFIX: &str = "dlq.";
+/// The size in bytes that the header of a batch and the headers of one letter exceed.
+const LETTER_BYTES_MIN: u32 = 200;
 
 /// Returns a warning if `topic` is known to take no dead letters. An empty name stands for no topic.
 pub async fn topic_warning(topic: &str, admin: &Admin) -> Option<String> {
@@ -41,8 +43,11 @@ async fn topic_fault(topic: &str, admin: &Admin) -> Option<&'static str> {
         return None;
     }
     match admin.describe_configs(&ConfigResource::Topic(topic.to_owned())).await {
-        Ok(configs) => (value_of(&configs, "errors.deadletterqueue.group.enable") == Some("false"))
-            .then_some("lacks errors.deadletterqueue.group.enable=true"),
+        Ok(configs) if value_of(&configs, "errors.deadletterqueue.group.enable") == Some("false") => {
+            Some("lacks errors.deadletterqueue.group.enable=true")
+        }
+        Ok(configs) => (value_of(&configs, "max.message.bytes")?.parse::<u32>().ok()? < LETTER_BYTES_MIN)
+            .then_some("has a max.message.bytes into which no letter fits"),
         Err(error) => match error.code()? {
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
                 let creates = broker_value("errors.deadletterqueue.auto.create.topics.enable", admin).await;

@@ -21,7 +21,9 @@ use crate::{
 
 /// The sizes of the fetches that search for a first record, in bytes. The first one reaches past a few transaction
 /// markers, the others past aborted transactions. A larger batch comes whole.
-const SEARCH_BYTES: [usize; 4] = [1 << 10, 64 << 10, 1 << 20, 1 << 20];
+const SEARCH_BYTES: [usize; 3] = [1 << 10, 64 << 10, 1 << 20];
+/// The number of fetches with the last of these sizes after which a search ends.
+const LARGE_SEARCHES_MAX: usize = 32;
 
 /// The first record of a partition that a group has not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,7 +127,8 @@ async fn ask_leader(
 
 async fn read(connection: &Connection, range: &OffsetRange, mut budget: usize) -> Result<RangeContent, RequestError> {
     let (partition, mut walk) = (&range.0, RangeWalk { left: range.1.clone(), content: RangeContent::default() });
-    let mut searches = SEARCH_BYTES.into_iter();
+    let [small @ .., large] = SEARCH_BYTES;
+    let mut searches = small.into_iter().chain([large; LARGE_SEARCHES_MAX]);
     while !walk.left.is_empty() {
         let max_bytes = searches.next().filter(|_| walk.content.first.is_none()).unwrap_or(0).max(budget);
         let from = walk.left.start;

@@ -20,6 +20,7 @@ mod reset;
 mod skip;
 mod standing;
 mod summary;
+mod topic_ids;
 mod unfinished;
 
 use crate::route::Route;

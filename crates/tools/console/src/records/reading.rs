@@ -29,6 +29,8 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 /// The size of the fetch that looks past a transaction marker, in bytes.
 const PROBE_BYTES: i32 = 32 << 10;
 const PROBES_AT_A_TIME: usize = 64;
+/// The number of offsets for which a read continues behind the first record after its range of times.
+const DISORDER_OFFSETS: i64 = 1000;
 /// The longest time that a fetch waits for a broker's download from tiered storage.
 const DOWNLOAD_TIME: Duration = Duration::from_secs(15);
 /// The lookup of the first offset on a leader's disk, which has a special timestamp (KIP-405).
@@ -389,24 +391,27 @@ impl Reading {
         Ok(())
     }
 
-    /// Leaves out the records after `until`, and ends each partition where they begin.
+    /// Leaves out the records after `until`, and ends each partition a little behind the first of them.
     ///
-    /// The lookup by time may find a transaction marker, which has the time of its commit, while older records follow.
-    /// A small fetch at the found offset therefore looks for a batch with a record after `until`. If it finds none, the
-    /// partition keeps its end, and the filter drops the later records.
+    /// That one may be a transaction marker, which has the time of its commit, or come from a wrong clock, while older
+    /// records follow. So a partition ends only if a small fetch further on finds later records, too.
     async fn end_after(&mut self, until: Timestamp) -> Result<(), Problem> {
         self.query.filter = std::mem::take(&mut self.query.filter).until(until);
         let found = self.offsets(OffsetSpec::At(Timestamp(until.0.saturating_add(1))), |_| true).await?;
-        let probe = |(index, from): (usize, Option<Offset>)| {
-            Some(BatchRequest { partition: self.places[index].partition, from: from?, max_bytes: PROBE_BYTES })
+        let probe = |(index, first): (usize, Option<Offset>)| {
+            let PartitionPlace { partition, log, .. } = &self.places[index];
+            let from = Some(Offset(first?.0.saturating_add(DISORDER_OFFSETS))).filter(|from| *from < log.end)?;
+            Some(BatchRequest { partition: *partition, from, max_bytes: PROBE_BYTES })
         };
         let probes = Vec::from_iter(found.into_iter().filter_map(probe));
         for probes in probes.chunks(PROBES_AT_A_TIME) {
-            for (probe, fetched) in probes.iter().zip(self.reader.fetch(probes).await) {
-                let Some(end) = fetched.ok().and_then(|fetched| end_within(&fetched, probe.from, until)) else {
-                    continue;
-                };
-                self.end_before(self.index_of(probe.partition), end);
+            for (probe, mut fetched) in probes.iter().zip(self.reader.fetch(probes).await) {
+                if fetched.as_ref().is_ok_and(|fetched| fetched.needs_more_bytes) {
+                    fetched = self.reader.fetch(&[*probe]).await.remove(0);
+                }
+                if fetched.is_ok_and(|fetched| is_after(&fetched, until)) {
+                    self.end_before(self.index_of(probe.partition), probe.from);
+                }
             }
         }
         Ok(())
@@ -553,16 +558,11 @@ async fn fetch_with_downloads(
     }
 }
 
-/// Returns the offset at which a read ends, if `fetched` has a record after `until`. A lookup has `found` its start.
-fn end_within(fetched: &PartitionBatches, found: Offset, until: Timestamp) -> Option<Offset> {
-    // No marker is that large.
-    if fetched.needs_more_bytes {
-        return Some(found);
-    }
+/// Returns whether `fetched` has batches with records, and each has one after `until`.
+fn is_after(fetched: &PartitionBatches, until: Timestamp) -> bool {
     let is_later = |bytes| Batch::parse(bytes).is_ok_and(|batch| batch.header().max_timestamp > until);
-    let later =
-        fetched.batches.iter().find(|batch| batch.is_visible && is_later(&fetched.bytes[batch.bytes.clone()]))?;
-    Some(if later.offsets.contains(&found) { found } else { later.offsets.end })
+    let mut visible = fetched.batches.iter().filter(|batch| batch.is_visible).peekable();
+    visible.peek().is_some() && visible.all(|batch| is_later(&fetched.bytes[batch.bytes.clone()]))
 }
 
 /// Returns the number of offsets in `range`, which may end before its start.

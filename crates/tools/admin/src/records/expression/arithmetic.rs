@@ -101,6 +101,11 @@ fn is_always_whole(node: &IdedExpr) -> bool {
         Expr::Call(call) if call.func_name == operators::NEGATE || operator_of(&call.func_name).is_some() => {
             call.args.iter().all(is_always_whole)
         }
+        Expr::Call(call) if call.func_name == operators::CONDITIONAL => call.args.iter().skip(1).all(is_always_whole),
+        Expr::Call(call) if call.func_name == operators::INDEX => match call.args.first().map(|list| &list.expr) {
+            Some(Expr::List(list)) => list.elements.iter().all(is_always_whole),
+            _ => false,
+        },
         Expr::Call(call) => matches!(call.func_name.as_str(), "int" | "uint" | "size"),
         _ => false,
     }

@@ -31,6 +31,7 @@ impl View for LinksView {
     const PARAMS: &'static [Param] = &[];
 
     async fn load(call: &Call) -> Result<LinksView, Problem> {
+        call.check_sees_cluster()?;
         let links = within(DEADLINE, call.admin().describe_links(None)).await?;
         Ok(LinksView { links: links.iter().map(LinkSummary::of).collect() })
     }

@@ -1,6 +1,6 @@
 //! The moves that would balance the cluster or drain a node.
 
-use admin::cluster::balance::{is_balanced, summary, warnings};
+use admin::cluster::balance::{hidden_topics, is_balanced, summary, warnings};
 use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::plural;
 use client::{BalanceGoal, BalancePlan, NodeShare, PlannedMove};
@@ -34,6 +34,9 @@ pub struct MovePlan {
     pub warnings: Vec<String>,
     #[serde(skip)]
     summary: String,
+    /// `true` if the shares lack the topics that the user may not describe.
+    #[serde(skip)]
+    has_hidden_topics: bool,
 }
 
 /// The planned move of one replica, or of a partition's preferred leader.
@@ -94,6 +97,7 @@ impl MovePlan {
             nodes: plan.nodes.iter().map(share).collect(),
             warnings: warnings(plan).iter().map(|warning| sentence(warning)).collect(),
             summary: sentence(&summary(plan)),
+            has_hidden_topics: hidden_topics(plan).is_some(),
         }
     }
 
@@ -105,7 +109,8 @@ impl MovePlan {
     /// Shows the shares of the brokers before and after the moves.
     pub fn show_shares(&self) -> Markup {
         let change = |before: usize, after: usize| {
-            html! { (ui::count(before as u64)) @if after != before { " → " strong { (ui::count(after as u64)) } } }
+            let count = |count: usize| html! { @if self.has_hidden_topics { "≥ " } (ui::count(count as u64)) };
+            html! { (count(before)) @if after != before { " → " strong { (count(after)) } } }
         };
         let row = |of: &MovePlanShare| {
             vec![nodes::link(of.node), change(of.replicas, of.planned_replicas), change(of.leaders, of.planned_leaders)]

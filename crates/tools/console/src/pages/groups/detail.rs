@@ -65,8 +65,10 @@ impl GroupDetail {
         let mut partitions =
             lag::by_partition(progress, described.map_or(&[], |group| group.members.as_slice()), &standstills);
         let is_listed = |topic: &str| call.text(&TOPIC).is_none_or(|only| only == topic);
-        let priority = |one: &GroupPartitionLag| (is_listed(&one.topic), one.standstill >= advice::STANDING_AFTER);
-        lag::add_next_records(&mut survey, &mut partitions, progress, priority, now_ms).await;
+        let is_standing = |one: &GroupPartitionLag| {
+            summary.is_stalled() || one.committed_offset.is_none() || one.standstill >= advice::STANDING_AFTER
+        };
+        lag::add_next_records(&mut survey, &mut partitions, progress, is_standing, |one| is_listed(&one.topic), now_ms).await;
         let (topic_lags, lag_ms) = (lag::by_topic(&partitions), lag::oldest_ms(&partitions));
         let members = Part::from(group.description.as_ref().map(members::of));
         let mut findings = advice::findings(&GroupFacts {

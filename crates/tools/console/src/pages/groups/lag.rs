@@ -16,6 +16,8 @@ use crate::web::{Call, Url};
 
 /// The number of partitions whose next record is read for one page. Each costs a fetch of one batch.
 pub const EXAMINED_PARTITIONS_MAX: usize = 50;
+/// The larger number for the partitions in which a group stands still, because any of them may have the cause.
+const STANDING_PARTITIONS_MAX: usize = 1000;
 /// The largest number of offsets that may be only transaction markers, which many consumers never commit.
 const MARKERS_MAX: u64 = 10;
 const TOPIC_ROWS_MAX: usize = 50;
@@ -36,7 +38,7 @@ pub struct GroupPartitionLag {
     /// The offsets that the group has still to read, or the records for a queue; null if the number is unknown.
     pub lag_records: Option<i64>,
     /// The age of the first unread record by its timestamp; 0 without lag. Null if the user may not read the topic,
-    /// and for all but 50 partitions: those that stand still, and those with the largest lag.
+    /// and for all partitions but those that stand still, and 50 others with the largest lag.
     pub lag_ms: Option<i64>,
     /// The offsets that were deleted before the group had read them.
     pub lost_records: i64,
@@ -108,20 +110,22 @@ pub fn by_partition(
     partitions.iter().map(row).collect()
 }
 
-/// Adds the next records to the `rows` of `partitions` that have lag. If they are too many, those are read that have
-/// the highest `priority`, and then the largest lag.
-pub async fn add_next_records<K: Ord>(
+/// Adds the next records to the `rows` of `partitions` that have lag. If they are too many, those are read for which
+/// `is_standing` holds, and then those for which `is_listed` does, by their lag.
+pub async fn add_next_records(
     survey: &mut Survey,
     rows: &mut [GroupPartitionLag],
     partitions: &[PartitionProgress],
-    priority: impl Fn(&GroupPartitionLag) -> K,
+    is_standing: impl Fn(&GroupPartitionLag) -> bool,
+    is_listed: impl Fn(&GroupPartitionLag) -> bool,
     now_ms: i64,
 ) {
     let behind = rows.iter_mut().zip(partitions).filter(|(row, _)| row.lag_records > Some(0));
     let mut behind = Vec::from_iter(behind.filter_map(|(row, progress)| Some((row, progress.unread()?))));
-    behind.sort_by_key(|(row, _)| Reverse((priority(row), row.lag_records)));
+    behind.sort_by_key(|(row, _)| Reverse((is_standing(row), is_listed(row), row.lag_records)));
+    let standing = behind.iter().filter(|(row, _)| is_standing(row)).count().min(STANDING_PARTITIONS_MAX);
     let (rows, ranges): (Vec<_>, Vec<_>) = behind.into_iter().unzip();
-    for (row, unread) in rows.into_iter().zip(survey.examine(&ranges, EXAMINED_PARTITIONS_MAX, 0).await) {
+    for (row, unread) in rows.into_iter().zip(survey.examine(&ranges, standing + EXAMINED_PARTITIONS_MAX, 0).await) {
         row.unread = unread;
         if let Some(first) = unread.first {
             (row.first_unread_offset, row.is_held_by_transaction) = (Some(first.offset.0), first.is_held);

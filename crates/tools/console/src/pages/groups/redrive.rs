@@ -10,9 +10,11 @@ use client::{Offset, Operation, PartitionIndex, TransactionError};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::removal::GROUP;
+use super::topic_ids;
 use crate::links;
 use crate::route::{Action, Done};
 use crate::ui::{self, Section, Tone};
@@ -46,6 +48,9 @@ pub struct SendBack {
     /// The offsets of the dead-letter topic that the plan covers, by partition.
     #[serde(skip)]
     unread: BTreeMap<PartitionIndex, Range<Offset>>,
+    /// The ids of the dead-letter topic and of the topics in `jobs`.
+    #[serde(skip)]
+    topic_ids: Value,
 }
 
 impl Action for SendBack {
@@ -63,25 +68,27 @@ impl Action for SendBack {
                 redrive.end_at(&ends.into_iter().map(|(index, end)| (PartitionIndex(index), Offset(end))).collect());
             }
             plan.unread = redrive.unread().collect();
-            plan.run(redrive, letter, COUNT_TIME).await
+            let letters = redrive.topic().to_owned();
+            plan.run(redrive, letter, COUNT_TIME).await.map(|()| letters)
         };
-        within(PLAN_DEADLINE, count).await.map_err(|problem| match problem.status {
+        let letters = within(PLAN_DEADLINE, count).await.map_err(|problem| match problem.status {
             504 => problem.advice("Nothing was sent. Try again."),
             _ => problem,
         })?;
         let topics = Vec::from_iter(plan.jobs.keys().map(String::as_str));
-        match call.admin().unauthorized_topics(&topics, Operation::Write).await?.first() {
-            Some(topic) => Err(Problem::new(403, format!("You may not write to topic `{topic}`."))),
-            None => Ok(plan),
+        if let Some(topic) = call.admin().unauthorized_topics(&topics, Operation::Write).await?.first() {
+            return Err(Problem::new(403, format!("You may not write to topic `{topic}`.")));
         }
+        plan.topic_ids = topic_ids::of(call, topics.into_iter().chain([&*letters]).collect()).await?;
+        Ok(plan)
     }
 
-    fn basis(&self) -> serde_json::Value {
-        self.unread.values().map(|offsets| offsets.start.0).collect()
+    fn basis(&self) -> Value {
+        json!([self.topic_ids, Vec::from_iter(self.unread.values().map(|offsets| offsets.start.0))])
     }
 
-    fn choices(&self) -> serde_json::Value {
-        self.unread.iter().map(|(partition, offsets)| serde_json::json!([partition.0, offsets.end.0])).collect()
+    fn choices(&self) -> Value {
+        self.unread.iter().map(|(partition, offsets)| json!([partition.0, offsets.end.0])).collect()
     }
 
     fn command(&self, call: &Call) -> Command {

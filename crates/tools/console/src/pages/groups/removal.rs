@@ -8,9 +8,10 @@ use client::Operation;
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::progress_loss::{self, LOSE_PROGRESS};
-use super::summary;
+use super::{summary, topic_ids};
 use crate::links;
 use crate::route::{Action, Done};
 use crate::ui::{self, Column, Section, Tone};
@@ -36,6 +37,8 @@ pub struct DeleteGroup {
     group_type: &'static str,
     /// The offsets that are deleted with the group, in the topics that the user may describe.
     offsets: Vec<DeletedGroupOffset>,
+    #[serde(skip)]
+    topic_ids: Value,
 }
 
 /// An offset of a group that an action deletes.
@@ -66,7 +69,13 @@ impl Action for DeleteGroup {
         };
         let stored = within(PLAN_DEADLINE, checked).await?;
         let group_type = stored.described.as_ref().map_or("classic", |group| group.type_name());
-        Ok(DeleteGroup { group: stored.group, group_type, offsets: stored.offsets.into_iter().map(deleted).collect() })
+        let offsets = Vec::from_iter(stored.offsets.into_iter().map(deleted));
+        let topic_ids = topic_ids::of(call, offsets.iter().map(|one| one.topic.as_str()).collect()).await?;
+        Ok(DeleteGroup { group: stored.group, group_type, offsets, topic_ids })
+    }
+
+    fn basis(&self) -> Value {
+        json!([self, self.topic_ids])
     }
 
     fn command(&self, call: &Call) -> Command {
@@ -102,6 +111,8 @@ pub struct DeleteGroupOffsets {
     offsets: Vec<DeletedGroupOffset>,
     #[serde(skip)]
     stored: StoredOffsets,
+    #[serde(skip)]
+    topic_ids: Value,
 }
 
 impl Action for DeleteGroupOffsets {
@@ -120,14 +131,15 @@ impl Action for DeleteGroupOffsets {
             let offsets = removal::deletable_offsets(&stored, topic)?.into_iter().map(deleted).collect();
             removal::check_allowed(&[group], Operation::Delete, &admin).await?;
             check_readable(&[topic], &admin).await?;
-            Ok::<_, GroupChangeError>(DeleteGroupOffsets {
-                group: group.to_owned(),
-                topic: topic.to_owned(),
-                offsets,
-                stored,
-            })
+            Ok::<_, GroupChangeError>((offsets, stored))
         };
-        within(PLAN_DEADLINE, planned).await
+        let (offsets, stored) = within(PLAN_DEADLINE, planned).await?;
+        let topic_ids = topic_ids::of(call, [topic].into()).await?;
+        Ok(DeleteGroupOffsets { group: group.to_owned(), topic: topic.to_owned(), offsets, stored, topic_ids })
+    }
+
+    fn basis(&self) -> Value {
+        json!([self, self.topic_ids])
     }
 
     fn command(&self, call: &Call) -> Command {

@@ -231,7 +231,11 @@ async fn plan(call: &Call) -> Result<ResetOffsets, Problem> {
     };
     let ResetPlan { changes, obstacle } = reset::plan(targets.clone(), &stored, &admin).await?;
     obstacle.map_or(Ok(()), Err)?;
-    let crossed = count_crossed(call, &changes).await;
+    let mut crossed = count_crossed(call, &changes).await;
+    if stored.kind == OffsetKind::ShareStart {
+        // A queue delivers aborted records too, unless its share.isolation.level says otherwise.
+        crossed.iter_mut().for_each(|content| content.uncounted += std::mem::take(&mut content.aborted));
+    }
     let partitions = Vec::from_iter(changes.iter().zip(&crossed).map(partition_reset));
     let sum = |direction: i64| {
         let moving = changes.iter().zip(&crossed).filter(|(change, _)| change.distance().signum() == direction);

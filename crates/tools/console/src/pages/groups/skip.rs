@@ -96,6 +96,10 @@ async fn plan(call: &Call) -> Result<SkipRecord, Problem> {
     let change = &changes[0];
     let crossed = call.client().survey(PART_DEADLINE).examine(&[(partition.clone(), change.crossed())], 1, 0).await[0];
     let is_next = [crossed.first, crossed.first_aborted].iter().flatten().any(|first| first.offset == offset);
+    if change.distance() > 0 && !is_next && crossed.first.is_none() && crossed.uncounted > 0 {
+        let message = format!("The group's next record in {partition} could not be determined.");
+        return Err(Problem::new(409, message).advice("A reset of the offsets can move the group past the record."));
+    }
     if change.distance() <= 0 || !is_next {
         let message = format!("Offset {offset} is not that of the group's next record in {partition}.");
         return Err(Problem::new(409, message)

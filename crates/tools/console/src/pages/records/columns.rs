@@ -32,7 +32,8 @@ impl Columns {
         }
         let column = |text: &str| {
             let expression = Expression::parse(text, call.required(&TOPIC)).map_err(|why| invalid(&COLUMNS, &why))?;
-            Ok((text.strip_prefix("value.").unwrap_or(text).to_owned(), expression))
+            let heading = text.strip_prefix("value.").filter(|field| !field.contains("value."));
+            Ok((heading.unwrap_or(text).to_owned(), expression))
         };
         texts.into_iter().map(column).collect::<Result<_, _>>().map(Columns)
     }
