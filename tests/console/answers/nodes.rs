@@ -20,7 +20,7 @@ fn a_dead_node_has_unknown_partitions_for_a_user_who_sees_no_topic() {
     assert!(!browser.text().contains("cluster remove"));
     browser.open("/ui/nodes/2");
     browser.sees("may not describe 2 topics");
-    browser.open("/ui/balance");
+    browser.open("/ui/cluster/balance");
     browser.sees("≥ 0");
     let nodes = site.http_as("watcher").json("/")["nodes"].take();
     assert!(nodes[1]["replicas"].is_null() && nodes[1]["leaders"].is_null(), "{nodes}");

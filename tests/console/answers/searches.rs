@@ -95,7 +95,8 @@ fn a_record_from_a_wrong_clock_does_not_end_a_range_of_times() {
         write_aged(&site, topic, 0, &[vec![("within", 40); within], vec![("last", 30)]].concat());
         write_aged(&site, topic, 0, &[("later", 5); 3000]);
         for order in ["oldest", "newest"] {
-            let found = site.http().json(&format!("/topics/{topic}/records?from=-1h&until=-10m&order={order}&contains=la"));
+            let found =
+                site.http().json(&format!("/topics/{topic}/records?from=-1h&until=-10m&order={order}&contains=la"));
             assert_eq!(column(&found["records"], "value"), serde_json::json!(["last"]), "{topic} {order}");
         }
     }

@@ -5,6 +5,7 @@ mod last_batch;
 mod missed_repairs;
 mod missing_segments;
 mod queues;
+mod readers;
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;

@@ -35,15 +35,20 @@
 //! [`tier_records`] is a smaller simulation of its own, with one tiered partition and a store that fails. Each
 //! committed record must stay readable until its retention ends, and no object may be left over.
 //!
+//! [`damage_disks`] is another one, in which the disks of one partition change bytes and lose files. The scrubber must
+//! repair them, and no consumer may notice.
+//!
 //! [`ProtocolRule`] lists the rules by which the nodes keep these promises. [`without`] breaks one of them, which must
 //! lead to a violation. [`with`] plants a [`Bug`] in the product, which must lead to a violation too.
 
 #![forbid(unsafe_code)]
 
 mod client;
+mod damage;
 mod invariants;
 mod network;
 mod node;
+mod one_partition;
 mod protocol_rules;
 mod report;
 mod scenarios;
@@ -80,4 +85,9 @@ pub fn balance(seed: u64) -> Result<SimulationReport, Violation> {
 /// and each sixteenth seed fills a page of the manifest.
 pub fn tier_records(seed: u64) -> Result<SimulationReport, Violation> {
     tiering::scenario::simulate(seed)
+}
+
+/// Simulates one partition with damage. Six successive seeds have all kinds of topics with and without periodic checks.
+pub fn damage_disks(seed: u64) -> Result<SimulationReport, Violation> {
+    damage::scenario::simulate(seed)
 }

@@ -8,13 +8,12 @@
 //! | `tiering/scenario.rs` | the course of a simulation, and the checks at its end |
 //! | `tiering/steps.rs` | runs the rounds, and lets the cluster continue while a request of theirs hangs |
 //! | `tiering/cluster.rs` | the nodes, their faults and their elections |
-//! | `tiering/controller.rs`, `tiering/process.rs` | the metadata; one running broker |
+//! | `tiering/process.rs` | one running broker with its store |
 //! | `tiering/bucket.rs`, `tiering/faulty_store.rs` | the objects; the faults of requests |
 //! | `tiering/promises.rs` | the records that must be readable |
 
 mod bucket;
 mod cluster;
-mod controller;
 mod faulty_store;
 mod process;
 mod promises;

@@ -13,7 +13,8 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread;
 
 use ottla_simulator::{
-    Bug, Operation, ProtocolRule, SimulationReport, Violation, balance, operate, simulate, tier_records, with, without,
+    Bug, Operation, ProtocolRule, SimulationReport, Violation, balance, damage_disks, operate, simulate, tier_records,
+    with, without,
 };
 use testkit::slice_or_full;
 
@@ -112,6 +113,27 @@ fn every_bug_planted_in_tiered_storage_is_found() {
         Bug::ElectionsIgnoreTheStore,
     ];
     for_each(&bugs, |&bug| find(bug, 1, |seed| with(bug, || tier_records(seed)), tier_records));
+}
+
+#[test]
+fn damaged_replicas_heal_and_no_consumer_notices() {
+    campaign("damaged_replicas", slice_or_full(6, 2000), damage_disks);
+}
+
+#[test(long)]
+fn equal_seeds_give_equal_damage() {
+    assert_eq!(damage_disks(1), damage_disks(1));
+}
+
+#[test(long, needs_optimized)]
+fn every_bug_planted_in_reads_and_repairs_is_found() {
+    let bugs = [
+        Bug::ReadsAreNotVerified,
+        Bug::ReadersPassMissingBatches,
+        Bug::RepairsForgetTombstones,
+        Bug::SuspectsAreIgnored,
+    ];
+    for_each(&bugs, |&bug| find(bug, 1, |seed| with(bug, || damage_disks(seed)), damage_disks));
 }
 
 #[test(long)]

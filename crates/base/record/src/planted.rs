@@ -16,6 +16,14 @@ pub enum Bug {
     RestartsForgetRemoteRecords,
     /// A leader that was elected without all records doesn't compare its log with the store.
     ElectionsIgnoreTheStore,
+    /// A fetch gets batches unseen, however old they are.
+    ReadsAreNotVerified,
+    /// A reader continues with the next segment where one lacks batches, although another replica has them.
+    ReadersPassMissingBatches,
+    /// The repair of a compacted log keeps the values whose tombstones are lost and gone from the other replica.
+    RepairsForgetTombstones,
+    /// The scrubber doesn't look at the segments in which readers have met damage.
+    SuspectsAreIgnored,
     /// The last known leader is elected when no replica is in sync, without a comparison of the logs.
     LogsAreNotCompared,
     /// A killed process counts as one that may have lost records.

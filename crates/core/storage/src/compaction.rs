@@ -333,7 +333,7 @@ impl Compaction {
         let list = self.reader.segment_list();
         for segment in list.from(start).iter().take_while(|segment| segment.base_offset < end) {
             let position = segment.start_for(start, segment.sealed_size().unwrap_or_default())?;
-            let mut source = SegmentBatchReader::open(segment, position, run.memory.buffer_bytes, run.pace)?;
+            let mut source = self.batches_of(segment, position, run)?;
             while let Some(batch) = source.next()? {
                 // The index leads to a batch before `start`. `transactions` doesn't know those that have ended there.
                 if batch.header().last_offset() < start {
@@ -357,6 +357,19 @@ impl Compaction {
             }
         }
         Ok(FilledOffsetMap { keys, end })
+    }
+
+    /// Returns the batches of the sealed `segment` from `position` on.
+    fn batches_of<'s>(
+        &self,
+        segment: &'s Segment,
+        position: u32,
+        run: &CompactionOptions<'s>,
+    ) -> Result<SegmentBatchReader<'s>, CompactionError> {
+        let list = self.reader.segment_list();
+        let next = list.from(segment.base_offset).iter().find(|next| next.base_offset > segment.base_offset);
+        let end = next.ok_or(CompactionError::GivenUp)?.base_offset;
+        Ok(SegmentBatchReader::open(segment, position, run.memory.buffer_bytes, run.pace)?.ending_at(end))
     }
 
     /// Writes a segment with what is left of those in `group`, and puts it in their place. Returns its size; `None` if
@@ -390,7 +403,7 @@ impl Compaction {
             if index > 0 {
                 output.differ()?;
             }
-            let mut source = SegmentBatchReader::open(segment, 0, buffer_bytes, run.pace)?;
+            let mut source = self.batches_of(segment, 0, run)?;
             while let Some(batch) = source.next()? {
                 match filter.evaluate(&batch)? {
                     BatchRetentionDecision::Keep => output.keep(&batch)?,

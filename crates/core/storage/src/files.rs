@@ -4,6 +4,7 @@
 //! files that are opened on first use, with a limit for each log directory (`open_files`), the files that several
 //! logs have as hard links (`shared_files`), and the kinds of I/O errors (`io_errors`).
 
+pub(crate) mod bad_sectors;
 pub(crate) mod checkpoint;
 pub(crate) mod inventory;
 pub(crate) mod io_errors;

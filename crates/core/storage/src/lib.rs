@@ -16,7 +16,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `log/` | the writer: append and roll, flush, raise the log start offset, truncate, close; many logs at once |
-//! | `reader/` | reads by offset and by timestamp, aborted transactions for consumers, residency in the page cache |
+//! | `reader/` | reads by offset and by timestamp, their verification, aborted transactions, the page cache |
 //! | `shared_log` | what the writer publishes and readers load without a lock: segments, end, durable end, start |
 //! | `segment/` | one segment: its indexes, scans of batch headers, when it is full, how it leaves the log |
 //! | `log_dir/` | one entry of `log.dirs`: failed or full, the last shutdown, checkpoints, leftover directories |
@@ -37,7 +37,7 @@
 //! transactions, `.txnjournal`, `append-times` and `partition.metadata.copy` in the directory of a log; `quarantine/`,
 //! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets`, `.ottla-kept-*` and `.ottla-scrubbed` in the log
 //! directory. A batch is stored as the producer sent it, except for the base offset and leader epoch that
-//! [`record::stamp`] puts in front. Reads look at batch headers only. Only lookups by timestamp, compactions and
+//! [`record::stamp`] puts in front. Reads look at headers and checksums. Only lookups by timestamp, compactions and
 //! repairs decode the records of producers.
 //!
 //! A log is what lies on the disk. With tiered storage, its start is the *local* start of the partition.
@@ -102,6 +102,7 @@ pub use producers::{ActiveProducer, SequenceError};
 pub use read_error::ReadError;
 pub use reader::batch_listing::{BatchListing, ListedBatch, is_aborted};
 pub use reader::page_cache_residency::PageCacheResidency;
+pub use reader::verification::Verification;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;
 pub use scrub::{

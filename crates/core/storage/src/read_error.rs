@@ -28,7 +28,7 @@ pub enum ReadError {
     /// The log, or the segment with the requested offset, was deleted, and its files are gone.
     #[error("the log or the segment with the offset was deleted")]
     Deleted,
-    /// The read would block on the disk, but [`crate::ReadMode::CachedOnly`] forbids that.
+    /// The read would block on the disk or verify batches, but [`crate::ReadMode::CachedOnly`] forbids that.
     #[error("the batch headers are not in the page cache")]
     NotCached,
     /// Only tiered storage has the records, and a download has begun. The read may succeed later.

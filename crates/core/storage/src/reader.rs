@@ -1,18 +1,22 @@
 //! Reads a log by offset and by timestamp while another thread appends to it.
 //!
-//! Any number of [`LogReader`]s read a log without a lock. Reads by offset use only the index and the batch headers.
-//! `timestamp_lookup` finds records by time, `aborted_transactions` those that consumers of committed records skip, and
-//! `batch_listing` the batches for share groups. `page_cache_residency` reports which part of the log is in the page
-//! cache.
+//! Any number of [`LogReader`]s read a log without the writer's lock. `batch_search` finds batches by offset, with the
+//! index and their headers, and `verification` checks those that may have come from the disk. `suspects` has the
+//! segments in which that has failed. `timestamp_lookup` finds records by time, `aborted_transactions` those that
+//! consumers of committed records skip, and `batch_listing` the batches for share groups. `page_cache_residency`
+//! reports which part of the log is in the page cache.
 
 pub(crate) mod aborted_transactions;
 pub(crate) mod batch_listing;
+mod batch_search;
 mod known_results;
 pub(crate) mod page_cache_residency;
 mod returned_transactions;
+mod suspects;
 mod tiering;
 pub(crate) mod timestamp_lookup;
 pub(crate) mod transaction_replay;
+pub(crate) mod verification;
 
 use std::io;
 use std::sync::Arc;
@@ -26,11 +30,12 @@ use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::retention::{self, RetentionCutoff, SegmentAge};
 use crate::segment::Segment;
-use crate::segment::header_scan::{BatchHeaderScan, LocatedBatch};
 use crate::segment::missing_batches::ReadPurpose;
 use crate::shared_log::{SegmentList, SharedLog};
+use batch_search::{FoundBatches, position_at};
+use verification::Verification;
 
-/// A reader of one log. It takes no lock, not even the writer's. Clones read the same log.
+/// A reader of one log. It never waits for the writer. Clones read the same log.
 #[derive(Clone, Debug)]
 pub struct LogReader {
     shared: Arc<SharedLog>,
@@ -52,10 +57,12 @@ pub struct ReadOptions {
     pub mode: ReadMode,
     /// The use of the batches, which decides whether the read may pass missing ones.
     pub purpose: ReadPurpose,
+    /// The batches that the read verifies. It then ends before the first damaged one.
+    pub verification: Verification,
 }
 
 impl ReadOptions {
-    /// Returns the options of a read that blocks on the disk and has no limit but `upper`.
+    /// Returns the options of a read that blocks on the disk, verifies nothing, and has no limit but `upper`.
     pub fn up_to(upper: LogPosition) -> ReadOptions {
         ReadOptions {
             upper,
@@ -64,6 +71,7 @@ impl ReadOptions {
             hint: None,
             mode: ReadMode::MayBlock,
             purpose: ReadPurpose::Consume,
+            verification: Verification::None,
         }
     }
 }
@@ -167,11 +175,12 @@ impl LogReader {
     /// They lie in one segment; the last batch may be cut.
     ///
     /// Returns `None` if `from` is at or above the upper position but within the log, or if the first batch is larger
-    /// than `options.max_bytes` and [`ReadOptions::at_least_one_batch`] is not set. Reads batch headers only, no
-    /// records.
+    /// than `options.max_bytes` and [`ReadOptions::at_least_one_batch`] is not set. Reads batch headers only,
+    /// unless it verifies the batches.
     ///
     /// # Errors
-    /// [`ReadError::NotCached`] if the read would block on the disk and [`ReadOptions::mode`] forbids that.
+    /// [`ReadError::NotCached`] if the read would block on the disk or verify batches, and [`ReadOptions::mode`]
+    /// forbids that. [`ReadError::Corrupt`] if the first batch is damaged.
     pub fn read(&self, from: Offset, options: ReadOptions) -> Result<Option<FileSlice>, ReadError> {
         Ok(self.read_at(from, options)?.map(|(_, slice)| slice))
     }
@@ -205,7 +214,19 @@ impl LogReader {
         from: Offset,
         options: ReadOptions,
     ) -> Result<Option<(LogPosition, FileSlice)>, ReadError> {
-        let options = ReadOptions { upper: self.within_end(options.upper), ..options };
+        self.search(list, from, options)?.map(|found| found.verified(u32::MAX)).transpose()
+    }
+
+    /// Finds the batches for [`LogReader::read_among`], which are yet to be verified.
+    #[inline]
+    fn search<'l>(
+        &self,
+        list: &'l SegmentList,
+        from: Offset,
+        options: ReadOptions,
+    ) -> Result<Option<FoundBatches<'l>>, ReadError> {
+        let log_end = self.end();
+        let options = ReadOptions { upper: within(options.upper, log_end), ..options };
         if !self.has_below(from, options.upper)? {
             return Ok(None);
         }
@@ -218,7 +239,7 @@ impl LogReader {
                 log_end_offset: self.end().offset,
             });
         }
-        match read_in(list.from(from), from, &options) {
+        match batch_search::search(list.from(from), from, log_end, &options) {
             // The log start offset has passed `from` in the meantime.
             Err(ReadError::Deleted) => self.has_below(from, options.upper).and(Err(ReadError::Deleted)),
             read => read,
@@ -260,12 +281,6 @@ impl LogReader {
             }
         }
         Ok(LogPosition { offset, ..end })
-    }
-
-    /// Returns `upper`, or the end of the log if a truncation has moved the end below `upper`.
-    fn within_end(&self, upper: LogPosition) -> LogPosition {
-        let end = self.end();
-        if upper.offset > end.offset { end } else { upper }
     }
 
     /// Returns whether `from` is below `upper`, so that there are records to read. An offset outside of the log is an
@@ -322,107 +337,7 @@ impl LogReader {
     }
 }
 
-/// Returns the bytes that a read from `from` with `options` gets: a slice of the first of `segments` that has a batch
-/// at or after `from`, and its position in the log.
-fn read_in(
-    segments: &[Arc<Segment>],
-    from: Offset,
-    options: &ReadOptions,
-) -> Result<Option<(LogPosition, FileSlice)>, ReadError> {
-    for (index, segment) in segments.iter().enumerate() {
-        let end = readable_bytes(&segments[index..], options)?;
-        let file_len = segment.checked_len(options.mode).map_err(|error| segment.scan_error(error));
-        let found = match file_len.and_then(|len| Ok(find(segment, from, end, options)?.map(|first| (first, len)))) {
-            Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => {
-                segment.look_for_file();
-                None
-            }
-            found => found?,
-        };
-        if let Some((first, file_len)) = found {
-            let slice = slice(segment, &first, end, options).map_err(|error| segment.read_error(error))?;
-            // Once the response has begun, a short file can only end the connection, and nobody learns its name.
-            if slice.as_ref().zip(file_len).is_some_and(|(slice, len)| len < first.position + slice.len) {
-                return Err(ReadError::Io(io::ErrorKind::UnexpectedEof.into()));
-            }
-            return Ok(slice.map(|slice| (position_at(segment, &first, from), slice)));
-        }
-        segment.check_passable(options.purpose)?;
-    }
-    Ok(None)
-}
-
-/// Returns the number of bytes in the first of `segments` that lie before `options.upper`.
-#[inline]
-fn readable_bytes(segments: &[Arc<Segment>], ReadOptions { upper, mode, .. }: &ReadOptions) -> Result<u32, ReadError> {
-    let (segment, end) = (&segments[0], segments[0].bytes_before(*upper));
-    if !segment.is_compacted() || end == 0 || segments.get(1).is_none_or(|next| next.base_offset <= upper.offset) {
-        return Ok(end);
-    }
-    // An unclean repair also moves batches that are not committed or stable, so only the offset still holds.
-    let scan = segment.scan_for(upper.offset, end, *mode).map_err(BatchHeaderScanError::Io);
-    let batch = scan.and_then(|scan| scan.find_to_read(upper.offset)).map_err(|error| segment.scan_error(error))?;
-    Ok(batch.map_or(end, |batch| batch.position))
-}
-
-/// Returns the position of `batch`, which was found by a search for `offset`. If there are no records between the two,
-/// the position has `offset`.
-fn position_at(segment: &Segment, batch: &LocatedBatch, offset: Offset) -> LogPosition {
-    let offset = offset.min(batch.header.base_offset);
-    LogPosition { offset, segment: segment.base_offset, position: batch.position }
-}
-
-/// Returns the batch that holds `from`, or the next one if compaction removed that batch or somebody removed its
-/// segment's file. Fails with [`ReadError::Corrupt`] if the batch is damaged.
-fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Result<Option<LocatedBatch>, ReadError> {
-    let mode = options.mode;
-    let hinted = options.hint.and_then(|hint| scan_from(segment, &hint, from, end, mode));
-    let scan = hinted.map_or_else(|| segment.scan_for(from, end, mode), Ok);
-    let corrupt = |position| Err(ReadError::Corrupt { segment: segment.base_offset, position });
-    match scan
-        .map_err(BatchHeaderScanError::Io)
-        .and_then(|scan| scan.find_to_read(from))
-        .map_err(|error| segment.scan_error(error))?
-    {
-        // The offset lay in the damaged bytes. The next batch would hide from the consumer that records are lost.
-        Some(first) if first.after_damage && first.header.base_offset > from => corrupt(first.position),
-        Some(first) => Ok(Some(first)),
-        None => match segment.damage().last() {
-            Some(damage) if damage.end() == end => corrupt(damage.position),
-            _ => Ok(None),
-        },
-    }
-}
-
-/// Returns an iterator over the segment's batches from the position of `hint` on, if a batch with the hint's offset is
-/// still there. Any error gives `None`: the search without a hint meets it again.
-fn scan_from<'a>(
-    segment: &'a Segment,
-    hint: &LogPosition,
-    from: Offset,
-    end: u32,
-    mode: ReadMode,
-) -> Option<BatchHeaderScan<'a>> {
-    // A compaction has moved the batches, so a position from before means nothing.
-    if segment.is_compacted() || hint.segment != segment.base_offset || hint.offset > from || hint.position >= end {
-        return None;
-    }
-    let mut scan = segment.scan_with(hint.position, end, mode);
-    let batch = scan.next().ok()??;
-    (batch.header.base_offset == hint.offset).then(|| scan.again_from(hint.position))
-}
-
-fn slice(segment: &Segment, first: &LocatedBatch, end: u32, options: &ReadOptions) -> io::Result<Option<FileSlice>> {
-    let first_len = first.header.total_len() as u32;
-    let max_bytes = match options.max_bytes {
-        // A consumer must get past a batch that is larger than its limit (KIP-74).
-        small if small < first_len && options.at_least_one_batch => first_len,
-        small if small < first_len => return Ok(None),
-        enough => enough,
-    };
-    // The bytes are sent unseen, so the slice must end before any known damage.
-    let damaged_from = segment.damage().iter().map(|damage| damage.position).find(|at| *at > first.position);
-    let end = damaged_from.map_or(end, |at| end.min(at));
-    let len = max_bytes.min(end - first.position);
-    Ok(Some(FileSlice { file: segment.log()?, position: u64::from(first.position), len }))
+/// Returns `upper`, or `log_end` if a truncation has moved the end of the log below `upper`.
+fn within(upper: LogPosition, log_end: LogPosition) -> LogPosition {
+    if upper.offset > log_end.offset { log_end } else { upper }
 }

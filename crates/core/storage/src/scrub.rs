@@ -20,7 +20,6 @@
 //! Everything here runs without the lock on the log. Appends, readers, retention and moves don't wait for it.
 
 mod active_segment;
-mod bad_sectors;
 mod clean_repair;
 mod damaged_ranges;
 mod error;
@@ -144,13 +143,6 @@ impl LogReader {
         let list = self.segment_list();
         let [segment, next, ..] = list.from(base_offset) else { return false };
         segment.is_overwritten() && segment.has_listed_size(next.base_offset).unwrap_or(false)
-    }
-
-    /// Returns the base offset of the first segment from `offset` on without known damage, if its file is too short.
-    pub fn shortened_segment(&self, offset: Offset) -> Option<Offset> {
-        let list = self.segment_list();
-        let segment = list.from(offset).iter().find(|segment| !segment.is_damaged())?;
-        (segment.log().ok()?.len().ok()? < u64::from(segment.sealed_size()?)).then_some(segment.base_offset)
     }
 
     /// Returns the number of segments that are known to be damaged, or whose files readers refuse.

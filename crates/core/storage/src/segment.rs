@@ -5,6 +5,7 @@
 //! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the headers from there.
 //!   `header_replay` does that across segments. `missing_batches` decides whether readers pass lost ones, and
 //!   `overwritten` keeps them from a file that the broker has not written, with `examined_lengths`.
+//!   `trusted_bytes` are sent without a verification, and `suspicion` passes damage on to the scrubber.
 //! - Leaving the log: `rename_for_deletion` renames the files, and `removed_batches` keeps the batches that a
 //!   truncation must not lose.
 
@@ -23,24 +24,31 @@ pub(crate) mod rebuilt_aborts;
 pub(crate) mod removed_batches;
 pub(crate) mod rename_for_deletion;
 pub(crate) mod roll;
+pub(crate) mod suspicion;
+mod trusted_bytes;
 mod unwritten_entries;
 pub(crate) mod verified_parts;
 
 use std::io;
+use std::ops::Range;
 use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, OnceLock};
 
 use deletion::{Reason, delete_end};
 use host::File;
+use parking_lot::Mutex;
 use record::{Offset, Timestamp};
 
 use crate::files::SegmentFileKind;
+use crate::files::io_errors::is_unreadable;
 use crate::files::open_files::{LazyFile, LogFiles, ReadMode};
 use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::transactions::TransactionIndex;
 use examined_lengths::ExaminedLengths;
 use index::{OffsetIndexEntry, SparseIndex, TimeIndexEntry};
+use suspicion::Suspicion;
+use trusted_bytes::TrustedBytes;
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one:
 /// readers take that from the end of the log. Its files are opened on first use.
@@ -63,6 +71,10 @@ pub(crate) struct Segment {
     /// The position of the batches that were salvaged last. It stands in for the index of an overwritten file.
     pub(crate) salvaged_at: AtomicU32,
     examined: ExaminedLengths,
+    pub(crate) trusted: TrustedBytes,
+    /// The lock that a reader holds while it verifies batches of this segment.
+    pub(crate) verifying: Mutex<()>,
+    pub(crate) suspicion: Mutex<Suspicion>,
     /// The size of the segment's file of batches in bytes, set when the segment is sealed.
     size: OnceLock<u32>,
     /// The largest timestamp of a sealed segment, set by the first lookup that needs it; `None` in it means that no
@@ -156,21 +168,10 @@ impl Segment {
     /// Opens the segment that begins at `base_offset`. Missing indexes are created empty.
     pub(crate) fn open(files: &Arc<LogFiles>, base_offset: Offset) -> io::Result<Segment> {
         Ok(Segment {
-            base_offset,
-            files: Arc::clone(files),
-            log: LazyFile::new(files, base_offset, SegmentFileKind::Log),
             offset_index: SparseIndex::open(files, base_offset)?,
             time_index: SparseIndex::open(files, base_offset)?,
             transactions: TransactionIndex::new(files, base_offset),
-            damage: Box::default(),
-            missing: OnceLock::new(),
-            doubtful_from: OnceLock::new(),
-            open_at_damage: OnceLock::new(),
-            salvaged_at: AtomicU32::new(0),
-            examined: ExaminedLengths::default(),
-            size: OnceLock::new(),
-            largest: OnceLock::new(),
-            is_compacted: false,
+            ..Segment::closed(files, &ClosedSegmentSizes::unindexed(base_offset, 0))
         })
     }
 
@@ -191,6 +192,9 @@ impl Segment {
             open_at_damage: OnceLock::new(),
             salvaged_at: AtomicU32::new(0),
             examined: ExaminedLengths::default(),
+            trusted: TrustedBytes::default(),
+            verifying: Mutex::default(),
+            suspicion: Mutex::default(),
             size: OnceLock::new(),
             largest: OnceLock::new(),
             is_compacted: false,
@@ -305,8 +309,12 @@ impl Segment {
         self.transactions.mark_retired();
     }
 
-    /// Converts an I/O error of this segment's files to the error that the reader of a log gets.
+    /// Converts an I/O error of this segment's files to the error that the reader of a log gets. Bytes that the disk
+    /// can't read make the segment suspect.
     pub(crate) fn read_error(&self, error: io::Error) -> ReadError {
+        if is_unreadable(&error) {
+            self.suspect();
+        }
         match error.kind() {
             io::ErrorKind::NotFound if self.log.is_given_up() => ReadError::Deleted,
             io::ErrorKind::WouldBlock => ReadError::NotCached,
@@ -318,7 +326,7 @@ impl Segment {
     pub(crate) fn scan_error(&self, error: BatchHeaderScanError) -> ReadError {
         match error {
             BatchHeaderScanError::Io(error) => self.read_error(error),
-            BatchHeaderScanError::NoBatch { position } => ReadError::Corrupt { segment: self.base_offset, position },
+            BatchHeaderScanError::NoBatch { position } => self.corrupt(position),
         }
     }
 
@@ -357,6 +365,22 @@ impl Segment {
     /// Fills `buffer` from `position` of the segment's file of batches.
     pub(crate) fn read_log(&self, buffer: &mut [u8], position: u64, mode: ReadMode) -> io::Result<()> {
         self.log.read_exact_at(buffer, position, mode)
+    }
+
+    /// Returns whether a part of `bytes` has left the page cache; `false` where the system can't tell.
+    ///
+    /// # Errors
+    /// With [`ReadMode::CachedOnly`], `WouldBlock` in the place of `true`.
+    #[inline]
+    pub(crate) fn is_evicted(&self, bytes: Range<u32>, mode: ReadMode) -> io::Result<bool> {
+        let (file, open_files) = (self.log.file_with(mode)?, self.files.open_files());
+        if open_files.hides_cached() || file.is_cached(bytes.start.into(), bytes.len() as u64) {
+            return Ok(false);
+        }
+        match mode {
+            ReadMode::CachedOnly => Err(io::ErrorKind::WouldBlock.into()),
+            ReadMode::MayBlock => open_files.reports_cached(&file, bytes.start.into()),
+        }
     }
 
     pub(crate) fn damage(&self) -> &[Damage] {

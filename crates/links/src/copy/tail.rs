@@ -55,6 +55,6 @@ fn last_with_records(log: &Partition, mut from: Offset, end: LogPosition) -> Res
 
 /// Requests a check of `log`, which marks and repairs its damage at `offset`. Returns the error until then.
 fn damaged(log: &Partition, offset: Offset) -> LinkError {
-    log.suspect_damage_at(offset);
+    log.reader().suspect(offset);
     LinkError::new(format!("the mirror's log is damaged at offset {offset}"))
 }

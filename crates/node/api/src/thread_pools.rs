@@ -6,7 +6,9 @@ use std::sync::Arc;
 use host::Pool;
 use net::{BLOCKING_CALLS_MAX, BlockingPool};
 
-const THREADS_PER_POOL: usize = 2;
+const GENERAL_THREADS: usize = 2;
+/// The number of fetches that wait for a disk at the same time. Disks serve several requests at once.
+const LOOKUP_THREADS: usize = 4;
 
 /// The thread pools of a node, and the queues through which requests use them.
 pub struct ThreadPools {
@@ -18,7 +20,7 @@ pub struct ThreadPools {
     pub page_cache_queries: BlockingPool,
     /// The queue for the searches in logs that the lag metrics need. They run one at a time.
     pub lag_searches: BlockingPool,
-    /// The threads on which fetches look up records that the page cache lacks.
+    /// The threads on which fetches look up records that the page cache lacks, and verify batches.
     pub disk_lookups: BlockingPool,
     /// The queue for the steps of undeletes and forks. They run one at a time, because they may copy segments.
     pub topic_copies: BlockingPool,
@@ -30,7 +32,7 @@ impl ThreadPools {
     /// # Errors
     /// The operating system refuses another thread.
     pub fn start() -> io::Result<ThreadPools> {
-        Ok(ThreadPools::of(Pool::new("pool", THREADS_PER_POOL)?, Pool::new("look-up", THREADS_PER_POOL)?))
+        Ok(ThreadPools::of(Pool::new("pool", GENERAL_THREADS)?, Pool::new("look-up", LOOKUP_THREADS)?))
     }
 
     /// Returns pools without threads, which do all work at once. Only simulations use them.

@@ -120,7 +120,8 @@ impl ReplayedLog {
         };
         let mut bytes = Vec::new();
         slice.read_into(&mut bytes)?;
-        self.apply_batches(&bytes, upper.offset)
+        let from = self.end;
+        self.apply_batches(&bytes, upper.offset).inspect_err(|_| log.suspect(from))
     }
 
     fn apply_batches(&mut self, bytes: &[u8], upper: Offset) -> Result<(), ReplayError> {

@@ -125,7 +125,7 @@ pub struct Partition {
     cached_bytes: PageCacheBytesGauge,
     cleaning: CleanerState,
     comparisons: ComparisonRequests,
-    /// The signal that wakes the scrubber for a comparison or a check.
+    /// The signal that wakes the scrubber for a comparison.
     scrubber: Arc<WakeSignal>,
 }
 
@@ -180,6 +180,7 @@ impl Partition {
         alterations: IsrChangeQueue<Partition>,
         scrubber: Arc<WakeSignal>,
     ) -> Partition {
+        log.reader().wake_on_damage(Arc::clone(&scrubber).into());
         Partition {
             index,
             topic_id,
@@ -606,7 +607,7 @@ impl Partition {
     }
 
     /// Wakes all fetches that wait for the partition, and the requests that wait for the high watermark.
-    fn wake_fetches(&self) {
+    pub(crate) fn wake_fetches(&self) {
         self.fetch_waiters.notify_all();
         if let Some(replication) = self.replication.get() {
             replication.follower_waiters.notify_all();

@@ -171,7 +171,7 @@ impl View {
     /// Returns the number of logs on this node that wait for a check, after a sign of damage or for an unclean repair.
     pub fn unchecked_logs(&self) -> usize {
         let all = self.topics().flat_map(|topic| topic.open_partitions());
-        all.filter(|open| open.cleaning().awaits_check()).count()
+        all.filter(|open| open.awaits_check()).count()
     }
 
     /// Returns the number of followers on this node that may differ from their leaders because of an unclean repair.

@@ -1,5 +1,6 @@
 //! Wakes a thread that sleeps most of the time, because there is work for it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
@@ -23,5 +24,11 @@ impl WakeSignal {
         let mut is_set = self.is_set.lock();
         self.changed.wait_while_for(&mut is_set, |is_set| !*is_set, time);
         std::mem::take(&mut *is_set)
+    }
+}
+
+impl std::task::Wake for WakeSignal {
+    fn wake(self: Arc<Self>) {
+        WakeSignal::wake(&self);
     }
 }

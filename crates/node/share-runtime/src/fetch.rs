@@ -86,7 +86,7 @@ struct Findings {
     has_failure: bool,
     is_loading: bool,
     is_unconfirmed: bool,
-    awaits_store: bool,
+    awaits_records: bool,
     awaits_repair: bool,
     is_interrupted: bool,
     cold: Option<(usize, ColdListing)>,
@@ -220,7 +220,7 @@ impl SessionRequest {
                 Attempt::NeedsDisk(position, listing)
             }
             None if found.is_interrupted => Attempt::Interrupted,
-            None if found.is_unconfirmed || found.awaits_store || found.awaits_repair => {
+            None if found.is_unconfirmed || found.awaits_records || found.awaits_repair => {
                 self.session.stop_listening(&state);
                 Attempt::Polling
             }
@@ -256,7 +256,7 @@ impl SessionRequest {
                 PartitionAttempt::Nothing => {}
                 PartitionAttempt::Loading => found.is_loading = true,
                 PartitionAttempt::Unconfirmed => found.is_unconfirmed = true,
-                PartitionAttempt::AwaitsStore => found.awaits_store = true,
+                PartitionAttempt::AwaitsRecords => found.awaits_records = true,
                 PartitionAttempt::Interrupted => found.is_interrupted = true,
                 // Records of later partitions would end the fetch, and a backlog on disk would never get its turn.
                 PartitionAttempt::NeedsDisk(cold) if left.is_first => {

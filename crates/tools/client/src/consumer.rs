@@ -308,7 +308,10 @@ impl Consumer {
                 // The new token drops responses under way, which would continue behind the damage.
                 reader.rewind(self.next_token, offset);
                 self.next_token += 1;
-                self.damaged = Some(PollError::Corrupt { partition, offset, damage });
+                // A broker of Ottla then finds its damage, and sends the batch after the repair.
+                let tries_again = !matches!(damage, Damage::Records(_)) && reader.doubted_at != Some(offset);
+                reader.doubted_at = tries_again.then_some(offset);
+                self.damaged = (!tries_again).then_some(PollError::Corrupt { partition, offset, damage });
             }
         }
     }

@@ -29,7 +29,8 @@ pub fn ours(value: &impl Debug) -> String {
 
 /// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits them: newer
 /// fields of Kafka, and extensions of Ottla.
-const OUR_FIELDS: [&str; 20] = [
+const OUR_FIELDS: [&str; 21] = [
+    ", is_doubted: false",
     ", log_epoch: -1",
     ", continued_broker_epoch: -1, applied_metadata: \"\"",
     ", include_status: false",

@@ -222,7 +222,7 @@ structs! {
     FetchTopic<'static> { topic, topic_id, partitions }
     FetchPartition {
         partition, current_leader_epoch, fetch_offset, last_fetched_epoch, log_start_offset, partition_max_bytes,
-        replica_directory_id, high_watermark,
+        replica_directory_id, high_watermark; is_doubted = false
     }
     ForgottenTopic<'static> { topic, topic_id, partitions }
     FetchResponse<'static> { throttle_time_ms, error_code, session_id, responses, node_endpoints }

@@ -140,7 +140,8 @@ fn read(
     Ok(())
 }
 
-fn records(batch: &Batch<'_>) -> Vec<(Offset, KeyedRecord)> {
+/// Returns the records of `batch` with their offsets.
+pub(crate) fn records(batch: &Batch<'_>) -> Vec<(Offset, KeyedRecord)> {
     let header = batch.header();
     if header.attributes.is_control() {
         let marker =

@@ -9,8 +9,8 @@ use host::{Disk, SimDisk};
 use store::{Location, Store};
 use tier::{Manifest, ObjectName, PartitionObjects};
 
-use super::controller::PLACE;
 use crate::invariants::violation::Violation;
+use crate::one_partition::controller::PLACE;
 use crate::report::SimulationReport;
 
 /// A request whose sender has given up, with the number of ticks until the store applies it.

@@ -5,16 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::simulated::Partition;
+use config::{TopicConfig, TopicTiering};
 use host::sim::PowerLossOutcome;
 use host::{Clock, Rng, SimClock, SimDisk};
 use record::{BrokerId, Offset};
 
 use super::bucket::Bucket;
-use super::controller::Controller;
 use super::process::Process;
 use super::promises::Promises;
 use crate::client::any;
 use crate::invariants::violation::Violation;
+use crate::one_partition::controller::Controller;
 
 const TICK: Duration = Duration::from_millis(200);
 /// The number of events that a violation comes with.
@@ -49,7 +50,7 @@ impl Cluster {
     pub(super) fn new(seed: u64, replicas: i32) -> Cluster {
         let (rng, ids) = (Rng::seeded(seed), (1..=replicas).map(BrokerId));
         Cluster {
-            controller: Controller::new(ids.clone().collect(), &rng),
+            controller: Controller::new(ids.clone().collect(), topic_settings(&rng)),
             nodes: ids.map(|id| (id, Node { disk: SimDisk::new(), process: None, returns_at: 0 })).collect(),
             rng,
             clock: SimClock::at(1_800_000_000_000),
@@ -123,9 +124,9 @@ impl Cluster {
         let Some(process) = self.nodes.get_mut(&id).and_then(|node| node.process.as_mut()) else { return Ok(()) };
         if self.controller.active.contains_key(&id) && self.rng.below(3) > 0 {
             process.follow(&self.controller).map_err(Violation::unexpected)?;
-            if let Some(wanted) = process.replicas.next_alterations() {
+            if let Some(wanted) = process.broker.replicas.next_alterations() {
                 let results = wanted.partitions.iter().map(|change| Ok(self.controller.alter(change)));
-                process.replicas.altered(Some(results.collect()));
+                process.broker.replicas.altered(Some(results.collect()));
             }
         }
         if self.has_producers {
@@ -135,18 +136,18 @@ impl Cluster {
             process.end_transaction();
         }
         if let Some(partition) = process.partition() {
-            self.promises.expire(partition.reader().end().offset, &process.settings, self.clock.monotonic());
+            self.promises.expire(partition.reader().end().offset, &process.broker.settings, self.clock.monotonic());
         }
         if self.rng.below(10) == 0 { process.maintain().map_err(Violation::unexpected) } else { Ok(()) }
     }
 
     fn replicate(&mut self, id: BrokerId) -> Option<()> {
         self.controller.active.get(&id).filter(|_| self.rng.below(4) > 0)?;
-        let fetches = self.nodes.get_mut(&id)?.process.as_mut()?.replicas.next_fetches(|| self.rng.next_u64());
+        let fetches = self.nodes.get_mut(&id)?.process.as_mut()?.broker.replicas.next_fetches(|| self.rng.next_u64());
         for (leader, number, request) in fetches {
             let leader = self.process(leader).filter(|_| self.controller.active.contains_key(&leader));
-            if let Some(response) = leader.and_then(|leader| leader.serve(request)) {
-                self.nodes.get_mut(&id)?.process.as_mut()?.replicas.fetched(number, &response);
+            if let Some(response) = leader.and_then(|leader| leader.broker.serve(request)) {
+                self.nodes.get_mut(&id)?.process.as_mut()?.broker.replicas.fetched(number, &response);
             }
         }
         Some(())
@@ -249,7 +250,11 @@ impl Cluster {
         let (id, Some(leader)) = (self.controller.partition.leader, self.leader()) else { return Ok(()) };
         let before = before.min(leader.high_watermark().offset);
         self.promises.start = self.promises.start.max(before);
-        self.process(id).expect("the leader runs").delete_records(&leader, before).map_err(Violation::unexpected)?;
+        self.process(id)
+            .expect("the leader runs")
+            .broker
+            .delete_records(&leader, before)
+            .map_err(Violation::unexpected)?;
         self.note(id, "records deleted");
         Ok(())
     }
@@ -272,5 +277,19 @@ impl Cluster {
         lines.push(format!("    manifest: epoch {}, {}..{}", manifest.owner, manifest.start, manifest.end));
         lines.extend(self.nodes.keys().map(|id| format!("    {}", self.describe(*id))));
         Violation(format!("{violation}\n{}", lines.join("\n")))
+    }
+}
+
+fn topic_settings(rng: &Rng) -> TopicConfig {
+    let local_retention_bytes = rng.below(4) as i64 * 600;
+    TopicConfig {
+        segment_bytes: 400,
+        segment_index_bytes: 100,
+        min_insync_replicas: 1,
+        retention_ms: -1,
+        producer_id_expiration_ms: 5_000,
+        file_delete_delay: Duration::from_secs(rng.below(3)),
+        tiering: TopicTiering { is_enabled: true, local_retention_bytes, ..Default::default() },
+        ..Default::default()
     }
 }

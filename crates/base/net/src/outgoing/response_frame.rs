@@ -15,6 +15,12 @@ pub struct ResponseFrame {
 }
 
 impl ResponseFrame {
+    /// Returns the response that a simulated broker has written as `bytes`, which begin with its size.
+    pub fn simulated(bytes: Vec<u8>, api: ApiKey, version: i16) -> ResponseFrame {
+        let address = Address { host: "simulated".to_owned(), port: 0 };
+        ResponseFrame { frame: Bytes::from(bytes).slice(size_of::<i32>()..), api, version, address }
+    }
+
     /// Returns `bytes`, a part of this response, without a copy. The whole response stays in memory as long as the
     /// result does.
     pub fn share(&self, bytes: &[u8]) -> Bytes {

@@ -114,6 +114,10 @@ pub struct FetchPartition {
     /// The high watermark of the partition, as far as the follower knows it.
     #[kafka(versions = 18.., tag = 1, default = i64::MAX)]
     pub high_watermark: i64,
+    /// `true` if the client has got damaged batches from this offset, so that the broker verifies all that it sends.
+    /// The field is an extension of Ottla.
+    #[kafka(versions = 12.., tag = 20000)]
+    pub is_doubted: bool,
 }
 
 /// The partitions of one topic to remove from the fetch session.

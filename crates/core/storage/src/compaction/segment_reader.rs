@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use host::File;
-use record::{Batch, BatchHeader, DecompressionLimits, HEADER_LEN};
+use record::{Batch, BatchHeader, DecompressionLimits, HEADER_LEN, Offset};
 
 use super::error::CompactionError;
 use crate::files::open_files::ReadMode;
@@ -21,7 +21,7 @@ pub(crate) const RECORD_BYTES_MAX: usize = DecompressionLimits::LARGEST_BATCH.ma
 /// allows them. Its error `Interrupted` ends the compaction.
 pub type IoThrottle<'a> = &'a dyn Fn(u64) -> io::Result<()>;
 
-/// The batches of a sealed segment, one after the other. Their checksums are verified.
+/// The batches of a sealed segment, one after the other. Their checksums and the order of their offsets are verified.
 pub(crate) struct SegmentBatchReader<'a> {
     segment: &'a Segment,
     file: Arc<File>,
@@ -36,6 +36,8 @@ pub(crate) struct SegmentBatchReader<'a> {
     position: u32,
     /// The position in the file after the last batch.
     len: u32,
+    /// The offsets that the remaining batches may have.
+    offsets: Range<Offset>,
 }
 
 impl<'a> SegmentBatchReader<'a> {
@@ -64,7 +66,24 @@ impl<'a> SegmentBatchReader<'a> {
         let cache = PageCacheEvictor::new(segment, &file, positions.clone())?;
         let (Range { start: position, end: len }, buffer_bytes) = (positions, buffer_bytes.max(1));
         let (buffer, buffered_from) = (Vec::new(), position);
-        Ok(SegmentBatchReader { segment, file, cache, pace, buffer_bytes, buffer, buffered_from, position, len })
+        let offsets = segment.base_offset..segment.offset_limit();
+        Ok(SegmentBatchReader {
+            segment,
+            file,
+            cache,
+            pace,
+            buffer_bytes,
+            buffer,
+            buffered_from,
+            position,
+            len,
+            offsets,
+        })
+    }
+
+    /// Takes a batch with offsets from `end` on for damage, because the next segment begins there.
+    pub(crate) fn ending_at(self, end: Offset) -> SegmentBatchReader<'a> {
+        SegmentBatchReader { offsets: self.offsets.start..end.min(self.offsets.end), ..self }
     }
 
     /// Returns the next batch of the segment, or `None` at its end.
@@ -73,19 +92,21 @@ impl<'a> SegmentBatchReader<'a> {
             self.cache.release(self.len);
             return Ok(None);
         }
-        let damaged = CompactionError::Damaged { segment: self.segment.base_offset, position: self.position };
-        let position = self.position;
+        let (segment, position) = (self.segment, self.position);
+        let damaged = || CompactionError::from(segment.corrupt(position));
         let Some(header) = self.bytes(position, HEADER_LEN)?.first_chunk().map(BatchHeader::decode) else {
-            return Err(damaged);
+            return Err(damaged());
         };
         // Checked before the batch is read, so that a damaged length allocates no memory.
         let is_whole = header.total_len() <= (self.len - position) as usize;
-        if !is_whole || !is_plausible(&header, self.segment.base_offset) {
-            return Err(damaged);
+        // No checksum covers the offsets, and a record that seems to be later would replace the last one of its key.
+        if !is_whole || !is_plausible(&header, self.offsets.start) || header.next_offset() > self.offsets.end {
+            return Err(damaged());
         }
+        self.offsets.start = header.next_offset();
         self.position += header.total_len() as u32;
         let batch = Batch::parse(self.bytes(position, header.total_len())?).ok().filter(Batch::crc_ok);
-        batch.map(Some).ok_or(damaged)
+        batch.map(Some).ok_or_else(damaged)
     }
 
     /// Returns `len` bytes of the file from `position`, or fewer at the end of the segment.
@@ -100,7 +121,7 @@ impl<'a> SegmentBatchReader<'a> {
         self.cache.release(position);
         self.buffer.resize(read, 0);
         self.buffered_from = position;
-        self.file.read_exact_at(&mut self.buffer, u64::from(position))?;
+        self.file.read_exact_at(&mut self.buffer, position.into()).map_err(|error| self.segment.read_error(error))?;
         Ok(&self.buffer[..len])
     }
 }

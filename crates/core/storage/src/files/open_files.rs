@@ -26,6 +26,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
+use std::task::Waker;
 
 use arc_swap::ArcSwapOption;
 use config_types::log::LogConfig;
@@ -86,6 +87,8 @@ pub(crate) struct LogFiles {
     /// `true` if the log's settings ask for compactions.
     is_compacted: AtomicBool,
     misses: PageCacheMissCounter,
+    /// The waker for the thread that checks and repairs suspect segments.
+    scrubber: OnceLock<Waker>,
 }
 
 /// The choice between reads that may block on the disk and reads from the page cache only.
@@ -141,6 +144,11 @@ impl OpenFiles {
         }
         file.read_exact_at(&mut [0], position)?;
         Ok(*self.reports_cached.get_or_init(|| file.cached_bytes(position, 1) == Some(1)))
+    }
+
+    /// Returns whether [`OpenFiles::reports_cached`] is known to be `false`. Reads nothing.
+    pub(crate) fn hides_cached(&self) -> bool {
+        self.reports_cached.get() == Some(&false)
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -268,6 +276,7 @@ impl LogFiles {
             has_outside_copy,
             is_compacted,
             misses,
+            scrubber: OnceLock::new(),
         })
     }
 
@@ -332,6 +341,14 @@ impl LogFiles {
     /// Returns the counter of bytes of this log that were not in the page cache when they were to be sent.
     pub(crate) fn misses(&self) -> &PageCacheMissCounter {
         &self.misses
+    }
+
+    pub(crate) fn set_scrubber(&self, scrubber: Waker) {
+        self.scrubber.get_or_init(|| scrubber);
+    }
+
+    pub(crate) fn wake_scrubber(&self) {
+        self.scrubber.get().inspect(|scrubber| scrubber.wake_by_ref());
     }
 
     pub(crate) fn open_files(&self) -> &OpenFiles {

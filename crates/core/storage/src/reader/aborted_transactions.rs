@@ -85,7 +85,7 @@ impl LogReader {
             let segment = &list.all()[index];
             let refuse_from = |first: io::Result<Option<Offset>>| match first {
                 Ok(first) if first.is_none_or(|first| first >= records.end) => Ok(()),
-                Ok(_) => Err(ReadError::Corrupt { segment: segment.base_offset, position: 0 }),
+                Ok(_) => Err(segment.corrupt(0)),
                 Err(error) => Err(segment.read_error(error)),
             };
             if segment.transactions.is_doubtful() {

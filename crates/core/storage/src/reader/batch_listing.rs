@@ -6,7 +6,7 @@ use std::ops::Range;
 use host::FileSlice;
 use record::{Batch, BatchHeader, Offset};
 
-use super::{LogReader, ReadOptions};
+use super::{LogReader, ReadOptions, within};
 use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::segment::header_scan::BatchHeaderScan;
@@ -130,11 +130,10 @@ impl LogReader {
         options: ReadOptions,
         finds_aborted: bool,
     ) -> Result<BatchListing, ReadError> {
-        let (from, upper) = (offsets.start, self.within_end(options.upper));
+        let (from, upper) = (offsets.start, within(options.upper, self.end()));
         // One list serves all searches: a position means nothing in a segment that a compaction has written since.
         let list = self.shared.segments.load();
-        let Some((start, slice)) = self.read_among(&list, from, ReadOptions { at_least_one_batch: true, ..options })?
-        else {
+        let Some(found) = self.search(&list, from, ReadOptions { at_least_one_batch: true, ..options })? else {
             return Ok(BatchListing {
                 is_verified: false,
                 offsets: from..from.max(upper.offset),
@@ -142,10 +141,12 @@ impl LogReader {
                 source: None,
             });
         };
-        let segment = &list.from(start.segment)[0];
-        let scan = segment.scan_with(start.position, segment.bytes_before(upper), options.mode);
-        let mut batches = list_from(scan, start.position + slice.len, offsets.end, upper.offset)
-            .map_err(|error| segment.scan_error(error))?;
+        let segment = found.segment;
+        let scan = segment.scan_with(found.start.position, segment.bytes_before(upper), options.mode);
+        let mut batches =
+            list_from(scan, found.end(), offsets.end, upper.offset).map_err(|error| segment.scan_error(error))?;
+        let (start, slice) = found.verified(batches.last().map_or(u32::MAX, ListedBatch::end))?;
+        batches.retain(|batch| batch.end() <= start.position + slice.len);
         let until = batches.last().map_or(from, |last| last.offsets.end);
         if finds_aborted && batches.iter().any(|batch| has_transactional_records(&batch.header)) {
             let aborted = self.aborted_in(&list, start.segment, &(start.offset..until), options.mode)?;

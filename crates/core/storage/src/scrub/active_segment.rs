@@ -7,8 +7,8 @@ use host::DirectFile;
 use record::Timestamp;
 
 use super::LogScrub;
-use super::bad_sectors::BadSectorReader;
 use crate::compaction::IoThrottle;
+use crate::files::bad_sectors::BadSectorReader;
 use crate::files::{self, offset_gaps};
 use crate::segment::batch_scan::find_batches;
 

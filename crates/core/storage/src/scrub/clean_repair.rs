@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use record::Offset;
+use record::planted::{self, Bug};
 
 use super::damaged_ranges::LostRecords;
 use super::error::SegmentRepairError;
@@ -95,7 +96,7 @@ impl SegmentRepair<'_> {
         lost: &[Range<Offset>],
         found: RepairRecordCounts,
     ) -> Result<LastOffsetsByKey, SegmentRepairError> {
-        if found.missing == 0 {
+        if found.missing == 0 || planted::is(Bug::RepairsForgetTombstones) {
             return Ok(LastOffsetsByKey::new(&self.run.secret));
         }
         let deleted =

@@ -6,8 +6,8 @@ use std::ops::Range;
 use host::DirectFile;
 use record::{BatchHeader, LeaderEpoch, Offset};
 
-use super::bad_sectors::BadSectorReader;
 use crate::compaction::IoThrottle;
+use crate::files::bad_sectors::BadSectorReader;
 use crate::files::segment_byte_source::ReadAt;
 use crate::leader_epochs::LeaderEpochs;
 use crate::segment::Segment;

@@ -47,6 +47,12 @@ pub enum SegmentRepairError {
 }
 
 impl SegmentRepairError {
+    /// Returns whether the next attempt will hardly do better, so that no client should wait for it.
+    pub fn is_lasting(&self) -> bool {
+        use SegmentRepairError::{Io, Nowhere, Replica, StorageFull, TooManyKeys};
+        matches!(self, Replica(_) | Nowhere | TooManyKeys | StorageFull | Io(_))
+    }
+
     /// Converts the error of a function that reads other replicas.
     pub(super) fn of_replica(error: io::Error) -> SegmentRepairError {
         match error.kind() {

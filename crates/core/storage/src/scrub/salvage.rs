@@ -11,8 +11,8 @@ use host::{FileSlice, OpenMode};
 use record::{Batch, BatchHeader, Offset, TransactionResult};
 
 use super::LogScrub;
-use super::bad_sectors::BadSectorReader;
 use super::salvaged_batches::SalvagedBatches;
+use crate::files::bad_sectors::BadSectorReader;
 use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
 use crate::reader::batch_listing::has_transactional_records;

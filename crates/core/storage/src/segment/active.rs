@@ -43,6 +43,7 @@ impl ActiveSegment {
         indexer: SegmentIndexer,
         first_timestamp: Option<Timestamp>,
     ) -> ActiveSegment {
+        segment.trusted.begin_appends(position);
         let birth = SegmentStartTime { first_timestamp, first_append: None };
         let seed = roll::seed(segment.files().dir(), segment.base_offset);
         let unwritten = UnwrittenIndexEntries::default();

@@ -1,4 +1,4 @@
-//! Finds the valid batches in the bytes of a segment, for recovery and for the scrubber.
+//! Finds the valid batches in the bytes of a segment, for recovery, for the scrubber and for readers.
 
 use std::io;
 use std::ops::Range;
@@ -42,32 +42,27 @@ pub(crate) fn find_batches(
     len: u32,
     offsets: Range<Offset>,
     has_gaps: bool,
-    mut see: impl FnMut(&BatchHeader, u32),
+    see: impl FnMut(&BatchHeader, u32),
 ) -> io::Result<ValidBatchExtent> {
-    let wasted_max = WASTED_SEGMENTS * u64::from(len);
-    let mut bytes = BufferedSegment { file, len, has_gaps, buffer: Vec::new(), from: 0, wasted: 0, wasted_max };
-    let mut extent = ValidBatchExtent { end: position, next_offset: offsets.start, damage: Vec::new() };
-    while extent.end < len {
-        let expected = extent.next_offset..offsets.end;
-        // Behind damage any offset may come next, because nobody knows how many records are lost.
-        let is_after_damage = extent.damage.last().is_some_and(|damage| damage.bytes.end == extent.end);
-        match bytes.batch(extent.end, &expected)? {
-            Some(header) if is_after_damage || bytes.is_in_place(extent.end, &header, &expected)? => {
-                see(&header, extent.end);
-                extent.end += header.total_len() as u32;
-                extent.next_offset = header.next_offset();
-            }
-            _ => {
-                let next = bytes.next_batch(extent.end, &expected)?;
-                let gave_up = bytes.wasted >= bytes.wasted_max;
-                // Bytes that no valid batch follows are no damage but the end of a write, which the caller handles.
-                let Some(position) = next.or(gave_up.then_some(len)) else { break };
-                extent.damage.push(DamagedBytes { bytes: extent.end..position, offset: extent.next_offset });
-                extent.end = position;
-            }
-        }
-    }
-    Ok(extent)
+    BufferedSegment::new(file, len, has_gaps).walk(position, offsets, see)
+}
+
+/// Finds the valid batches like [`find_batches`], but only those that begin at `positions`. It reads in pieces that
+/// stay in the processor's cache.
+pub(crate) fn find_batches_until(
+    file: &dyn ReadAt,
+    positions: Range<u32>,
+    len: u32,
+    offsets: Range<Offset>,
+    has_gaps: bool,
+) -> io::Result<ValidBatchExtent> {
+    assert!(positions.end <= len, "batches begin within their segment");
+    let whole = BufferedSegment::new(file, len, has_gaps);
+    BufferedSegment { until: positions.end, piece_len: SMALL_PIECE_LEN, ..whole }.walk(
+        positions.start,
+        offsets,
+        |_, _| (),
+    )
 }
 
 /// The limit for bytes that are read only to find a wrong checksum, as a multiple of the segment's size. Beyond it the
@@ -78,6 +73,10 @@ const WASTED_SEGMENTS: u64 = 4;
 struct BufferedSegment<'a> {
     file: &'a dyn ReadAt,
     len: u32,
+    /// The position from which on no batch is wanted.
+    until: u32,
+    /// The number of bytes in one read, unless a batch is larger.
+    piece_len: u32,
     /// `true` if the log is known to have gaps between its batches.
     has_gaps: bool,
     buffer: Vec<u8>,
@@ -90,17 +89,57 @@ struct BufferedSegment<'a> {
 }
 
 const PIECE_LEN: u32 = 1 << 20;
+const SMALL_PIECE_LEN: u32 = 128 << 10;
 
-impl BufferedSegment<'_> {
+impl<'a> BufferedSegment<'a> {
+    fn new(file: &'a dyn ReadAt, len: u32, has_gaps: bool) -> BufferedSegment<'a> {
+        let (piece_len, buffer, wasted_max) = (PIECE_LEN, Vec::new(), WASTED_SEGMENTS * u64::from(len));
+        BufferedSegment { file, len, until: len, piece_len, has_gaps, buffer, from: 0, wasted: 0, wasted_max }
+    }
+
+    fn walk(
+        mut self,
+        position: u32,
+        offsets: Range<Offset>,
+        mut see: impl FnMut(&BatchHeader, u32),
+    ) -> io::Result<ValidBatchExtent> {
+        let mut extent = ValidBatchExtent { end: position, next_offset: offsets.start, damage: Vec::new() };
+        while extent.end < self.until {
+            let expected = extent.next_offset..offsets.end;
+            // Behind damage any offset may come next, because nobody knows how many records are lost.
+            let is_after_damage = extent.damage.last().is_some_and(|damage| damage.bytes.end == extent.end);
+            match self.batch(extent.end, &expected)? {
+                Some(header) if is_after_damage || self.is_in_place(extent.end, &header, &expected)? => {
+                    see(&header, extent.end);
+                    extent.end += header.total_len() as u32;
+                    extent.next_offset = header.next_offset();
+                }
+                _ => {
+                    let next = self.next_batch(extent.end, &expected)?;
+                    let gave_up = self.wasted >= self.wasted_max;
+                    // Bytes that no valid batch follows are no damage but the end of a write, which the caller handles.
+                    let Some(position) = next.or(gave_up.then_some(self.len)) else { break };
+                    extent.damage.push(DamagedBytes { bytes: extent.end..position, offset: extent.next_offset });
+                    extent.end = position;
+                }
+            }
+        }
+        Ok(extent)
+    }
+
     /// Returns `len` bytes of the segment from `position`, or fewer at the end of the file.
     fn at(&mut self, position: u32, len: u32) -> io::Result<&[u8]> {
         let len = len.min(self.len - position);
         let buffered = self.from..self.from + self.buffer.len() as u32;
         if position < buffered.start || position + len > buffered.end {
-            let piece = len.max(PIECE_LEN).min(self.len - position);
-            self.buffer.resize(piece as usize, 0);
+            // The beginning of a batch that the last piece has cut is not read again.
+            let kept = if buffered.contains(&position) { (buffered.end - position) as usize } else { 0 };
+            let kept_from = self.buffer.len() - kept;
+            self.buffer.copy_within(kept_from.., 0);
+            self.buffer.resize(len.max(self.piece_len.min(self.until.saturating_sub(position))) as usize, 0);
             self.from = position;
-            self.file.read_exact_at(&mut self.buffer, u64::from(position)).inspect_err(|_| self.buffer.clear())?;
+            let read = self.file.read_exact_at(&mut self.buffer[kept..], u64::from(position) + kept as u64);
+            read.inspect_err(|_| self.buffer.clear())?;
         }
         let at = (position - self.from) as usize;
         Ok(&self.buffer[at..at + len as usize])

@@ -6,6 +6,7 @@
 use std::io;
 
 use record::Offset;
+use record::planted::{self, Bug};
 
 use super::{Damage, MissingBatches, Segment};
 use crate::files;
@@ -76,7 +77,9 @@ impl Segment {
 
     /// Returns whether the segment lacks batches that another replica may have.
     pub(crate) fn awaits_replica(&self) -> bool {
-        self.missing().is_some() && self.files.stops_at_missing_batches()
+        self.missing().is_some()
+            && self.files.stops_at_missing_batches()
+            && !planted::is(Bug::ReadersPassMissingBatches)
     }
 
     /// Returns whether entries of aborted transactions may be gone with batches of this damaged segment. The next one
@@ -110,13 +113,11 @@ impl Segment {
             None => return Ok(()),
             Some(MissingBatches::AtEnd) => self.sealed_size().unwrap_or_default(),
             Some(MissingBatches::File) => 0,
-            Some(MissingBatches::Overwritten) => {
-                return Err(ReadError::Corrupt { segment: self.base_offset, position: 0 });
-            }
+            Some(MissingBatches::Overwritten) => return Err(self.corrupt(0)),
         };
         // No operator empties a file to get on.
         if purpose != ReadPurpose::Consume || self.awaits_replica() || self.sealed_size() == Some(0) {
-            return Err(ReadError::Corrupt { segment: self.base_offset, position });
+            return Err(self.corrupt(position));
         }
         Ok(())
     }

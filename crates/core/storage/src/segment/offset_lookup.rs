@@ -41,11 +41,24 @@ impl Segment {
     /// at the position `end`. With [`ReadMode::CachedOnly`] the search fails with `WouldBlock` instead of reading the
     /// disk.
     pub(crate) fn scan_for(&self, offset: Offset, end: u32, mode: ReadMode) -> io::Result<BatchHeaderScan<'_>> {
+        self.scan_for_after(offset, end, mode, |_| Ok(()))
+    }
+
+    /// Returns the same as [`Segment::scan_for`]. Calls `prepare` with the position of the first header before it reads
+    /// that.
+    pub(crate) fn scan_for_after(
+        &self,
+        offset: Offset,
+        end: u32,
+        mode: ReadMode,
+        prepare: impl FnOnce(u32) -> io::Result<()>,
+    ) -> io::Result<BatchHeaderScan<'_>> {
         let relative = offset - self.base_offset;
         let AdjacentIndexEntries { below, above } = self.offset_index.neighbours(relative, mode)?;
         // Each batch of at least `index.interval.bytes` has an entry. So if one entry ends right before `offset`, the
         // next one belongs to the batch that begins at `offset`.
         let above = above.filter(|_| below.is_some_and(|below| i64::from(below.relative_offset) + 1 == relative));
+        prepare(above.or(below).map_or(0, |entry| entry.position))?;
         for entry in [above, below].into_iter().flatten() {
             // The index is only a cache, so an entry counts only if the batch at its position agrees with it.
             let mut scan = self.scan_with(entry.position, end, mode);

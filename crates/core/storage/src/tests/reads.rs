@@ -4,3 +4,4 @@ mod batch_listing;
 mod by_offset;
 mod by_timestamp;
 mod damaged_indexes;
+mod verification;

@@ -93,7 +93,7 @@ fn announce(log: &mut Log, offsets: Range<Offset>) {
 }
 
 /// Returns a log on `sim` with several segments on disk, and its batches.
-fn filled(sim: &SimDisk) -> (Log, Vec<ExpectedBatch>) {
+pub(super) fn filled(sim: &SimDisk) -> (Log, Vec<ExpectedBatch>) {
     let mut log = create(sim, small());
     let one =
         |n: usize| batch([Compression::None, Compression::Lz4][n % 2], &vec![n as i64; 1 + n % 3], 20 + n * 7 % 90);

@@ -5,8 +5,9 @@
 //! A *full* fetch names every partition that it reads ([`full`]). With epoch 0 it also opens a session; later fetches
 //! of the session name only what has changed ([`incremental`]).
 //!
-//! Both kinds read batch headers and indexes, never records: the connection sends the records from the segment files. A
-//! fetch with fewer than `min_bytes` parks until its partitions grow or `max_wait_ms` is over ([`park`]).
+//! Both kinds find batches by their headers and indexes, and verify those that may have come from the disk (ADR 49).
+//! The connection sends them from the segment files. A fetch with fewer than `min_bytes` parks until its partitions
+//! grow or `max_wait_ms` is over ([`park`]).
 
 mod full;
 mod incremental;

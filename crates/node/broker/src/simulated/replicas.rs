@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use api::node::Node;
 use api::turn::RequestService;
-use config::{ReplicationConfig, TopicConfig};
+use config::{CleanerConfig, ReplicationConfig, TopicConfig};
 use controller_runtime::peers::replica_reports::isr_changes;
 use controller_runtime::peers::{IsrChange, IsrChangeResults as Alterations, Peers};
 use host::{Clock, Rng};
@@ -18,6 +18,8 @@ use net::SimConnection;
 use record::planted::{self, Bug};
 use record::{BrokerId, PartitionIndex, Uuid};
 use replica_runtime::hosting::{ReplicaDataLossTracker, inherited_end};
+use replica_runtime::log_dirs::Trash;
+use replica_runtime::maintenance::scrubber::{RepairRoute, Scrubber, SimulatedExchange};
 use replica_runtime::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 use replica_runtime::remote_store::RemoteStore;
 use replica_runtime::replica_fetcher::{FollowedPartition, FollowerAppender, PartitionKey};
@@ -29,9 +31,23 @@ use wire::messages::fetch::FetchRequest;
 use super::follower::SimulatedFetchers;
 use super::follower_fetch::FollowerFetchResponse;
 use super::{log_writes, node};
+use crate::threads::log_maintenance::scrubber;
 
 /// A connection to the real handlers of a simulated broker.
 pub type SimulatedConnection = SimConnection<RequestService>;
+
+/// The real handlers of a simulated broker.
+#[derive(Clone)]
+pub struct SimulatedListener(Arc<Node>);
+
+impl SimulatedListener {
+    /// Returns a new connection that has received these request `frames`, and has not served them yet.
+    pub fn connect(&self, frames: &[u8]) -> SimulatedConnection {
+        let mut connection = SimConnection::open(RequestService::new(&self.0, handlers::table::TABLE), node::ADDRESS);
+        connection.receive(frames);
+        connection
+    }
+}
 
 /// The replicas on one simulated broker.
 pub struct SimulatedReplicas {
@@ -132,11 +148,11 @@ impl SimulatedReplicas {
                 });
             }
             let hosted = HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions };
-            if let Some(store) = &self.store {
-                for partition in hosted.open_partitions() {
-                    partition.set_remote_log(image.remote_logs().of_topic(topic.id), store);
-                    partition.set_config(Arc::clone(&settings));
-                }
+            for partition in hosted.open_partitions() {
+                self.store
+                    .iter()
+                    .for_each(|store| partition.set_remote_log(image.remote_logs().of_topic(topic.id), store));
+                partition.set_config(Arc::clone(&settings));
             }
             changed.push(hosted);
         }
@@ -230,12 +246,25 @@ impl SimulatedReplicas {
     fn open(&self, topic: &Topic, index: PartitionIndex, settings: Arc<TopicSettings>, mut log: Log) -> Arc<Partition> {
         log.set_inherited_end(inherited_end(topic, index));
         let (flush_queue, alterations) = (self.flush_queue.clone(), self.alterations.clone());
-        Arc::new(Partition::new(index, topic.id, settings, log, flush_queue, alterations, Arc::default()))
+        let scrubber = Arc::clone(&self.node.partitions.scrubber);
+        Arc::new(Partition::new(index, topic.id, settings, log, flush_queue, alterations, scrubber))
+    }
+
+    /// Returns the scrubber of this broker, which checks each segment once in `interval`, and reaches the others by
+    /// `exchange`.
+    pub fn scrubber(&self, interval: Duration, exchange: SimulatedExchange) -> Scrubber {
+        let cleaner = CleanerConfig { dedupe_bytes: 4_096, ..CleanerConfig::default() };
+        Scrubber { interval, cleaner, ..scrubber(&self.node, RepairRoute::Simulated(exchange)) }
     }
 
     /// Compacts the dirtiest log. Returns `false` if no log needs that.
     pub fn compact(&self, rng: &Rng) -> bool {
         log_writes::compact(&self.view, &self.appender, rng)
+    }
+
+    /// Returns the files that have left their logs, and wait for their removal.
+    pub fn trash(&self) -> &Trash {
+        &self.appender.trash
     }
 
     /// Returns the cluster metadata that are in force, with the open partitions.
@@ -261,10 +290,12 @@ impl SimulatedReplicas {
 
     /// Returns a new connection that has received these request `frames`, and has not served them yet.
     pub fn connect(&self, frames: &[u8]) -> SimulatedConnection {
-        let mut connection =
-            SimConnection::open(RequestService::new(&self.node, handlers::table::TABLE), node::ADDRESS);
-        connection.receive(frames);
-        connection
+        self.listener().connect(frames)
+    }
+
+    /// Returns the place at which others connect to this broker.
+    pub fn listener(&self) -> SimulatedListener {
+        SimulatedListener(Arc::clone(&self.node))
     }
 
     /// Returns the part of the node that has the lease and the session of its broker.

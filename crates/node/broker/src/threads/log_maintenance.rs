@@ -11,7 +11,7 @@ use replica_runtime::maintenance::cleaner::{Cleaner, CleanerThreads};
 use replica_runtime::maintenance::periodic_tasks::{
     PeriodicTasks, PeriodicTasksSignal, PeriodicTasksThread, SharedTaskDeadline,
 };
-use replica_runtime::maintenance::scrubber::{Scrubber, ScrubberThread};
+use replica_runtime::maintenance::scrubber::{RepairRoute, Scrubber, ScrubberThread};
 use replica_runtime::replication_throttle::Throttle;
 use replica_runtime::stop_signal::StopSignal;
 use storage::LogDir;
@@ -35,7 +35,11 @@ impl LogMaintenanceThreads {
         route: BrokerConnectOptions,
     ) -> io::Result<LogMaintenanceThreads> {
         let (tasks, cleaner) = (tasks_threads(node, channels)?, cleaner_threads(node)?);
-        Ok(LogMaintenanceThreads { tasks, cleaner, scrubber: scrubber_thread(node, route)? })
+        Ok(LogMaintenanceThreads {
+            tasks,
+            cleaner,
+            scrubber: ScrubberThread::start(scrubber(node, RepairRoute::Network(Box::new(route))))?,
+        })
     }
 
     /// Ends the threads. Must be called before the logs are closed.
@@ -86,9 +90,9 @@ fn cleaner_threads(node: &Node) -> io::Result<CleanerThreads> {
     })
 }
 
-/// Starts the thread that checks old segments for damage.
-fn scrubber_thread(node: &Node, route: BrokerConnectOptions) -> io::Result<ScrubberThread> {
-    ScrubberThread::start(Scrubber {
+/// Returns the parts of `node` with which old segments are checked for damage.
+pub(crate) fn scrubber(node: &Node, route: RepairRoute) -> Scrubber {
+    Scrubber {
         interval: node.config.scrub_interval,
         cleaner: node.config.cleaner.clone(),
         broker: node.config.broker_id(),
@@ -102,5 +106,5 @@ fn scrubber_thread(node: &Node, route: BrokerConnectOptions) -> io::Result<Scrub
         repairs: Throttle::default(),
         wake: Arc::clone(&node.partitions.scrubber),
         stop: StopSignal::default(),
-    })
+    }
 }

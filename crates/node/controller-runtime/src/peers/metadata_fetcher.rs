@@ -193,6 +193,7 @@ impl MetadataFetcherTask {
             partition_max_bytes: BYTES_MAX,
             replica_directory_id: self.follower.directory,
             high_watermark: high_watermark.0,
+            is_doubted: false,
         };
         let topic =
             FetchTopic { topic_id: METADATA_TOPIC_ID, partitions: Array::Vec(vec![partition]), ..Default::default() };

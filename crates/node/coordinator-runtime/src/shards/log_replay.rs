@@ -93,7 +93,7 @@ pub fn read_all(
         slice.read_into(&mut bytes)?;
         at = take_batches(&bytes, at, &mut scratch, &mut take).inspect_err(|error| {
             if matches!(error, ShardLoadError::Checksum { .. } | ShardLoadError::Batch { .. }) {
-                partition.cleaning().suspect();
+                reader.suspect(at);
             }
         })?;
     }

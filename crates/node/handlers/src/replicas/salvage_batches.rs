@@ -10,6 +10,9 @@ use storage::SalvagedBatches;
 use wire::ErrorCode;
 use wire::messages::salvage_batches::{BatchResult, SalvageBatchesRequest, SalvageBatchesResponse};
 
+/// The number of bytes that each request has verified, which a repair gets with one fetch.
+const VERIFIED_BYTES: u32 = 1 << 20;
+
 /// Searches the replica on a pool thread.
 pub fn handle(call: &Call<'_>, request: SalvageBatchesRequest, _outbox: &mut Outbox) -> HandlerResult {
     call.exempt_node();
@@ -18,7 +21,7 @@ pub fn handle(call: &Call<'_>, request: SalvageBatchesRequest, _outbox: &mut Out
     let replica = topic.and_then(|topic| topic.replica(index).map(Arc::clone).map_err(|error| error.code));
     let searched = call.node.pools.blocking_work.run(move || {
         let (replica, offsets) = (replica?, Offset(request.start_offset.max(0))..Offset(request.end_offset));
-        replica.verify_from(offsets.start);
+        replica.verify_from(offsets.start, VERIFIED_BYTES);
         if offsets.is_empty() {
             return Ok(SalvagedBatches::default());
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use host::FileSlice;
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Uuid};
 use replica::FollowerFetch;
-use storage::{AbortedTransaction, LogPosition, ReadError, ReadMode, ReadOptions};
+use storage::{AbortedTransaction, LogPosition, ReadError, ReadMode, ReadOptions, Verification};
 use wire::messages::fetch as messages;
 use wire::messages::fetch::{EpochEndOffset, FetchPartition, FetchTopic, PartitionData};
 use wire::{Array, ErrorCode, Records};
@@ -62,6 +62,8 @@ pub struct PartitionFetchRequest {
     log_start_offset: Offset,
     /// The high watermark that the follower knows; `None` for clients that don't wait for a higher one.
     known_high_watermark: Option<Offset>,
+    /// The batches to verify before they are sent: all, if the client has got damaged ones from this offset.
+    verification: Verification,
 }
 
 /// The options of one attempt to read a partition for a fetch.
@@ -110,9 +112,9 @@ pub struct PartitionRead {
     has_offsets: bool,
     /// `true` when the follower gets no records now because its replica is throttled.
     is_throttled: bool,
-    /// `true` when the records must come from tiered storage. The fetch waits for them also after an error of the
-    /// store, which a client would otherwise get and repeat without a pause.
-    awaits_store: bool,
+    /// `true` when the records must come from tiered storage or from a repair. The fetch waits for them also after an
+    /// error of the store, which a client would otherwise get and repeat without a pause.
+    awaits_records: bool,
     /// `true` when the partition was not read because the read would have blocked on the disk.
     pub needs_disk: bool,
 }
@@ -246,6 +248,7 @@ impl PartitionFetchRequest {
             // `i64::MAX` is the field's default: the follower doesn't wait for a higher high watermark (KIP-1166).
             known_high_watermark: Some(Offset(partition.high_watermark))
                 .filter(|known| is_follower && known.0 != i64::MAX),
+            verification: if partition.is_doubted { Verification::All } else { Verification::Untrusted },
         }
     }
 
@@ -359,6 +362,24 @@ impl PartitionFetchRequest {
         })
     }
 
+    /// Reads the requested batches of `partition` up to `upper`, with the aborted transactions if the client wants them.
+    #[inline]
+    fn read(
+        &self,
+        partition: &Partition,
+        upper: LogPosition,
+        options: &ReadAttemptOptions<'_>,
+    ) -> Result<Option<(FileSlice, Vec<AbortedTransaction>)>, ReadError> {
+        let ReadAttemptOptions { sender, position: hint, max_bytes, at_least_one_batch, mode, .. } = *options;
+        let (purpose, verification) = (sender.purpose(), self.verification);
+        // A follower also refuses a wrong leader epoch. The read below can't end on an event loop, so this is reached.
+        if verification == Verification::All && self.end == ReadUpperBound::LogEnd && mode == ReadMode::MayBlock {
+            partition.verify_from(self.fetch_offset, max_bytes);
+        }
+        let limits = ReadOptions { upper, max_bytes, at_least_one_batch, hint, mode, purpose, verification };
+        partition.read(self.fetch_offset, limits, sender.reads_committed())
+    }
+
     /// Returns the end of the last leader epoch that the client's log shares with the partition's; `None` unless the
     /// logs diverge before `fetch_offset`.
     fn divergence(&self, partition: &Partition) -> Result<Option<EpochEndOffset>, ErrorCode> {
@@ -409,13 +430,10 @@ impl PartitionRead {
         let reads_committed = options.sender.reads_committed();
         // Loaded once, so that the records and the follower's progress refer to the same end.
         let end = partition.read_end(if reads_committed { ReadUpperBound::LastStable } else { request.end });
-        let ReadAttemptOptions { position, max_bytes, at_least_one_batch, mode, .. } = options;
         let from = request.fetch_offset;
-        let purpose = options.sender.purpose();
-        let limits = ReadOptions { upper: end, max_bytes, at_least_one_batch, hint: position, mode, purpose };
         let read = match (&divergence, preferred_read_replica) {
             (None, None) if request.has_moved(partition) => return PartitionRead::moved(partition),
-            (None, None) => partition.read(from, limits, reads_committed),
+            (None, None) => request.read(partition, end, &options),
             // A client that must truncate its log, or read from another replica, gets no records.
             _ => Ok(None),
         };
@@ -431,9 +449,10 @@ impl PartitionRead {
                 Err(FollowerProgressError::Read(error)) => return PartitionRead::unread(&error),
             }
         }
-        let ((records, aborted), awaits_store) = match read {
+        let ((records, aborted), awaits_records) = match read {
             Ok(records) => (records.unzip(), false),
             Err(ReadError::Downloading) => ((None, None), true),
+            Err(error) if options.sender.waits_for_repairs() && partition.awaits_repair(&error) => ((None, None), true),
             Err(error) => return PartitionRead::unread(&error),
         };
         // Decided after the progress was noted: the fetch of a throttled follower still counts.
@@ -456,7 +475,7 @@ impl PartitionRead {
             preferred_read_replica,
             has_offsets: request.waits_for(high_watermark, log_start_offset),
             is_throttled,
-            awaits_store,
+            awaits_records,
             needs_disk: false,
         }
     }
@@ -475,7 +494,7 @@ impl PartitionRead {
         match error {
             ReadError::NotCached => PartitionRead { needs_disk: true, ..PartitionRead::failed(ErrorCode::NONE) },
             ReadError::StoreUnavailable(_) | ReadError::ObjectLost(_) => {
-                PartitionRead { awaits_store: true, ..PartitionRead::failed(read_failure(error)) }
+                PartitionRead { awaits_records: true, ..PartitionRead::failed(read_failure(error)) }
             }
             error => PartitionRead::failed(read_failure(error)),
         }
@@ -495,16 +514,16 @@ impl PartitionRead {
             preferred_read_replica: None,
             has_offsets: false,
             is_throttled: false,
-            awaits_store: false,
+            awaits_records: false,
             needs_disk: false,
         }
     }
 
     /// Returns this result for a fetch with `limits`. One that waits for no bytes takes an empty response for proof
-    /// that there are no records, as backups do. So it gets a temporary error while they are being downloaded.
+    /// that there are no records, as backups do. So it gets a temporary error while they are downloaded or repaired.
     pub(super) fn within(self, limits: &FetchLimits) -> PartitionRead {
-        match self.awaits_store && self.error_code.is_none() && limits.min_bytes == 0 {
-            true => PartitionRead { awaits_store: true, ..PartitionRead::failed(ErrorCode::OFFSET_NOT_AVAILABLE) },
+        match self.awaits_records && self.error_code.is_none() && limits.min_bytes == 0 {
+            true => PartitionRead { awaits_records: true, ..PartitionRead::failed(ErrorCode::OFFSET_NOT_AVAILABLE) },
             false => self,
         }
     }
@@ -545,7 +564,7 @@ impl PartitionRead {
     /// is the limit that the partition was read with.
     pub fn available(&self, request: &PartitionFetchRequest, max_bytes: u32) -> u64 {
         let has_more =
-            |end: &LogPosition| request.fetch_offset < end.offset && !self.is_throttled && !self.awaits_store;
+            |end: &LogPosition| request.fetch_offset < end.offset && !self.is_throttled && !self.awaits_records;
         let Some(end) = self.end.filter(has_more) else { return 0 };
         if request.fetch_offset < end.segment {
             return u64::MAX;
@@ -630,12 +649,12 @@ impl FetchReadTotals {
     pub fn add(&mut self, request: &PartitionFetchRequest, read: &PartitionRead, max_bytes: u32) {
         self.bytes += read.len();
         self.available = self.available.saturating_add(read.available(request, max_bytes));
-        self.is_urgent |= read.is_urgent() && !read.awaits_store;
-        self.is_downloading |= read.awaits_store;
+        self.is_urgent |= read.is_urgent() && !read.awaits_records;
+        self.is_downloading |= read.awaits_records;
         self.has_offsets |= read.has_offsets;
     }
 
-    /// Returns whether the response has no records, and tiered storage may soon give some.
+    /// Returns whether the response has no records, and tiered storage or a repair may soon give some.
     pub fn awaits_download(&self) -> bool {
         self.is_downloading && self.bytes == 0 && !self.is_urgent
     }

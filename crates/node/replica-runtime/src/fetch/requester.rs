@@ -114,6 +114,12 @@ impl FetchRequester {
         matches!(self, FetchRequester::Consumer { read_committed: true, .. })
     }
 
+    /// Returns whether the sender waits for the repair of damage. Other replicas must know at once that this one can't
+    /// help them, because its repair may need them.
+    pub fn waits_for_repairs(&self) -> bool {
+        matches!(self, FetchRequester::Consumer { is_node: false, .. })
+    }
+
     /// Returns what the sender does with the records.
     pub fn purpose(&self) -> ReadPurpose {
         match self {

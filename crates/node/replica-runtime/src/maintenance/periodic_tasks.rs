@@ -148,6 +148,7 @@ impl PeriodicTasks {
             PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
             PeriodicTaskKind::Retention => self.apply_retention(jumps),
             PeriodicTaskKind::Producers => self.each(|partition| partition.expire_producers(expiry)),
+            PeriodicTaskKind::Trust => self.each(|partition| partition.reader().age_trust()),
             PeriodicTaskKind::Checkpoints => self.write_checkpoints(),
             PeriodicTaskKind::OpenOffline => {
                 // Half of the interval, because the threads of the directories reach this task at different times.

@@ -8,15 +8,17 @@
 //! ```
 //!
 //! [`storage`] does the work, without the lock on the log. This module decides which segments are due (`schedule`),
-//! keeps the reads within their budget, and passes the damaged segments to `repairs`.
+//! keeps the reads within their budget, and passes the damaged segments to `repairs`. The `suspects`, in which readers
+//! have met damage, come first.
 
 mod backlog;
 mod failed_repairs;
 mod marker_comparison;
 mod remote_replicas;
 mod repairs;
+mod route;
 mod schedule;
-mod stuck_followers;
+mod suspects;
 mod unclean_source;
 mod uploaded_records;
 
@@ -36,7 +38,6 @@ use metrics::{Metrics, ThreadExitFlagGuard};
 use record::{BrokerId, Offset, Timestamp};
 use storage::{LogDir, LostRecords};
 
-use crate::broker_connections::BrokerConnectOptions;
 use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::stop_signal::StopSignal;
@@ -44,8 +45,8 @@ use crate::view::View;
 use crate::wake_signal::WakeSignal;
 use backlog::{Backlog, SEARCH_INTERVAL_MAX};
 use failed_repairs::{SegmentKey, key};
+pub use route::{RepairRoute, SimulatedExchange};
 use schedule::ScrubWindow;
-use stuck_followers::StuckFollowers;
 
 /// The running thread of the scrubber.
 pub struct ScrubberThread {
@@ -66,8 +67,8 @@ pub struct Scrubber {
     pub dirs: Vec<Arc<LogDir>>,
     /// The latest view of the cluster, with the open partitions.
     pub published: Arc<ArcSwap<View>>,
-    /// The settings of connections to the other replicas.
-    pub route: BrokerConnectOptions,
+    /// The way to the other replicas.
+    pub route: RepairRoute,
     /// The clock that decides which segments are due.
     pub clock: Clock,
     /// The source of the secrets with which keys are hashed.
@@ -84,13 +85,22 @@ pub struct Scrubber {
     pub stop: StopSignal,
 }
 
+/// The state that the scrubber keeps from one search for work to the next.
+pub struct ScrubProgress {
+    /// The time up to which all due segments were checked.
+    checked_until: Timestamp,
+    backlog: Backlog,
+    /// The segments whose last check has failed, which are due again.
+    unchecked: HashSet<SegmentKey>,
+}
+
 /// The shortest time between two searches for due segments.
 const SEARCH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 /// The time without a write after which an active segment is checked, in milliseconds. Others end by `segment.ms`.
 const IDLE_MS: i64 = 60 * 60 * 1000;
 /// The lowest limit on the bytes per second that checks read. No disk notices them.
 const CHECK_RATE_MIN: u64 = 1 << 20;
-/// The limit on the bytes per second that repairs read and write. They are rare, and consumers wait for them.
+/// The limit on the bytes per second that repairs read and write. It doesn't apply while a reader waits.
 const REPAIR_RATE: u64 = 32 << 20;
 
 impl ScrubberThread {
@@ -121,36 +131,46 @@ impl ScrubberThread {
 
 impl Scrubber {
     fn run(&self) {
-        let mut checked_until = self.resume();
-        let mut backlog = Backlog::default();
-        let (mut stuck, mut unchecked) = (StuckFollowers::default(), HashSet::new());
-        self.repairs.set_rate(REPAIR_RATE);
-        loop {
-            let interval = || {
-                effective_settings::scrub_interval(self.interval, self.published.load().image().as_ref(), self.broker)
-            };
-            let pause = if interval().is_zero() { SEARCH_INTERVAL_MAX } else { interval() / 100 };
-            // A check may have taken the signal that came with the stop.
-            let is_woken =
-                self.stop.wait(Duration::ZERO) || self.wake.wait(pause.clamp(SEARCH_INTERVAL_MIN, backlog.pause));
-            if self.stop.wait(Duration::ZERO) {
-                return;
-            }
-            let interval = interval();
-            self.work_off(&mut backlog, is_woken, interval);
-            if !interval.is_zero() {
-                stuck.suspect_damage(&self.partitions(), |bytes| self.pace(bytes, &self.repairs).is_ok());
-                checked_until = self.check_due(checked_until, interval, &mut backlog, &mut unchecked);
+        let mut progress = self.begin();
+        // A check may have taken the signal that came with the stop.
+        while !self.stop.wait(Duration::ZERO) {
+            let is_woken = self.wake.wait(self.pause(&progress));
+            if !self.stop.wait(Duration::ZERO) {
+                self.search(&mut progress, is_woken);
             }
         }
+    }
+
+    /// Returns the state before the first search, which continues the checks of an earlier process.
+    pub fn begin(&self) -> ScrubProgress {
+        self.repairs.set_rate(REPAIR_RATE);
+        ScrubProgress { checked_until: self.resume(), backlog: Backlog::default(), unchecked: HashSet::new() }
+    }
+
+    /// Returns the time until the next search, unless the scrubber is woken.
+    pub fn pause(&self, progress: &ScrubProgress) -> Duration {
+        let interval = self.effective_interval();
+        let pause = if interval.is_zero() { SEARCH_INTERVAL_MAX } else { interval / 100 };
+        pause.clamp(SEARCH_INTERVAL_MIN, progress.backlog.pause)
+    }
+
+    /// Does all work that is due. Blocks.
+    pub fn search(&self, ScrubProgress { checked_until, backlog, unchecked }: &mut ScrubProgress, is_woken: bool) {
+        let interval = self.effective_interval();
+        self.work_off(backlog, is_woken, interval);
+        if !interval.is_zero() {
+            *checked_until = self.check_due(*checked_until, interval, backlog, unchecked);
+        }
+    }
+
+    fn effective_interval(&self) -> Duration {
+        effective_settings::scrub_interval(self.interval, self.published.load().image().as_ref(), self.broker)
     }
 
     /// Makes the comparisons and repairs that are due, and decides on the time of the next search for them.
     fn work_off(&self, backlog: &mut Backlog, is_woken: bool, interval: Duration) {
         self.compare_markers(&mut backlog.comparisons);
-        if !interval.is_zero() {
-            self.repair_known(&mut backlog.failures, interval);
-        }
+        self.repair_suspects_and_known(&mut backlog.failures, interval);
         backlog.note_search(self.clock.monotonic(), is_woken);
     }
 
@@ -276,10 +296,7 @@ impl Scrubber {
                 partition.cleaning().suspect();
             }
         } else if let Some(lost) = scrub.check(base_offset, &pace)? {
-            // The check has logged that, and the disk is not to blame.
-            if !partition.reader().is_overwritten(base_offset) {
-                self.report(partition, base_offset, &lost);
-            }
+            self.report(partition, base_offset, &lost);
             self.repair(partition, base_offset, &mut backlog.failures);
         }
         Ok(())
@@ -287,6 +304,10 @@ impl Scrubber {
 
     /// Logs which records a segment has lost, and what happens now.
     fn report(&self, partition: &Partition, base_offset: Offset, lost: &[LostRecords]) {
+        // The check has logged that, and the disk is not to blame.
+        if partition.reader().is_overwritten(base_offset) {
+            return;
+        }
         let file =
             partition.dir().path().join(partition.reader().log_name()).join(format!("{:020}.log", base_offset.0));
         let offsets = listed(lost.iter().map(|records| &records.offsets));
@@ -306,7 +327,11 @@ impl Scrubber {
         self.metrics.scrubbed_bytes.fetch_add(bytes, Relaxed);
         throttle.spend(bytes, self.clock.monotonic());
         let mut is_stopping = self.stop.wait(Duration::ZERO);
-        while !is_stopping && let Some(pause) = throttle.pause(self.clock.monotonic()) {
+        // Simulated time doesn't pass while a thread waits.
+        while !is_stopping
+            && self.clock.simulated().is_none()
+            && let Some(pause) = throttle.pause(self.clock.monotonic())
+        {
             is_stopping = self.stop.wait(pause);
         }
         if is_stopping { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }

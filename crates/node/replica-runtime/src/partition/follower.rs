@@ -39,6 +39,8 @@ pub struct FollowerFetchPosition {
     pub last_epoch: LeaderEpoch,
     /// The first offset of the follower's log.
     pub log_start: Offset,
+    /// `true` if the leader must verify its batches from `end` on, because the follower has refused them.
+    pub is_doubted: bool,
 }
 
 /// The offsets of a leader's log that its followers take over.
@@ -127,9 +129,19 @@ impl Partition {
             let Leadership { epoch, is_here } = self.leadership.load();
             let (log_start, end) = (self.log_start_offset(), self.reader.end().offset);
             let last_epoch = if end > log_start { self.epoch_at(end + -1) } else { LeaderEpoch::NONE };
-            (!is_here).then_some(FollowerFetchPosition { epoch, end, last_epoch, log_start })
+            let is_doubted = self.replication.get().is_some_and(|of| of.follower_state().doubted_at == Some(end));
+            (!is_here).then_some(FollowerFetchPosition { epoch, end, last_epoch, log_start, is_doubted })
         });
         place.ok().flatten()
+    }
+
+    /// Has the leader verify its response to the next fetch from `fetched`, if damage there may be the cause of `error`.
+    pub fn doubt_leader(&self, fetched: &FollowerFetchPosition, error: &FollowerAppendError) {
+        use FollowerAppendError::{Cut, Invalid, LaterEpoch, Misplaced};
+        if matches!(error, Invalid(_) | Cut(_) | Misplaced(_) | LaterEpoch(_)) {
+            // Another leader has other bytes.
+            let _ = self.change_copy(fetched.epoch, |_, copy| Ok(copy.doubted_at.replace(fetched.end)));
+        }
     }
 
     /// Appends `records`, the leader's response to a fetch from `fetched`, byte for byte. Then takes over the leader's

@@ -11,9 +11,6 @@ use storage::{
 use super::Partition;
 use super::cleaner_state::CleanerState;
 
-/// The number of bytes that are verified, which a follower gets with one fetch by default.
-const VERIFIED_BYTES: u32 = 1 << 20;
-
 impl Partition {
     /// Lists the log's durable segments in a file, so that a start notices their loss.
     pub fn update_inventory(&self) {
@@ -78,28 +75,19 @@ impl Partition {
         self.settings.load().topic.unclean_repair && self.mirror_phase().is_none()
     }
 
-    /// Verifies the next batches from `offset` on, and has the log checked at once if they show unknown damage. Returns
-    /// the number of bytes that it has read. Blocks.
-    pub fn verify_from(&self, offset: Offset) -> u64 {
-        let (len, is_damaged) = match self.reader.read_bytes(offset, VERIFIED_BYTES) {
-            Ok(bytes) => {
-                let is_own = |all: ReplicatedBatches<'_>| all.iter().all(|batch| self.has_epoch_of(&batch));
-                (bytes.len(), !ReplicatedBatches::check(&bytes).is_ok_and(is_own))
-            }
-            Err(ReadError::Corrupt { .. }) => (0, self.reader.damaged_segments() == 0),
-            Err(error) => (0, matches!(error, ReadError::Io(error) if !host::is_out_of_descriptors(&error))),
-        };
-        if is_damaged && !self.cleaning.awaits_check() && !self.reader.has_known_damage(offset) {
-            // Only durable segments are checked, and sealing the active one syncs them all.
-            let is_sealed = offset < self.reader.durable_end().segment;
-            if is_sealed {
-                self.cleaning.suspect_sealed()
-            } else {
-                self.cleaning.suspect()
-            }
-            self.scrubber.wake();
+    /// Suspects the segment with `offset` unless up to `max_bytes` of its batches from there are intact, and have the
+    /// right leader epochs. No checksum covers those, and other replicas refuse a wrong one. Blocks.
+    pub fn verify_from(&self, offset: Offset, max_bytes: u32) {
+        // The reader suspects a segment that it can't read.
+        let Ok(bytes) = self.reader.read_bytes(offset, max_bytes) else { return };
+        if !ReplicatedBatches::check(&bytes).is_ok_and(|all| all.iter().all(|batch| self.has_epoch_of(&batch))) {
+            self.reader.suspect(offset);
         }
-        len as u64
+    }
+
+    /// Returns whether the scrubber has yet to check the log, or a segment in which a reader has met damage.
+    pub fn awaits_check(&self) -> bool {
+        self.cleaning.awaits_check() || self.reader.suspects().iter().any(|one| !self.reader.has_known_damage(*one))
     }
 
     /// Returns whether `batch` is intact and of this log's history. A replica may not know its damage yet, and one that

@@ -3,7 +3,6 @@
 //! No read waits for the store. It fails with [`ReadError::Downloading`] instead, and the end of the download wakes the
 //! fetches of the partition. Other callers repeat it with [`until_downloaded`].
 
-use std::io::ErrorKind;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +45,6 @@ impl Partition {
             false => Ok(self.reader.read(from, options)?.map(|records| (records, Vec::new()))),
         };
         local(from).or_else(|refusal| {
-            self.suspect_shortened(from, &refusal);
             let remote = self.remote_part_with(from, refusal)?;
             let Some(batches) = remote.read(from, options.max_bytes)? else { return local(remote.offsets.end) };
             let records = batches.slice();
@@ -58,19 +56,14 @@ impl Partition {
         })
     }
 
-    /// Requests a check of the log if the read at `from` has met the end of a file too early.
-    fn suspect_shortened(&self, from: Offset, refusal: &ReadError) {
-        if matches!(refusal, ReadError::Io(error) if error.kind() == ErrorKind::UnexpectedEof) {
-            // The read may have passed the missing end of a damaged segment.
-            self.suspect_damage_at(self.reader.shortened_segment(from).unwrap_or(from));
-        }
-    }
-
-    /// Requests a check of the log, unless one is under way, or the segment with `offset` is known to be damaged.
-    pub fn suspect_damage_at(&self, offset: Offset) {
-        if !self.cleaning.awaits_check() && !self.reader.has_known_damage(offset) {
-            self.cleaning.suspect();
-        }
+    /// Returns whether a read has failed with `error` at damage that the scrubber is about to repair. The client then
+    /// only waits, and the end of the attempt wakes the fetches of the partition.
+    pub fn awaits_repair(&self, error: &ReadError) -> bool {
+        let has_copy = || {
+            let is_following = self.replication.get().is_some() && !self.is_led_here();
+            is_following || self.followers().iter().any(|follower| follower.is_in_sync) || self.tiered().is_some()
+        };
+        matches!(error, ReadError::Corrupt { segment, .. } if !self.reader.is_unrepaired(*segment) && has_copy())
     }
 
     /// Lists batches like [`LogReader::list_batches`].
@@ -82,7 +75,6 @@ impl Partition {
     ) -> Result<BatchListing, ReadError> {
         let Range { start: from, end } = offsets;
         self.reader.list_batches(offsets, options, finds_aborted).or_else(|refusal| {
-            self.suspect_shortened(from, &refusal);
             let remote = self.remote_part_with(from, refusal)?;
             let Some(mut batches) = remote.read(from, options.max_bytes)? else {
                 let mut listing = self.reader.list_batches(remote.offsets.end..end, options, finds_aborted)?;

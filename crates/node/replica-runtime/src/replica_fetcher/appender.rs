@@ -92,7 +92,9 @@ impl FollowerAppender {
         };
         // A panic under the lock of the log breaks that log only. The task continues with its other partitions.
         let applied = catch_unwind(AssertUnwindSafe(apply)).unwrap_or(Ok(FetchOutcome::Gone));
-        applied.unwrap_or_else(|error: FollowerAppendError| FetchOutcome::after(&error))
+        applied
+            .inspect_err(|error| partition.doubt_leader(fetched, error))
+            .unwrap_or_else(|error| FetchOutcome::after(&error))
     }
 
     /// Brings the log of a partition into the range of its leader's log, which begins and ends at these offsets.

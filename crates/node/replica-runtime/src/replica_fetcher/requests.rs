@@ -44,6 +44,7 @@ pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchS
         partition_max_bytes: signed(if fetch.small.contains(key) { small } else { sizes.partition_max }),
         replica_directory_id: Default::default(),
         high_watermark: high_watermark.0,
+        is_doubted: from.is_doubted,
     };
     let topics = fetch.named.chunk_by(|one, next| one.0.0 == next.0.0).map(|named| FetchTopic {
         topic: "",

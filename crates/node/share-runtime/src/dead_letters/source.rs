@@ -4,7 +4,7 @@ use std::iter::Peekable;
 
 use record::{Batch, DecompressionLimits, Offset, Record, RecordError};
 use replica_runtime::partition::Partition;
-use storage::{ReadError, ReadOptions};
+use storage::{ReadError, ReadOptions, Verification};
 
 use super::request::DeadRange;
 
@@ -24,7 +24,7 @@ pub(super) enum Found<'r> {
 /// `false`. Returns the offset that `take` has refused; `None` if it took all. Blocks.
 ///
 /// # Errors
-/// The disk has failed. Damage is no error, because no later attempt would do better.
+/// The disk has failed, or a repair is near. Other damage is no error, because no later attempt would do better.
 pub(super) fn visit(
     partition: &Partition,
     ranges: &[DeadRange],
@@ -57,9 +57,15 @@ pub(super) fn visit(
 /// `bytes` is no batch afterwards.
 fn read_batch(partition: &Partition, offset: Offset, bytes: &mut Vec<u8>) -> Result<Found<'static>, ReadError> {
     bytes.clear();
-    match partition.read(offset, ReadOptions { max_bytes: 1, ..ReadOptions::up_to(partition.reader().end()) }, false) {
+    let whole_log = ReadOptions::up_to(partition.reader().end());
+    match partition.read(
+        offset,
+        ReadOptions { max_bytes: 1, verification: Verification::Untrusted, ..whole_log },
+        false,
+    ) {
         Ok(Some((slice, _))) => slice.read_into(bytes).map(|_| Found::Unreadable).map_err(ReadError::from),
         Ok(None) | Err(ReadError::OffsetOutOfRange { .. }) => Ok(Found::Deleted),
+        Err(error) if partition.awaits_repair(&error) => Err(error),
         Err(ReadError::Corrupt { .. } | ReadError::ObjectLost(_)) => Ok(Found::Unreadable),
         Err(error) => Err(error),
     }

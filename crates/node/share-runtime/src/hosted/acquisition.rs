@@ -12,7 +12,7 @@ use record::Offset;
 use replica_runtime::error_codes::read_failure;
 use replica_runtime::partition::Partition;
 use share::{AcquireLimits, Acquired, LogBatch, LogExcerpt, Now, SharePartition};
-use storage::{BatchListing, ReadError, ReadMode, ReadOptions};
+use storage::{BatchListing, ReadError, ReadMode, ReadOptions, Verification};
 use wire::{ErrorCode, KafkaError};
 
 use super::HostedSharePartition;
@@ -51,12 +51,12 @@ pub enum PartitionAttempt {
     Loading,
     /// Another node may have taken over, and finished the records. Nobody calls the fetch when that is ruled out.
     Unconfirmed,
-    /// The records must come from tiered storage. Nobody calls the fetch when they are there.
-    AwaitsStore,
+    /// The records must come from tiered storage or from a repair. Nobody calls the fetch when they are there.
+    AwaitsRecords,
     /// The attempt has passed many offsets without records, and the next one continues.
     Interrupted,
     NeedsDisk(ColdListing),
-    /// The next records are damaged. Nobody calls the fetch when they are repaired.
+    /// The next records are damaged, and no repair is near. Nobody calls the fetch after one.
     Damaged(ReadError),
     Failed(KafkaError),
 }
@@ -77,7 +77,7 @@ impl ColdListing {
         let options = ReadOptions { mode: ReadMode::MayBlock, ..self.options };
         let mut listing = self.partition.list_batches(self.offsets, options, self.finds_aborted)?;
         if self.verifies || !listing.is_regular() {
-            listing.verify()?;
+            listing.verify().inspect_err(|_| self.partition.reader().suspect(listing.offsets.start))?;
         }
         Ok(listing)
     }
@@ -154,8 +154,8 @@ impl HostedSharePartition {
             }
             // A hint far before the offset would be slower than the index.
             let hint = deliveries.last_sent.filter(|(_, end)| offsets.start <= *end).map(|(position, _)| position);
-            let (max_bytes, mode) = (limits.max_bytes, ReadMode::CachedOnly);
-            let options = ReadOptions { max_bytes, hint, mode, ..ReadOptions::up_to(upper) };
+            let (max_bytes, mode, verification) = (limits.max_bytes, ReadMode::CachedOnly, Verification::Untrusted);
+            let options = ReadOptions { max_bytes, hint, mode, verification, ..ReadOptions::up_to(upper) };
             let verifies = records.keeps_failing_in(&offsets) || deliveries.is_suspect(&offsets);
             let listed = from_disk.take().unwrap_or_else(|| match verifies {
                 true => Err(ReadError::NotCached),
@@ -176,13 +176,11 @@ impl HostedSharePartition {
                         verifies,
                     });
                 }
-                Err(ReadError::Downloading | ReadError::StoreUnavailable(_)) => return PartitionAttempt::AwaitsStore,
+                Err(ReadError::Downloading | ReadError::StoreUnavailable(_)) => return PartitionAttempt::AwaitsRecords,
                 // Retention has just passed the offset.
                 Err(ReadError::OffsetOutOfRange { .. }) => continue,
-                Err(error @ ReadError::Corrupt { segment, .. }) => {
-                    partition.suspect_damage_at(segment);
-                    return PartitionAttempt::Damaged(error);
-                }
+                Err(error) if partition.awaits_repair(&error) => return PartitionAttempt::AwaitsRecords,
+                Err(error @ ReadError::Corrupt { .. }) => return PartitionAttempt::Damaged(error),
                 Err(error) => {
                     tracing::warn!(share_partition = %self.key, %error, "the records of a share group cannot be read");
                     return PartitionAttempt::Failed(read_failure(&error).into());

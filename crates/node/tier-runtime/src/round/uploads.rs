@@ -72,8 +72,8 @@ impl Round<'_> {
         };
         let written = store
             .at_low_priority(|| SegmentUpload::of_log(self.objects, name, self.partition.reader(), self.now(), &pace));
-        if matches!(written, Err(TierError::LocalDamage(_))) && self.partition.reader().damaged_segments() == 0 {
-            self.partition.cleaning().suspect();
+        if let Err(TierError::LocalDamage(offset)) = written {
+            self.partition.reader().suspect(offset);
         }
         written
     }

@@ -58,7 +58,7 @@ pub fn warnings(plan: &BalancePlan) -> Vec<String> {
 }
 
 /// Returns the words for the topics that `plan` can't see; `None` if it sees all.
-pub(super) fn hidden_topics(plan: &BalancePlan) -> Option<String> {
+pub fn hidden_topics(plan: &BalancePlan) -> Option<String> {
     let count = plan.hidden_topics.len() + plan.unnamed_topics;
     let example = plan.hidden_topics.first().map(|first| format!(", such as `{first}`")).unwrap_or_default();
     (count > 0).then(|| format!("{} that this user may not describe{example}", plural(count as u64, "topic")))

@@ -127,7 +127,7 @@ impl ClusterOverview {
                 let (hanging, unknown) = hanging_transactions::search(survey, &topics).await;
                 problems.extend(hanging);
                 unknowns.extend(unknown);
-                problems.extend(unfinished_restores::finding(&topics, admin).await?);
+                problems.extend(unfinished_restores::finding(&topics, admin, survey.denial().is_some()).await?);
                 problems.extend(
                     not_in_force.iter().filter(|setting| setting.is_problem()).map(IneffectiveSetting::finding),
                 );

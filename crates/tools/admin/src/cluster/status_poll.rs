@@ -7,8 +7,8 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use client::{
-    Address, Admin, BoxedFuture, BrokerId, CallError, Client, ConnectError, ErrorCode, NodeDescription, Operation, Quorum,
-    Refusal, RequestError,
+    Address, Admin, BoxedFuture, BrokerId, CallError, Client, ConnectError, ErrorCode, NodeDescription, Operation,
+    Quorum, Refusal, RequestError,
 };
 use tokio::sync::mpsc::{self, Sender};
 use tokio::task::JoinSet;
@@ -84,8 +84,11 @@ impl ClusterStatus {
         let source = source.and_then(|asked| Some((asked.address.clone(), asked.description()?.clone())));
         let (address, description) = source.unwrap_or((address, first));
         let admin = admin.at(&address);
-        let quorum =
-            if verdict == QuorumHealthVerdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin, &description).await };
+        let quorum = if verdict == QuorumHealthVerdict::NoQuorum {
+            QuorumState::Lost
+        } else {
+            describe_quorum(&admin, &description).await
+        };
         Ok(ClusterStatus { client: client.clone(), admin, description, answers, quorum })
     }
 

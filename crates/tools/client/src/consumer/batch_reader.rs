@@ -173,7 +173,8 @@ impl BatchReader {
         wanted: &'a [BatchRequest],
     ) -> BoxedFuture<'a, Vec<Result<PartitionBatches, Refusal>>> {
         Box::pin(async move {
-            let mut fetched = self.ask(wanted.iter().map(|one| (one.partition, *one)).collect(), fetch).await;
+            let questions = wanted.iter().map(|one| (one.partition, *one)).collect();
+            let mut fetched = self.ask(questions, |leader, wanted| fetch(leader, wanted, false)).await;
             let mut outside: Vec<_> = wanted.iter().zip(&mut fetched).collect();
             outside.retain(|(_, result)| matches!(result, Err(Refusal { code: ErrorCode::OFFSET_OUT_OF_RANGE, .. })));
             let partitions: Vec<_> = outside.iter().map(|(request, _)| request.partition).collect();
@@ -185,6 +186,13 @@ impl BatchReader {
             }
             fetched
         })
+    }
+
+    /// Tells the leader that the result of `request` was damaged. A broker of Ottla verifies those batches, and begins
+    /// their repair.
+    pub fn report_damage(&mut self, request: BatchRequest) -> BoxedFuture<'_, ()> {
+        let doubt = |leader, wanted| fetch(leader, wanted, true);
+        Box::pin(async move { drop(self.ask(vec![(request.partition, request)], doubt).await) })
     }
 
     /// Sends each question to the leader of its partition, and repeats those with temporary errors.
@@ -323,6 +331,7 @@ fn ends_of_epochs(
 fn fetch(
     leader: PartitionLeader,
     wanted: Vec<(PartitionIndex, BatchRequest)>,
+    is_doubted: bool,
 ) -> BoxedFuture<'static, LeaderResults<PartitionBatches>> {
     Box::pin(async move {
         let topic = &leader.topic;
@@ -332,6 +341,7 @@ fn fetch(
             current_leader_epoch: topic.partition(*index).map_or(-1, |partition| partition.leader_epoch.0),
             fetch_offset: request.from.0,
             partition_max_bytes: request.max_bytes,
+            is_doubted,
             ..FetchPartition::default()
         };
         let partitions = wanted.iter().map(partition).collect();

@@ -89,6 +89,7 @@ impl Consumer {
                     partition: reader.partition,
                     offset: reader.fetch_offset(),
                     leader_epoch: epoch,
+                    is_doubted: reader.doubted_at == Some(reader.fetch_offset()),
                 });
             }
             if reader.epoch_to_validate() == LeaderEpoch::NONE {
@@ -255,6 +256,7 @@ fn fetch_topic<'a>(config: &ConsumerConfig, wanted: &'a [PartitionFetchParams]) 
         current_leader_epoch: wanted.leader_epoch.0,
         fetch_offset: wanted.offset.0,
         partition_max_bytes: config.max_partition_bytes,
+        is_doubted: wanted.is_doubted,
         ..FetchPartition::default()
     };
     FetchTopic {

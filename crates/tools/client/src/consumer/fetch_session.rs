@@ -20,6 +20,8 @@ pub(super) struct PartitionFetchParams {
     pub(super) partition: PartitionIndex,
     pub(super) offset: Offset,
     pub(super) leader_epoch: LeaderEpoch,
+    /// `true` if the broker must verify the batches that it sends.
+    pub(super) is_doubted: bool,
 }
 
 type PartitionKey = (Arc<str>, PartitionIndex);
@@ -48,8 +50,8 @@ pub(super) struct FetchSession {
     /// The number of the next request within the fetch session; 0 starts a new session.
     epoch: i32,
     /// The partitions that the broker remembers for the fetch session after the last request, each with the topic id,
-    /// offset and leader epoch that it knows.
-    kept: HashMap<PartitionKey, (TopicId, Offset, LeaderEpoch)>,
+    /// offset, leader epoch and doubt that it knows.
+    kept: HashMap<PartitionKey, (TopicId, Offset, LeaderEpoch, bool)>,
 }
 
 impl FetchSession {
@@ -57,7 +59,8 @@ impl FetchSession {
     /// request may be under way at a time.
     pub(super) fn plan(&mut self, wanted: &[PartitionFetchParams]) -> FetchSessionRequest {
         let key = |wanted: &PartitionFetchParams| (Arc::clone(&wanted.topic), wanted.partition);
-        let value = |wanted: &PartitionFetchParams| (wanted.topic_id, wanted.offset, wanted.leader_epoch);
+        let value =
+            |wanted: &PartitionFetchParams| (wanted.topic_id, wanted.offset, wanted.leader_epoch, wanted.is_doubted);
         let is_other_topic =
             |wanted: &PartitionFetchParams| self.kept.get(&key(wanted)).is_some_and(|kept| kept.0 != wanted.topic_id);
         // A topic was created again under its name, and the broker's session has the old id.
@@ -81,6 +84,11 @@ impl FetchSession {
         forgotten.sort();
         self.kept = now;
         FetchSessionRequest { id: self.id, epoch: self.epoch, named, forgotten }
+    }
+
+    /// Returns whether the last request has read this partition.
+    pub(super) fn has_read(&self, topic: &Arc<str>, partition: PartitionIndex) -> bool {
+        self.kept.contains_key(&(Arc::clone(topic), partition))
     }
 
     /// Records a successful Fetch response. `id` is the session id in it; 0 means that the broker keeps no session.

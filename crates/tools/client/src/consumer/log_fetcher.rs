@@ -128,13 +128,16 @@ impl LogFetcher {
         }
         let params = |LogFetch { topic, topic_id, partition, offset, leader_epoch }| PartitionFetchParams {
             token: 0,
+            // The caller leaves a partition out after a failure, whose cause may be damage.
+            is_doubted: !self.session.has_read(&topic, partition),
             topic,
             topic_id,
             partition,
             offset,
             leader_epoch,
         };
-        let plan = self.session.plan(&wanted.iter().cloned().map(params).collect::<Vec<_>>());
+        let params = Vec::from_iter(wanted.iter().cloned().map(params));
+        let plan = self.session.plan(&params);
         let request = FetchRequest { is_copy: true, ..fetch_request(config, &plan) };
         let frame = self.connection.call_up_to(i16::MAX, &request, config.max_wait).await?;
         let response = frame.read::<FetchResponse<'_>>()?;

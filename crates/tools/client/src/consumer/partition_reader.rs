@@ -49,6 +49,8 @@ pub(super) struct PartitionReader {
     /// The epoch of the last leader that accepted a fetch at the position; [`LeaderEpoch::NONE`] before the first.
     pub(super) accepted_epoch: LeaderEpoch,
     arrived: VecDeque<FetchedBatches>,
+    /// The offset at which a batch has arrived damaged. The broker verifies its response to the next fetch from there.
+    pub(super) doubted_at: Option<Offset>,
     /// `true` while an offset is being looked up or checked without which the reader cannot continue.
     pub(super) busy: bool,
     /// The temporary errors of the partition since its last success.
@@ -79,6 +81,7 @@ impl PartitionReader {
             last_epoch: LeaderEpoch::NONE,
             accepted_epoch: LeaderEpoch::NONE,
             arrived: VecDeque::new(),
+            doubted_at: None,
             busy: false,
             retries: Retries::default(),
         }

@@ -473,6 +473,9 @@ impl Reading {
                     result = truncation::check(&mut self.reader, partition, position, epoch).await.and(result);
                 }
                 scan.take(request, result, &mut scratch).await;
+                if scan.has_met_damage(request.partition) {
+                    self.reader.report_damage(*request).await;
+                }
                 if (scan.scanned_bytes() >= limits.bytes || Instant::now() >= deadline) && scan.has_progress() {
                     break 'rounds;
                 }

@@ -231,6 +231,12 @@ impl<'f> Scan<'f> {
         }
     }
 
+    /// Returns whether damage has ended the search in `partition`.
+    pub fn has_met_damage(&self, partition: PartitionIndex) -> bool {
+        let failure = self.partitions[self.index_of(partition)].failure.as_ref();
+        failure.is_some_and(|failure| failure.code == ErrorCode::CORRUPT_MESSAGE)
+    }
+
     /// Returns the number of uncompressed bytes that were searched.
     pub fn scanned_bytes(&self) -> u64 {
         self.scanned_bytes

@@ -41,14 +41,7 @@ fn read(
     max: u32,
     one: bool,
 ) -> Option<Vec<u8>> {
-    let options = ReadOptions {
-        upper,
-        max_bytes: max,
-        at_least_one_batch: one,
-        hint,
-        mode: ReadMode::MayBlock,
-        purpose: crate::ReadPurpose::Consume,
-    };
+    let options = ReadOptions { max_bytes: max, at_least_one_batch: one, hint, ..ReadOptions::up_to(upper) };
     let slice = reader.read(Offset(from), options).unwrap()?;
     let mut bytes = Vec::new();
     slice.read_into(&mut bytes).unwrap();

@@ -9,6 +9,9 @@ use config::LogTaskIntervals;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval at which the broker tries again to open partitions whose logs could not be opened.
 pub const OPEN_OFFLINE_INTERVAL: Duration = Duration::from_secs(30);
+/// The interval at which trust ages. Bytes are sent unseen for one to two intervals after they were written or
+/// verified. The kernel writes pages to the disk after 30 s, and can't evict them before.
+const TRUST_INTERVAL: Duration = Duration::from_secs(15);
 
 /// A periodic task for the logs of one log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,11 +31,13 @@ pub enum PeriodicTaskKind {
     Checkpoints,
     /// Tries again to open partitions whose logs could not be opened.
     OpenOffline,
+    /// Has bytes verified again before they are sent, unless they were written or verified lately.
+    Trust,
 }
 
 /// The time at which each periodic task is due next, on the monotonic clock.
 #[derive(Debug)]
-pub struct TaskSchedule([ScheduledTask; 7]);
+pub struct TaskSchedule([ScheduledTask; 8]);
 
 #[derive(Debug)]
 struct ScheduledTask {
@@ -64,12 +69,13 @@ impl TaskSchedule {
             entry(PeriodicTaskKind::Producers, intervals.producer_check, intervals.producer_check),
             entry(PeriodicTaskKind::Checkpoints, intervals.initial_delay, checkpoint),
             entry(PeriodicTaskKind::OpenOffline, OPEN_OFFLINE_INTERVAL, OPEN_OFFLINE_INTERVAL),
+            entry(PeriodicTaskKind::Trust, TRUST_INTERVAL, TRUST_INTERVAL),
         ])
     }
 
     /// Returns the time at which the next periodic task is due, on the monotonic clock.
     pub fn next_due(&self) -> Duration {
-        self.0.iter().map(|entry| entry.due).min().expect("the schedule has seven tasks")
+        self.0.iter().map(|entry| entry.due).min().expect("the schedule has tasks")
     }
 
     /// Returns the periodic task that has been due for the longest time, and schedules its next run one interval after

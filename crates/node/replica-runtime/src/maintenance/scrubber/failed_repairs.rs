@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use record::{Offset, PartitionIndex, TopicId};
+use storage::SegmentRepairError;
 
 use crate::partition::Partition;
 
@@ -24,6 +25,7 @@ pub struct FailedSegmentRepairs {
 #[derive(Debug)]
 struct FailedSegmentRepair {
     reason: String,
+    is_lasting: bool,
     /// The number of failures in a row.
     count: u32,
     /// The time of the last failure on the monotonic clock.
@@ -37,11 +39,11 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(3600);
 
 impl FailedSegmentRepairs {
     /// Notes a failure at `now` on the monotonic clock. Returns whether the reason is another one than the last time.
-    pub fn note(&mut self, key: SegmentKey, reason: &str, now: Duration) -> bool {
-        let before = self.segments.remove(&key);
+    pub fn note(&mut self, key: SegmentKey, error: &SegmentRepairError, now: Duration) -> bool {
+        let (before, reason) = (self.segments.remove(&key), error.to_string());
         let count = before.as_ref().map_or(0, |before| before.count) + 1;
         let is_update = before.is_none_or(|before| before.reason != reason);
-        self.segments.insert(key, FailedSegmentRepair { reason: reason.to_owned(), count, at: now });
+        self.segments.insert(key, FailedSegmentRepair { reason, is_lasting: error.is_lasting(), count, at: now });
         is_update
     }
 
@@ -52,6 +54,11 @@ impl FailedSegmentRepairs {
             let pause = FIRST_PAUSE.saturating_mul(1_u32.checked_shl(failure.count - 1).unwrap_or(u32::MAX));
             now >= failure.at.saturating_add(pause.min(LONGEST_PAUSE).min(interval))
         })
+    }
+
+    /// Returns whether the last repair of a segment has failed for a reason that hardly passes by itself.
+    pub fn is_lasting(&self, key: &SegmentKey) -> bool {
+        self.segments.get(key).is_some_and(|failure| failure.is_lasting)
     }
 
     /// Forgets the failures of a segment, because it was repaired.
@@ -75,8 +82,9 @@ mod tests {
         let (mut now, week) = (Duration::ZERO, Duration::from_secs(7 * 24 * 3600));
         let mut pauses = Vec::new();
         for attempt in 0..12 {
-            let reason = if attempt < 6 { "it doesn't respond" } else { "it lacks records" };
-            assert_eq!(failures.note(key, reason, now), attempt == 0 || attempt == 6);
+            let reason = if attempt < 6 { SegmentRepairError::GivenUp } else { SegmentRepairError::Nowhere };
+            assert_eq!(failures.note(key, &reason, now), attempt == 0 || attempt == 6);
+            assert_eq!(failures.is_lasting(&key), attempt >= 6);
             let failed = now;
             while !failures.is_due(&key, now, week) {
                 now += Duration::from_secs(10);
@@ -84,7 +92,7 @@ mod tests {
             pauses.push((now - failed).as_secs());
         }
         assert_eq!(pauses, [10, 20, 40, 80, 160, 320, 640, 1280, 2560, 3600, 3600, 3600]);
-        failures.note(key, "", now);
+        failures.note(key, &SegmentRepairError::GivenUp, now);
         assert!(failures.is_due(&key, now + Duration::from_secs(1), Duration::from_secs(1)));
         failures.keep_only(|_| false);
         assert!(failures.is_due(&key, now, week));

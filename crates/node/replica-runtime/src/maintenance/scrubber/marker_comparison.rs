@@ -108,7 +108,7 @@ impl Scrubber {
             Verdict::Unknown(offset, obstacle) => {
                 if obstacle == Obstacle::Unreadable {
                     // Either one may not know its damage yet.
-                    partition.verify_from(offset);
+                    partition.verify_from(offset, READ_BYTES);
                     replicas.report_damage(leader, name, offset);
                 }
                 Err((offset, obstacle))

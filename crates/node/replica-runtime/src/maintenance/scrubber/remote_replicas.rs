@@ -6,28 +6,20 @@
 
 use std::io;
 use std::ops::{Range, RangeInclusive};
-use std::time::Duration;
 
-use net::outgoing::ResponseFrame;
 use record::{BrokerId, LeaderEpoch, Offset, ProducerId, ReplicatedBatches, TransactionResult};
 use storage::{AbortedTransaction, RepairSourceRecords, SalvagedBatches};
-use tokio::runtime::{Builder, Runtime};
-use tokio::time::sleep;
 use wire::ErrorCode;
 use wire::messages::fetch::{self, FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 use wire::messages::salvage_batches::{SalvageBatchesRequest, SalvageBatchesResponse};
 
-use crate::broker_connections::{BrokerConnectOptions, BrokerConnections};
+use super::route::{RepairConnections, RepairRoute};
 use crate::fetch::{READ_COMMITTED, READ_UNCOMMITTED};
 use crate::replica_fetcher::PartitionKey;
 use crate::stop_signal::StopSignal;
 
-/// The connections to other brokers for one repair. They open with the first read.
-pub struct RepairReplicas<'a> {
-    links: BrokerConnections,
-    runtime: Runtime,
-    stop: &'a StopSignal,
-}
+/// The other replicas, for one repair.
+pub struct RepairReplicas<'a>(RepairConnections<'a>);
 
 /// The responses of a replica that doesn't have the requested records.
 const LACKS_RECORDS: [ErrorCode; 3] =
@@ -36,14 +28,11 @@ const LACKS_RECORDS: [ErrorCode; 3] =
 pub const READ_BYTES: u32 = 1 << 20;
 /// The longest time in milliseconds for which a replica waits until its high watermark has passed the requested offset.
 const WAIT_MS: i32 = 500;
-/// The time between two checks of the signal that ends the thread.
-const STOP_CHECK: Duration = Duration::from_millis(50);
 
 impl RepairReplicas<'_> {
     /// Prepares connections along `route`. Reads end when `stop` is set.
-    pub fn new<'a>(route: &BrokerConnectOptions, stop: &'a StopSignal) -> io::Result<RepairReplicas<'a>> {
-        let runtime = Builder::new_current_thread().enable_all().build()?;
-        Ok(RepairReplicas { links: BrokerConnections::new(runtime.handle(), route.clone()), runtime, stop })
+    pub fn new<'a>(route: &'a RepairRoute, stop: &'a StopSignal) -> io::Result<RepairReplicas<'a>> {
+        route.connect(stop).map(RepairReplicas)
     }
 
     /// Reads the records that `broker` has of a partition from an offset on, up to its first open transaction.
@@ -112,7 +101,7 @@ impl RepairReplicas<'_> {
             topics: vec![FetchTopic { topic: "", topic_id, partitions: vec![partition].into() }].into(),
             ..FetchRequest::default()
         };
-        let frame = self.response(self.links.call(broker, &request), "it doesn't respond")?;
+        let frame = self.0.fetch(broker, request)?.ok_or_else(|| silence("it doesn't respond"))?;
         records(&frame.read().map_err(io::Error::other)?, isolation_level)
     }
 
@@ -128,8 +117,8 @@ impl RepairReplicas<'_> {
     ) -> io::Result<SalvagedBatches> {
         let (start_offset, end_offset) = (offsets.start.0, offsets.end.0);
         let request = SalvageBatchesRequest { topic_id, partition_index: index.0, start_offset, end_offset };
-        let silence = "it doesn't respond, or runs Apache Kafka";
-        let frame = self.response(self.links.call_unlisted(broker, &request), silence)?;
+        let frame = self.0.salvage(broker, &request)?;
+        let frame = frame.ok_or_else(|| silence("it doesn't respond, or runs Apache Kafka"))?;
         let response: SalvageBatchesResponse<'_> = frame.read().map_err(io::Error::other)?;
         match response.error_code {
             ErrorCode::NONE => Ok(salvaged(&response)),
@@ -143,22 +132,10 @@ impl RepairReplicas<'_> {
     pub fn report_damage(&self, broker: BrokerId, key: PartitionKey, offset: Offset) {
         let _ = self.salvage(broker, key, &(offset..offset));
     }
+}
 
-    /// Blocks until `call` has ended, or the node stops. `silence` is the error without a response.
-    fn response(&self, call: impl Future<Output = Option<ResponseFrame>>, silence: &str) -> io::Result<ResponseFrame> {
-        self.runtime.block_on(async {
-            tokio::select! {
-                frame = call => frame.ok_or_else(|| io::Error::new(io::ErrorKind::TimedOut, silence)),
-                () = self.stopped() => Err(io::ErrorKind::Interrupted.into()),
-            }
-        })
-    }
-
-    async fn stopped(&self) {
-        while !self.stop.wait(Duration::ZERO) {
-            sleep(STOP_CHECK).await;
-        }
-    }
+fn silence(reason: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::TimedOut, reason)
 }
 
 fn salvaged(response: &SalvageBatchesResponse<'_>) -> SalvagedBatches {

@@ -53,28 +53,34 @@ impl Scrubber {
         }
     }
 
-    /// Repairs a segment, and logs the result unless it is that of the last attempt.
-    pub(super) fn repair(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedSegmentRepairs) {
+    /// Repairs a segment, and logs the result unless it is that of the last attempt. Returns whether it has succeeded.
+    pub(super) fn repair(
+        &self,
+        partition: &Partition,
+        base_offset: Offset,
+        failures: &mut FailedSegmentRepairs,
+    ) -> bool {
         // A compaction of the same log would write files of the same names.
         if !partition.cleaning().claim_for_repair() {
-            return;
+            return false;
         }
         let had_given_up = partition.has_given_up_in(base_offset);
         let repaired = self.repair_from_others(partition, base_offset);
         partition.cleaning().release();
         let (log, key) = (partition.reader().log_name(), key(partition, base_offset));
-        match repaired {
+        match &repaired {
             Ok(kept) => {
                 failures.forget(&key);
                 partition.cleaning().note_repaired(had_given_up);
                 partition.announce_unannounced();
+                partition.wake_fetches();
                 self.metrics.repaired_segments.fetch_add(1, Relaxed);
                 let kept = kept.display();
                 tracing::warn!(log, %base_offset, %kept, "a damaged segment was repaired; the damaged file is kept");
             }
             Err(error) => {
                 let reason = error.to_string();
-                let is_update = failures.note(key, &reason, self.clock.monotonic());
+                let is_update = failures.note(key, error, self.clock.monotonic());
                 if is_update && matches!(error, SegmentRepairError::MoreDamage { .. }) {
                     partition.cleaning().suspect();
                 }
@@ -88,6 +94,7 @@ impl Scrubber {
                 }
             }
         }
+        repaired.is_ok()
     }
 
     /// Repairs a segment, uncleanly if that is needed and allowed. Returns the path of the damaged file.
@@ -202,7 +209,7 @@ impl Scrubber {
         refused.map_or_else(|| scrub.repair(base_offset, &run), |reason| Err(SegmentRepairError::Replica(reason)))
     }
 
-    fn can_repair(&self, partition: &Partition, base_offset: Offset) -> bool {
+    pub(super) fn can_repair(&self, partition: &Partition, base_offset: Offset) -> bool {
         self.has_source(partition, base_offset)
             || partition.reader().has_right_file_again(base_offset)
             || partition.allows_unclean_repair() && partition.is_led_here()

@@ -26,7 +26,7 @@ fn copies_are_equal_byte_for_byte_and_take_over_the_leaders_offsets() {
     let (leader, follower) = (TestReplica::leading(&[1, 1, 3]), TestReplica::following(3));
     let from = |end, last_epoch| {
         let (end, last_epoch) = (Offset(end), LeaderEpoch(last_epoch));
-        Some(FollowerFetchPosition { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0) })
+        Some(FollowerFetchPosition { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0), is_doubted: false })
     };
     assert_eq!(follower.fetch_from(), from(0, -1));
     let records = leader.records(Offset(0));

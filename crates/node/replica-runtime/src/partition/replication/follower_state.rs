@@ -20,6 +20,8 @@ pub struct FollowerState {
     pub may_have_previous: bool,
     /// The epoch and the offset of damage at the leader for which the old segments were searched in vain.
     pub stuck_at: Option<(LeaderEpoch, Offset)>,
+    /// The offset from which the leader has sent batches that this replica has refused.
+    pub doubted_at: Option<Offset>,
     /// The broker that leads the partition, for which this replica deletes records; -1 without one.
     pub leader: BrokerId,
     /// The leader epoch that began with the partition's latest doubtful election; [`LeaderEpoch::NONE`] without one.
@@ -40,6 +42,7 @@ impl FollowerState {
             is_in_sync: false,
             may_have_previous: true,
             stuck_at: None,
+            doubted_at: None,
             leader: BrokerId::NONE,
             doubtful_epoch: LeaderEpoch::NONE,
             lost_batch: None,

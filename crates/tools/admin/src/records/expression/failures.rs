@@ -30,7 +30,9 @@ impl ExpressionFailures {
             let reason = match result {
                 Ok(_) => "the result is neither true nor false".to_owned(),
                 Err(ExecutionError::NoSuchKey(name)) => format!("there is no field `{name}`"),
-                Err(other) if other.to_string().contains("'_._'") => "it selects a field of something that is no object".to_owned(),
+                Err(other) if other.to_string().contains("'_._'") => {
+                    "it selects a field of something that is no object".to_owned()
+                }
                 Err(other) => other.to_string(),
             };
             format!("{reason:.REASON_CHARS_MAX$}")

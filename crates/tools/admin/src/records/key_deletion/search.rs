@@ -67,7 +67,11 @@ pub(super) async fn find(
             if fetched.next <= offsets.start && !fetched.needs_more_bytes {
                 return Err(ends_early(partition, offsets.start));
             }
-            search.read_batches(partition, &fetched, offsets.start.max(fetched.start)).await?;
+            let read = search.read_batches(partition, &fetched, offsets.start.max(fetched.start)).await;
+            if let Err(KeyDeletionError::Damaged { offset, .. }) = read {
+                reader.report_damage(request(&(partition, offset..offsets.end))).await;
+            }
+            read?;
             // A batch that had no room comes when its partition is the first one of a response (KIP-74).
             unread.extend((fetched.next < offsets.end).then_some((partition, fetched.next..offsets.end)));
         }

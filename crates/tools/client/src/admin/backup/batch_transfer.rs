@@ -168,12 +168,28 @@ impl BatchTransfer {
         }
     }
 
-    /// Makes one fetch. Returns `None` if Apache Kafka sends no batch for a range that has offsets.
+    /// Makes one fetch, and another one if the batches are damaged: a broker of Ottla then begins their repair. Returns
+    /// `None` if Apache Kafka sends no batch for a range that has offsets.
     async fn fetch_at(
         &mut self,
         isolation: Isolation,
         partition: &IdentifiedPartition,
         range: BatchRange,
+    ) -> Result<Option<FetchedBatches>, RequestError> {
+        match self.exchange(isolation, partition, range, false).await {
+            Err(error) if error.code() == Some(ErrorCode::CORRUPT_MESSAGE) => {
+                self.exchange(isolation, partition, range, true).await
+            }
+            fetched => fetched,
+        }
+    }
+
+    async fn exchange(
+        &mut self,
+        isolation: Isolation,
+        partition: &IdentifiedPartition,
+        range: BatchRange,
+        is_doubted: bool,
     ) -> Result<Option<FetchedBatches>, RequestError> {
         let Some(leader) = self.leader(partition).await? else { return Ok(Some(FetchedBatches::Deleted)) };
         let wanted = FetchPartition {
@@ -181,6 +197,7 @@ impl BatchTransfer {
             fetch_offset: range.from.0,
             last_fetched_epoch: range.last_epoch.0,
             partition_max_bytes: range.max_bytes,
+            is_doubted,
             ..FetchPartition::default()
         };
         let topic =

@@ -68,7 +68,8 @@ impl GroupDetail {
         let is_standing = |one: &GroupPartitionLag| {
             summary.is_stalled() || one.committed_offset.is_none() || one.standstill >= advice::STANDING_AFTER
         };
-        lag::add_next_records(&mut survey, &mut partitions, progress, is_standing, |one| is_listed(&one.topic), now_ms).await;
+        lag::add_next_records(&mut survey, &mut partitions, progress, is_standing, |one| is_listed(&one.topic), now_ms)
+            .await;
         let (topic_lags, lag_ms) = (lag::by_topic(&partitions), lag::oldest_ms(&partitions));
         let members = Part::from(group.description.as_ref().map(members::of));
         let mut findings = advice::findings(&GroupFacts {

@@ -2,7 +2,6 @@
 
 use std::io;
 
-use crate::compaction::IoThrottle;
 use crate::files::io_errors::is_unreadable;
 use crate::files::segment_byte_source::ReadAt;
 
@@ -10,10 +9,10 @@ use crate::files::segment_byte_source::ReadAt;
 type ReadFn<'a> = &'a dyn Fn(&mut [u8], u64) -> io::Result<()>;
 
 /// The bytes of a file. Those that can't be read count as zeros, which belong to no valid batch.
-pub(super) struct BadSectorReader<'a> {
-    pub(super) read: ReadFn<'a>,
+pub(crate) struct BadSectorReader<'a> {
+    pub(crate) read: ReadFn<'a>,
     /// The function that makes the reads wait for their budget.
-    pub(super) pace: IoThrottle<'a>,
+    pub(crate) pace: &'a dyn Fn(u64) -> io::Result<()>,
 }
 
 /// The smallest number of bytes that are read at a time to find the ones that can't be read.

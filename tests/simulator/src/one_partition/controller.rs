@@ -1,60 +1,48 @@
-//! A model of the controller: the metadata of a cluster with one tiered partition.
+//! A model of the controller: the metadata of a cluster with one partition.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use broker::simulated::PartitionKey;
-use config::{TopicConfig, TopicTiering};
-use host::Rng;
+use config::TopicConfig;
 use metadata::decide::{AlteredPartition, ProposedIsrChange};
 use metadata::records::{PartitionRecord, RegisterBrokerRecord, RemoteLogRecord, RemoteStoreRecord, TopicRecord};
 use metadata::{Image, LogEnd, Record};
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Uuid};
 use tier::Place;
 
-pub(super) const PARTITION: PartitionKey = (Uuid([7; 16]), PartitionIndex(0));
-pub(super) const PLACE: Place = Place { cluster: Uuid([1; 16]), log: PARTITION.0, index: PARTITION.1 };
+pub(crate) const PARTITION: PartitionKey = (Uuid([7; 16]), PartitionIndex(0));
+pub(crate) const PLACE: Place = Place { cluster: Uuid([1; 16]), log: PARTITION.0, index: PARTITION.1 };
 
 /// The decisions of the controller. Brokers see a change after [`Controller::publish`].
-pub(super) struct Controller {
-    pub(super) partition: PartitionRecord,
-    pub(super) settings: TopicConfig,
+pub(crate) struct Controller {
+    pub(crate) partition: PartitionRecord,
+    pub(crate) settings: TopicConfig,
     /// The epochs of the brokers that are not fenced.
-    pub(super) active: BTreeMap<BrokerId, i64>,
-    pub(super) is_deleted: bool,
-    pub(super) remote_log: Option<RemoteLogRecord>,
-    pub(super) store: Option<Uuid>,
-    pub(super) image: Arc<Image>,
+    pub(crate) active: BTreeMap<BrokerId, i64>,
+    pub(crate) is_deleted: bool,
+    pub(crate) remote_log: Option<RemoteLogRecord>,
+    pub(crate) store: Option<Uuid>,
+    pub(crate) image: Arc<Image>,
 }
 
 impl Controller {
-    pub(super) fn new(replicas: Vec<BrokerId>, rng: &Rng) -> Controller {
+    pub(crate) fn new(replicas: Vec<BrokerId>, settings: TopicConfig) -> Controller {
         let (topic_id, leader, isr) = (PARTITION.0, replicas[0], replicas.clone());
         let first = PartitionRecord { leader_epoch: LeaderEpoch(0), partition_epoch: 0, ..Default::default() };
-        let local_retention_bytes = rng.below(4) as i64 * 600;
-        let settings = TopicConfig {
-            segment_bytes: 400,
-            segment_index_bytes: 100,
-            min_insync_replicas: 1,
-            retention_ms: -1,
-            producer_id_expiration_ms: 5_000,
-            file_delete_delay: Duration::from_secs(rng.below(3)),
-            tiering: TopicTiering { is_enabled: true, local_retention_bytes, ..Default::default() },
-            ..Default::default()
-        };
+        let remote_log = RemoteLogRecord { id: PLACE.log, topic_id, topic_name: "t".into() };
         Controller {
             partition: PartitionRecord { topic_id, replicas, isr, leader, ..first },
+            remote_log: settings.tiering.is_enabled.then_some(remote_log),
             settings,
             active: BTreeMap::new(),
             is_deleted: false,
-            remote_log: Some(RemoteLogRecord { id: PLACE.log, topic_id, topic_name: "t".into() }),
             store: None,
             image: Arc::default(),
         }
     }
 
-    pub(super) fn publish(&mut self) {
+    pub(crate) fn publish(&mut self) {
         let registration = |(&broker_id, &broker_epoch)| {
             RegisterBrokerRecord { broker_id, broker_epoch, fenced: false, ..Default::default() }.into()
         };
@@ -73,13 +61,13 @@ impl Controller {
         self.image.end().offset + 1
     }
 
-    pub(super) fn register(&mut self, id: BrokerId) {
+    pub(crate) fn register(&mut self, id: BrokerId) {
         self.active.insert(id, self.next_offset().0);
         self.publish();
     }
 
     /// Fences a broker. The last replica in sync stays in the ISR, and the partition has no leader then.
-    pub(super) fn fence(&mut self, id: BrokerId) {
+    pub(crate) fn fence(&mut self, id: BrokerId) {
         self.active.remove(&id);
         if self.partition.isr != [id] {
             self.partition.isr.retain(|other| *other != id);
@@ -91,14 +79,14 @@ impl Controller {
         }
     }
 
-    pub(super) fn elect(&mut self, leader: BrokerId) {
+    pub(crate) fn elect(&mut self, leader: BrokerId) {
         self.partition.leader = leader;
         self.partition.leader_epoch.0 += 1;
         self.partition.partition_epoch += 1;
         self.publish();
     }
 
-    pub(super) fn elect_uncleanly(&mut self, leader: BrokerId) {
+    pub(crate) fn elect_uncleanly(&mut self, leader: BrokerId) {
         self.partition.isr = vec![leader];
         // An only replica must notice its loss without the controller.
         if self.partition.replicas.len() > 1 {
@@ -109,7 +97,7 @@ impl Controller {
     }
 
     /// Accepts the `change` of a leader that has the newest metadata.
-    pub(super) fn alter(&mut self, change: &ProposedIsrChange) -> AlteredPartition {
+    pub(crate) fn alter(&mut self, change: &ProposedIsrChange) -> AlteredPartition {
         self.partition.isr = change.isr.iter().map(|(id, _)| *id).collect();
         self.partition.partition_epoch += 1;
         self.publish();

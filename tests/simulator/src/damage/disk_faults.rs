@@ -1,0 +1,97 @@
+//! Changes the bytes of a log, and removes its files.
+
+use std::io;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use host::{Disk, OpenMode, Rng};
+use record::{Batch, Offset};
+
+use crate::client::any;
+use crate::one_partition::broker::log_path;
+
+/// The size of a simulated sector in bytes, which is small like the segments.
+const SECTOR: usize = 64;
+/// The number of bytes at the start of a batch that no checksum covers.
+const UNCHECKED_BYTES: u64 = 17;
+const DERIVED_FILES: [&str; 4] = ["index", "timeindex", "txnindex", "snapshot"];
+
+/// A segment's file of batches, with its content.
+pub(super) struct SegmentFile {
+    path: PathBuf,
+    pub(super) bytes: Vec<u8>,
+}
+
+/// Returns the files of batches on `disk`, in the order of their offsets.
+pub(super) fn segments(disk: &Disk) -> io::Result<Vec<SegmentFile>> {
+    let mut paths = Vec::from_iter(disk.read_dir(&log_path())?.into_iter().map(|entry| log_path().join(entry.name)));
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
+    paths.sort();
+    paths.into_iter().map(|path| Ok(SegmentFile { bytes: disk.read(&path)?, path })).collect()
+}
+
+impl SegmentFile {
+    /// Returns the positions and the offsets of the intact batches up to the first other one.
+    pub(super) fn batches(&self) -> Vec<(Range<usize>, Range<Offset>)> {
+        let (mut end, intact) = (0, record::batches(&self.bytes).map_while(|batch| batch.ok().filter(Batch::crc_ok)));
+        let place = |batch: Batch<'_>| {
+            end += batch.bytes().len();
+            (end - batch.bytes().len()..end, batch.header().base_offset..batch.header().next_offset())
+        };
+        intact.map(place).collect()
+    }
+
+    /// Changes the last byte of the batch that begins at `offset`, if the segment has it.
+    pub(super) fn damage_batch(&self, disk: &Disk, offset: Offset) -> io::Result<()> {
+        let found = self.batches().into_iter().find(|(_, offsets)| offsets.start == offset);
+        found.map_or(Ok(()), |(bytes, _)| self.overwrite(disk, bytes.end - 1, &[!self.bytes[bytes.end - 1]]))
+    }
+
+    fn flip(&self, disk: &Disk, position: usize, rng: &Rng) -> io::Result<()> {
+        self.overwrite(disk, position, &[self.bytes[position] ^ (1 << rng.below(8))])
+    }
+
+    fn overwrite(&self, disk: &Disk, position: usize, bytes: &[u8]) -> io::Result<()> {
+        let file = disk.open(&self.path, OpenMode::ReadWrite)?;
+        file.write_all_at(bytes, position as u64).and_then(|()| file.sync_data())
+    }
+}
+
+/// Lets one fault strike records below the offset `committed`. Returns its name and its place; `None` if there are no
+/// such records.
+pub(super) fn strike(disk: &Disk, committed: Offset, rng: &Rng) -> io::Result<Option<(&'static str, String)>> {
+    let all = segments(disk)?;
+    let batches = all.iter().flat_map(|segment| segment.batches().into_iter().map(move |batch| (segment, batch)));
+    let Some((segment, (bytes, offsets))) = any(rng, batches.filter(|(_, (_, offsets))| offsets.end <= committed))
+    else {
+        return Ok(None);
+    };
+    let is_active = all.last().is_some_and(|last| last.path == segment.path);
+    let is_old = !is_active && segment.batches().iter().all(|(_, offsets)| offsets.end <= committed);
+    let position = bytes.start + rng.below(bytes.len() as u64) as usize;
+    let name = match rng.below(8) {
+        0 if is_old => remove(disk, &segment.path).map(|()| "segment removed"),
+        1 if is_old => {
+            DERIVED_FILES.iter().try_for_each(|extension| remove(disk, &segment.path.with_extension(extension)))?;
+            remove(disk, &segment.path).map(|()| "segment removed with its indexes")
+        }
+        2 if is_old => {
+            let file = disk.open(&segment.path, OpenMode::ReadWrite)?;
+            file.set_len(position as u64).and_then(|()| file.sync_data()).map(|()| "segment cut short")
+        }
+        3 if is_old => {
+            let start = position - position % SECTOR;
+            segment.overwrite(disk, start, &vec![0; SECTOR.min(segment.bytes.len() - start)]).map(|()| "sector zeroed")
+        }
+        4..6 => segment.flip(disk, bytes.start + rng.below(UNCHECKED_BYTES) as usize, rng).map(|()| "header changed"),
+        _ => segment.flip(disk, position, rng).map(|()| "bit flipped"),
+    }?;
+    Ok(Some((name, format!("{}, batch at {bytes:?} with the offsets {offsets:?}", segment.path.display()))))
+}
+
+fn remove(disk: &Disk, path: &Path) -> io::Result<()> {
+    if disk.exists(path)? {
+        disk.remove_file(path)?;
+    }
+    disk.sync_dir(&log_path())
+}

@@ -1,0 +1,134 @@
+//! One running broker with its replica of the partition.
+
+use std::error::Error;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use broker::simulated::{
+    FollowerFetchResponse, Partition, QUICK_LEASE, SimulatedReplicas, UnacknowledgedMarker, frames,
+};
+use config::TopicConfig;
+use host::{Clock, Disk, SimDisk};
+use record::{BrokerId, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult};
+use storage::{LastShutdown, Log, LogDir, TransactionEnd};
+use wire::messages::fetch::FetchRequest;
+
+use super::controller::{Controller, PARTITION};
+use crate::topic_settings::MAX_LAG;
+
+/// The log directory. No real disk has it, so downloaded chunks stay in memory.
+const DIR: &str = "/simulated-logs";
+const LOG: &str = "t-0";
+
+pub(crate) type Outcome<T> = Result<T, Box<dyn Error>>;
+
+/// A broker from its start to its death.
+pub(crate) struct Broker {
+    pub(crate) replicas: SimulatedReplicas,
+    /// The settings of the topic as this broker knows them.
+    pub(crate) settings: TopicConfig,
+    pub(crate) clock: Clock,
+    dir: Arc<LogDir>,
+    stop: LastShutdown,
+}
+
+/// Returns the directory of the partition's log.
+pub(crate) fn log_path() -> PathBuf {
+    Path::new(DIR).join(LOG)
+}
+
+impl Broker {
+    /// Prepares a broker, whose log stays closed until [`Broker::open`].
+    pub(crate) fn new(id: BrokerId, disk: &SimDisk, clock: Clock) -> Outcome<Broker> {
+        let disk = Disk::sim(disk.clone());
+        disk.create_dir_all(Path::new(DIR))?;
+        disk.sync_dir(Path::new("/"))?;
+        let dir = Arc::new(LogDir::new(disk, DIR.into()));
+        let stop = dir.last_use()?.stop;
+        let replicas = SimulatedReplicas::new(id, (Arc::clone(&dir), stop), clock.clone(), MAX_LAG);
+        Ok(Broker { replicas, settings: TopicConfig::default(), clock, dir, stop })
+    }
+
+    pub(crate) fn open(&mut self, controller: &Controller) -> Outcome<()> {
+        self.dir.begin_session()?;
+        self.follow(controller)?;
+        Ok(self.dir.recovery_is_complete()?)
+    }
+
+    pub(crate) fn partition(&self) -> Option<&Arc<Partition>> {
+        self.replicas.partition(PARTITION)
+    }
+
+    /// Applies the newest metadata.
+    pub(crate) fn follow(&mut self, controller: &Controller) -> Outcome<()> {
+        if self.replicas.image().end() == controller.image.end() {
+            return Ok(());
+        }
+        self.settings = controller.settings.clone();
+        let open = |(id, _), _: &str, config| -> Outcome<Log> {
+            Ok(match self.dir.has(LOG)? {
+                true => Log::open(&self.dir, LOG, config, self.stop)?,
+                false => Log::create(&self.dir, LOG, id, config)?,
+            })
+        };
+        self.replicas.follow(&controller.image, |_| controller.settings.clone(), open).map(drop)
+    }
+
+    /// Returns the partition if this broker takes itself for its leader. A replaced leader's lease never ends here.
+    pub(crate) fn led(&self) -> Option<&Arc<Partition>> {
+        let partition = self.partition().filter(|partition| partition.is_led_here())?;
+        self.replicas.peers().lease().renew(self.clock.monotonic() + QUICK_LEASE);
+        Some(partition)
+    }
+
+    /// Appends the marker that ends the transaction of a producer, if this broker takes itself for the leader.
+    pub(crate) fn end_transaction(&self, producer_id: ProducerId, result: TransactionResult) -> Option<Offset> {
+        let end = TransactionEnd {
+            producer_id,
+            producer_epoch: ProducerEpoch(0),
+            marker: TransactionMarker { result, coordinator_epoch: 0 },
+            has_own_epoch: false,
+            base_timestamp: Timestamp::NONE,
+        };
+        Some(UnacknowledgedMarker::append(self.partition()?, &end, self.now())?.offset)
+    }
+
+    /// Serves the fetch of a follower without waiting for records.
+    pub(crate) fn serve(&self, request: FetchRequest<'_>) -> Option<FollowerFetchResponse> {
+        let frame = self.respond(&frames::fetch(&FetchRequest { max_wait_ms: 0, ..request }));
+        (!frame.is_empty()).then(|| FollowerFetchResponse::new(frame, self.replicas.view()))
+    }
+
+    /// Returns the response to the request in `frame`; no bytes if the request waits.
+    pub(crate) fn respond(&self, frame: &[u8]) -> Vec<u8> {
+        self.replicas.connect(frame).work().expect("the request is valid")
+    }
+
+    /// Does the periodic tasks of a log directory: retention, checkpoints, and the removal of files.
+    pub(crate) fn maintain(&self) -> Outcome<()> {
+        self.replicas.trash().remove_due(self.clock.monotonic());
+        let Some(partition) = self.partition() else { return Ok(()) };
+        partition.expire_producers(self.now());
+        partition.note_high_watermark();
+        partition.update_inventory();
+        partition.flush_rolled();
+        self.advance_start(partition, partition.mark_expired(Some(self.now()), 0)?)
+    }
+
+    /// Does the work of DeleteRecords.
+    pub(crate) fn delete_records(&self, partition: &Partition, before: Offset) -> Outcome<()> {
+        partition.mark_deleted(before)?;
+        self.advance_start(partition, before)
+    }
+
+    fn advance_start(&self, partition: &Partition, start: Offset) -> Outcome<()> {
+        self.dir.write_checkpoints()?;
+        let files = partition.advance_start(start, &partition.retention())?;
+        files.into_iter().for_each(|path| self.replicas.trash().add(path, self.clock.monotonic()));
+        Ok(())
+    }
+
+    pub(crate) fn now(&self) -> Timestamp {
+        Timestamp(self.clock.now_ms())
+    }
+}
