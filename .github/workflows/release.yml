@@ -27,11 +27,11 @@ jobs:
           init-shell: none
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - name: Install Rust
         run: |
-          rustup toolchain install 1.95 --profile minimal --component llvm-tools
-          rustup default 1.95
+          rustup toolchain install 1.100 --profile minimal --component llvm-tools
+          rustup default 1.100
       - name: Build the packages
         run: packaging/portable packaging/build --all
         env:

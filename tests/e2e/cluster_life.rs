@@ -19,6 +19,7 @@
 
 mod archive;
 mod backups;
+mod bad_sectors;
 mod clients;
 mod faults;
 mod life;
@@ -84,11 +85,12 @@ fn a_cluster_keeps_its_promises_all_its_life() {
     });
 }
 
-/// Takes steps for `duration`. Each kind of step comes once before any comes again. A fault of the store follows
-/// every second step.
+/// Takes steps for `duration`. Each kind of step comes once before any comes again. A fault of the store and bad
+/// sectors follow every second step.
 fn live(site: &mut Site<'_>, life: &Life, random: &mut Random, duration: Duration) {
     let (end, mut steps) = (Instant::now() + duration, Vec::new());
     let mut store_faults = StoreFault::ALL.into_iter().flat_map(|fault| [Some(fault), None]).cycle();
+    let mut sectors = Random::new(life.seed);
     life.await_progress("a new cluster");
     while Instant::now() < end {
         if steps.is_empty() {
@@ -106,6 +108,7 @@ fn live(site: &mut Site<'_>, life: &Life, random: &mut Random, duration: Duratio
         if let Some(fault) = store_faults.next().flatten() {
             site.await_health();
             site.archive.strike(fault, life, site::check);
+            bad_sectors::strike(site, &mut sectors);
         }
     }
 }

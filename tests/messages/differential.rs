@@ -13,10 +13,10 @@ proptest! {
         MESSAGE_TYPES.iter().for_each(|subject| subject.each(seed, |version, value, _| {
             let ours = (subject.decode)(&value.bytes, version).unwrap();
             assert_eq!(ours.bytes, value.bytes, "{} v{version}: {}", subject.name, value.text);
-            if is_beyond(subject, version) {
+            if is_own(subject) {
                 return;
             }
-            let theirs = (subject.oracle)(&value.bytes, oracle_version(subject, version)).unwrap();
+            let theirs = (subject.oracle)(&value.bytes, version).unwrap();
             assert_eq!(ours, theirs, "{} v{version}", subject.name);
         }));
     }
@@ -24,7 +24,7 @@ proptest! {
     #[test]
     fn damaged_bytes_have_the_same_result(seed: u64) {
         MESSAGE_TYPES.iter().for_each(|subject| subject.each(seed, |version, value, random| {
-            for _ in 0..if is_beyond(subject, version) { 0 } else { 8 } {
+            for _ in 0..if is_own(subject) { 0 } else { 8 } {
                 let bytes = damage(&value.bytes, random);
                 judge(subject, &bytes, version);
             }
@@ -33,14 +33,9 @@ proptest! {
 }
 
 #[test]
-fn the_oracle_has_all_versions_but_a_few() {
-    for subject in MESSAGE_TYPES {
-        if is_own(subject) || NEWEST_APIS.contains(&subject.key) {
-            continue;
-        }
-        let missing = subject.versions.max - subject.oracle_max.min(subject.versions.max);
-        let lacks = SAME_FIELDS.contains(&subject.name) || OTHER_FIELDS.contains(&subject.name);
-        assert_eq!(missing, i16::from(lacks), "{}", subject.name);
+fn the_oracle_has_all_versions() {
+    for subject in MESSAGE_TYPES.iter().filter(|subject| !is_own(subject)) {
+        assert!(subject.oracle_max >= subject.versions.max, "{}", subject.name);
     }
 }
 
@@ -57,7 +52,7 @@ fn the_table_of_keys_covers_the_messages() {
 
 #[test]
 fn error_codes_have_kafkas_names_and_are_retriable_where_kafkas_are() {
-    for code in (-1..=133).filter(|code| *code != 0) {
+    for code in (-1..=136).filter(|code| *code != 0) {
         let theirs = kafka_protocol::ResponseError::try_from_code(code).unwrap();
         let ours = ErrorCode(code);
         assert_eq!(ours.name().replace('_', "").to_lowercase(), format!("{theirs:?}").to_lowercase());
@@ -66,67 +61,13 @@ fn error_codes_have_kafkas_names_and_are_retriable_where_kafkas_are() {
         assert_eq!(ours.is_retriable(), retriable, "{ours}");
     }
     assert!(
-        kafka_protocol::ResponseError::try_from_code(134).is_some_and(|error| format!("{error:?}").contains("Unknown"))
+        kafka_protocol::ResponseError::try_from_code(137).is_some_and(|error| format!("{error:?}").contains("Unknown"))
     );
-}
-
-/// The messages whose last version `kafka-protocol` lacks, and whose last version has the same fields as the one
-/// before.
-const SAME_FIELDS: [&str; 12] = [
-    "AddRaftVoterResponse",
-    "ApiVersionsResponse",
-    "BrokerHeartbeatResponse",
-    "DeleteGroupsRequest",
-    "DescribeLogDirsRequest",
-    "DescribeShareGroupOffsetsRequest",
-    "ListOffsetsRequest",
-    "ListOffsetsResponse",
-    "ReadShareGroupStateSummaryRequest",
-    "ShareFetchResponse",
-    "WriteShareGroupStateResponse",
-    "WriteTxnMarkersResponse",
-];
-
-/// The messages whose last version `kafka-protocol` lacks, and whose last version has new fields, which
-/// `expected_bytes.rs` and `newest_versions.rs` test, or for share groups the comparison with Apache Kafka.
-const OTHER_FIELDS: [&str; 16] = [
-    "AddRaftVoterRequest",
-    "ApiVersionsRequest",
-    "BrokerHeartbeatRequest",
-    "DeleteGroupsResponse",
-    "DescribeLogDirsResponse",
-    "DescribeShareGroupOffsetsResponse",
-    "OffsetCommitRequest",
-    "OffsetFetchRequest",
-    "ReadShareGroupStateSummaryResponse",
-    "ShareAcknowledgeRequest",
-    "ShareAcknowledgeResponse",
-    "ShareFetchRequest",
-    "TxnOffsetCommitRequest",
-    "TxnOffsetCommitResponse",
-    "WriteShareGroupStateRequest",
-    "WriteTxnMarkersRequest",
-];
-
-/// The APIs of Kafka that `kafka-protocol` lacks.
-const NEWEST_APIS: [ApiKey; 4] = [
-    ApiKey::STREAMS_GROUP_HEARTBEAT,
-    ApiKey::STREAMS_GROUP_DESCRIBE,
-    ApiKey::STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE,
-    ApiKey::UNREGISTER_CONTROLLER,
-];
-
-fn is_beyond(subject: &MessageType, version: i16) -> bool {
-    version > subject.oracle_max && (OTHER_FIELDS.contains(&subject.name) || subject.oracle_max < 0)
 }
 
 /// Returns whether the message belongs to an API that only Ottla has.
 fn is_own(subject: &MessageType) -> bool {
     subject.key.0 > ApiKey::OWN_FROM
-}
-
-fn oracle_version(subject: &MessageType, version: i16) -> i16 {
-    version.min(subject.oracle_max)
 }
 
 /// Returns valid bytes with one byte replaced, inserted or removed, or with the end cut off.
@@ -147,7 +88,7 @@ fn damage(bytes: &[u8], random: &mut Random) -> Vec<u8> {
 
 fn judge(subject: &MessageType, bytes: &[u8], version: i16) {
     let ours = (subject.decode)(bytes, version);
-    let oracle = || (subject.oracle)(bytes, oracle_version(subject, version));
+    let oracle = || (subject.oracle)(bytes, version);
     let context = || format!("{} v{version}: {ours:?} of {bytes:?}", subject.name);
     match (&ours, ours.as_ref().err().and_then(stricter)) {
         (_, Some(OracleExpectation::NotCompared)) => {}

@@ -132,7 +132,7 @@ mod tests {
     #[test]
     fn other_ways_to_delete_are_found_in_the_product() {
         let text = "fn a() {\n disk.remove_file(b);\n m!(std::fs::remove_dir_all(b));\n file.set_len(0);\n\
-                    dir.disk().rename(b, c);\n paths.map(Disk::remove_dir);\n dir.raise_log_start_offset(b, c);\n\
+                    dir.disk().rename(b, c);\n paths.map(Disk::remove_dir);\n dir.checkpoints().raise_log_start_offset(b, c);\n\
                     members.rename(b, c);\n delete_file(b);\n}\n#[cfg(test)]\nfn d() { disk.remove_file(b); }\n";
         assert_eq!(lines("crates/core/storage/src/a.rs", text), [2, 3, 4, 5, 6, 7]);
         for allowed in ["crates/base/deletion/src/a.rs", "crates/core/storage/src/a/tests.rs", "bench/src/a.rs"] {

@@ -20,7 +20,7 @@ use crate::error::LinkError;
 /// The longest time for one change. Clients wait longer for their response.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The largest numbers of given-up ranges that a partition and a link note. Each costs a fetch after every break, so
+/// The largest numbers of given-up ranges that a partition and a link note. They are cluster metadata, so
 /// further ones count as gaps.
 const GIVEN_UP_MAX: (usize, usize) = (16, 256);
 
@@ -84,7 +84,6 @@ pub enum Finding {
     Stop(MirrorStop),
     Gap(SourceGap),
     GivenUp(SourceGap),
-    OutdatedNote(GivenUpOffsets),
 }
 
 /// Stops mirrors of a link, each unless its record has changed since the accident was seen.
@@ -107,7 +106,6 @@ pub async fn note(cx: &Context, link: Uuid, findings: Vec<(Arc<MirrorRecord>, Fi
                 tracing::warn!(topic = &*old.name, reason = &*stop.reason, "a mirror stops, and keeps its records");
                 new.stop = Some(stop.clone());
             }
-            Finding::OutdatedNote(noted) => new.given_up.retain(|other| other != noted),
             Finding::GivenUp(gap) if room > 0 && given_up_in(new, gap.index).count() < GIVEN_UP_MAX.0 => {
                 tracing::warn!(place = &*gap.place(&old.name), "the source of a mirror has given up records");
                 new.given_up.push(GivenUpOffsets { index: gap.index, first: gap.first, last: gap.last });

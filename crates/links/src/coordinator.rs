@@ -3,7 +3,6 @@
 mod checkpoints;
 mod deleted_offsets;
 mod ending;
-mod given_up;
 mod groups;
 mod quiet;
 mod share_configs;

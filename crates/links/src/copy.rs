@@ -3,7 +3,6 @@
 //! The task of this file finds their leaders at the source, and divides them among streams. Each [`stream`] has one
 //! connection and one fetch under way. Several streams to one broker fill a line with a long round trip.
 
-mod given_up;
 mod pace;
 mod partition;
 mod stream;

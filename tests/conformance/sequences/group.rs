@@ -73,7 +73,7 @@ impl Group {
         TxnOffsetCommitRequest::default()
             .with_group_id(self.names.group())
             .with_member_id(member_id)
-            .with_generation_id(epoch)
+            .with_generation_id_or_member_epoch(epoch)
             .with_topics(vec![topic.with_partitions(vec![partition])])
     }
 

@@ -85,7 +85,7 @@ fn page_cache_figures_are_returned_only_to_requests_with_our_tagged_field() {
         assert_eq!(tags, [TAG]);
         // The tag holds four 64-bit numbers: cached bytes, the position of the first one, fetched bytes, and those read
         // from the disk.
-        let numbers = reported.unknown_tagged_fields[&TAG].chunks_exact(8).map(|eight| eight.try_into().unwrap());
+        let numbers = reported.unknown_tagged_fields[&TAG].as_chunks().0.iter().copied();
         let numbers: Vec<i64> = numbers.map(i64::from_be_bytes).collect();
         assert!(numbers[..2] == [batch.len() as i64, 0] || numbers[..2] == [-1, -1], "{numbers:?}");
         assert_eq!(numbers[2..], [fetched, 0]);

@@ -22,7 +22,7 @@ const OUTAGE_MAX: Duration = Duration::from_secs(30);
 
 /// One run of the campaign.
 pub struct Life {
-    seed: u64,
+    pub seed: u64,
     began: Instant,
     model: Mutex<Model>,
     events: Mutex<Vec<String>>,

@@ -19,7 +19,7 @@ use crate::replication::network::{Network, address};
 pub const MACHINES: usize = 4;
 
 /// The settings of all nodes. Those for failures are the defaults, so that the times of the manual apply.
-const SETTINGS: [&str; 9] = [
+const SETTINGS: [&str; 10] = [
     "auto.create.topics.enable=false",
     "offsets.topic.num.partitions=3",
     "transaction.state.log.num.partitions=3",
@@ -29,6 +29,7 @@ const SETTINGS: [&str; 9] = [
     "log.retention.check.interval.ms=1000",
     "offsets.retention.check.interval.ms=1000",
     "log.cleaner.backoff.ms=500",
+    "ottla.scrub.interval.ms=3000",
 ];
 
 /// The machines with their network.

@@ -86,10 +86,9 @@ fn nodes_of_both_kinds_go_and_come_back() {
     assert!(ours.stop().success());
 }
 
-/// The log gets a marker in the place of its first batch, and another one when it gets a replica. The node of Ottla
-/// has been alone until then, and has had no ISR to change.
+/// The log gets a marker in the place of its first batch.
 #[test(needs_tools)]
-fn apache_kafka_loads_the_transactions_behind_an_unclean_repair() {
+fn apache_kafka_loads_the_transactions_behind_a_salvage() {
     const TOPIC: &str = "__transaction_state";
     let single =
         ["num.partitions", "replication.factor", "min.isr"].map(|key| format!("transaction.state.log.{key}=1"));
@@ -99,8 +98,7 @@ fn apache_kafka_loads_the_transactions_behind_an_unclean_repair() {
     let _ = ["lost", "before"].map(|id| Writer::start(&ours, id, 60_000));
     let segment = ours.partition_dir(TOPIC, 0).join("00000000000000000000.log");
     File::options().write(true).open(segment).unwrap().write_all_at(b"damage", 70).unwrap();
-    on(&ours, &format!("topic alter {TOPIC} --set ottla.unclean.repair.enable=true"));
-    assert_eventually!(ours.stderr().contains("were given up"), "nothing is given up");
+    assert_eq!(crate::operations::links::salvage(&ours, TOPIC).len(), 1);
     let quorum = format!("controller.quorum.bootstrap.servers={}", ours.bootstrap());
     let kafka = KafkaNode::broker(&cluster, KAFKA, &quorum, &[]);
     kafka.await_port();

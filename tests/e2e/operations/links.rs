@@ -100,6 +100,17 @@ pub fn on(broker: &Broker, line: &str) -> Vec<Value> {
     json_lines(&output_of(ottla(broker, &["--json"]).args(line.split(' ')), b""))
 }
 
+/// Lets a consumer meet the damage of a topic, and gives up what no replica has. `words` begin with the topic. Returns
+/// the lost offsets.
+#[track_caller]
+pub(crate) fn salvage(broker: &Broker, words: &str) -> Vec<std::ops::Range<i64>> {
+    crate::cluster::ended(broker, &["consume", words.split(' ').next().unwrap(), "--read-uncommitted", "--json"]);
+    let lines = on(broker, &format!("topic salvage {words} --yes"));
+    let lost =
+        lines.iter().filter(|line| line["type"] == "salvaged").flat_map(|line| line["offsets"].as_array().unwrap());
+    lost.map(|range| range["first"].as_i64().unwrap()..range["last"].as_i64().unwrap() + 1).collect()
+}
+
 /// Runs `ottla` with the words of `line`, and returns the text that it prints for people.
 #[track_caller]
 fn text_of(broker: &Broker, line: &str) -> String {

@@ -79,7 +79,7 @@ fn meet_faults(mut machines: Machines<'_>, mut random: Random, rounds: usize, re
         let fault = faults.swap_remove(random.index(faults.len()));
         let any = |random: &mut Random| 1 + random.below(count as u64) as i32;
         let id = any(&mut random);
-        let spared = Some(any(&mut random)).filter(|_| count > REPLICAS);
+        let spared = (count > REPLICAS).then_some(any(&mut random));
         eprintln!("{fault:?} strikes node {id} while partitions leave {spared:?}");
         load.take_longest_wait();
         if let Some(spared) = spared {

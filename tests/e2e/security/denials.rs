@@ -394,6 +394,7 @@ fn of_links() -> Vec<DeniedRequest> {
         denied!(CLUSTER: commit_link::CommitLinkRequest -> CommitLinkResponse, 0),
         denied!(CLUSTER: describe_links::DescribeLinksRequest -> DescribeLinksResponse, 0),
         denied!(CLUSTER: sync_link::SyncLinkRequest -> SyncLinkResponse, 0),
-        denied!(CLUSTER: salvage_batches::SalvageBatchesRequest -> SalvageBatchesResponse, 0),
+        denied!(CLUSTER: describe_damage::DescribeDamageRequest -> DescribeDamageResponse, 0),
+        denied!(CLUSTER: salvage_replica::SalvageReplicaRequest -> SalvageReplicaResponse, 0),
     ]
 }

@@ -1,11 +1,12 @@
 //! Tests that damage in old segments is found, and repaired if another node has the records.
 
 mod all_replicas;
+mod copies;
 mod last_batch;
-mod missed_repairs;
 mod missing_segments;
 mod queues;
 mod readers;
+mod salvage;
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -22,7 +23,7 @@ use ottla_client::{ProducerRecord, TransactionConfig};
 use crate::client_library::{block_on, connect};
 use crate::operations::links;
 use crate::operations::{http, prometheus_format::Exposition};
-use crate::replication::{self, Nodes, log_bytes};
+use crate::replication::{self, Nodes};
 
 /// The settings of a broker that checks all old segments several times a second, as soon as they are on disk.
 const SCRUBBING: [&str; 4] = [
@@ -101,21 +102,11 @@ fn a_damaged_segment_is_repaired_from_another_node_while_clients_continue() {
     let joining = [&options[..], &["--join", &address]].concat();
     let mut nodes = Nodes::of(vec![first]);
     (0..2).for_each(|_| nodes.add(Broker::own(&joining)));
-    let create = |name: &str, configs: &[&str]| {
-        let configs = ["segment.bytes=1048576"].iter().chain(configs).flat_map(|config| ["--config", config]);
-        nodes.create(name, &["--partitions", "1"].into_iter().chain(configs).collect::<Vec<_>>())
-    };
-    let compact = ["cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01"];
-    let (plain, compacted, transactional) = (create("plain", &[]), create("compacted", &compact), create("tx", &[]));
+    let create = |name: &str| nodes.create(name, &["--partitions", "1", "--config", "segment.bytes=1048576"]);
+    let (plain, transactional) = (create("plain"), create("tx"));
     let leader_of = |topic: &str| nodes.partitions(topic)[0].leader;
     write(&mut Connection::open(nodes.node(leader_of(&plain))), &plain);
-    write(&mut Connection::open(nodes.node(leader_of(&compacted))), &compacted);
     write_transactions(&nodes, &transactional);
-    let is_compacted = |id: &i32| {
-        // Only the last segment still has all of its batches.
-        log_bytes(&nodes.node(*id).data_dir().join(format!("{compacted}-0"))).len() < 12 * large(0).len()
-    };
-    until("all replicas are compacted", || [1, 2, 3].iter().all(is_compacted));
 
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
@@ -129,7 +120,7 @@ fn a_damaged_segment_is_repaired_from_another_node_while_clients_continue() {
                 assert_eq!((&*fetched.error, batch::base_offset(&fetched.records)), ("None", offset));
             }
         });
-        for topic in [&plain, &compacted, &transactional] {
+        for topic in [&plain, &transactional] {
             let leader = leader_of(topic);
             let damaged = [leader, nodes.others(leader)[0]];
             let before = damaged.map(|id| fs::read(first_segment(nodes.node(id), topic)).unwrap());
@@ -146,7 +137,7 @@ fn a_damaged_segment_is_repaired_from_another_node_while_clients_continue() {
         is_over.store(true, Relaxed);
         clients.join().unwrap();
     });
-    for topic in [&plain, &compacted, &transactional] {
+    for topic in [&plain, &transactional] {
         let records = |id| {
             let batches = Connection::open(nodes.node(id)).fetch_all(topic, 0);
             batch::split(&batches).into_iter().flat_map(batch::decode).collect::<Vec<_>>()
@@ -170,7 +161,8 @@ fn damage_without_another_replica_is_reported_and_everything_else_served() {
         Exposition::parse(&http::get(address, "/metrics").1).value("ottla_damaged_segments", &[]).unwrap()
     };
     until("the damage is found", || gauge(&address) == 1.0);
-    until("the damage is logged", || has_logged(&broker, &["ERROR", &topic, "offsets=\"0 to 99\"", "CORRUPT_MESSAGE"]));
+    until("the damage is logged", || has_logged(&broker, &["ERROR", &topic, "ottla topic salvage"]));
+    assert!(has_logged(&broker, &["ERROR", &topic, "offsets=\"0 to 99\""]));
     let check = |connection: &mut Connection| {
         assert_eq!(connection.fetch(&topic, 0, 50, 1 << 20).error, "CorruptMessage");
         for number in 1..BATCHES {

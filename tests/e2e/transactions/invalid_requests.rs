@@ -131,7 +131,7 @@ fn requests_that_contradict_the_open_transaction_get_kafkas_errors() {
         .with_group_id(group)
         .with_producer_id(ProducerId(identity.producer_id))
         .with_producer_epoch(identity.epoch)
-        .with_generation_id(5)
+        .with_generation_id_or_member_epoch(5)
         .with_member_id(StrBytes::from_static_str("left long ago"))
         .with_topics(vec![topic]);
     let committed = settled(|| connection.call(3, &committing).topics[0].partitions[0].error_code);

@@ -212,7 +212,7 @@ impl Producer {
             .with_group_id(group)
             .with_producer_id(producer)
             .with_producer_epoch(self.identity.epoch)
-            .with_generation_id(-1)
+            .with_generation_id_or_member_epoch(-1)
             .with_topics(vec![topic.with_name(topic_name(&self.inputs)).with_partitions(vec![partition])]);
         let version = if self.version == Version::One { 3 } else { 5 };
         self.ask(version, &request, |response| response.topics[0].partitions[0].error_code)?;

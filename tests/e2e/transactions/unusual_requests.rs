@@ -80,7 +80,7 @@ fn a_member_commits_offsets_in_a_transaction_between_its_join_and_its_sync() {
             .with_producer_epoch(identity.epoch)
             .with_group_id(group_id("readers"))
             .with_member_id(member.id.clone())
-            .with_generation_id(generation)
+            .with_generation_id_or_member_epoch(generation)
             .with_topics(vec![topic]);
         settled(|| connection.call(3, &request).topics[0].partitions[0].error_code)
     };

@@ -188,7 +188,7 @@ impl Writer {
             .with_producer_id(ProducerId(self.identity.producer_id))
             .with_producer_epoch(self.identity.epoch)
             .with_group_id(group)
-            .with_generation_id(-1)
+            .with_generation_id_or_member_epoch(-1)
             .with_topics(vec![topic]);
         assert_eq!(settled(|| self.leader.call(3, &request).topics[0].partitions[0].error_code), "None");
     }

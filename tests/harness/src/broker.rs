@@ -293,9 +293,14 @@ impl Broker {
 
     /// Returns the directory of a partition, which may lie in any log directory of the test's own broker.
     pub fn partition_dir(&self, topic: &str, partition: i32) -> PathBuf {
-        let name = format!("{topic}-{partition}");
-        let mut dirs = std::iter::once(&self.data).chain(&self.place.log_dirs).map(|dir| dir.join(&name));
-        dirs.find(|dir| dir.exists()).unwrap_or_else(|| panic!("{} has no {name}", self.bootstrap))
+        self.find_partition_dir(topic, partition)
+            .unwrap_or_else(|| panic!("{} has no {topic}-{partition}", self.bootstrap))
+    }
+
+    /// Returns the directory of a partition; `None` if the broker has no replica of it.
+    pub fn find_partition_dir(&self, topic: &str, partition: i32) -> Option<PathBuf> {
+        let dirs = std::iter::once(&self.data).chain(&self.place.log_dirs);
+        dirs.map(|dir| dir.join(format!("{topic}-{partition}"))).find(|dir| dir.exists())
     }
 
     /// Returns the test's temporary directory, which holds the broker's data, its stderr, and files of the test. It is

@@ -25,7 +25,7 @@ pub struct MessageType {
     /// The first version of the message with the flexible encoding (KIP-482).
     pub flexible: i16,
     /// The highest version of the message that the oracle, the `kafka-protocol` crate, supports; -1 for the messages
-    /// that it lacks: those of Ottla's own APIs, and Kafka's newest ones.
+    /// of Ottla's own APIs.
     pub oracle_max: i16,
     /// Generates a random valid message in the given version, encoded and as text.
     pub random: fn(&mut Random, &ValuePool, i16) -> Value,
@@ -279,6 +279,14 @@ pub static MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     write_share_group_state::WriteShareGroupStateResponse
     write_txn_markers::WriteTxnMarkersRequest
     write_txn_markers::WriteTxnMarkersResponse
+    streams_group_describe::StreamsGroupDescribeRequest
+    streams_group_describe::StreamsGroupDescribeResponse
+    streams_group_heartbeat::StreamsGroupHeartbeatRequest
+    streams_group_heartbeat::StreamsGroupHeartbeatResponse
+    streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest
+    streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateResponse
+    unregister_controller::UnregisterControllerRequest
+    unregister_controller::UnregisterControllerResponse
 } without_oracle {
     accept_lost_logs::AcceptLostLogsRequest
     accept_lost_logs::AcceptLostLogsResponse
@@ -352,14 +360,8 @@ pub static MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     balancer::BalancerResponse
     restore_batches::RestoreBatchesRequest
     restore_batches::RestoreBatchesResponse
-    salvage_batches::SalvageBatchesRequest
-    salvage_batches::SalvageBatchesResponse
-    streams_group_describe::StreamsGroupDescribeRequest
-    streams_group_describe::StreamsGroupDescribeResponse
-    streams_group_heartbeat::StreamsGroupHeartbeatRequest
-    streams_group_heartbeat::StreamsGroupHeartbeatResponse
-    streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest
-    streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateResponse
-    unregister_controller::UnregisterControllerRequest
-    unregister_controller::UnregisterControllerResponse
+    describe_damage::DescribeDamageRequest
+    describe_damage::DescribeDamageResponse
+    salvage_replica::SalvageReplicaRequest
+    salvage_replica::SalvageReplicaResponse
 } };

@@ -130,8 +130,11 @@ fn every_bug_planted_in_reads_and_repairs_is_found() {
     let bugs = [
         Bug::ReadsAreNotVerified,
         Bug::ReadersPassMissingBatches,
-        Bug::RepairsForgetTombstones,
         Bug::SuspectsAreIgnored,
+        Bug::CompactedSegmentsArePatched,
+        Bug::RepairsKeepOldTransactions,
+        Bug::SalvageWritesNoMarkers,
+        Bug::CopiesStayInSync,
     ];
     for_each(&bugs, |&bug| find(bug, 1, |seed| with(bug, || damage_disks(seed)), damage_disks));
 }

@@ -148,7 +148,7 @@ impl Sealer {
     pub fn add_file(&mut self, file: &std::fs::File, positions: &Range<u64>) -> Result<usize, Errno> {
         let mut rest = (positions.end - positions.start) as usize;
         let mut payloads = Vec::with_capacity(PIECE_RECORDS);
-        for record in self.piece[self.unsent.end..].chunks_exact_mut(RECORD_BYTES_MAX) {
+        for record in self.piece[self.unsent.end..].as_chunks_mut::<RECORD_BYTES_MAX>().0 {
             let len = rest.min(PAYLOAD_BYTES_MAX);
             payloads.extend((len > 0).then(|| IoSliceMut::new(&mut record[HEADER_BYTES..][..len])));
             rest -= len;

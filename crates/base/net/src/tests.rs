@@ -131,7 +131,8 @@ fn echo(outbox: &mut Outbox, frame: &[u8]) {
 impl TestService {
     fn send_file(&self, frame: &[u8], outbox: &mut Outbox) {
         let number = |bytes: &[u8]| u32::from_be_bytes(bytes.try_into().unwrap());
-        let ranges = frame[8..].chunks_exact(8).map(|c| (number(&c[..4]), number(&c[4..]))).collect::<Vec<_>>();
+        let ranges =
+            frame[8..].as_chunks::<8>().0.iter().map(|c| (number(&c[..4]), number(&c[4..]))).collect::<Vec<_>>();
         let file = self.file.as_ref().expect("the test has a file");
         let total: u32 = ranges.iter().map(|(_, len)| len + 2).sum();
         outbox.push(

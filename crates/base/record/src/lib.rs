@@ -48,7 +48,7 @@ mod uuid;
 mod validation;
 
 pub use batch::builder::BatchBuilder;
-pub use batch::given_up::{GivenUpAnnouncement, given_up_offsets, placeholder_in, with_given_up};
+pub use batch::given_up::{given_up_offsets, placeholder_in, with_given_up};
 pub use batch::header::{Attributes, BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, STAMP_LEN, stamp};
 pub use batch::malformed_record::MalformedRecord;
 pub use batch::record_pieces::RecordPieces;

@@ -146,7 +146,8 @@ api_keys! { OWN_DEFINITIONS:
     20034 DESCRIBE_LINKS "DescribeLinks" 0..=0 0;
     20035 COMMIT_LINK "CommitLink" 0..=0 0;
     20036 SYNC_LINK "SyncLink" 0..=0 0;
-    20037 SALVAGE_BATCHES "SalvageBatches" 0..=0 0;
+    20038 DESCRIBE_DAMAGE "DescribeDamage" 0..=0 0;
+    20039 SALVAGE_REPLICA "SalvageReplica" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

@@ -39,7 +39,7 @@ fn ten_million_unknown_tags_are_passed_over_without_allocation() {
     // All topics, no creation, no operations; then the number of tagged fields, and for each a tag and no data.
     let mut body = vec![0, 0, 0, 0x80, 0xad, 0xe2, 0x04];
     body.resize(body.len() + 2 * TAGS, 0);
-    for tag in body[7..].chunks_exact_mut(2) {
+    for tag in body[7..].as_chunks_mut::<2>().0 {
         tag[0] = 100;
     }
     let (request, allocations) = counted(|| wire::decode_body::<MetadataRequest<'_>>(Reader::new(&body), 12));

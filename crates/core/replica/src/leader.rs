@@ -66,6 +66,7 @@ impl Leader {
         high_watermark: LogPosition,
         now: Duration,
     ) -> Leader {
+        invariant!(high_watermark.offset <= end.offset, "a new leader has all records that it takes for committed");
         let followers = term.replicas.iter().filter(|id| **id != own);
         let followers = followers.map(|id| Follower::new(*id, term.isr.contains(id).then_some(now))).collect();
         let (epoch_start, resignation) = (end.offset, LeaderResignation::Unneeded);
@@ -100,6 +101,7 @@ impl Leader {
         }
         self.replace_in_sync(&term.isr);
         self.term = term;
+        debug_assert!(self.followers.iter().all(|one| one.id != self.own && self.term.replicas.contains(&one.id)));
     }
 
     /// Notes the progress of a follower. Call [`Leader::high_watermark`] and [`Leader::wants_alteration`] afterwards.
@@ -237,6 +239,10 @@ impl Leader {
             !alteration.isr.is_empty()
                 && alteration.isr.iter().all(|(id, _)| self.term.replicas.contains(id) || self.term.isr.contains(id)),
             "an ISR consists of replicas: {alteration:?}"
+        );
+        invariant!(
+            alteration.isr.iter().filter(|(id, _)| !self.term.isr.contains(id)).count() <= 1,
+            "followers join one at a time: {alteration:?}"
         );
         self.request = Some(PendingIsrAlteration { alteration: alteration.clone(), is_sent: true });
         Some(alteration)

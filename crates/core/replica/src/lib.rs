@@ -14,6 +14,7 @@
 //!   and [`OutOfRangeAction`].
 //! * A follower that may have missed tombstones of a compacted log copies it again: see [`has_gap`] and
 //!   [`InitialReplicaCopy`].
+//! * A replica that its disk has damaged is patched or copied again, or waits: see [`repair_step`].
 //!
 //! The rules are those of Apache Kafka: KIP-101, KIP-279, KIP-497, KIP-841, KIP-903 and KIP-966. Together with the
 //! controller they guarantee that no acknowledged record is lost as long as fewer than `min.insync.replicas` replicas
@@ -33,12 +34,14 @@ mod divergence;
 mod follower_progress;
 mod isr_alteration;
 mod leader;
+mod repair;
 
 pub use compaction_gaps::{InitialReplicaCopy, has_gap};
 pub use divergence::{EpochEnd, OutOfRangeAction, divergence, truncation};
 pub use follower_progress::{FetchError, FollowerFetch, FollowerProgress};
 pub use isr_alteration::{IsrAlteration, IsrAlterationOutcome};
 pub use leader::{Leader, PartitionState};
+pub use repair::{Health, RepairObstacle, RepairStep, ReplicaRoles, lost_in_both, repair_step};
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

@@ -24,13 +24,13 @@
 
 mod dirty_range;
 mod error;
-pub(crate) mod key_map;
-pub(crate) mod record_filter;
+mod key_map;
+mod record_filter;
 mod segment_groups;
 pub(crate) mod segment_reader;
 pub(crate) mod segment_swap;
 pub(crate) mod segment_writer;
-pub(crate) mod transactions;
+mod transactions;
 mod uncleanable_segment;
 
 use std::io;
@@ -120,8 +120,8 @@ impl Compaction {
         Compaction { keeps_deletions, ..self }
     }
 
-    /// Compacts the log. Afterwards [`LogDir::compacted_to`] returns the offset up to which that was done; the next
-    /// [`LogDir::write_checkpoints`] stores it.
+    /// Compacts the log. Afterwards [`Checkpoints::compacted_to`] returns the offset up to which that was done; the
+    /// next [`Checkpoints::write_checkpoints`] stores it.
     ///
     /// # Errors
     /// The log is complete after any error, and the next compaction begins where this one did. After an error of a
@@ -191,18 +191,12 @@ impl Compaction {
         Ok(sealed.truncations)
     }
 
-    /// Notes that the log may have gaps below `end`. That comes after the keys are read, because it also tells a
-    /// follower whether records that are given up later may have replaced others.
+    /// Notes that the log may have gaps below `end`.
     fn allow_gaps(&self, end: Offset, truncations: u64) -> Result<(), CompactionError> {
         // Under this lock no deletion or move takes the directory between the check and the write.
-        let (mut sealed, list) = (self.reader.shared().sealed(), self.reader.segment_list());
+        let mut sealed = self.reader.shared().sealed();
         if self.dir.failed() || !sealed.may_finish(&self.files(), truncations) {
             return Err(CompactionError::GivenUp);
-        }
-        // Its records may have been given up since their keys were read.
-        let mut read = list.from(self.first_offset(&list)).iter().take_while(|segment| segment.base_offset < end);
-        if let Some(segment) = read.find(|segment| segment.is_overwritten()) {
-            return Err(CompactionError::Damaged { segment: segment.base_offset, position: 0 });
         }
         // Durable before the first gap exists. Otherwise recovery would take the gap for a lost write.
         Ok(self.dir.watch(self.reader.shared().allow_gaps_below(&mut sealed, end))?)
@@ -216,7 +210,7 @@ impl Compaction {
         if self.dir.failed() || !sealed.may_finish(&files, truncations) {
             return Err(CompactionError::GivenUp);
         }
-        self.dir.note_compacted_to(files.name(), mapped.end)?;
+        self.dir.checkpoints().note_compacted_to(files.name(), mapped.end)?;
         if !sealed.unlisted.is_empty() {
             // The compaction is done, and the next checkpoint tries again.
             let _ = self.dir.watch(self.reader.shared().store_inventory(&mut sealed));
@@ -412,7 +406,7 @@ impl Compaction {
                 }
             }
         }
-        output.finish(Some(&filter.transactions.take_with_batches()))
+        output.finish(&filter.transactions.take_with_batches())
     }
 }
 

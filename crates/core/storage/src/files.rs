@@ -12,7 +12,6 @@ pub(crate) mod last_abort;
 pub(crate) mod offset_gaps;
 pub(crate) mod open_files;
 pub(crate) mod partition_metadata;
-pub(crate) mod repair_list;
 pub(crate) mod segment_byte_source;
 pub(crate) mod set_aside_range;
 pub(crate) mod shared_files;
@@ -56,8 +55,6 @@ pub(crate) const OFFSET_GAPS: &str = "offset-gaps";
 pub(crate) const INVENTORY: &str = "sealed-segments";
 /// The name of the file that names the newest segment with aborted transactions; written by Ottla only.
 pub(crate) const LAST_ABORT: &str = "last-abort";
-/// The name of the file that lists the unclean repairs of a log; written by Ottla only.
-pub(crate) const UNCLEAN_REPAIRS: &str = "unclean-repairs";
 /// The file with what a replica knows of its records in tiered storage. The crate `tier` has its format.
 pub(crate) const REMOTE_LOG: &str = "remote-log";
 

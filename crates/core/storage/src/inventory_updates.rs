@@ -53,9 +53,7 @@ impl SharedLog {
             let (segment, end) = (&pair[0], pair[1].base_offset);
             let listed = old.within(&(segment.base_offset..end));
             let first_own = entries.len();
-            if segment.is_overwritten() {
-                entries.extend(overwritten_entries(segment.base_offset..end, listed));
-            } else if segment.is_damaged() {
+            if segment.is_damaged() {
                 entries.extend(damaged_entries(segment, listed));
             } else if !segment.is_removed() && (end <= durable_end || !listed.is_empty()) {
                 entries.push(entry(segment, end, listed.first())?);
@@ -110,17 +108,6 @@ pub(crate) fn allow_size(segment: &Segment, size: u32) -> io::Result<()> {
     inventory.store(disk, dir, Durable::Yes).map(drop)
 }
 
-/// Returns the entries of the overwritten segment at `offsets`. Those that are `listed` stay, because the right files
-/// may come back.
-fn overwritten_entries(offsets: Range<Offset>, listed: &[InventoryEntry]) -> Vec<InventoryEntry> {
-    let (own, others) = match listed {
-        [own, others @ ..] if own.base == offsets.start => (*own, others),
-        others => (InventoryEntry::unknown(offsets.start), others),
-    };
-    let end = if own.end > own.base { own.end } else { offsets.end };
-    [&[InventoryEntry { end, is_lost: false, is_overwritten: true, ..own }], others].concat()
-}
-
 /// Returns the entries of a damaged segment. Only those that are `listed` tell what it had.
 fn damaged_entries(segment: &Segment, listed: &[InventoryEntry]) -> Vec<InventoryEntry> {
     let known = if listed.is_empty() { &[InventoryEntry::unknown(segment.base_offset)] } else { listed };
@@ -130,7 +117,7 @@ fn damaged_entries(segment: &Segment, listed: &[InventoryEntry]) -> Vec<Inventor
 fn entry(segment: &Segment, end: Offset, listed: Option<&InventoryEntry>) -> io::Result<InventoryEntry> {
     let (base, size, disk) = (segment.base_offset, segment.sealed_size().unwrap_or_default(), segment.files().disk());
     let path = |extension| files::path(segment.files().dir(), base, extension);
-    let listed = listed.filter(|old| !old.is_lost && !old.is_overwritten);
+    let listed = listed.filter(|old| !old.is_lost);
     // Somebody may have removed the files unnoticed.
     let known_bytes = segment.transactions.known_bytes();
     let aborted_bytes = match listed.filter(|old| (old.base, old.end, old.size) == (base, end, size)) {
@@ -140,5 +127,5 @@ fn entry(segment: &Segment, end: Offset, listed: Option<&InventoryEntry>) -> io:
         None if disk.exists(&path(files::LOG))? => 0,
         None => u64::MAX,
     };
-    Ok(InventoryEntry { base, end, size, aborted_bytes, is_lost: false, is_overwritten: false })
+    Ok(InventoryEntry { base, end, size, aborted_bytes, is_lost: false })
 }

@@ -25,7 +25,8 @@
 //! | `recovery/` | opening a log: leftovers of a crash, verification, damage, lost writes, producers and epochs |
 //! | `retention/` | which records expire, and when they were written |
 //! | `compaction/` | removing records that are no longer the last ones of their keys |
-//! | `scrub/` | finding damage in old segments, and repairing it with the records of another replica |
+//! | `scrub/` | finding damage in old segments |
+//! | `repair/` | writing damaged segments again: with the batches of another replica, or without lost ones |
 //! | `producers/`, `leader_epochs` | state beside the batches: sequence numbers of producers, leader epochs |
 //! | `transactions/` | open and aborted transactions, and the producers that may begin one |
 //! | `inventory_updates` | the file `sealed-segments`, by which a start notices removed segments |
@@ -37,8 +38,8 @@
 //! transactions, `.txnjournal`, `append-times` and `partition.metadata.copy` in the directory of a log; `quarantine/`,
 //! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets`, `.ottla-kept-*` and `.ottla-scrubbed` in the log
 //! directory. A batch is stored as the producer sent it, except for the base offset and leader epoch that
-//! [`record::stamp`] puts in front. Reads look at headers and checksums. Only lookups by timestamp, compactions and
-//! repairs decode the records of producers.
+//! [`record::stamp`] puts in front. Reads look at headers and checksums. Only lookups by timestamp and compactions
+//! decode the records of producers.
 //!
 //! A log is what lies on the disk. With tiered storage, its start is the *local* start of the partition.
 //!
@@ -67,6 +68,7 @@ mod producers;
 mod read_error;
 mod reader;
 mod recovery;
+mod repair;
 mod retention;
 mod scrub;
 mod segment;
@@ -90,9 +92,9 @@ pub use log::{
     EpochReader, Flush, Log, LogDeletion, SegmentsBeforeRecopy,
 };
 pub use log_dir::{
-    FlushEveryMessageTopics, KeptLog, KeptTopic, LastDirUse, LastShutdown, LeftoverPartitionDir,
-    LeftoverPartitionDirKind, LogDir, LogDirContents, LogDirFailed, LossKind, LossNote, ReplicaDurabilityMarker,
-    StagedLog, find_old_format, last_use,
+    Arrivals, Checkpoints, DeletedTopics, FlushEveryMessageTopics, KeptLog, KeptTopic, LastDirUse, LastShutdown,
+    LeftoverPartitionDir, LeftoverPartitionDirKind, Listing, LogDir, LogDirContents, LogDirFailed, LossKind, LossNote,
+    Losses, ReplicaDurabilityMarker, Session, StagedLog, find_old_format, last_use,
 };
 pub use log_dir_move::{FutureLog, LogDirMoveResult};
 pub use log_position::{AtomicLogPosition, LogPosition};
@@ -105,10 +107,11 @@ pub use reader::page_cache_residency::PageCacheResidency;
 pub use reader::verification::Verification;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;
-pub use scrub::{
-    AnnounceLoss, LogScrub, LostRecords, ReadReplica, RepairSourceRecords, SalvageReplicas, SalvagedBatches,
-    SealedSegment, SegmentRepairError, SegmentRepairOptions, TransactionAudit,
+pub use repair::{
+    RepairError, RepairOptions, RepairSource, SalvagePlan, TransactionAtGap, TransactionRebuild, TransactionResults,
+    Verdict,
 };
+pub use scrub::{DamagedSegment, LogScrub, SealedSegment};
 pub use segment::Damage;
 pub use segment::missing_batches::ReadPurpose;
 pub use transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, TxnVerificationGuard};

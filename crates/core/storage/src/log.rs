@@ -8,28 +8,25 @@
 //! `set_aside_segments` until it has copied the log again. `snapshot_schedule` decides on producer snapshots between
 //! two rolls, and `flush_tracking` knows which changes may not be durable yet. `epoch_reader` shows the leader
 //! epochs to other threads. `keep` prepares the log of a deleted topic to be kept, and opens a kept one. `prepend`
-//! puts a segment from tiered storage in front of the log. `given_up` tells all replicas of an unclean repair,
-//! `listed_repairs` remembers it, and `disown` gives up the segments that it has outdated. `corrected_transactions`
-//! prepares for the batches that a repair brings.
+//! puts a segment from tiered storage in front of the log. `rebuilt_transactions` stores what a repair has made again
+//! from the batches.
 
 mod append;
 mod append_as_follower;
 pub(crate) mod bulk_operations;
 mod close;
-mod corrected_transactions;
-mod disown;
 mod doubtful_epoch;
 mod epoch_reader;
 mod flush;
 mod flush_tracking;
-mod given_up;
 mod keep;
-mod listed_repairs;
 mod open;
 mod prepend;
 mod quarantine;
+mod rebuilt_transactions;
 mod record_deletion;
 mod reuse_previous;
+mod rules;
 mod set_aside_segments;
 mod snapshot_schedule;
 mod start_offset;

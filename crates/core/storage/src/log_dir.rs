@@ -1,5 +1,5 @@
 //! One log directory, an entry of `log.dirs`: whether it has failed or is full, how the last process left it, and its
-//! checkpoints.
+//! checkpoints. `roles` divides its methods among the callers.
 //!
 //! - State: `last_shutdown` tells how the last process stopped, `closed_logs` describes the logs that it closed, and
 //!   `replica_durability` says which replicas have lost nothing. `free_space` handles a full disk, and `stalls` notices
@@ -14,6 +14,7 @@
 //!   logs of forks and undeleted topics that wait for the creation of their topics.
 
 mod applied_metadata;
+mod checkpoints;
 mod clock_note;
 pub(crate) mod closed_logs;
 mod free_space;
@@ -30,6 +31,8 @@ mod moved_by_hand;
 mod offset_checkpoints;
 mod old_message_format;
 mod replica_durability;
+mod roles;
+mod session;
 mod staged_logs;
 mod stalls;
 mod stray_start;
@@ -43,7 +46,7 @@ use std::time::Duration;
 
 use host::{Disk, Filesystem, coarse_monotonic_ms};
 use parking_lot::Mutex;
-use record::{Offset, Uuid};
+use record::Uuid;
 
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::files::open_files::{OPEN_FILES_MAX, OpenFiles};
@@ -68,6 +71,7 @@ pub(crate) use leftover_names::leftover as leftover_name;
 pub use loss_notes::{LossKind, LossNote};
 pub use old_message_format::find_old_format;
 pub use replica_durability::{FlushEveryMessageTopics, ReplicaDurabilityMarker};
+pub use roles::{Arrivals, Checkpoints, DeletedTopics, Listing, Losses, Session};
 pub use staged_logs::StagedLog;
 
 /// The free space with which a truncation or a swap of segments may begin. It holds the checkpoint of 10,000 logs.
@@ -273,7 +277,7 @@ impl LogDir {
     pub(crate) fn take_space(&self, bytes: u64) -> io::Result<()> {
         loop {
             match self.space.check(&self.disk, &self.path, bytes) {
-                Err(error) if is_storage_full(&error) && self.remove_some_kept() => {}
+                Err(error) if is_storage_full(&error) && self.deleted_topics().remove_some_kept() => {}
                 checked => return checked,
             }
         }
@@ -375,272 +379,6 @@ impl LogDir {
             let _ = last_shutdown::forget(&self.disk, &self.path);
             tracing::error!(dir = %self.path.display(), %error,
                 "the log directory failed after an I/O error; nothing is written to it until the next start");
-        }
-    }
-
-    /// Finds out how the log directory was used last, without changing anything. From now on
-    /// [`LogDir::last_broker_epoch`] is known.
-    pub fn last_use(&self) -> io::Result<LastDirUse> {
-        let last = self.watch(last_shutdown::last_use(&self.disk, &self.path))?;
-        self.last_broker_epoch.store(last.broker_epoch, Ordering::Release);
-        self.may_have_lost_writes.store(last.stop.may_have_lost_writes(), Ordering::Release);
-        Ok(last)
-    }
-
-    /// Begins to use the log directory, and returns how the last process stopped. Must be called once, before anything
-    /// is written. Removes the mark of a clean shutdown, durably, so that the next start notices a crash. Also stores
-    /// the file by which the next start distinguishes the death of this process from a power failure.
-    ///
-    /// After [`LastShutdown::PowerFailure`] and [`LastShutdown::Unknown`] a crash of this process counts as the same
-    /// kind of stop, until [`LogDir::recovery_is_complete`] is called.
-    ///
-    /// If another program, such as Apache Kafka, has used the directory last, its checkpoints count, and older copies
-    /// of them that Ottla has left are removed.
-    pub fn begin_session(&self) -> io::Result<LastShutdown> {
-        let last = self.last_use()?;
-        // Before `last_shutdown::begin`, whose sync of the directory makes the removal durable.
-        self.watch(self.closed.read_and_remove(&self.disk, &self.path))?;
-        // Only a clean shutdown of Ottla leaves the logs as the descriptions say.
-        if last.stop != LastShutdown::Clean || last.is_foreign {
-            self.closed.clear();
-        }
-        // The copies would win over the checkpoints, which the other program has changed since.
-        if last.is_foreign {
-            let copies = [&self.log_start_offsets, &self.compacted];
-            self.watch(copies.into_iter().try_for_each(|file| file.remove_copy(&self.disk, &self.path)))?;
-        }
-        let is_trusted = self.watch(last_shutdown::begin(&self.disk, &self.path, last))?;
-        self.is_trusted.store(is_trusted, Ordering::Release);
-        self.is_foreign.store(last.is_foreign, Ordering::Release);
-        Ok(last.stop)
-    }
-
-    /// Returns the epoch of the broker that closed all logs of the directory before this process started; -1 if none
-    /// did, or if the broker wasn't registered.
-    pub fn last_broker_epoch(&self) -> i64 {
-        self.last_broker_epoch.load(Ordering::Acquire)
-    }
-
-    /// Returns whether a power failure may have preceded the start of this process.
-    pub fn may_have_lost_writes(&self) -> bool {
-        self.may_have_lost_writes.load(Ordering::Acquire)
-    }
-
-    /// Sets the epoch in which the broker is registered. The mark of a clean shutdown contains it, and proves to the
-    /// controllers that the next process has all records of this one (KIP-966).
-    pub fn set_broker_epoch(&self, epoch: i64) {
-        self.broker_epoch.store(epoch, Ordering::Release);
-    }
-
-    /// Returns what the last process has noted about its replicas; `None` if it has noted nothing. A note that can't be
-    /// read vouches for nothing.
-    pub fn replicas_note(&self) -> Option<ReplicaDurabilityMarker> {
-        match self.failed() {
-            true => Some(ReplicaDurabilityMarker::VOID),
-            false => {
-                ReplicaDurabilityMarker::read(&self.disk, &self.path).unwrap_or(Some(ReplicaDurabilityMarker::VOID))
-            }
-        }
-    }
-
-    /// Replaces the note for the next process, durably. Without room for it, the old note is voided. Other errors fail
-    /// the directory, after which no note counts.
-    pub fn store_replicas_note(&self, note: &ReplicaDurabilityMarker) {
-        if !self.failed() && self.watch(note.write(&self.disk, &self.path)).is_err() {
-            let _ = self.watch_sync(ReplicaDurabilityMarker::clear(&self.disk, &self.path));
-        }
-    }
-
-    /// Returns whether recovery has removed or missed the end of the log `name`.
-    pub fn has_cut(&self, name: &str) -> bool {
-        self.cut.lock().contains(&self.path.join(name))
-    }
-
-    /// Notes that recovery removes or misses the end of the log at `path`.
-    pub(crate) fn note_cut(&self, path: &Path) {
-        self.cut.lock().insert(path.to_path_buf());
-    }
-
-    pub(crate) fn is_trusted(&self) -> bool {
-        self.is_trusted.load(Ordering::Acquire)
-    }
-
-    /// Returns whether the logs in the directory are those of another program, as long as not all of them were opened.
-    pub fn has_foreign_logs(&self) -> bool {
-        self.is_foreign.load(Ordering::Acquire) && !self.is_trusted()
-    }
-
-    /// Notes that every log in the directory was opened. If this process dies later, the next start relies on the page
-    /// cache and has little to verify. [`LogDir::open_logs`] calls this if it has opened all logs.
-    pub fn recovery_is_complete(&self) -> io::Result<()> {
-        self.check().map_err(io::Error::other)?;
-        if !self.is_trusted() {
-            // A session file promises that an Ottla process wrote everything above the recovery points, so these must
-            // be stored first.
-            self.watch(self.recovery_points.ensure(&self.disk, &self.path))?;
-            self.watch(last_shutdown::trust(&self.disk, &self.path))?;
-            self.is_trusted.store(true, Ordering::Release);
-        }
-        Ok(())
-    }
-
-    /// Writes the checkpoints, and then the mark of a clean shutdown: that every log was closed.
-    ///
-    /// # Errors
-    /// Also if the directory has failed, or if a log could not be opened and so was not closed.
-    pub fn mark_clean_shutdown(&self) -> io::Result<()> {
-        if let Some(name) = self.unopened.lock().first() {
-            return Err(io::Error::other(format!(
-                "the log {name} could not be opened, so this is not a clean shutdown"
-            )));
-        }
-        // The mark comes last: a start that finds it trusts everything that was written before.
-        self.write_checkpoints()?;
-        self.write_closed_logs();
-        self.watch(last_shutdown::mark_clean(&self.disk, &self.path, self.broker_epoch.load(Ordering::Acquire)))
-    }
-
-    /// Stores the descriptions of the closed logs for the next start, which takes longer without them.
-    fn write_closed_logs(&self) {
-        let closing = std::mem::take(&mut *self.closing.lock());
-        if closing.is_empty() {
-            return;
-        }
-        let text = closed_logs::encode(closing.iter().map(|(name, log)| (name.as_str(), log)));
-        if let Err(error) = self.watch(self.disk.write_atomic(&self.path.join(closed_logs::CLOSED_LOGS), &text)) {
-            tracing::warn!(dir = %self.path.display(), %error,
-                "the descriptions of closed logs could not be stored; the next start takes longer");
-        }
-    }
-
-    pub(crate) fn note_closed_log(&self, name: &str, log: ClosedLogSummary) {
-        self.closing.lock().insert(name.to_owned(), log);
-    }
-
-    /// Removes and returns the description that the last process stored when it closed the log `name`, if the log's
-    /// files are unchanged.
-    pub(crate) fn take_closed_log(&self, name: &str) -> Option<ClosedLogSummary> {
-        self.closed.take(&self.disk, &self.path, name)
-    }
-
-    /// Removes the descriptions of closed logs that nobody has opened.
-    pub(crate) fn forget_closed_logs(&self) {
-        self.closed.clear();
-    }
-
-    /// Notes whether the log `name` could be opened. A stop is not marked as clean while there are logs that could not.
-    pub(crate) fn note_opened(&self, name: &str, opened: bool) {
-        let mut unopened = self.unopened.lock();
-        if opened {
-            unopened.remove(name);
-        } else {
-            unopened.insert(name.to_owned());
-        }
-    }
-
-    /// Writes the checkpoints that have changed: the log start offsets, the recovery points (the offsets below which
-    /// logs are durable), the high watermarks, and the offsets up to which logs are compacted.
-    ///
-    /// # Errors
-    /// On a full disk the old checkpoints stay. That doesn't fail the directory.
-    pub fn write_checkpoints(&self) -> io::Result<()> {
-        let files = [&self.log_start_offsets, &self.recovery_points, &self.high_watermarks, &self.compacted];
-        self.replacing_new_logs(|| files.into_iter().try_for_each(|file| self.store(file)))
-    }
-
-    fn store(&self, file: &OffsetCheckpointFile) -> io::Result<()> {
-        self.check().map_err(io::Error::other)?;
-        self.watch(file.store(&self.disk, &self.path))
-    }
-
-    /// Returns the offset below which the log `name` is durable. A log that is younger than the checkpoint has no line
-    /// in it; the offset is then 0. Returns `None` if this process found no checkpoint.
-    pub(crate) fn recovery_point(&self, name: &str) -> io::Result<Option<Offset>> {
-        let noted = self.recovery_points.find(&self.disk, &self.path, name)?;
-        Ok(noted.or(self.recovery_points.was_found(&self.disk, &self.path)?.then_some(Offset(0))))
-    }
-
-    pub(crate) fn note_recovery_point(&self, name: &str, offset: Offset) -> io::Result<()> {
-        self.recovery_points.note(&self.disk, &self.path, name, offset)
-    }
-
-    /// Returns the log start offset that this process or an earlier one has stored last for the log `name`, or 0 if
-    /// there is none.
-    pub fn log_start_offset(&self, name: &str) -> io::Result<Offset> {
-        Ok(self.log_start_offsets.find(&self.disk, &self.path, name)?.unwrap_or_default())
-    }
-
-    /// Stores the log start offset of the log `name` as [`LogDir::note_log_start_offset`] does, unless a higher one is
-    /// stored.
-    pub fn raise_log_start_offset(&self, name: &str, offset: Offset) -> io::Result<()> {
-        self.log_start_offsets.raise(&self.disk, &self.path, name, offset)
-    }
-
-    /// Stores the log start offset of the log `name` in memory. The next [`LogDir::write_checkpoints`] writes it to
-    /// disk.
-    pub fn note_log_start_offset(&self, name: &str, offset: Offset) -> io::Result<()> {
-        self.log_start_offsets.note(&self.disk, &self.path, name, offset)
-    }
-
-    /// Returns the high watermark that this process or an earlier one has stored last for the log `name`, if there is
-    /// one.
-    pub fn high_watermark(&self, name: &str) -> io::Result<Option<Offset>> {
-        self.high_watermarks.find(&self.disk, &self.path, name)
-    }
-
-    /// Stores the high watermark of the log `name` in memory. The next [`LogDir::write_checkpoints`] writes it to disk.
-    pub fn note_high_watermark(&self, name: &str, offset: Offset) -> io::Result<()> {
-        self.high_watermarks.note(&self.disk, &self.path, name, offset)
-    }
-
-    /// Lowers in memory the high watermark of the log `name`, which now ends at `end`. Returns whether it was higher.
-    /// With the old one, a start would take new records for committed, or miss records that are known to be gone.
-    pub(crate) fn lower_high_watermark(&self, name: &str, end: Offset) -> io::Result<bool> {
-        self.high_watermarks.lower(&self.disk, &self.path, name, end)
-    }
-
-    /// Writes the high watermarks that recovery has lowered, before their logs take records. An error fails the
-    /// directory, unless the disk is full and so takes none.
-    pub(crate) fn store_high_watermarks(&self) {
-        let _ = self.store(&self.high_watermarks);
-    }
-
-    /// Returns the offset up to which the log `name` was compacted, if it ever was.
-    pub fn compacted_to(&self, name: &str) -> io::Result<Option<Offset>> {
-        self.compacted.find(&self.disk, &self.path, name)
-    }
-
-    /// Stores in memory the offset up to which the log `name` is compacted. The next [`LogDir::write_checkpoints`]
-    /// writes it to disk.
-    pub(crate) fn note_compacted_to(&self, name: &str, offset: Offset) -> io::Result<()> {
-        self.compacted.note(&self.disk, &self.path, name, offset)
-    }
-
-    /// Lowers in memory the offset up to which the log `name` is compacted, because the log is truncated to `end`.
-    /// Returns whether it was higher.
-    pub(crate) fn lower_compacted_to(&self, name: &str, end: Offset) -> io::Result<bool> {
-        self.compacted.lower(&self.disk, &self.path, name, end)
-    }
-
-    /// Removes logs from all checkpoints, on disk too, before they are created or deleted: a later log of that name has
-    /// other records.
-    pub(crate) fn forget<'a>(&self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
-        for file in [&self.recovery_points, &self.log_start_offsets, &self.high_watermarks, &self.compacted] {
-            self.watch(file.forget(&self.disk, &self.path, names.clone()))?;
-        }
-        names.into_iter().try_for_each(|name| self.withdraw_lost_end(name))
-    }
-
-    /// Removes deleted logs from all checkpoints. A full disk is no error, because deleting logs is what frees it. The
-    /// logs then stay in the checkpoints, and creating a log of such a name removes them.
-    pub(crate) fn forget_deleted<'a>(&self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
-        match self.forget(names) {
-            Err(error) if is_storage_full(&error) => {
-                tracing::warn!(dir = %self.path.display(), %error,
-                    "the disk is full; deleted logs stay in the checkpoints for now");
-                Ok(())
-            }
-            forgotten => forgotten,
         }
     }
 

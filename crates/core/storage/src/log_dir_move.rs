@@ -61,7 +61,7 @@ pub struct LogDirMoveResult {
     /// The reason why the log is still in the old directory; `None` if it was moved.
     pub error: Option<io::Error>,
     /// The directory that is no longer used: that of the old log, or that of the copy if the move failed. The caller
-    /// removes it with [`LogDir::delete_dir`].
+    /// removes it with [`Listing::delete_dir`].
     pub set_aside: Option<PathBuf>,
 }
 
@@ -75,10 +75,10 @@ impl FutureLog {
         }
         // `from` may have a mark from an earlier move. The place that the log came from has nothing left, and two marks
         // would prove nothing.
-        from.forget_move(name)?;
+        from.arrivals().forget_move(name)?;
         let path = to.future_path(name, from.topic_id(name)?.unwrap_or_default());
         if to.disk().exists(&path)? {
-            to.delete_dir(&path, &Reason::LogMoved)?;
+            to.listing().delete_dir(&path, &Reason::LogMoved)?;
         }
         to.watch(to.disk().create_dir_all(&path))?;
         let (copied, sealed, beside) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
@@ -174,7 +174,7 @@ impl FutureLog {
 
     /// Removes the copy of a log that shall stay where it is. If that fails, the next start tries again.
     pub fn abandon(self) {
-        if let Err(error) = self.to.delete_dir(&self.path, &Reason::LogMoved) {
+        if let Err(error) = self.to.listing().delete_dir(&self.path, &Reason::LogMoved) {
             tracing::warn!(path = %self.path.display(), %error,
                 "the unused copy of a log could not be removed; the next start tries again");
         }
@@ -193,16 +193,16 @@ impl FutureLog {
         self.write(MOVED, COPIED)?;
         self.to.watch_sync(self.to.disk().sync_dir(&self.path))?;
         let (start, end) = (self.reader.log_start_offset(), self.reader.end().offset);
-        self.to.note_log_start_offset(&self.name, start)?;
-        if let Some(high_watermark) = self.from.high_watermark(&self.name)? {
-            self.to.note_high_watermark(&self.name, high_watermark)?;
+        self.to.checkpoints().note_log_start_offset(&self.name, start)?;
+        if let Some(high_watermark) = self.from.checkpoints().high_watermark(&self.name)? {
+            self.to.checkpoints().note_high_watermark(&self.name, high_watermark)?;
         }
-        if let Some(compacted_to) = self.from.compacted_to(&self.name)? {
-            self.to.note_compacted_to(&self.name, compacted_to)?;
+        if let Some(compacted_to) = self.from.checkpoints().compacted_to(&self.name)? {
+            self.to.checkpoints().note_compacted_to(&self.name, compacted_to)?;
         }
-        self.to.note_recovery_point(&self.name, end)?;
+        self.to.checkpoints().note_recovery_point(&self.name, end)?;
         // Before the rename: a start that finds the log here needs its log start offset.
-        self.to.write_checkpoints()
+        self.to.checkpoints().write_checkpoints()
     }
 
     fn take_name(&self) -> io::Result<()> {
@@ -217,10 +217,10 @@ impl FutureLog {
         if !self.to.has(&self.name).unwrap_or(true) {
             return Ok(None);
         }
-        if let Ok(path) = self.to.set_aside(&self.name) {
+        if let Ok(path) = self.to.listing().set_aside(&self.name) {
             return Ok(Some(path));
         }
-        self.from.claim(&self.name)?;
+        self.from.arrivals().claim(&self.name)?;
         Ok(None)
     }
 
@@ -235,7 +235,7 @@ impl FutureLog {
             log.mark_deleted()
         });
         // The mark goes last, because it decides between the two logs as long as both have the name.
-        match deleted.and_then(|path| self.to.forget_move(&self.name).map(|()| path)) {
+        match deleted.and_then(|path| self.to.arrivals().forget_move(&self.name).map(|()| path)) {
             Ok(path) => Some(path),
             Err(error) => {
                 let dir = self.from.path().display();

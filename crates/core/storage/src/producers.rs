@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker};
 
-use crate::transactions::{StaleMarkerError, TransactionEnd, TransactionTrace};
+use crate::transactions::{StaleMarkerError, TransactionEnd};
 
 /// The state of all idempotent producers of one partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -198,11 +198,6 @@ impl ProducerStates {
         self.0.get(&id).is_some_and(|producer| producer.epoch == epoch && producer.transaction_start.is_some())
     }
 
-    /// Returns the first offset of a producer's open transaction.
-    pub(crate) fn transaction_start(&self, id: ProducerId) -> Option<Offset> {
-        self.0.get(&id)?.transaction_start
-    }
-
     /// Returns the first offsets of all open transactions.
     pub(crate) fn open_transactions(&self) -> impl Iterator<Item = Offset> {
         self.0.values().filter_map(|producer| producer.transaction_start)
@@ -225,17 +220,17 @@ impl ProducerStates {
         self.0.iter().filter_map(header).collect()
     }
 
-    /// Corrects the open transactions by a `trace` up to the same offset. Returns whether any was wrong.
-    pub(crate) fn correct_transactions(&mut self, trace: &TransactionTrace) -> bool {
-        let wrong = trace.correct_open(&self.transaction_starts().collect());
-        for (id, right) in &wrong {
-            let last_offset = self.0.get(id).and_then(ProducerState::last_offset);
-            if let Some((_, latest)) = right.filter(|(_, latest)| Some(latest.last_offset()) > last_offset) {
-                self.update(&latest, latest.base_offset);
+    /// Returns these producers with the open transactions of `found`, which comes from the batches up to one offset.
+    pub(crate) fn with_transactions_of(mut self, found: &ProducerStates) -> ProducerStates {
+        let age = |producer: &ProducerState| (producer.epoch, producer.last_offset());
+        self.0.values_mut().for_each(|producer| producer.transaction_start = None);
+        for (id, right) in found.0.iter().filter(|(_, producer)| producer.transaction_start.is_some()) {
+            match self.0.get_mut(id).filter(|known| age(known) >= age(right)) {
+                Some(known) => known.transaction_start = right.transaction_start,
+                None => _ = self.0.insert(*id, right.clone()),
             }
-            self.0.entry(*id).and_modify(|producer| producer.transaction_start = right.map(|(first, _)| first));
         }
-        !wrong.is_empty()
+        self
     }
 
     /// Returns whether a transaction of one of the producers has ended in the log.

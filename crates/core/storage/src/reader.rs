@@ -9,9 +9,8 @@
 pub(crate) mod aborted_transactions;
 pub(crate) mod batch_listing;
 mod batch_search;
-mod known_results;
 pub(crate) mod page_cache_residency;
-mod returned_transactions;
+mod read_options;
 mod suspects;
 mod tiering;
 pub(crate) mod timestamp_lookup;
@@ -30,50 +29,14 @@ use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::retention::{self, RetentionCutoff, SegmentAge};
 use crate::segment::Segment;
-use crate::segment::missing_batches::ReadPurpose;
 use crate::shared_log::{SegmentList, SharedLog};
 use batch_search::{FoundBatches, position_at};
-use verification::Verification;
+pub use read_options::ReadOptions;
 
 /// A reader of one log. It never waits for the writer. Clones read the same log.
 #[derive(Clone, Debug)]
 pub struct LogReader {
     shared: Arc<SharedLog>,
-}
-
-/// The end, the limits and the starting point of a read with [`LogReader::read`].
-#[derive(Clone, Copy, Debug)]
-pub struct ReadOptions {
-    /// The position in the log at which the read ends, such as the high watermark.
-    pub upper: LogPosition,
-    /// The largest number of bytes that the read returns.
-    pub max_bytes: u32,
-    /// Set if the read must return the first batch even if that is larger than `max_bytes`.
-    pub at_least_one_batch: bool,
-    /// The position of a batch known from before, such as the end of the log at which a parked fetch waits. If that
-    /// batch is still there, the read searches from there on and needs no index.
-    pub hint: Option<LogPosition>,
-    /// The choice whether the read may block on the disk.
-    pub mode: ReadMode,
-    /// The use of the batches, which decides whether the read may pass missing ones.
-    pub purpose: ReadPurpose,
-    /// The batches that the read verifies. It then ends before the first damaged one.
-    pub verification: Verification,
-}
-
-impl ReadOptions {
-    /// Returns the options of a read that blocks on the disk, verifies nothing, and has no limit but `upper`.
-    pub fn up_to(upper: LogPosition) -> ReadOptions {
-        ReadOptions {
-            upper,
-            max_bytes: u32::MAX,
-            at_least_one_batch: true,
-            hint: None,
-            mode: ReadMode::MayBlock,
-            purpose: ReadPurpose::Consume,
-            verification: Verification::None,
-        }
-    }
 }
 
 impl LogReader {

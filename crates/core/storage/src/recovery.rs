@@ -24,7 +24,7 @@
 //! beyond the end leaves an empty log that begins there: a power failure took records that were deleted anyway, and
 //! their offsets must not be assigned twice. Segments below the start stay until retention looks at them.
 //!
-//! The steps are `file_listing`, `unfinished_files`, `returned_segments`, `last_segment`, `sealed_segments` and
+//! The steps are `file_listing`, `unfinished_files`, `last_segment`, `sealed_segments` and
 //! `producers_and_epochs`. `closed_log` skips them for a log that a clean shutdown has described.
 
 mod closed_log;
@@ -40,7 +40,6 @@ mod missing_segments;
 mod producers_and_epochs;
 mod quarantine;
 mod recovered_log;
-mod returned_segments;
 mod runtime_damage;
 mod sealed_segments;
 mod segment_verification;
@@ -105,7 +104,7 @@ pub(crate) fn open(
     syncs: RecoverySyncMode,
 ) -> Result<RecoveredLog, OpenError> {
     let opened = try_open(dir, name, config, stop, syncs);
-    dir.note_opened(name, opened.is_ok());
+    dir.session().note_opened(name, opened.is_ok());
     opened
 }
 
@@ -117,12 +116,12 @@ fn try_open(
     syncs: RecoverySyncMode,
 ) -> Result<RecoveredLog, OpenError> {
     let path = dir.path().join(name);
-    let stop = if dir.came_after(stop, name)? { LastShutdown::Unknown } else { stop };
-    let start = dir.log_start_offset(name)?;
+    let stop = if dir.arrivals().came_after(stop, name)? { LastShutdown::Unknown } else { stop };
+    let start = dir.checkpoints().log_start_offset(name)?;
     // Kafka's checkpoint has no checksum, so the offset may be garbage.
     let start = if start <= START_MAX { start } else { Offset(0) };
     let files = LogFiles::new(dir.open_files(), &path);
-    let recovery_point = dir.recovery_point(name)?;
+    let recovery_point = dir.checkpoints().recovery_point(name)?;
     let has_recovery_point = recovery_point.is_some();
     let is_sure = !stop.may_have_lost_writes();
     let durable_below = if is_sure { Offset(i64::MAX) } else { recovery_point.unwrap_or_default() };
@@ -134,30 +133,31 @@ fn try_open(
         ..RecoveryContext::new(dir, &files, config)
     };
     if stop == LastShutdown::Clean
-        && let Some(recovered) = dir.take_closed_log(name).and_then(|closed| closed_log::resume(opening, closed))
+        && let Some(recovered) =
+            dir.session().take_closed_log(name).and_then(|closed| closed_log::resume(opening, closed))
     {
         // Before the log can take an append, which a log of this name in a missing directory would lack.
-        dir.claim_if_asked(name)?;
-        dir.note_recovery_point(name, recovered.recovery_point())?;
+        dir.arrivals().claim_if_asked(name)?;
+        dir.checkpoints().note_recovery_point(name, recovered.recovery_point())?;
         return Ok(recovered);
     }
     // Otherwise a power failure may have taken records below the high watermark.
     let has_committed = is_sure || config.syncs_before_roll();
-    let committed = if has_committed { dir.high_watermark(name)?.unwrap_or_default() } else { Offset(0) };
+    let committed = if has_committed { dir.checkpoints().high_watermark(name)?.unwrap_or_default() } else { Offset(0) };
     let opening = RecoveryContext { written_below: recovery_point.unwrap_or_default().max(committed), ..opening };
     let recovered = match opening.open_soon_or_safely(stop, recovery_point) {
         // Somebody removed a file or the whole log. The disk is not to blame, so the log directory doesn't fail.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(error.into()),
         recovered => dir.watch(recovered)?,
     };
-    dir.claim_if_asked(name)?;
-    dir.lower_high_watermark(name, recovered.next_offset)?;
+    dir.arrivals().claim_if_asked(name)?;
+    dir.checkpoints().lower_high_watermark(name, recovered.next_offset)?;
     // Many logs may be opened before the first one is used.
     recovered.segments.iter().for_each(|segment| segment.close_files());
     // With `RecoverySyncMode::ByCaller` the log isn't durable yet, so the caller notes the recovery point after its
     // sync.
     if syncs == RecoverySyncMode::PerFile {
-        dir.note_recovery_point(name, recovered.recovery_point())?;
+        dir.checkpoints().note_recovery_point(name, recovered.recovery_point())?;
     }
     Ok(recovered)
 }
@@ -227,15 +227,12 @@ impl RecoveryContext<'_> {
         if unfinished_files::settle(self, &listing)? {
             listing = LogFileListing::read(self)?;
         }
-        if self.dir.has_foreign_logs() {
+        if self.dir.session().has_foreign_logs() {
             // Kafka's log cleaner leaves gaps without a note. They must be allowed before any batch is verified.
             let closed = if stop == LastShutdown::Clean { listing.logs.last().copied() } else { None };
             offset_gaps::expect_foreign(self.disk(), self.path, closed.unwrap_or_default())?;
             Inventory::remove(self.disk(), self.path)?;
             last_abort::remove(self.disk(), self.path)?;
-            listing = LogFileListing::read(self)?;
-        }
-        if returned_segments::set_aside(self, &listing)? {
             listing = LogFileListing::read(self)?;
         }
         missing_segments::restore_start(self, &mut listing)?;

@@ -3,22 +3,19 @@
 //! - Writing: `active` stores the `pending_batches` of an append with one write. `roll` decides when the segment is
 //!   full, and `indexer` which batches get entries in an `index`. `unwritten_entries` collects the latest ones.
 //! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the headers from there.
-//!   `header_replay` does that across segments. `missing_batches` decides whether readers pass lost ones, and
-//!   `overwritten` keeps them from a file that the broker has not written, with `examined_lengths`.
+//!   `header_replay` does that across segments. `missing_batches` decides whether readers pass lost ones.
 //!   `trusted_bytes` are sent without a verification, and `suspicion` passes damage on to the scrubber.
 //! - Leaving the log: `rename_for_deletion` renames the files, and `removed_batches` keeps the batches that a
 //!   truncation must not lose.
 
 pub(crate) mod active;
 pub(crate) mod batch_scan;
-mod examined_lengths;
 pub(crate) mod header_replay;
 pub(crate) mod header_scan;
 pub(crate) mod index;
 pub(crate) mod indexer;
 pub(crate) mod missing_batches;
 mod offset_lookup;
-pub(crate) mod overwritten;
 pub(crate) mod pending_batches;
 pub(crate) mod rebuilt_aborts;
 pub(crate) mod removed_batches;
@@ -31,7 +28,6 @@ pub(crate) mod verified_parts;
 
 use std::io;
 use std::ops::Range;
-use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, OnceLock};
 
 use deletion::{Reason, delete_end};
@@ -45,7 +41,6 @@ use crate::files::open_files::{LazyFile, LogFiles, ReadMode};
 use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::transactions::TransactionIndex;
-use examined_lengths::ExaminedLengths;
 use index::{OffsetIndexEntry, SparseIndex, TimeIndexEntry};
 use suspicion::Suspicion;
 use trusted_bytes::TrustedBytes;
@@ -68,9 +63,6 @@ pub(crate) struct Segment {
     pub(crate) doubtful_from: OnceLock<Option<Offset>>,
     /// The first offset of the oldest transaction that is open at damaged bytes of this segment.
     pub(crate) open_at_damage: OnceLock<Option<Offset>>,
-    /// The position of the batches that were salvaged last. It stands in for the index of an overwritten file.
-    pub(crate) salvaged_at: AtomicU32,
-    examined: ExaminedLengths,
     pub(crate) trusted: TrustedBytes,
     /// The lock that a reader holds while it verifies batches of this segment.
     pub(crate) verifying: Mutex<()>,
@@ -133,8 +125,6 @@ pub(crate) enum MissingBatches {
     AtEnd,
     /// The file, which was removed while the log was open.
     File,
-    /// All batches, because the file has those of another version of the segment.
-    Overwritten,
 }
 
 impl Damage {
@@ -190,8 +180,6 @@ impl Segment {
             missing: OnceLock::new(),
             doubtful_from: OnceLock::new(),
             open_at_damage: OnceLock::new(),
-            salvaged_at: AtomicU32::new(0),
-            examined: ExaminedLengths::default(),
             trusted: TrustedBytes::default(),
             verifying: Mutex::default(),
             suspicion: Mutex::default(),
@@ -335,6 +323,13 @@ impl Segment {
         u32::try_from(self.log()?.len()?).map_err(|_| io::ErrorKind::FileTooLarge.into())
     }
 
+    /// Returns the length of a sealed segment's file, which somebody may have cut; `None` if it is active or empty.
+    #[inline]
+    pub(crate) fn sealed_file_len(&self, mode: ReadMode) -> io::Result<Option<u32>> {
+        let len = |_| Ok(self.log.file_with(mode)?.len()?.min(i32::MAX as u64) as u32);
+        self.sealed_size().filter(|size| *size > 0).map(len).transpose()
+    }
+
     /// Seals the segment: notes its final size. Must be called before readers can see a later segment.
     pub(crate) fn seal(&self, size: u32) {
         self.size.set(size).expect("a segment is sealed once");
@@ -379,7 +374,12 @@ impl Segment {
         }
         match mode {
             ReadMode::CachedOnly => Err(io::ErrorKind::WouldBlock.into()),
-            ReadMode::MayBlock => open_files.reports_cached(&file, bytes.start.into()),
+            ReadMode::MayBlock => {
+                let is_evicted = open_files.reports_cached(&file, bytes.start.into())?;
+                // Counted here, because the verification brings them into the page cache before they are sent.
+                file.count_cache_miss(if is_evicted { bytes.len() as u64 } else { 0 });
+                Ok(is_evicted)
+            }
         }
     }
 

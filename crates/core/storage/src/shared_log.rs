@@ -1,7 +1,6 @@
 //! The state of a log that its writer publishes and its readers load without a lock: the segments, the end and the log
 //! start offset.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -134,14 +133,17 @@ impl SharedLog {
 #[derive(Debug)]
 pub(crate) struct SegmentList {
     segments: Vec<Arc<Segment>>,
-    /// The results of `reader::returned_transactions` by the numbers of damaged segments. Each repair outdates them.
-    pub(crate) returned_from: Mutex<BTreeMap<usize, Option<Offset>>>,
 }
 
 impl SegmentList {
     pub(crate) fn new(segments: Vec<Arc<Segment>>) -> SegmentList {
         assert!(segments.is_sorted_by(|a, b| a.base_offset < b.base_offset), "segments ascend");
-        SegmentList { segments, returned_from: Mutex::default() }
+        SegmentList { segments }
+    }
+
+    /// Returns whether the list has this very value of a segment, and no later one with its base offset.
+    pub(crate) fn has(&self, segment: &Arc<Segment>) -> bool {
+        Arc::ptr_eq(&self.from(segment.base_offset)[0], segment)
     }
 
     /// Returns a copy of the list with `segment` added at the end.

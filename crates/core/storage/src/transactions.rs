@@ -6,8 +6,6 @@ mod end_marker;
 mod index_checksum;
 mod journal;
 mod last_stable_offset;
-mod results;
-mod trace;
 mod verification;
 
 pub use aborted_index::AbortedTransaction;
@@ -16,7 +14,5 @@ pub use end_marker::{StaleMarkerError, TransactionEnd};
 pub(crate) use index_checksum::TxnIndexChecksum;
 pub(crate) use journal::{JournalEntry, TransactionJournal};
 pub(crate) use last_stable_offset::UnstableTransactions;
-pub(crate) use results::TransactionResults;
-pub(crate) use trace::TransactionTrace;
 pub(crate) use verification::TransactionVerifications;
 pub use verification::TxnVerificationGuard;

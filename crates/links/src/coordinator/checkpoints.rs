@@ -17,7 +17,6 @@ use wire::ErrorCode;
 use wire::messages::commit_link::stop_kind;
 use wire::messages::sync_link::{LinkWork, LinkedGroup, LinkedOffset};
 
-use super::given_up::PassedRange;
 use super::groups::{self, LocalGroups};
 use super::share_configs::ShareConfigs;
 use super::share_progress::ShareProgress;
@@ -46,8 +45,6 @@ pub struct Checkpoints<'c> {
     unannounced: Option<Rc<TimedCut>>,
     /// The partitions in which the groups of the last cut have got an offset.
     announced: HashSet<OffsetKey>,
-    /// The number of checkpoints so far, by which the given-up ranges take turns.
-    turn: usize,
 }
 
 type OffsetKey = (Arc<str>, TopicId, PartitionIndex);
@@ -66,16 +63,7 @@ impl<'c> Checkpoints<'c> {
     /// Begins without a cut.
     pub fn new(source: &'c Source, selection: &'c Selection) -> Checkpoints<'c> {
         let (progress, waiting, announced) = (source.cx.progress.of(source.link.id), VecDeque::new(), HashSet::new());
-        Checkpoints {
-            source,
-            selection,
-            progress,
-            waiting,
-            first_unchanged: None,
-            unannounced: None,
-            announced,
-            turn: 0,
-        }
+        Checkpoints { source, selection, progress, waiting, first_unchanged: None, unannounced: None, announced }
     }
 
     /// Returns whether a cut waits for the mirrors.
@@ -163,7 +151,6 @@ impl<'c> Checkpoints<'c> {
         // An older cut must not follow one that is applied in part.
         self.waiting.drain(..reached);
         let cut = Rc::clone(&self.waiting[0]);
-        self.check_given_up(&mirrors, &cut).await?;
         self.store_ends(&mirrors, &cut.topics).await?;
         let local_groups = self.apply_offsets(&mirrors, &cut).await?;
         self.raise_starts(&mirrors, &cut.topics).await?;
@@ -198,22 +185,6 @@ impl<'c> Checkpoints<'c> {
             self.send_to_leaders(ends, |work| &mut work.syncs).await?;
         }
         Ok(unsynced.find(|(_, ends)| ends.is_empty()).map(|(at, _)| at))
-    }
-
-    /// Checks that given-up records are still absent: one range at each checkpoint, and all before a promotion.
-    async fn check_given_up(&mut self, mirrors: &Mirrors<'_>, cut: &TimedCut) -> Result<(), LinkError> {
-        let ranges = PassedRange::all(mirrors, &cut.topics);
-        self.turn += 1;
-        if cut.has_final_offsets {
-            for range in &ranges {
-                // The cut goes, because the promotion may end, and later checkpoints must not wait for this one.
-                range.check(self.source).await.inspect_err(|_| drop(self.waiting.pop_front()))?;
-            }
-        } else if !ranges.is_empty() {
-            // Damage in old segments of the source is no reason to hold up checkpoints.
-            let _ = ranges[self.turn % ranges.len()].check(self.source).await;
-        }
-        Ok(())
     }
 
     /// Stores the ends of `cut` in the cluster metadata, so that a later loss of its records shows.

@@ -81,7 +81,7 @@ async fn store_ends(cx: &Context, status: &LinkStatus) -> Result<(), LinkError> 
             if of.has_lost_records() {
                 mirror.stop = Some(stop(stop_kind::LOST, "this cluster has lost records of the last checkpoint"));
             }
-            // After an unclean repair, nothing shows the damage either.
+            // After a salvage, nothing shows the damage either.
             if of.partitions.iter().any(|one| one.has_lost_records || one.is_damaged) {
                 request.link.checkpoint_ms = -1;
             }

@@ -181,7 +181,7 @@ impl PartitionCopy {
         }
         let seen = self.progress.lock().complete_at.map_or(i64::MAX, |at| age_ms(Some(at)));
         let behind_ms = now.0.saturating_sub(tombstones_ms(link, &self.led.mirror)).min(seen);
-        if behind_ms < self.led.log.compaction_rules().delete_retention_ms {
+        if behind_ms < self.led.log.upkeep().compaction_rules().delete_retention_ms {
             Compaction::KeepsTombstones
         } else {
             Compaction::MayHaveRemovedTombstones
@@ -236,9 +236,6 @@ impl PartitionCopy {
             }
             CopyError::Gap(offsets) => (awaits_note(&offsets), Some(Finding::Gap(gap(offsets)))),
             CopyError::GivenUp(offsets) => (awaits_note(&offsets), Some(Finding::GivenUp(gap(offsets)))),
-            CopyError::OutdatedNote(noted) => {
-                (awaits_note(&(noted.first..noted.last + 1)), Some(Finding::OutdatedNote(noted)))
-            }
         };
         tracing::debug!(partition = %self.name(), %error, "a mirror's partition copies nothing for now");
         self.progress.lock().fail(&error);
@@ -298,12 +295,12 @@ fn append(
     batches: &mut [u8],
     now: Timestamp,
 ) -> Result<AckCondition, LinkError> {
-    match log.append_mirrored(offsets.start, batches, now) {
+    match log.importing().append_mirrored(offsets.start, batches, now) {
         Ok((end, safe_at)) if end == offsets.end => Ok(safe_at),
         Ok(_) => Err(LinkError::new("the mirror's log has changed since the fetch")),
         Err(error) => {
             if let RestoreError::Partition(PartitionAppendError::Log(AppendError::StorageFull)) = error {
-                log.needs_successor();
+                log.leading().needs_successor();
             }
             Err(restore_failure(&error).into())
         }

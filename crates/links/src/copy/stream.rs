@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::pace::{FIRST_FETCH_BYTES, Pace};
 use super::partition::{Append, LedPartition, PartitionCopy};
-use super::{given_up, tail};
+use super::tail;
 use crate::commits::{self, Finding};
 use crate::context::blocking;
 use crate::coordinator;
@@ -79,7 +79,7 @@ impl Stream {
                 (0..self.partitions.len()).for_each(|at| self.fail(at, error.clone().into()));
                 self.copier.source.reread_profile();
                 // The mirrors may have the last copy now, and a failover would have to wait for this sync.
-                self.partitions.iter().for_each(|one| one.led.log.request_mirror_sync());
+                self.partitions.iter().for_each(|one| one.led.log.importing().request_mirror_sync());
             }
             let source = &self.copier.source;
             // After a failure the next cursor finds the same accident.
@@ -194,10 +194,9 @@ impl Stream {
         // After the offsets, which were requested by name.
         let topics = SourceTopics::read(&client, names.iter().map(|name| &*name.topic).collect()).await?;
         let (source, mut skips) = (Rc::clone(&self.copier.source), Vec::new());
-        let mut transfer = admin.batch_transfer();
         for (at, tail) in places.into_iter().zip(tails) {
             let (partition, name) = (&self.partitions[at], self.partitions[at].name());
-            let opened = async {
+            let open = || -> Result<Cursor, CopyError> {
                 topics.of(&partition.led.mirror)?;
                 let (tail, start) = (tail?, offset(starts.remove(&name))?);
                 if start > tail.offsets.end.max(partition.begin()) && partition.may_skip(&source.cx.image()) {
@@ -205,11 +204,9 @@ impl Stream {
                     skips.push((partition.led.mirror.topic_id, name.partition, start));
                     return Err(LinkError::at_source("Kafka Streams has deleted processed records").into());
                 }
-                let cursor = Cursor::open(tail, partition.begin(), start..offset(ends.remove(&name))?)?;
-                given_up::check(&mut transfer, &partition.led.mirror, name, start, cursor.log_end).await?;
-                Ok(cursor)
+                Cursor::open(tail, partition.begin(), start..offset(ends.remove(&name))?)
             };
-            match opened.await {
+            match open() {
                 Ok(cursor) => self.partitions[at].open(cursor, skips_lost_segments),
                 Err(error) => self.fail(at, error),
             }

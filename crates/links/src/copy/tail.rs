@@ -22,7 +22,7 @@ pub fn read(topic: &str, log: &Partition) -> Result<LogTail, LinkError> {
             break;
         }
     }
-    let starts_after_loss = log.dir().has_replaced_log(&format!("{topic}-{}", log.index()), start);
+    let starts_after_loss = log.dir().losses().has_replaced_log(&format!("{topic}-{}", log.index()), start);
     Ok(LogTail { offsets: start..end.offset, last_batch, starts_after_loss })
 }
 

@@ -8,7 +8,7 @@
 use std::ops::Range;
 
 use record::{Batch, BatchHeader, Offset, detach_from_cluster, given_up_offsets, is_old_message, placeholder_marker};
-use wire::messages::commit_link::{GivenUpOffsets, MirrorStop, stop_kind};
+use wire::messages::commit_link::{MirrorStop, stop_kind};
 
 use super::topics::stop;
 use crate::error::LinkError;
@@ -25,7 +25,7 @@ pub struct Cursor {
     pub log_end: Offset,
     /// The offset above which a gap in an uncompacted source is a [`CopyError::Gap`]; `None` if no gap is one.
     pub reports_gaps_above: Option<Offset>,
-    /// The offset from which a marker of an unclean repair is a [`CopyError::GivenUp`]; `None` if none is one.
+    /// The offset from which a marker of a salvage is a [`CopyError::GivenUp`]; `None` if none is one.
     pub reports_given_up_from: Option<Offset>,
     /// The mirror's last batch with records, until the source has shown the same one.
     expected: Option<BatchHeader>,
@@ -64,8 +64,6 @@ pub enum CopyError {
     Gap(Range<Offset>),
     /// The source has given up these offsets. The mirror passes them once its record says so.
     GivenUp(Range<Offset>),
-    /// The mirror's record must first lose this note, because the mirror misses nothing there.
-    OutdatedNote(GivenUpOffsets),
     /// A new cursor may succeed.
     Retry(LinkError),
 }
@@ -76,7 +74,7 @@ impl CopyError {
         match self {
             CopyError::Accident(stop) => &*stop.kind == stop_kind::DIVERGED,
             CopyError::Gap(_) => true,
-            CopyError::GivenUp(_) | CopyError::OutdatedNote(_) | CopyError::Retry(_) => false,
+            CopyError::GivenUp(_) | CopyError::Retry(_) => false,
         }
     }
 }

@@ -64,11 +64,6 @@ pub fn given_up_in(mirror: &MirrorRecord, index: PartitionIndex) -> impl Iterato
     mirror.given_up.iter().filter(move |noted| noted.index == index)
 }
 
-/// Returns the reason for the stop of a mirror whose source has records at the `noted` offsets.
-pub fn returned_reason(noted: &GivenUpOffsets) -> String {
-    format!("the source had given up offsets {} to {}, and has records there again", noted.first, noted.last)
-}
-
 /// Returns whether `mirror` has never resumed after a stop. Only its creation gives both times the same value.
 pub fn is_in_first_run(mirror: &MirrorRecord) -> bool {
     mirror.running_since_ms == mirror.tombstones_ms

@@ -57,6 +57,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         alter_link::AlterLinkResponse
         import_scram_credentials::ImportScramCredentialsResponse
         remove_raft_voter::RemoveRaftVoterResponse
+        salvage_replica::SalvageReplicaResponse
         unregister_broker::UnregisterBrokerResponse
         unregister_controller::UnregisterControllerResponse
         update_features::UpdateFeaturesResponse
@@ -84,7 +85,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         report_sizes::ReportSizesResponse
         report_stall::ReportStallResponse
         stage_replicas::StageReplicasResponse
-        salvage_batches::SalvageBatchesResponse
+        describe_damage::DescribeDamageResponse
         sync_link::SyncLinkResponse
         update_raft_voter::UpdateRaftVoterResponse
     }

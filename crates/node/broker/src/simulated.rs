@@ -34,7 +34,7 @@ pub use log_writes::{UnacknowledgedMarker, confirm_transaction};
 pub use rejoin::{RejoinOutcome, SimulatedRosterContext, peers_to_query};
 pub use replica_runtime::leadership_lease::QUICK_LEASE;
 pub use replica_runtime::maintenance::scrubber::{ScrubProgress, Scrubber};
-pub use replica_runtime::partition::Partition;
+pub use replica_runtime::partition::{Partition, SalvageOrder, SalvageOutcome};
 pub use replica_runtime::remote_store::RemoteStore;
 pub use replica_runtime::replica_fetcher::PartitionKey;
 pub use replicas::{SimulatedConnection, SimulatedListener, SimulatedReplicas};

@@ -181,7 +181,8 @@ pub const TABLE: &[Api] = &[
     api!(links::describe_links::DescribeLinksRequest),
     api!(between nodes links::commit_link::CommitLinkRequest),
     api!(links::sync_link::SyncLinkRequest),
-    api!(replicas::salvage_batches::SalvageBatchesRequest),
+    api!(replicas::describe_damage::DescribeDamageRequest),
+    api!(replicas::salvage_replica::SalvageReplicaRequest),
 ];
 
 #[cfg(test)]

@@ -40,8 +40,6 @@ const DELETES_SCHEMAS: &str =
 pub struct Leader {
     partition: Arc<Partition>,
     tenure: LeadershipTenure,
-    /// The partition's count of repairs that may have brought records back.
-    returns: u64,
     threads: Threads,
     clock: Clock,
     /// The lock that a change holds from its last decision until its records are applied.
@@ -84,7 +82,6 @@ impl Leader {
     pub fn new(partition: Arc<Partition>, threads: Threads, clock: Clock) -> Leader {
         Leader {
             tenure: partition.tenure(),
-            returns: partition.cleaning().returns(),
             partition,
             threads,
             clock,
@@ -115,7 +112,6 @@ impl Leader {
     pub fn is_current(&self) -> bool {
         self.partition.is_served()
             && self.partition.tenure() == self.tenure
-            && self.partition.cleaning().returns() == self.returns
             && !self.is_dismissed.load(Ordering::Acquire)
     }
 
@@ -334,7 +330,7 @@ impl Leader {
             Ok(None) => Ok(Appended::Outdated),
             Err(error) => {
                 if let PartitionAppendError::Log(AppendError::StorageFull) = error {
-                    self.partition.needs_successor();
+                    self.partition.leading().needs_successor();
                 }
                 Err(append_failure(&error))
             }

@@ -62,7 +62,7 @@ pub struct ReplicationContext {
     /// The limits from the configuration file, which stored configs override.
     pub rates: ThrottledRates,
     pub remote_store: Arc<RemoteStore>,
-    /// The signal with which partitions wake the scrubber for a comparison or a check.
+    /// The signal with which partitions wake the scrubber for a check or a repair.
     pub scrubber: Arc<WakeSignal>,
 }
 
@@ -143,7 +143,7 @@ impl HostedLogs {
         };
         // From here on the log takes no append and no truncation, so the count below is final and the copy can catch
         // up.
-        let Some(log) = partition.retire_to_move() else {
+        let Some(log) = partition.hosting().retire_to_move() else {
             tracing::error!(
                 topic = &*hosted.name,
                 partition = index.0,
@@ -164,7 +164,7 @@ impl HostedLogs {
         };
         if let Some(path) = set_aside {
             // Delayed, because responses on their way may still read the old files.
-            self.trash.add_log(path, Reason::LogMoved, now + partition.file_delete_delay());
+            self.trash.add_log(path, Reason::LogMoved, now + partition.upkeep().file_delete_delay());
         }
         match error {
             Some(error) => {
@@ -275,16 +275,16 @@ impl HostedLogs {
                 }
                 let is_new_epoch = |before: &metadata::Partition| before.leader_epoch != metadata.leader_epoch;
                 // Before `follow`, which raises the high watermark by this rule.
-                partition.count_like_controllers(metadata, next.image());
-                partition.follow(metadata, self.broker, self.opener.clock.monotonic());
+                partition.hosting().count_like_controllers(metadata, next.image());
+                partition.hosting().follow(metadata, self.broker, self.opener.clock.monotonic());
                 // The leader may know the end of a log that has only moved to another directory, and relies on it for
                 // the whole epoch.
                 if before.is_none_or(is_new_epoch) {
-                    let due = self.opener.clock.monotonic() + partition.file_delete_delay();
-                    let damaged = partition.drop_damage(metadata, self.broker);
+                    let due = self.opener.clock.monotonic() + partition.upkeep().file_delete_delay();
+                    let damaged = partition.following().drop_damage(metadata, self.broker);
                     damaged.into_iter().for_each(|path| self.trash.add(path, due));
                 }
-                if earlier.is_none_or(is_new_epoch) {
+                if earlier.is_none_or(is_new_epoch) || partition.following().is_withdrawn() {
                     let leader = metadata.leader.filter(|leader| *leader != self.broker);
                     let copied =
                         |leader| FollowedPartition::new(&hosted.name, partition, leader, metadata.leader_epoch);
@@ -412,15 +412,11 @@ impl HostedLogs {
                 (self.replication.alterations.clone(), Arc::clone(&self.replication.scrubber));
             let open = Partition::new(index, topic.id, Arc::clone(settings), log, flush_queue, alterations, scrubber);
             let open = Arc::new(open);
-            if open.allows_unclean_repair() {
-                // A restart may have interrupted the check.
-                open.cleaning().suspect();
-            }
-            open.set_remote_log(image.remote_logs().of_topic(topic.id), &self.replication.remote_store);
+            open.tiering().set_remote_log(image.remote_logs().of_topic(topic.id), &self.replication.remote_store);
             // Before `follow`, which would otherwise start the replication without the followers' progress.
-            moved.into_iter().for_each(|moved| open.continue_from(moved));
-            open.set_offset_floor(image.links().offset_floor(topic.id, index).unwrap_or_default());
-            open.follow(partition, self.broker, self.opener.clock.monotonic());
+            moved.into_iter().for_each(|moved| open.hosting().continue_from(moved));
+            open.importing().set_offset_floor(image.links().offset_floor(topic.id, index).unwrap_or_default());
+            open.hosting().follow(partition, self.broker, self.opener.clock.monotonic());
             HostedPartition::Open(open)
         };
         log.map_or(HostedPartition::Offline, open)
@@ -433,7 +429,8 @@ impl HostedLogs {
             let partitions = view.topics().flat_map(|topic| topic.open_partitions());
             let here = partitions.filter(|partition| Arc::ptr_eq(partition.dir(), dir));
             // Begun before the sync, so that only records that the sync covers count as durable.
-            let begun = here.filter_map(|partition| Some((Arc::clone(partition), partition.begin_common_flush()?)));
+            let begun =
+                here.filter_map(|partition| Some((Arc::clone(partition), partition.upkeep().begin_common_flush()?)));
             let begun: Vec<_> = begun.collect();
             if begun.is_empty() {
                 continue;
@@ -474,9 +471,11 @@ impl HostedLogs {
             let remote_log = image.remote_logs().of_topic(topic.id);
             let has_other_log = remote_log != view.image().remote_logs().of_topic(topic.id);
             if defaults_changed || has_other_log || topic.configs != before.configs {
-                hosted.open_partitions().for_each(|partition| partition.set_remote_log(remote_log, remote_store));
+                hosted
+                    .open_partitions()
+                    .for_each(|partition| partition.tiering().set_remote_log(remote_log, remote_store));
                 let settings = TopicSettings::new(self.topic_config(topic));
-                hosted.open_partitions().for_each(|partition| partition.set_config(Arc::clone(&settings)));
+                hosted.open_partitions().for_each(|partition| partition.hosting().set_config(Arc::clone(&settings)));
                 changed = true;
             }
         }
@@ -535,7 +534,9 @@ impl HostedLogs {
                     let is_kept = image.deleted_topics().by_id(hosted.id).is_some();
                     tracing::info!(topic = &*hosted.name, partitions, is_kept, "removing the logs of a deleted topic");
                 }
-                retired.extend(hosted.open_partitions().map(|partition| (&**hosted, partition, partition.retire())));
+                retired.extend(
+                    hosted.open_partitions().map(|partition| (&**hosted, partition, partition.hosting().retire())),
+                );
                 continue;
             };
             if is_unchanged(view, topic) {
@@ -547,7 +548,7 @@ impl HostedLogs {
                 metadata.is_some_and(|metadata| !metadata.replicas.is_empty() && !self.has_replica(metadata))
             };
             let moved = hosted.open_partitions().filter(has_moved);
-            retired.extend(moved.map(|partition| (&**hosted, partition, partition.retire_replica())));
+            retired.extend(moved.map(|partition| (&**hosted, partition, partition.hosting().retire_replica())));
         }
         erased_topics::after_change(&self.opener.dirs, view.image(), image, self.opener.clock.expiry_ms());
         if !Arc::ptr_eq(view.image().deleted_topics(), image.deleted_topics()) {
@@ -561,9 +562,9 @@ impl HostedLogs {
     /// older metadata would take the logs for wanted.
     fn retire_kept(&self, image: &Image, now: Duration) {
         for dir in self.opener.dirs.all() {
-            dir.keep_only(|id| image.deleted_topics().by_id(id).is_some());
+            dir.deleted_topics().keep_only(|id| image.deleted_topics().by_id(id).is_some());
             // After an error the periodic tasks try again, and report it.
-            let logs = dir.give_up_unwanted().unwrap_or_default();
+            let logs = dir.deleted_topics().give_up_unwanted().unwrap_or_default();
             logs.into_iter().for_each(|path| self.trash.add_log(path, Reason::TopicDeleted, now));
         }
     }
@@ -594,7 +595,9 @@ impl HostedLogs {
             let dir = partition.dir();
             let described = match retired {
                 OutOfServiceLog::Log(log) => log.describe_to_keep(topic.id, partition.high_watermark().offset),
-                OutOfServiceLog::Broken => dir.describe_to_keep(&log_name(&topic.name, partition.index()), topic.id),
+                OutOfServiceLog::Broken => {
+                    dir.deleted_topics().describe_to_keep(&log_name(&topic.name, partition.index()), topic.id)
+                }
                 OutOfServiceLog::Already => continue,
             };
             shares[dirs.index_of(dir)].push((topic.id, described));
@@ -619,7 +622,7 @@ impl HostedLogs {
                     owners.push((topic, partition));
                 }
                 OutOfServiceLog::Broken => {
-                    let renamed = partition.dir().set_aside(&log_name(&topic.name, partition.index()));
+                    let renamed = partition.dir().listing().set_aside(&log_name(&topic.name, partition.index()));
                     set_aside.push(((topic, partition), renamed));
                 }
                 OutOfServiceLog::Already => {}
@@ -634,11 +637,11 @@ impl HostedLogs {
             match set_aside {
                 Ok(path) if kept.contains(&path) => {
                     // The trash has these files under the old name of their directory.
-                    let expired = partition.dir().retired_files_in(&path).unwrap_or_default();
+                    let expired = partition.dir().deleted_topics().retired_files_in(&path).unwrap_or_default();
                     expired.into_iter().for_each(|file| self.trash.add(file, now));
                 }
                 Ok(path) if lists_deleted && is_deleted => self.trash.add_log(path, reason, now),
-                Ok(path) => self.trash.add_log(path, reason, now + partition.file_delete_delay()),
+                Ok(path) => self.trash.add_log(path, reason, now + partition.upkeep().file_delete_delay()),
                 Err(error) => {
                     let partition = partition.index().0;
                     tracing::error!(
@@ -679,8 +682,8 @@ impl HostedLogs {
                 let closing = &mut closing[dirs.index_of(partition.dir())];
                 // Before the partition retires, because only a log in use notes its high watermark.
                 partition.note_high_watermark();
-                partition.note_remote_records();
-                match partition.retire() {
+                partition.tiering().note_remote_records();
+                match partition.hosting().retire() {
                     OutOfServiceLog::Log(log) => closing.logs.push(log),
                     OutOfServiceLog::Already => {}
                     OutOfServiceLog::Broken => closing.is_clean = false,
@@ -690,7 +693,7 @@ impl HostedLogs {
         let threads = self.opener.threads;
         if let Some(own) = view.image().broker(self.broker) {
             // Before the mark of a clean shutdown, which stores the epoch for the next registration (KIP-966).
-            dirs.all().iter().for_each(|dir| dir.set_broker_epoch(own.epoch));
+            dirs.all().iter().for_each(|dir| dir.session().set_broker_epoch(own.epoch));
         }
         in_parallel(closing, |one| one.run(threads));
         deletion::report_sums(self.opener.clock.monotonic());
@@ -719,10 +722,10 @@ fn update_offset_floors(topic: &HostedTopic, before: &Arc<Links>, links: &Arc<Li
     let link_leaves_gap = links.filling(topic.id).is_some_and(|link| link.gap > 0);
     for open in topic.open_partitions() {
         let floor = links.offset_floor(topic.id, open.index()).unwrap_or_default();
-        open.set_offset_floor(floor);
+        open.importing().set_offset_floor(floor);
         if !link_leaves_gap && open.is_led_here() && open.reader().end().offset < floor {
             // After a failure, each append tries again and reports the error.
-            let _ = open.reach_offset_floor();
+            let _ = open.importing().reach_offset_floor();
         }
     }
 }

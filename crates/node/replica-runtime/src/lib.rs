@@ -19,7 +19,6 @@
 pub mod applied_metadata;
 pub mod broker_connections;
 pub mod cluster_strays;
-pub mod comparison_requests;
 pub mod error_codes;
 pub mod fetch;
 pub mod hosting;
@@ -64,6 +63,6 @@ pub struct Partitions {
     pub remote_store: Arc<remote_store::RemoteStore>,
     /// The limits on the copying of throttled replicas.
     pub throttles: Arc<replication_throttle::ReplicationThrottles>,
-    /// The signal with which partitions wake the scrubber for a comparison or a check.
+    /// The signal with which partitions wake the scrubber for a check or a repair.
     pub scrubber: Arc<wake_signal::WakeSignal>,
 }

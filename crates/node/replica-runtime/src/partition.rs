@@ -1,7 +1,7 @@
 //! One partition of which this node has a replica: its log, its high watermark, and the requests that wait for either.
 //!
-//! The partition stays the same object while its leader changes. `leader` applies the roles that the metadata gives to
-//! this node, and `follower` applies the responses of another leader. Only the leader takes records from producers.
+//! The partition stays the same object while its leader changes. Only the leader takes records from producers. All work
+//! but that of clients goes through one of the `roles`.
 //!
 //! With a single replica, the high watermark is an end of the log. With several, the partition has a `replication`
 //! state, too.
@@ -14,33 +14,32 @@
 mod ack_point;
 mod acknowledgement;
 mod changed_partitions;
-mod cleaner_state;
 mod conditional_append;
-mod copy_source;
 mod errors;
 mod flush_queue;
 mod follower;
+mod hosting;
 mod isr_change_queue;
 mod leader;
 mod leadership;
 mod log_bounds;
 mod log_info_for_election;
 mod log_lock;
-mod maintenance_access;
 mod mirror;
 mod offset_waiters;
 mod reads;
 mod replication;
 mod restore;
+mod roles;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod tiered_replica;
 mod tiering;
 mod transactions;
+mod upkeep;
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use config::TopicConfig;
@@ -48,16 +47,14 @@ use config::topic::CleanupPolicy;
 use metrics::page_cache::PageCacheBytesGauge;
 use metrics::partition_traffic::PartitionTraffic;
 use record::sync::{AtomicBool, AtomicI64, AtomicU64, Mutex};
-use record::{LeaderEpoch, Offset, PartitionIndex, ProduceRules, ProducedBatch, Timestamp, TopicId};
+use record::{LeaderEpoch, Offset, PartitionIndex, ProduceRules, ProducedBatch, Timestamp, TopicId, invariant};
 use storage::{ActiveProducer, AppendOutcomes, CloseError, Flush, Log, LogConfig, LogDir, LogPosition, LogReader};
 use wire::ErrorCode;
 
-use crate::comparison_requests::ComparisonRequests;
 use crate::wake_signal::WakeSignal;
 pub use ack_point::AckCondition;
 pub use acknowledgement::AckWaiter;
 pub use changed_partitions::{ChangedPartitions, PartitionChangeKind};
-use cleaner_state::CleanerState;
 pub use errors::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, RetentionError};
 use flush_queue::FlushState;
 pub use flush_queue::{FLUSHES_MAX, FlushQueue};
@@ -65,13 +62,17 @@ pub use follower::{FollowerAppendError, FollowerFetchPosition, LeaderOffsets, Re
 pub use isr_change_queue::IsrChangeQueue;
 pub use leadership::LeadershipTenure;
 use leadership::{Leadership, SharedLeadership};
+use log_lock::LogLock;
 pub use log_lock::OutOfServiceLog;
-use log_lock::{LogLock, LogState};
 pub use offset_waiters::{OffsetWaiterId, Waiters};
 pub use reads::{DOWNLOAD_POLL, until_downloaded};
 use replication::ReplicationState;
 pub use restore::{RestoreError, RestoredBatches};
+pub use roles::{Following, Hosting, Importing, Leading, Tiering, Upkeep};
 pub use tiered_replica::{RemoteRecords, TierWork, TieredReplica};
+use upkeep::CleanerState;
+pub(crate) use upkeep::SalvageJob;
+pub use upkeep::{SalvageOrder, SalvageOutcome};
 
 /// A partition of which this node has a replica, with its open log.
 pub struct Partition {
@@ -124,8 +125,9 @@ pub struct Partition {
     traffic: PartitionTraffic,
     cached_bytes: PageCacheBytesGauge,
     cleaning: CleanerState,
-    comparisons: ComparisonRequests,
-    /// The signal that wakes the scrubber for a comparison.
+    /// An operator's order, until the scrubber takes it.
+    salvage: Mutex<Option<Box<SalvageJob>>>,
+    /// The signal that wakes the scrubber.
     scrubber: Arc<WakeSignal>,
 }
 
@@ -169,7 +171,7 @@ impl TopicSettings {
 }
 
 impl Partition {
-    /// Puts `log` in service as partition `index` of a topic. The partition serves nobody until [`Partition::follow`]
+    /// Puts `log` in service as partition `index` of a topic. The partition serves nobody until [`Hosting::follow`]
     /// has applied its metadata.
     pub fn new(
         index: PartitionIndex,
@@ -211,7 +213,7 @@ impl Partition {
             traffic: PartitionTraffic::default(),
             cached_bytes: PageCacheBytesGauge::default(),
             cleaning: CleanerState::default(),
-            comparisons: ComparisonRequests::default(),
+            salvage: Mutex::new(None),
             scrubber,
         }
     }
@@ -247,24 +249,6 @@ impl Partition {
         self.may_be_replaced.load(Ordering::Relaxed)
     }
 
-    /// Sets the result of [`Partition::may_be_replaced`]. Takes no lock that is held during a wait for a disk.
-    pub fn set_may_be_replaced(&self, may_be_replaced: bool) {
-        if !self.may_be_replaced.swap(may_be_replaced, Ordering::Relaxed) && may_be_replaced {
-            self.wake_all();
-        }
-    }
-
-    /// Returns whether a leader without a lease can rule out a successor at `now`, on the monotonic clock: it has the
-    /// only replica, or its followers have just said that they know none.
-    pub fn is_confirmed_leader(&self, now: Duration) -> bool {
-        now < Duration::from_millis(self.confirmed_until_ms.load(Ordering::Relaxed)) || self.followers().is_empty()
-    }
-
-    /// Sets the time on the monotonic clock until which [`Partition::is_confirmed_leader`] returns `true`.
-    pub fn confirm_leader(&self, until: Duration) {
-        self.confirmed_until_ms.store(until.as_millis() as u64, Ordering::Relaxed);
-    }
-
     /// Checks that this node leads the partition, in the leader epoch that a client knows (KIP-320). An epoch of -1
     /// matches every other.
     ///
@@ -284,11 +268,6 @@ impl Partition {
     /// FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH, as for [`Partition::check_leader`].
     pub fn check_epoch(&self, known: LeaderEpoch) -> Result<(), ErrorCode> {
         self.leadership.load().check_epoch(known)
-    }
-
-    /// Returns the topic's `file.delete.delay.ms`: the time between a deletion and the removal of the files.
-    pub fn file_delete_delay(&self) -> Duration {
-        self.settings.load().topic.file_delete_delay
     }
 
     /// Returns the policies of the topic's `cleanup.policy`.
@@ -367,6 +346,7 @@ impl Partition {
         if needs_flush {
             self.flush_queue.add(self);
         }
+        invariant!(durable <= end, "an acknowledgement waits only for records that the log has");
         // During a flush, an only replica may get a follower that is in sync without these records.
         AckCondition { durable, committed: (needs_flush || self.replication.get().is_some()).then_some(end), tenure }
     }
@@ -415,12 +395,6 @@ impl Partition {
         Timestamp(self.flush_queue.clock().stamp_ms())
     }
 
-    /// Begins a flush of the log that a sync of the whole filesystem completes; `None` when the log has nothing to
-    /// sync. Pass the result to [`Partition::end_flush`] after that sync.
-    pub fn begin_common_flush(&self) -> Option<Flush> {
-        self.log.with(|log| log.is_unflushed().then(|| log.begin_common_flush())).ok().flatten()
-    }
-
     /// Records that the files of `flush` were synced, so that the records count as durable.
     pub fn end_flush(&self, flush: Flush) {
         // A log that was taken away meanwhile needs no durable end here.
@@ -442,52 +416,6 @@ impl Partition {
         if let Ok(true) = self.log.with(|log| is_due(log)) {
             self.flush_queue.add(self);
         }
-    }
-
-    /// Applies changed settings of the topic, from the next batch on.
-    pub fn set_config(&self, settings: Arc<TopicSettings>) {
-        if settings.topic.unclean_repair && !self.settings.load().topic.unclean_repair {
-            // Followers and consumers may have met damage that no check has found yet.
-            self.cleaning.suspect();
-        }
-        // With `flush.messages=1` the high watermark is the durable end. It must never go back, so the log is made
-        // durable first.
-        let becomes_durable = settings.log.flush_messages == 1 && self.settings.load().log.flush_messages != 1;
-        // Other changes need not wait for a flush that is running.
-        let syncing = becomes_durable.then(|| self.syncing.lock());
-        let mut flushed = if syncing.is_some() { self.sync_locked() } else { Ok(()) };
-        // Fails only for a log that was taken away, which needs no settings.
-        let _ = self.log.with(|log| {
-            if syncing.is_some() && flushed.is_ok() {
-                // Few records came since the flush above. Appends wait for this one.
-                flushed = flush_now(log);
-            }
-            if let Err(error) = &flushed {
-                tracing::error!(
-                    partition = self.index.0,
-                    %error,
-                    "the disk failed to sync the log before its topic's new settings took effect"
-                );
-            }
-            log.set_config(Arc::clone(&settings.log));
-            self.is_being_restored.store(settings.topic.is_being_restored, Ordering::Release);
-            self.has_given_offsets.store(settings.has_given_offsets(), Ordering::Release);
-            // Stored under the lock: no append may come between the flush and the new rule for acknowledgements.
-            self.settings.store(settings);
-        });
-        self.advance_high_watermark();
-    }
-
-    /// Writes the index entries that the log has collected, so that the indexes of an idle log become complete.
-    pub fn write_indexes(&self) {
-        // An error has failed the log directory, which reports it. A log that was taken away needs no entries.
-        let _ = self.log.with(Log::write_indexes);
-    }
-
-    /// Removes the state of idempotent producers that appended nothing for `producer.id.expiration.ms`.
-    pub fn expire_producers(&self, now: Timestamp) {
-        // A log that was taken away has no producers here.
-        let _ = self.log.with(|log| log.expire_producers(now));
     }
 
     /// Returns the high watermark, the first offset that consumers may not read yet. A single replica decides alone:
@@ -525,11 +453,6 @@ impl Partition {
         &self.traffic
     }
 
-    /// Returns the number of the log's bytes in the page cache, as the latest scrape has found it.
-    pub fn cached_bytes(&self) -> &PageCacheBytesGauge {
-        &self.cached_bytes
-    }
-
     /// Returns the registrations of fetches that wait until `end` rises. Those of followers are woken also when the
     /// high watermark rises. Returns `None` for followers of a partition that has none.
     pub fn waiters(&self, end: ReadUpperBound) -> Option<&Waiters> {
@@ -559,43 +482,9 @@ impl Partition {
         }
     }
 
-    /// Returns the registrations of requests that wait until followers have a higher log start offset; `None` without
-    /// followers.
-    pub fn start_waiters(&self) -> Option<&Waiters> {
-        self.replication.get().map(|replication| &replication.start_waiters)
-    }
-
     /// Returns the idempotent producers whose state the log keeps, ordered by producer id.
     pub fn active_producers(&self) -> Result<Vec<ActiveProducer>, PartitionAppendError> {
         self.log.with(|log| log.active_producers().collect())
-    }
-
-    /// Takes the partition out of service, because its topic is deleted or the node is stopping. Wakes every request
-    /// that waits for the partition, which then fails.
-    pub fn retire(&self) -> OutOfServiceLog {
-        // The state changes before the wake-up, so that a woken request fails instead of waiting again.
-        let retired = self.log.retire(LogState::Retired);
-        self.wake_all();
-        retired
-    }
-
-    /// Takes the partition out of service, because now only other brokers have replicas of it. Wakes every request that
-    /// waits for the partition; clients then refresh their metadata and find the partition there.
-    pub fn retire_replica(&self) -> OutOfServiceLog {
-        let retired = self.log.retire(LogState::Moved);
-        self.wake_all();
-        retired
-    }
-
-    /// Takes the partition out of service and returns its log, to be replaced by the copy in another log directory.
-    /// Wakes every request that waits for the partition; clients then refresh their metadata and find the partition
-    /// again. Returns `None`, and changes nothing, when the log is broken or already taken away.
-    pub fn retire_to_move(&self) -> Option<Log> {
-        // First, because only a log in use notes its high watermark.
-        self.note_high_watermark();
-        let log = self.log.take_to_move()?;
-        self.wake_all();
-        Some(log)
     }
 
     fn wake_all(&self) {
@@ -635,14 +524,6 @@ impl AsRef<FlushState> for Partition {
     fn as_ref(&self) -> &FlushState {
         &self.flush_state
     }
-}
-
-/// Syncs the log to the disk while the caller holds its lock, so appends wait.
-fn flush_now(log: &mut Log) -> Result<(), CloseError> {
-    let flush = log.begin_flush()?;
-    flush.run()?;
-    log.end_flush(flush);
-    Ok(())
 }
 
 #[cfg(test)]

@@ -97,7 +97,7 @@ impl Throttle {
         let now = nanoseconds(now.as_nanos());
         // From `now` at the earliest: idle time earns no credit for a later burst.
         let add = |until: u64| Some(until.max(now).saturating_add(needed).min(latest).max(until));
-        let _ = self.busy_until.fetch_update(Relaxed, Relaxed, add);
+        let _ = self.busy_until.try_update(Relaxed, Relaxed, add);
     }
 
     /// Returns the time from `now` until throttled replicas may be copied again; `None` if they may be copied now.

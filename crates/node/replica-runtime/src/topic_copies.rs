@@ -40,7 +40,7 @@ impl TopicCopies {
     /// afterwards shares nearly all bytes. A segment that can't be sealed is copied instead.
     pub fn seal(&self, view: &View, source: TopicId) {
         for partition in view.topic_by_id(source).into_iter().flat_map(|topic| topic.open_partitions()) {
-            let _ = partition.seal();
+            let _ = partition.upkeep().seal();
         }
     }
 
@@ -90,7 +90,10 @@ impl TopicCopies {
     /// Returns the partitions of the deleted `topics` whose logs this broker keeps, each with the id of its topic.
     /// Leaves out logs that are about to be removed because their disk is low on space, and unreadable ones.
     pub fn kept_partitions(&self, topics: &[TopicId]) -> HashSet<(TopicId, PartitionIndex)> {
-        self.dirs.working().flat_map(|(_, dir)| dir.kept_partitions(topics).unwrap_or_default()).collect()
+        self.dirs
+            .working()
+            .flat_map(|(_, dir)| dir.deleted_topics().kept_partitions(topics).unwrap_or_default())
+            .collect()
     }
 
     /// Builds the logs of the new topic `target` from this broker's logs of `source`, durably. Returns the results in
@@ -129,7 +132,7 @@ impl TopicCopies {
         let live = view.topic_by_id(source).and_then(|topic| topic.open_partition(target.index));
         // A segment with later records is copied anyway, and so is one that can't be sealed.
         if let Some(partition) = live.filter(|partition| partition.reader().end().offset <= prefix.end) {
-            let _ = partition.seal();
+            let _ = partition.upkeep().seal();
         }
         for _ in 0..ATTEMPTS {
             match self.source(view, source, target.index)?.stage(target, prefix, self.clock.monotonic()) {
@@ -148,7 +151,7 @@ impl TopicCopies {
             if topic.is_offline(index) {
                 return Err(KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, "the log is missing, or can't be opened"));
             }
-            return topic.replica(index)?.copy_source().map_err(|error| append_failure(&error));
+            return topic.replica(index)?.upkeep().copy_source().map_err(|error| append_failure(&error));
         }
         let kept = self.dirs.working().find_map(|(_, dir)| dir.open_kept(topic, index).transpose());
         let missing = "the broker keeps no log of the partition: it is a stray (see `ottla doctor`), or is gone, \
@@ -159,8 +162,8 @@ impl TopicCopies {
 
     fn remove_staged(&self, is_removed: impl Fn(&storage::StagedLog) -> bool) {
         for dir in self.dirs.all() {
-            for log in dir.take_staged(&is_removed) {
-                if let Err(error) = dir.delete_dir(&log.holder, &deletion::Reason::StagedLogUnused) {
+            for log in dir.arrivals().take_staged(&is_removed) {
+                if let Err(error) = dir.listing().delete_dir(&log.holder, &deletion::Reason::StagedLogUnused) {
                     tracing::warn!(path = %log.holder.display(), %error,
                         "an unused log of a fork or an undelete could not be removed; the next start tries again");
                 }

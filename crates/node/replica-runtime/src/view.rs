@@ -168,15 +168,10 @@ impl View {
         partitions.filter(|hosted| matches!(hosted, HostedPartition::Offline)).count()
     }
 
-    /// Returns the number of logs on this node that wait for a check, after a sign of damage or for an unclean repair.
+    /// Returns the number of logs on this node that wait for a check, after a sign of damage.
     pub fn unchecked_logs(&self) -> usize {
         let all = self.topics().flat_map(|topic| topic.open_partitions());
-        all.filter(|open| open.awaits_check()).count()
-    }
-
-    /// Returns the number of followers on this node that may differ from their leaders because of an unclean repair.
-    pub fn uncompared_logs(&self) -> usize {
-        self.topics().flat_map(|topic| topic.open_partitions()).filter(|open| open.awaits_comparison()).count()
+        all.filter(|open| open.upkeep().awaits_check()).count()
     }
 
     /// Returns the number of segments on this node that are known to be damaged.

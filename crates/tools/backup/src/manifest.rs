@@ -137,7 +137,7 @@ pub struct PartitionCopy {
     pub high_watermark: Offset,
     /// The offset after the last records that were deleted before their copy, or pruned; 0 if there are none.
     pub missed_end: Offset,
-    /// The offsets that the cluster had given up before their copy. Each run looks whether their records are back.
+    /// The offsets that the cluster had given up before their copy.
     pub given_up: Vec<Range<Offset>>,
     /// The last batch that was read, which the next run looks for in the cluster; `None` without batches.
     pub last_batch: Option<LastBatch>,

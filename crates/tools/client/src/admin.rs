@@ -65,6 +65,7 @@ pub use nodes::{
     NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StalledDisk,
     StopBlocker,
 };
+pub use nodes::{Salvage, SalvageLoss, SalvageState, SalvagedResult, TransactionAtLoss};
 pub use offset_lookup::{OffsetFound, OffsetSpec};
 pub use quorum::{Quorum, QuorumReplica};
 pub use quotas::{QuotaOwner, Quotas};

@@ -93,6 +93,7 @@ pub use admin::{
 pub use admin::{CopiedPartition, CopiedTopic, DeletedTopic, KeptReplicas, TopicCopy};
 pub use admin::{HistoryStep, Latencies, NodeHistory, StandingGroup, Standstill, TopicThroughput};
 pub use admin::{RefusedAttempt, RefusedAttempts, RefusedStep};
+pub use admin::{Salvage, SalvageLoss, SalvageState, SalvagedResult, TransactionAtLoss};
 #[doc(hidden)]
 pub use boxed_future::BoxedFuture;
 pub use client::{Client, ClientError};
@@ -112,7 +113,7 @@ pub use producer::{
     Acks, Adaptive, CustomPartitioner, Delivered, Delivery, Partitioner, Producer, ProducerConfig, ProducerRecord,
     SendError, murmur2, partition_of,
 };
-pub use record::{BrokerId, Compression, Header, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId};
+pub use record::{BrokerId, Compression, Header, LeaderEpoch, Offset, PartitionIndex, ProducerId, Timestamp, TopicId};
 #[doc(inline)]
 pub use sasl::{Mechanism, Password, ScramHash};
 pub use schema_registry::RegistryResponse;

@@ -174,10 +174,14 @@ fn assert_copies_damaged_end(stop: fn(&mut Broker)) {
 #[test]
 fn a_promotion_notices_a_removed_segment() {
     for name in ["00000000000000000000.log", "00000000000000000001.log"] {
-        let (source, target, _profiles) = pair();
+        let (source, mut target, _profiles) = pair();
         on(&source, "topic create orders -c segment.bytes=1048576");
         on(&target, CREATE);
         (0..3).for_each(|_| write(&source, "orders", &"x".repeat(700_000)));
+        catch_up(&target);
+        // A broker that still has the file open writes it again.
+        target.stop();
+        target.start_again_there();
         catch_up(&target);
         fs::remove_file(target.partition_dir("orders", 0).join(name)).unwrap();
         assert_refused(&target, &format!("{PROMOTE} --timeout 3s"), "damaged segments in `orders`");

@@ -171,7 +171,7 @@ impl LoginAttempt<'_> {
             Some(version) => {
                 response.advance(if version < 2 { 4 } else { 5 });
                 let response = SaslAuthenticateResponse::decode(&mut response, version).ok()?;
-                Some(response.auth_bytes).filter(|_| response.error_code == 0)?
+                (response.error_code == 0).then_some(response.auth_bytes)?
             }
         };
         let (first, challenge) = (std::str::from_utf8(first).ok()?, std::str::from_utf8(&challenge).ok()?);

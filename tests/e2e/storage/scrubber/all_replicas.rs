@@ -1,5 +1,7 @@
 //! Damage that leaves a partition without a whole replica.
 
+#![allow(clippy::single_range_in_vec_init, reason = "a salvage loses a list of ranges")]
+
 use std::fs::{self, File};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
@@ -9,13 +11,11 @@ use harness::batch::{self, Record};
 use harness::calls::fetch_request;
 use harness::connection::Connection;
 
-use super::{BATCHES, KEYS, SCRUBBING, first_segment, has_logged, large, options, until, write};
+use super::{BATCHES, KEYS, SCRUBBING, first_segment, large, options, until, write};
 use crate::cluster::ended;
 use crate::operations::links::{self, on};
 use crate::replication::Nodes;
 use crate::transactions::writer::{Writer, coordinator_of};
-
-pub(super) const ALLOW: &str = "--set ottla.unclean.repair.enable=true";
 
 /// Changes the last byte of the batches with these `numbers` in the first segment.
 pub(super) fn damage(node: &Broker, topic: &str, numbers: Range<usize>) {
@@ -81,23 +81,22 @@ fn replicas_with_damage_in_different_places_lose_nothing_and_others_only_what_th
         let described = on(nodes.running(), &format!("topic describe {same}")).remove(0).to_string();
         described.matches(&format!(r#""lag":{}"#, (BATCHES - 3) * KEYS)).count() == 2
     });
-    on(nodes.running(), &format!("topic alter {same} {ALLOW}"));
+    assert_eq!(links::salvage(nodes.running(), &same), [300..500]);
     assert_whole_except(&nodes, &same, 3..5);
-    assert!(has_logged(nodes.node(leader), &["given up", "300 to 499"]));
     nodes.crash();
     nodes.until_in_sync(&same);
     nodes.assert_equal_logs(&same);
 }
 
 #[test(slow)]
-fn an_unclean_repair_keeps_what_any_replica_in_sync_has() {
+fn a_salvage_keeps_what_any_replica_in_sync_has() {
     let nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let topic = filled(&nodes);
     let leader = nodes.partitions(&topic)[0].leader;
     let ids = [vec![leader], nodes.others(leader)].concat();
     // No check reads the active segment, so no node repairs its damage before the others have theirs.
     ids.iter().zip([1..8, 4..8, 1..5]).for_each(|(id, numbers)| damage(nodes.node(*id), &topic, numbers));
-    on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
+    assert_eq!(links::salvage(nodes.running(), &topic), [400..500]);
     assert_whole_except(&nodes, &topic, 4..5);
 }
 
@@ -116,9 +115,9 @@ fn a_repair_needs_no_read_permission_and_tells_other_replicas_of_their_damage() 
     let intact = fs::read(first_segment(nodes.node(1), &topic)).unwrap();
     on(nodes.running(), &format!("acl add --user ANONYMOUS --do describe --topic {topic}"));
     [(2, 3..4), (3, 5..6), (1, 3..6)].into_iter().for_each(|(id, numbers)| damage(nodes.node(id), &topic, numbers));
-    until("all replicas are whole", || {
-        (1..=3).all(|id| fs::read(first_segment(nodes.node(id), &topic)).is_ok_and(|bytes| bytes == intact))
-    });
+    let is_whole = |id| fs::read(first_segment(nodes.node(id), &topic)).is_ok_and(|bytes| bytes == intact);
+    // The node that is asked first meets its damage.
+    until("two replicas are whole", || is_whole(1) && (is_whole(2) || is_whole(3)));
 }
 
 #[test(slow)]
@@ -199,8 +198,7 @@ fn transactions_keep_their_results_on_a_new_replica_if_their_markers_are_given_u
     aborts.commit();
     send(&mut open, "open");
     damage(nodes.node(1), &topic, 3..7);
-    on(nodes.node(1), &format!("topic alter {topic} {ALLOW}"));
-    until("the records are given up", || has_logged(nodes.node(1), &["given up", "3 to 6"]));
+    assert_eq!(links::salvage(nodes.node(1), &topic), [3..7]);
     let (_, said) = ended(nodes.node(1), &["consume", &topic]);
     assert!(said.starts_with("a\nb\nc\nerror: the open transaction of `open`"), "{said}");
 
@@ -229,8 +227,7 @@ fn markers_that_are_damaged_before_a_crash_keep_their_results_also_without_their
     [1..2, 3..4].into_iter().for_each(|marker| damage(&broker, "t", marker));
     fs::remove_file(first_segment(&broker, "t").with_extension("txnjournal")).unwrap();
     broker.start_again();
-    on(&broker, &format!("topic alter t {ALLOW}"));
-    until("the markers are given up", || has_logged(&broker, &["given up", "1 to 1, 3 to 3"]));
+    assert_eq!(links::salvage(&broker, "t"), [1..2, 3..4]);
     for _ in 0..2 {
         assert_eq!(
             Vec::from_iter(on(&broker, "consume t --read-committed").iter().map(|one| &one["value"])),
@@ -264,55 +261,21 @@ fn a_follower_that_has_set_its_records_aside_wins_no_election() {
 }
 
 #[test(slow)]
-fn an_unclean_repair_takes_the_records_that_stopped_followers_have_set_aside() {
+fn a_salvage_keeps_the_files_that_stopped_followers_have_set_aside() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let topic = filled(&nodes);
     (1..=3).for_each(|id| nodes.node_mut(id).kill());
-    // Whichever node leads, it has two more damaged ranges behind the common one, and one needs both followers.
-    for (id, own) in (1..=3).zip([[6..7, 10..12], [7..8, 11..13], [10..11, 12..14]]) {
+    for id in 1..=3 {
         damage(nodes.node(id), &topic, 3..4);
-        own.into_iter().for_each(|numbers| damage(nodes.node(id), &topic, numbers));
         fs::remove_file(nodes.node(id).data_dir().join(".ottla-session")).unwrap();
     }
     nodes.start_together(None);
     let has_set_aside = |id: &i32| nodes.node(*id).partition_dir(&topic, 0).join("previous").exists();
     until("the followers have set their records aside", || (1..=3).filter(has_set_aside).count() == 2);
-    on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
+    assert_eq!(links::salvage(nodes.running(), &topic), [300..400]);
     assert_whole_except(&nodes, &topic, 3..4);
-}
-
-#[test(slow)]
-fn a_compacted_leader_takes_a_committed_record_whose_marker_the_followers_have_set_aside() {
-    let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
-    let configs = ["--config", "segment.bytes=1048576", "--config", "cleanup.policy=compact"];
-    let topic = nodes.create("compacted", &[&["--partitions", "1"][..], &configs].concat());
-    let (leader, keyed) = (nodes.partitions(&topic)[0].leader, |key: &str| {
-        [Record { key: Some(key.to_owned().into()), ..Record::of(key) }]
-    });
-    let coordinator = Connection::open(nodes.node(coordinator_of(&mut nodes.connection(), "writer")));
-    let mut writer = Writer::with(coordinator, Connection::open(nodes.node(leader)), "writer", 600_000);
-    ["kept", "lost"].into_iter().for_each(|key| _ = writer.write(&topic, 0, &keyed(key)));
-    writer.commit();
-    write(&mut Connection::open(nodes.node(leader)), &topic);
-    until("all replicas are compacted", || {
-        (1..=3).all(|id| nodes.node(id).log_bytes(&topic, 0) < 12 * large(0).len() as u64)
-    });
-    let followers = nodes.others(leader);
-    followers.iter().for_each(|id| nodes.node_mut(*id).kill());
-    damage(nodes.node(leader), &topic, 0..2);
-    followers.iter().for_each(|id| damage(nodes.node(*id), &topic, 1..2));
-    followers.iter().for_each(|id| nodes.node_mut(*id).start_again());
-    for id in &followers {
-        until("the follower knows its damage", || has_logged(nodes.node(*id), &["the disk has damaged"]));
-        nodes.node_mut(*id).kill();
-        nodes.node_mut(*id).start_again();
-    }
-    let has_set_aside = |id: &i32| nodes.node(*id).partition_dir(&topic, 0).join("previous").exists();
-    until("the followers have set their records aside", || followers.iter().all(has_set_aside));
-    on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
-    until("records are given up", || has_logged(nodes.node(leader), &["were given up"]));
-    nodes.until_in_sync(&topic);
-    assert_eq!(on(nodes.running(), &format!("consume {topic} --read-committed"))[0]["value"], "kept");
+    let quarantine = |id| nodes.node(id).data_dir().join(format!("quarantine/{topic}-0"));
+    until("all nodes keep their damaged files", || (1..=3).all(|id| quarantine(id).exists()));
 }
 
 #[test(slow)]
@@ -360,57 +323,20 @@ fn last_markers_that_are_damaged_before_a_crash_need_no_operator() {
     assert!(fs::read(first_segment(&broker, "t")).unwrap().starts_with(&intact));
 }
 
-#[test]
-fn a_check_that_fails_stays_pending_and_is_repeated() {
-    let broker = Broker::own(&options(&SCRUBBING));
-    on(&broker, "topic create t");
-    links::write(&broker, "t", "a");
-    let (path, moved) = (first_segment(&broker, "t"), broker.data_dir().join("moved"));
-    // Only a check opens the file again.
-    fs::rename(&path, &moved).unwrap();
-    std::os::unix::fs::symlink(&path, &path).unwrap();
-    on(&broker, &format!("topic alter t {ALLOW}"));
-    until("the check fails", || has_logged(&broker, &["could not be checked"]));
-    let is_pending = || format!("{:?}", ended(&broker, &["cluster", "--check"])).contains("has yet to check 1 log");
-    assert!(is_pending());
-    fs::rename(&moved, &path).unwrap();
-    until("the check is done", || !is_pending());
-}
-
 #[test(slow)]
-fn an_unclean_repair_waits_for_a_replica_that_is_down_until_it_returns_or_is_removed() {
+fn a_salvage_is_refused_while_a_replica_is_down_until_it_returns_or_is_removed() {
     let mut nodes = Nodes::start_with(3, &options(&SCRUBBING));
     let (kept, reduced) = (filled(&nodes), filled(&nodes));
     nodes.node_mut(3).stop();
     for topic in [&kept, &reduced] {
-        let leader = nodes.until_led_by_another(topic, 0, 3);
+        nodes.until_led_by_another(topic, 0, 3);
         (1..=2).for_each(|id| damage(nodes.node(id), topic, 3..4));
-        on(nodes.running(), &format!("topic alter {topic} {ALLOW}"));
-        until("the repair waits", || has_logged(nodes.node(leader), &[topic, "broker 3 is down"]));
+        ended(nodes.running(), &["consume", topic]);
+        let (status, said) = ended(nodes.running(), &["topic", "salvage", topic, "--yes"]);
+        assert!(status == Some(1) && said.contains("node 3 may have the records"), "{said}");
     }
     on(nodes.running(), &format!("topic replicas 2 {reduced}"));
-    until("the records are given up", || (1..=2).any(|id| has_logged(nodes.node(id), &[&reduced, "were given up"])));
+    assert_eq!(links::salvage(nodes.running(), &reduced), [300..400]);
     nodes.start_together(None);
     assert_whole_except(&nodes, &kept, 0..0);
-}
-
-#[test(slow)]
-fn old_files_on_all_replicas_do_not_override_a_marker_that_one_still_serves() {
-    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
-    let topic = filled(&nodes);
-    let original = fs::read(first_segment(nodes.node(1), &topic)).unwrap();
-    damage(nodes.node(1), &topic, 20..21);
-    // The new replica gets smaller segments, so its marker is not in the first one.
-    on(nodes.node(1), &format!("topic alter {topic} {ALLOW} --set segment.bytes=1048576"));
-    until("the batch is given up", || has_logged(nodes.node(1), &["were given up"]));
-    nodes.add(Broker::own(&[&options(&SCRUBBING)[..], &["--join", &nodes.addresses()]].concat()));
-    on(nodes.node(1), &format!("topic replicas 2 {topic}"));
-    for id in [2, 1] {
-        nodes.node_mut(id).stop();
-        fs::write(first_segment(nodes.node(id), &topic), &original).unwrap();
-    }
-    nodes.start_together(None);
-    nodes.until_in_sync(&topic);
-    until("all are repaired", || !super::last_batch::checked(nodes.running()).contains("damaged segment"));
-    nodes.assert_equal_logs(&topic);
 }

@@ -7,8 +7,8 @@ use std::time::{Duration, SystemTime};
 use harness::Broker;
 use harness::connection::Connection;
 
-use super::all_replicas::{ALLOW, damage};
-use super::{SCRUBBING, first_segment, has_logged, options, until};
+use super::all_replicas::damage;
+use super::{SCRUBBING, first_segment, options, until};
 use crate::cluster::ended;
 use crate::operations::links::{self, on};
 use crate::replication::Nodes;
@@ -33,8 +33,7 @@ fn an_only_replica_keeps_a_damaged_last_batch_and_reports_a_missing_one() {
     links::write(&broker, "damaged", "c");
     let said = checked(&broker);
     assert!(said.contains("1 damaged segment") && said.contains("`cut` may have lost records from offset 1"), "{said}");
-    on(&broker, &format!("topic alter damaged {ALLOW}"));
-    until("the record is given up", || has_logged(&broker, &["given up", "1 to 1"]));
+    links::salvage(&broker, "damaged");
     assert_eq!(Vec::from_iter(on(&broker, "consume damaged").iter().map(|one| &one["offset"])), [0, 2]);
 }
 
@@ -118,8 +117,7 @@ fn a_topic_comes_back_with_its_damage_and_is_repaired_then() {
         on(&broker, &format!("topic delete {topic} --yes"));
         on(&broker, &format!("topic undelete {topic}"));
         links::write(&broker, topic, "d");
-        on(&broker, &format!("topic alter {topic} {ALLOW}"));
-        until("the record is given up", || has_logged(&broker, &["given up", &format!("{topic}-0")]));
+        links::salvage(&broker, topic);
         let records = on(&broker, &format!("consume {topic}"));
         assert_eq!(Vec::from_iter(records.iter().map(|one| &one["offset"])), [left[0], left[1], 3]);
     }

@@ -8,10 +8,10 @@ use harness::calls::{FETCH, fetch_request};
 use harness::connection::Connection;
 use wire::ErrorCode;
 
-use super::all_replicas::ALLOW;
 use super::last_batch::checked;
 use super::{SCRUBBING, has_logged, options, until};
-use crate::operations::links::{on, write};
+use crate::cluster::ended;
+use crate::operations::links::{on, salvage, write};
 use crate::replication::Nodes;
 use crate::transactions::writer::Writer;
 
@@ -45,6 +45,15 @@ fn committed(node: &Broker, topic: &str) -> Vec<i64> {
     on(node, &format!("consume {topic} --read-committed")).iter().map(|one| one["offset"].as_i64().unwrap()).collect()
 }
 
+/// Returns the producer for whose transaction the salvage of `topic` demands a result.
+fn undecided_producer(node: &Broker, topic: &str) -> i64 {
+    let lines = on(node, &format!("topic salvage {topic} --dry-run"));
+    let producer = lines.iter().find(|line| line["result"] == "unknown").unwrap()["producer_id"].as_i64().unwrap();
+    let (status, said) = ended(node, &["topic", "salvage", topic, "--yes"]);
+    assert!(status == Some(1) && said.contains(&format!("--commit {producer} or --abort {producer}")), "{said}");
+    producer
+}
+
 #[test]
 fn an_only_replica_serves_the_rest_and_reports_the_loss_until_the_operator_accepts_it() {
     let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
@@ -58,17 +67,16 @@ fn an_only_replica_serves_the_rest_and_reports_the_loss_until_the_operator_accep
         for topic in &topics {
             assert_eq!(on(node, &format!("consume {topic} --read-uncommitted")).len(), 3);
             let response =
-                Connection::open(node).call(FETCH, &fetch_request(topic, 0, 0, 1 << 20).with_isolation_level(1));
+                Connection::open(node).call(FETCH, &fetch_request(topic, 0, 2, 1 << 20).with_isolation_level(1));
             assert_eq!(response.responses[0].partitions[0].error_code, ErrorCode::CORRUPT_MESSAGE.0);
         }
         node.stop();
     }
     node.start_again();
-    for topic in &topics {
-        on(node, &format!("topic alter {topic} {ALLOW}"));
-        until("the records are given up", || has_logged(node, &["given up", topic, "3 to 5"]));
-    }
-    assert_eq!(topics.each_ref().map(|topic| has_logged(node, &["counts as aborted", topic])), [false, true]);
+    salvage(node, &topics[0]);
+    // The index of aborted transactions is gone too.
+    salvage(node, &format!("{} --abort {}", topics[1], undecided_producer(node, &topics[1])));
+    assert!(topics.iter().all(|topic| has_logged(node, &["given up", topic, "3 to 5"])));
     node.kill();
     node.start_again();
     topics.iter().for_each(|topic| assert_eq!(committed(node, topic), [0, 6]));
@@ -110,7 +118,7 @@ fn a_new_replica_copies_a_gap_only_with_the_markers_of_its_repair() {
     on(nodes.node(1), &format!("topic replicas 2 {topic} --no-wait"));
     until("the follower stops", || has_logged(nodes.node(2), &[&topic, "CORRUPT_MESSAGE"]));
     assert_eq!(on(nodes.node(1), &format!("consume {topic} --read-uncommitted")).len(), 3);
-    on(nodes.node(1), &format!("topic alter {topic} {ALLOW}"));
+    salvage(nodes.node(1), &format!("{topic} --abort {}", undecided_producer(nodes.node(1), &topic)));
     nodes.until_in_sync(&topic);
     nodes.assert_equal_logs(&topic);
 }
@@ -161,46 +169,4 @@ fn a_read_reports_a_shortened_segment_that_it_reaches_through_a_gap() {
         assert_ne!(response.responses[0].partitions[0].error_code, 0);
         checked(&node).contains("2 damaged segments")
     });
-}
-
-#[test(slow)]
-fn replicas_become_equal_again_if_files_from_before_an_unclean_repair_are_put_back() {
-    let mut nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
-    // The files return to the first node, to the second one, and to both.
-    let topics = [(); 3].map(|()| filled(&nodes));
-    let file = |node: &Broker, topic: &str, base: i64| node.partition_dir(topic, 0).join(format!("{base:020}.log"));
-    let read = |topic| [0, 3].map(|base| (base, fs::read(file(nodes.node(1), topic, base)).unwrap()));
-    let originals = topics.each_ref().map(|topic| read(topic));
-    let alter =
-        |nodes: &Nodes, topic: &str, change| drop(on(nodes.running(), &format!("topic alter {topic} {change}")));
-    nodes.add(Broker::own(&[&options(&SCRUBBING)[..], &["--join", &nodes.addresses()]].concat()));
-    for topic in &topics {
-        on(nodes.node(1), &format!("topic replicas 2 {topic}"));
-        alter(&nodes, topic, ALLOW);
-    }
-    for id in [2, 1] {
-        nodes.node_mut(id).stop();
-        topics.iter().for_each(|topic| remove(nodes.node(id), topic, 3, ""));
-    }
-    nodes.start_together(None);
-    topics.iter().for_each(|topic| nodes.until_in_sync(topic));
-    until("the records are given up", || !checked(nodes.running()).contains("damaged segment"));
-    topics.iter().for_each(|topic| alter(&nodes, topic, "--unset ottla.unclean.repair.enable"));
-
-    for id in [2, 1] {
-        nodes.node_mut(id).stop();
-        for index in [id as usize - 1, 2] {
-            let (node, topic) = (nodes.node(id), &topics[index]);
-            originals[index].iter().for_each(|(base, bytes)| fs::write(file(node, topic, *base), bytes).unwrap());
-        }
-    }
-    nodes.start_together(None);
-    topics.iter().for_each(|topic| nodes.until_in_sync(topic));
-    assert!(checked(nodes.running()).contains("damaged segment"));
-    alter(&nodes, &topics[2], ALLOW);
-    until("all are repaired", || !checked(nodes.running()).contains("damaged segment"));
-    for (topic, wanted) in topics.iter().zip([&[0, 6][..], &[0, 6], &[0, 5, 6]]) {
-        nodes.assert_equal_logs(topic);
-        assert_eq!(committed(nodes.running(), topic), wanted);
-    }
 }

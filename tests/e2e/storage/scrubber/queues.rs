@@ -6,8 +6,8 @@ use std::os::unix::fs::FileExt;
 use harness::{Broker, batch};
 use ottla_client::ErrorCode;
 
-use super::all_replicas::{ALLOW, damage};
-use super::{SCRUBBING, first_segment, has_logged, options, until};
+use super::all_replicas::damage;
+use super::{SCRUBBING, first_segment, options, until};
 use crate::cluster::ended;
 use crate::operations::links::{self, on};
 use crate::operations::page_cache::evict;
@@ -42,8 +42,7 @@ fn a_queue_whose_state_was_given_up_fails_until_it_is_reset() {
     links::write(&broker, "t", "a b");
     ["lost", "other"].into_iter().for_each(|group| drop(on(&broker, &reset(group))));
     damage(&broker, STATES, 0..1);
-    on(&broker, &format!("topic alter {STATES} {ALLOW}"));
-    until("the state is given up", || has_logged(&broker, &["given up", STATES]));
+    assert_eq!(links::salvage(&broker, STATES).len(), 1);
     broker.stop();
     broker.start_again();
     let said = format!("{:?}", ended(&broker, &["consume", "t", "--queue", "lost"]));

@@ -27,9 +27,9 @@ pub fn ours(value: &impl Debug) -> String {
     })
 }
 
-/// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits them: newer
-/// fields of Kafka, and extensions of Ottla.
-const OUR_FIELDS: [&str; 21] = [
+/// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits these
+/// extensions of Ottla.
+const OUR_FIELDS: [&str; 17] = [
     ", is_doubted: false",
     ", log_epoch: -1",
     ", continued_broker_epoch: -1, applied_metadata: \"\"",
@@ -44,13 +44,9 @@ const OUR_FIELDS: [&str; 21] = [
      hung_log_dirs: [], listener_mistakes: [], topic_count: 0, stalled_disks: [], stray_logs: 0, \
      unlisted_brokers: [], observing_controllers: [], quarantines: 0, is_metadata_rolled_back: false, strays: [], \
      failed_log_dirs: [], topics_in_transactions: [], has_hidden_transactions: false, denied_transaction_checks: 0, \
-     tiering_problems: [], damaged_segments: 0, unchecked_logs: 0, metadata_offset: 0, uncompared_logs: 0 }",
+     tiering_problems: [], damaged_segments: 0, unchecked_logs: 0, metadata_offset: 0 }",
     ", clock_ms: -9223372036854775808",
     ", majority_clock_ms: -9223372036854775808, later_clock_ms: -9223372036854775808, metadata_end_offset: -1",
-    ", ack_when_committed: true",
-    ", cordoned_log_dirs: None",
-    ", transaction_version: 0",
-    ", is_cordoned: false",
     ", include_cache: false",
     ", include_followers: false",
     ", cache: LogCache { cached_bytes: -1, hot_from: -1, fetched_bytes: -1, cold_bytes: -1 }",
@@ -61,18 +57,9 @@ const OUR_FIELDS: [&str; 21] = [
 
 /// More fields that only `wire` has, each after the beginning of the names of its messages, because other messages have
 /// fields of the same name.
-const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 12] = [
+const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 3] = [
     ("AllocateProducerIdsRequest", ", schema_id: -1"),
     ("AllocateProducerIdsResponse", ", previous_schema_id: -1"),
-    ("ApiVersionsRequest", ", cluster_id: None, node_id: -1"),
-    ("DeleteGroupsResponse", ", error_message: None"),
-    ("DescribeShareGroupOffsetsResponse", ", lag: -1"),
-    ("ReadShareGroupStateSummaryResponse", ", delivery_complete_count: -1"),
-    ("ShareAcknowledgeRequest", ", is_renew_ack: false"),
-    ("ShareAcknowledgeResponse", ", acquisition_lock_timeout_ms: 0"),
-    ("ShareFetchRequest", ", share_acquire_mode: 0, is_renew_ack: false"),
-    ("TxnOffsetCommit", ", topic_id: Uuid(AAAAAAAAAAAAAAAAAAAAAA)"),
-    ("WriteShareGroupStateRequest", ", delivery_complete_count: -1"),
     ("WriteTxnMarkersRequest", ", base_timestamp: -1"),
 ];
 
@@ -111,6 +98,10 @@ pub fn theirs(value: &impl Debug) -> String {
     let text = map_field(&text, "error_code", |code| format!("{:?}", ErrorCode(code.parse().unwrap())));
     // Only version 0 of ShareFetch has this field.
     let text = text.replace("partition_max_bytes: 0, acknowledgement_batches", "acknowledgement_batches");
+    let text = match text.starts_with("TxnOffsetCommitRequest") {
+        true => text.replace("generation_id_or_member_epoch", "generation_id"),
+        false => text,
+    };
     let text = text.replace("_match: ", "match: ");
     let text = text.replace("k_raft_version", "kraft_version");
     without_unknown_tags(&map_ids(&text))

@@ -37,8 +37,8 @@ pub(super) struct Cluster {
     pub(super) has_node_faults: bool,
     /// `true` while a batch is damaged in all replicas, so that consumers may get an error.
     pub(super) has_disaster: bool,
-    /// The node that has last lost a segment's file, or its end. A power failure could take its `sealed-segments` too, and then
-    /// nothing would show that loss.
+    /// The node that has last lost a segment's file, or its end. A power failure could take its `sealed-segments`
+    /// too, and then nothing would show that loss.
     without_file: Option<BrokerId>,
     clock: SimClock,
     ticks: u64,
@@ -119,7 +119,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn any_node(&self) -> BrokerId {
+    pub(super) fn any_node(&self) -> BrokerId {
         any(&self.rng, NODES.into_iter()).expect("there are nodes")
     }
 
@@ -147,6 +147,12 @@ impl Cluster {
         let Some(Process { broker, .. }) = self.nodes.get_mut(&id).and_then(|node| node.process.as_mut()) else {
             return Ok(());
         };
+        if broker.partition().is_some_and(|replica| replica.following().is_withdrawn()) {
+            self.report.count("tick with a withdrawn replica");
+            self.controller.report_lost(id, true);
+        } else {
+            self.controller.report_lost(id, false);
+        }
         broker.follow(&self.controller).map_err(Violation::unexpected)?;
         // Renews the lease.
         broker.led();

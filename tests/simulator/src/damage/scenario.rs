@@ -1,7 +1,10 @@
 //! The life of a partition on bad disks: damage, the faults of nodes, and recovery, several times over.
 
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use broker::simulated::{SalvageOrder, SalvageOutcome};
 use config::TopicConfig;
 use host::Rng;
 use record::{BrokerId, Offset};
@@ -99,10 +102,32 @@ fn lose_batch_everywhere(cluster: &mut Cluster, scrubs: bool) -> Check {
         let error = cluster.read(cluster.controller.partition.leader, lost.start, lost.end)?.error;
         require(error == ErrorCode::CORRUPT_MESSAGE, "a consumer waits for a repair that can't succeed")
     })?;
-    cluster.history.give_up(&lost);
-    cluster.controller.settings.unclean_repair = true;
-    cluster.controller.publish();
+    let (id, mut order) = (cluster.any_node(), SalvageOrder::default());
+    for accepted in [None, Some(vec![lost.clone()])] {
+        if accepted.is_some() {
+            cluster.history.give_up(&lost);
+        }
+        order.accepted = accepted;
+        match salvage(cluster, id, &order)? {
+            SalvageOutcome::Salvaged(plan) if plan.lost == [lost.clone()] => cluster.note(id, "salvage", ""),
+            other => return Err(Violation(format!("a salvage of {lost:?} on node {id} ends with {other:?}"))),
+        }
+    }
     heal(cluster, scrubs)
+}
+
+/// Repeats `order` at the node `id` as long as that is busy, as `ottla topic salvage` does.
+fn salvage(cluster: &mut Cluster, id: BrokerId, order: &SalvageOrder) -> Result<SalvageOutcome, Violation> {
+    for _ in 0..RECOVERY {
+        let replica = cluster.in_sync(id).ok_or_else(|| Violation(format!("node {id} has left the ISR")))?;
+        let outcome = pin!(replica.upkeep().order_salvage(order.clone()));
+        cluster.run(1)?;
+        match outcome.poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Pending | Poll::Ready(SalvageOutcome::Busy(_)) => {}
+            Poll::Ready(outcome) => return Ok(outcome),
+        }
+    }
+    Err(Violation(format!("node {id} stays too busy for a salvage")))
 }
 
 /// Runs the simulation until `check` passes.

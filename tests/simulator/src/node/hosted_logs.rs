@@ -45,7 +45,7 @@ impl HostedLogs {
         disk.create_dir_all(Path::new(dir))?;
         disk.sync_dir(Path::new("/"))?;
         let dir = Arc::new(LogDir::new(disk.clone(), PathBuf::from(dir)));
-        let stop = dir.last_use()?.stop;
+        let stop = dir.session().last_use()?.stop;
         let clock = SimClock::at(NOW.0);
         clock.advance(now);
         let replicas = SimulatedReplicas::new(id, (Arc::clone(&dir), stop), Clock::sim(clock.clone()), MAX_LAG);
@@ -65,7 +65,7 @@ impl HostedLogs {
 
     /// Returns the epoch of the last process if it closed all logs, otherwise -1.
     pub(crate) fn previous_epoch(&self) -> i64 {
-        self.dir.last_broker_epoch()
+        self.dir.session().last_broker_epoch()
     }
 
     /// Returns an error if the log directory has failed. A node with a single one ends then.
@@ -93,7 +93,7 @@ impl HostedLogs {
         };
         let deleted = self.replicas.follow(image, topic_config, open)?;
         if is_first {
-            self.dir.recovery_is_complete()?;
+            self.dir.session().recovery_is_complete()?;
         }
         self.closed = Some(closed);
         for ((topic, index), log) in deleted {
@@ -132,10 +132,10 @@ impl HostedLogs {
         image: &Image,
         history: &MetadataHistory,
     ) -> Result<BTreeSet<PartitionKey>, ProcessExit> {
-        self.dir.begin_session()?;
+        self.dir.session().begin_session()?;
         self.copies.resume(image, self.stop)?;
         let mut closed = BTreeSet::new();
-        for name in self.dir.all_logs()? {
+        for name in self.dir.listing().all_logs()? {
             let id = self.dir.topic_id(&name)?.unwrap_or_default();
             let index = name.rsplit_once('-').and_then(|(_, index)| index.parse().ok());
             let index = PartitionIndex(index.expect("logs have the number of a partition"));
@@ -148,7 +148,7 @@ impl HostedLogs {
                 closed.insert((id, index));
             } else if id != Uuid::ZERO {
                 history.check_unwanted(self.id, id, index)?;
-                self.dir.set_all_aside(&[&name], LeftoverPartitionDirKind::Stray)?;
+                self.dir.listing().set_all_aside(&[&name], LeftoverPartitionDirKind::Stray)?;
             }
         }
         Ok(closed)
@@ -217,7 +217,7 @@ impl HostedLogs {
     /// Stores the checkpoints of the log directory, as the broker does every few seconds.
     pub(crate) fn write_checkpoints(&self) -> Result<(), ProcessExit> {
         self.replicas.prepare_checkpoints();
-        Ok(self.dir.write_checkpoints()?)
+        Ok(self.dir.checkpoints().write_checkpoints()?)
     }
 
     /// Closes all logs and marks the stop as a clean one. `epoch` is that of the broker's registration. A process that
@@ -226,11 +226,11 @@ impl HostedLogs {
         if self.closed.is_none() {
             return Err(ProcessExit::Stopped);
         }
-        self.dir.set_broker_epoch(epoch.unwrap_or(-1));
+        self.dir.session().set_broker_epoch(epoch.unwrap_or(-1));
         let closed = self.dir.close_logs(self.replicas.close(), 1);
         closed.into_iter().collect::<Result<Vec<()>, _>>()?;
         // The mark comes last: it promises that every log was closed without an error.
-        Ok(self.dir.mark_clean_shutdown()?)
+        Ok(self.dir.session().mark_clean_shutdown()?)
     }
 }
 

@@ -142,7 +142,11 @@ impl Replication {
             let (partition, epoch) = (&watched.partition, watched.partition.leader_epoch());
             if self.epochs.insert(*key, epoch) != Some(epoch) && !partition.is_led_here() {
                 // A log that has nothing above needs no change.
-                let _ = partition.realign(epoch, partition.log_start_offset(), partition.high_watermark().offset);
+                let _ = partition.following().realign(
+                    epoch,
+                    partition.log_start_offset(),
+                    partition.high_watermark().offset,
+                );
             }
         }
     }

@@ -44,15 +44,15 @@ impl Broker {
         disk.create_dir_all(Path::new(DIR))?;
         disk.sync_dir(Path::new("/"))?;
         let dir = Arc::new(LogDir::new(disk, DIR.into()));
-        let stop = dir.last_use()?.stop;
+        let stop = dir.session().last_use()?.stop;
         let replicas = SimulatedReplicas::new(id, (Arc::clone(&dir), stop), clock.clone(), MAX_LAG);
         Ok(Broker { replicas, settings: TopicConfig::default(), clock, dir, stop })
     }
 
     pub(crate) fn open(&mut self, controller: &Controller) -> Outcome<()> {
-        self.dir.begin_session()?;
+        self.dir.session().begin_session()?;
         self.follow(controller)?;
-        Ok(self.dir.recovery_is_complete()?)
+        Ok(self.dir.session().recovery_is_complete()?)
     }
 
     pub(crate) fn partition(&self) -> Option<&Arc<Partition>> {
@@ -108,11 +108,11 @@ impl Broker {
     pub(crate) fn maintain(&self) -> Outcome<()> {
         self.replicas.trash().remove_due(self.clock.monotonic());
         let Some(partition) = self.partition() else { return Ok(()) };
-        partition.expire_producers(self.now());
+        partition.upkeep().expire_producers(self.now());
         partition.note_high_watermark();
-        partition.update_inventory();
+        partition.upkeep().update_inventory();
         partition.flush_rolled();
-        self.advance_start(partition, partition.mark_expired(Some(self.now()), 0)?)
+        self.advance_start(partition, partition.upkeep().mark_expired(Some(self.now()), 0)?)
     }
 
     /// Does the work of DeleteRecords.
@@ -122,8 +122,8 @@ impl Broker {
     }
 
     fn advance_start(&self, partition: &Partition, start: Offset) -> Outcome<()> {
-        self.dir.write_checkpoints()?;
-        let files = partition.advance_start(start, &partition.retention())?;
+        self.dir.checkpoints().write_checkpoints()?;
+        let files = partition.advance_start(start, &partition.upkeep().retention())?;
         files.into_iter().for_each(|path| self.replicas.trash().add(path, self.clock.monotonic()));
         Ok(())
     }

@@ -6,7 +6,11 @@ use std::sync::Arc;
 use broker::simulated::PartitionKey;
 use config::TopicConfig;
 use metadata::decide::{AlteredPartition, ProposedIsrChange};
-use metadata::records::{PartitionRecord, RegisterBrokerRecord, RemoteLogRecord, RemoteStoreRecord, TopicRecord};
+use metadata::features::{OTTLA_FEATURE, SAFE_DEFAULTS};
+use metadata::records::{
+    FeatureRange, PartitionRecord, RegisterBrokerRecord, RemoteLogRecord, RemoteStoreRecord, TopicRecord,
+};
+use metadata::reserved_directory_ids::{LOST, UNASSIGNED};
 use metadata::{Image, LogEnd, Record};
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Uuid};
 use tier::Place;
@@ -43,8 +47,11 @@ impl Controller {
     }
 
     pub(crate) fn publish(&mut self) {
+        let feature =
+            FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: SAFE_DEFAULTS };
         let registration = |(&broker_id, &broker_epoch)| {
-            RegisterBrokerRecord { broker_id, broker_epoch, fenced: false, ..Default::default() }.into()
+            let features = vec![feature.clone()];
+            RegisterBrokerRecord { broker_id, broker_epoch, features, fenced: false, ..Default::default() }.into()
         };
         let mut records: Vec<Record> = self.active.iter().map(registration).collect();
         if !self.is_deleted {
@@ -69,6 +76,26 @@ impl Controller {
     /// Fences a broker. The last replica in sync stays in the ISR, and the partition has no leader then.
     pub(crate) fn fence(&mut self, id: BrokerId) {
         self.active.remove(&id);
+        self.take_out(id);
+    }
+
+    /// Notes whether the broker `id` reports the directory of its replica as lost (KIP-858).
+    pub(crate) fn report_lost(&mut self, id: BrokerId, is_lost: bool) {
+        let PartitionRecord { replicas, directories, partition_epoch, isr, leader, .. } = &mut self.partition;
+        directories.resize(replicas.len(), UNASSIGNED);
+        let directory = &mut directories[replicas.iter().position(|one| *one == id).expect("it has a replica")];
+        if (*directory == LOST) == is_lost {
+            return;
+        }
+        (*directory, *partition_epoch) = (if is_lost { LOST } else { UNASSIGNED }, *partition_epoch + 1);
+        match is_lost {
+            true => self.take_out(id),
+            false if *leader == BrokerId::NONE && *isr == [id] => self.elect(id),
+            false => self.publish(),
+        }
+    }
+
+    fn take_out(&mut self, id: BrokerId) {
         if self.partition.isr != [id] {
             self.partition.isr.retain(|other| *other != id);
             self.partition.partition_epoch += 1;

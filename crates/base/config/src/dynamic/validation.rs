@@ -131,7 +131,7 @@ fn check_open(configs: &BTreeMap<&str, &str>) -> Result<(), ConfigRefusal> {
     let is_zero = |name: &&str| configs.get(name).is_some_and(|value| value.trim().parse() == Ok(0));
     // Addresses with a limit of their own can still connect.
     let may_be_zero = configs.contains_key(connection_limits::OF_ADDRESSES);
-    let of_each = Some(connection_limits::OF_EACH_ADDRESS).filter(|_| !may_be_zero);
+    let of_each = (!may_be_zero).then_some(connection_limits::OF_EACH_ADDRESS);
     match [connection_limits::MAX, connection_limits::RATE].into_iter().chain(of_each).find(is_zero) {
         None => Ok(()),
         Some(name) => Err(ConfigRefusal::InvalidConfig(format!(

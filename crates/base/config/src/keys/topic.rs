@@ -295,8 +295,8 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .default("false")
         .scope(ConfigUpdateMode::RunTime)
         .internal()
-        .obeyed(|c: &mut TopicConfig, v| put(&mut c.unclean_repair, boolean(v)))
-        .doc("Lets a leader give up damaged records that no replica has, so that consumers and followers get on."),
+        .no_effect("ottla topic salvage gives up damaged records, and shows them first")
+        .doc("In 0.40.0, lets a leader give up damaged records that no replica has."),
     text("ottla.mirror")
         .scope(ConfigUpdateMode::RunTime)
         .internal()

@@ -101,8 +101,6 @@ pub struct TopicConfig {
     pub tiering: TopicTiering,
     /// The phase of a topic that a link fills (`ottla.mirror`); `None` for other topics.
     pub mirror: Option<MirrorPhase>,
-    /// `true` if damaged records that no replica has are given up (`ottla.unclean.repair.enable`).
-    pub unclean_repair: bool,
 }
 
 impl Default for TopicConfig {
@@ -139,7 +137,6 @@ impl Default for TopicConfig {
             is_being_restored: false,
             tiering: TopicTiering::default(),
             mirror: None,
-            unclean_repair: false,
         }
     }
 }

@@ -174,7 +174,7 @@ impl MemoryShare {
     fn try_take(&self, bytes: usize) -> bool {
         let bytes = bytes as i64;
         let take = |free: i64| (free >= bytes).then(|| free - bytes);
-        self.free.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok()
+        self.free.try_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok()
     }
 }
 

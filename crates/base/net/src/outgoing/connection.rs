@@ -352,7 +352,19 @@ impl Connection {
     /// # Errors
     /// Those of [`Connection::call`].
     pub async fn call_unlisted<'q, Q: Request + Message<'q>>(&self, request: &Q) -> Result<ResponseFrame, CallError> {
-        self.call_in(Q::VERSIONS.min, request, Duration::ZERO).await
+        self.call_unlisted_patiently(request, Duration::ZERO).await
+    }
+
+    /// Sends a request like [`Connection::call_unlisted`], whose timeout is longer by `extra_time`.
+    ///
+    /// # Errors
+    /// Those of [`Connection::call`].
+    pub async fn call_unlisted_patiently<'q, Q: Request + Message<'q>>(
+        &self,
+        request: &Q,
+        extra_time: Duration,
+    ) -> Result<ResponseFrame, CallError> {
+        self.call_in(Q::VERSIONS.min, request, extra_time).await
     }
 
     /// Hands a request to the writer task, in the highest version up to `ceiling` that both the broker and this client

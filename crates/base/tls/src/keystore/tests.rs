@@ -31,7 +31,7 @@ const TRUSTSTORE: &[u8] = include_bytes!("../../golden/trust.p12");
 fn with_passwords<T>(name: &str, store: &str, read: impl Fn(KeystorePasswords<'_>) -> T) -> T {
     let key = Password::new(if name.ends_with("jks") { "other-word" } else { store });
     let store = Password::new(store);
-    read(KeystorePasswords { store: Some(&store).filter(|_| !name.ends_with("pem")), key: Some(&key) })
+    read(KeystorePasswords { store: (!name.ends_with("pem")).then_some(&store), key: Some(&key) })
 }
 
 #[test]

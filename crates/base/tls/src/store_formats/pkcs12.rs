@@ -171,7 +171,7 @@ impl Pkcs12BagAttributes {
             match der::dotted(attribute.oid()?).as_str() {
                 FRIENDLY_NAME => {
                     let name = attribute.expect(der::SET)?.inside().next()?.content;
-                    let units = name.chunks_exact(2).map(|unit| u16::from_be_bytes([unit[0], unit[1]]));
+                    let units = name.as_chunks().0.iter().map(|unit| u16::from_be_bytes(*unit));
                     found.alias = char::decode_utf16(units).map(|c| c.unwrap_or(char::REPLACEMENT_CHARACTER)).collect();
                 }
                 TRUSTED_KEY_USAGE => found.is_trusted = true,

@@ -160,15 +160,12 @@ pub struct NodeStatus<'a> {
     /// The number of segments on this node that are known to be damaged.
     #[kafka(tag = 19)]
     pub damaged_segments: i32,
-    /// The number of logs that wait for the check before an unclean repair.
+    /// The number of logs that wait for a check, after a sign of damage.
     #[kafka(tag = 20)]
     pub unchecked_logs: i32,
     /// The offset up to which the node has applied the metadata log; 0 if it doesn't tell.
     #[kafka(tag = 21)]
     pub metadata_offset: i64,
-    /// The number of followers that wait for a comparison with their leaders at given-up offsets.
-    #[kafka(tag = 22)]
-    pub uncompared_logs: i32,
 }
 
 /// A log that the node keeps and doesn't serve.

@@ -58,7 +58,7 @@ impl Shard {
             Err(error) => return vec![error; partitions],
         };
         // Version 5 has removed the retention time from the request (KIP-211).
-        let retention = Some(request.retention_time_ms).filter(|_| version <= 4).filter(|retention| *retention != -1);
+        let retention = Some(request.retention_time_ms).filter(|retention| version <= 4 && *retention != -1);
         let expire_timestamp = retention.map(|retention| step.now.wall.0.saturating_add(retention));
         let committer = Committer { group, is_member: request.generation_id_or_member_epoch >= 0 };
         let commit = OffsetCommitContext { committer, expire_timestamp };

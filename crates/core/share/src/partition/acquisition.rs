@@ -13,7 +13,7 @@ use super::runs::{Run, RunState};
 use super::selection::{AcquireLimits, Acquired, Selection};
 
 /// Ranges of offsets that have no records for the group, ascending.
-type VoidRanges = SmallVec<[Range<Offset>; 1]>;
+type VoidRanges = SmallVec<Range<Offset>, 1>;
 
 impl SharePartition {
     /// Returns the first offset that a fetch would acquire once the log has it; `None` if a fetch gets nothing,

@@ -150,8 +150,8 @@ impl UnfinishedRuns {
     }
 
     /// Removes and returns the records with these `offsets`. The rest of a run that has other offsets too stays.
-    pub fn take(&mut self, offsets: Range<Offset>) -> SmallVec<[Run; 1]> {
-        let firsts: SmallVec<[Offset; 4]> = self.overlapping(offsets.clone()).map(|run| run.offsets.start).collect();
+    pub fn take(&mut self, offsets: Range<Offset>) -> SmallVec<Run, 1> {
+        let firsts: SmallVec<Offset, 4> = self.overlapping(offsets.clone()).map(|run| run.offsets.start).collect();
         let take_part = |first| {
             let run = self.remove(first);
             let part = run.offsets.start.max(offsets.start)..run.offsets.end.min(offsets.end);

@@ -30,7 +30,7 @@ pub struct AcquiredRange {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Acquired {
     /// The acquired offsets, ascending.
-    pub ranges: SmallVec<[AcquiredRange; 1]>,
+    pub ranges: SmallVec<AcquiredRange, 1>,
     /// The number of acquired offsets.
     pub count: i64,
     /// The indexes of the batches that the response must have.

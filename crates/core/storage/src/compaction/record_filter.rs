@@ -79,10 +79,8 @@ impl CompactionRecordFilter<'_> {
             _ if header.record_count == 0 => Ok(self.without_records(header)),
             // Consumers need the marker as long as the log has a batch of its transaction.
             _ if is_needed => Ok(BatchRetentionDecision::Keep),
-            // Later links and backups must learn of the loss too, and so must replicas that return.
-            _ if record::given_up_offsets(batch).is_some() || record::GivenUpAnnouncement::read(batch).is_some() => {
-                Ok(BatchRetentionDecision::Keep)
-            }
+            // Later links and backups must learn of the loss too.
+            _ if record::given_up_offsets(batch).is_some() => Ok(BatchRetentionDecision::Keep),
             Some(horizon) if self.has_passed(horizon) => Ok(self.without_records(header)),
             Some(_) => Ok(BatchRetentionDecision::Keep),
             // The first compaction only sets the horizon, so that consumers have `delete.retention.ms` to read the

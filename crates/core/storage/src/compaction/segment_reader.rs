@@ -9,7 +9,6 @@ use host::File;
 use record::{Batch, BatchHeader, DecompressionLimits, HEADER_LEN, Offset};
 
 use super::error::CompactionError;
-use crate::files::open_files::ReadMode;
 use crate::segment::Segment;
 use crate::segment::header_scan::is_plausible;
 
@@ -51,7 +50,6 @@ impl<'a> SegmentBatchReader<'a> {
         if let Some(damage) = segment.losses().next() {
             return Err(CompactionError::Damaged { segment: damage.segment, position: damage.position });
         }
-        segment.checked_len(ReadMode::MayBlock).map_err(|error| segment.scan_error(error))?;
         SegmentBatchReader::part(segment, position..segment.sealed_size().unwrap_or_default(), buffer_bytes, pace)
     }
 

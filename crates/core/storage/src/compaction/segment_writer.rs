@@ -12,12 +12,11 @@ use super::error::CompactionError;
 use super::segment_reader::IoThrottle;
 use crate::files;
 use crate::log_dir::LogDir;
-use crate::reader::transaction_replay::TransactionReplay;
 use crate::segment::index::{self, OffsetIndexEntry, TimeIndexEntry};
 use crate::segment::indexer::SegmentIndexer;
 use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::shared_log::SharedLog;
-use crate::transactions::{AbortedTransaction, TransactionTrace, TxnIndexChecksum, encode_aborted};
+use crate::transactions::{AbortedTransaction, TxnIndexChecksum, encode_aborted};
 
 /// The suffix in the names of files that a compaction has not finished.
 pub(crate) const CLEANED: &str = ".cleaned";
@@ -41,10 +40,6 @@ pub(crate) struct CleanedSegmentWriter<'a> {
     indexer: SegmentIndexer,
     offsets: Vec<OffsetIndexEntry>,
     times: Vec<TimeIndexEntry>,
-    /// The open and the aborted transactions, if the writer makes their index from its batches.
-    transactions: Option<(TransactionReplay, Vec<AbortedTransaction>)>,
-    /// The trace that sees all batches, for a repair.
-    pub(crate) trace: Option<TransactionTrace>,
 }
 
 impl<'a> CleanedSegmentWriter<'a> {
@@ -73,14 +68,7 @@ impl<'a> CleanedSegmentWriter<'a> {
             indexer,
             offsets,
             times,
-            transactions: None,
-            trace: None,
         }
-    }
-
-    /// Makes the index of aborted transactions from the added batches. `before` has the state in front of them.
-    pub(crate) fn index_aborted(&mut self, before: TransactionReplay) {
-        self.transactions = Some((before, Vec::new()));
     }
 
     /// Returns the number of bytes of all batches so far.
@@ -90,7 +78,7 @@ impl<'a> CleanedSegmentWriter<'a> {
 
     /// Adds a batch that stays as it is.
     pub(crate) fn keep(&mut self, batch: &Batch<'_>) -> Result<(), CompactionError> {
-        self.index(batch)?;
+        self.index(batch);
         match self.file {
             Some(_) => self.push(batch.bytes()),
             None => {
@@ -103,7 +91,7 @@ impl<'a> CleanedSegmentWriter<'a> {
     /// Adds a batch that was rewritten.
     pub(crate) fn replace(&mut self, bytes: &[u8]) -> Result<(), CompactionError> {
         self.differ()?;
-        self.index(&Batch::parse(bytes).expect("the batch was just built"))?;
+        self.index(&Batch::parse(bytes).expect("the batch was just built"));
         self.push(bytes)
     }
 
@@ -143,23 +131,12 @@ impl<'a> CleanedSegmentWriter<'a> {
         Ok(self.dir.watch(created)?)
     }
 
-    fn index(&mut self, batch: &Batch<'_>) -> io::Result<()> {
+    fn index(&mut self, batch: &Batch<'_>) {
         let header = batch.header();
-        if let Some((transactions, aborted)) = &mut self.transactions {
-            // Only here the batches of any number of segments come together.
-            if self.len as usize + header.total_len() > i32::MAX as usize
-                || header.next_offset() > self.first.offset_limit()
-            {
-                return Err(io::Error::other("the records fill more than a segment; restart this node to copy them"));
-            }
-            aborted.extend(transactions.see_batch(batch));
-        }
-        self.trace.iter_mut().for_each(|trace| trace.see(batch));
         let (offset, time) = self.indexer.pass(header, self.len);
         self.offsets.extend(offset);
         self.times.extend(time);
         self.len += header.total_len() as u32;
-        Ok(())
     }
 
     fn push(&mut self, bytes: &[u8]) -> Result<(), CompactionError> {
@@ -178,11 +155,11 @@ impl<'a> CleanedSegmentWriter<'a> {
     }
 
     /// Makes the files of the segment durable, and returns its description. `aborted` are the transactions with markers
-    /// in the segment that readers must skip; `None` leaves the index of the first segment as it is. Returns `None` if
-    /// the segment has all batches of the first one and no others, so that nothing is to be replaced.
+    /// in the segment that readers must skip. Returns `None` if the segment has all batches of the first one and no
+    /// others, so that nothing is to be replaced.
     pub(crate) fn finish(
         mut self,
-        aborted: Option<&[AbortedTransaction]>,
+        aborted: &[AbortedTransaction],
     ) -> Result<Option<ClosedSegmentSizes>, CompactionError> {
         self.write()?;
         let Some(file) = self.file.take() else { return Ok(None) };
@@ -193,11 +170,8 @@ impl<'a> CleanedSegmentWriter<'a> {
         file.forget_cached(0, u64::from(self.len));
         let mut indexes =
             vec![(files::OFFSET_INDEX, index::encode(&self.offsets)), (files::TIME_INDEX, index::encode(&self.times))];
-        let aborted = aborted.or(self.transactions.as_ref().map(|(_, found)| &found[..]));
         // An empty index replaces one whose transactions have left the log.
-        if let Some(aborted) = aborted
-            && (!aborted.is_empty() || self.first.transactions.has_had_any()?)
-        {
+        if !aborted.is_empty() || self.first.transactions.has_had_any()? {
             let entries = encode_aborted(aborted);
             indexes.push((files::TXN_NOTE, TxnIndexChecksum::of(aborted.len(), &entries).encode()));
             indexes.push((files::TXN_INDEX, entries));
@@ -212,7 +186,7 @@ impl<'a> CleanedSegmentWriter<'a> {
             size: self.len,
             offset_entries: self.offsets.len() as u32,
             time_entries: self.times.len() as u32,
-            aborted_entries: aborted.map_or(self.first.transactions.known_entries(), |all| all.len() as u32),
+            aborted_entries: aborted.len() as u32,
         }))
     }
 }

@@ -8,7 +8,7 @@
 //! 0 700 4096 0 false  base offset, next base offset, sizes of `.log` and `.txnindex`, whether batches are lost
 //! ```
 //!
-//! The line of a segment whose file is known to be another version ends with `overwritten`.
+//! A line of 0.40.0 may have a further word, which is ignored.
 
 use std::io;
 use std::ops::Range;
@@ -43,8 +43,6 @@ pub(crate) struct InventoryEntry {
     pub(crate) aborted_bytes: u64,
     /// `true` if batches are known to be missing.
     pub(crate) is_lost: bool,
-    /// `true` if the file is known to have been another version of the segment.
-    pub(crate) is_overwritten: bool,
 }
 
 impl Inventory {
@@ -105,17 +103,12 @@ impl Inventory {
         (end == Some(offsets.end)).then_some(entries)
     }
 
-    /// Returns whether `offset` belongs to a segment that begins before it.
-    pub(crate) fn has_inside(&self, offset: Offset) -> bool {
-        self.within(&(Offset(0)..offset)).last().is_some_and(|entry| offset < entry.end)
-    }
-
     /// Returns the entry that the file at `base` must fit, if that is known. Its size is 0 if no file is right there.
     /// `compacted_below` is the current offset in `offset-gaps`.
     pub(crate) fn written_at(&self, base: Offset, compacted_below: Offset) -> Option<InventoryEntry> {
         let entry = *self.within(&(Offset(0)..base + 1)).last().filter(|entry| base < entry.end)?;
         let size = if entry.base == base { entry.size } else { 0 };
-        (entry.is_overwritten || self.compacted_below == compacted_below).then_some(InventoryEntry { size, ..entry })
+        (self.compacted_below == compacted_below).then_some(InventoryEntry { size, ..entry })
     }
 
     /// Returns whether a loss is noted at `offsets`.
@@ -124,9 +117,8 @@ impl Inventory {
     }
 
     fn encode(&self) -> Vec<u8> {
-        let line = |&InventoryEntry { base, end, size, aborted_bytes, is_lost, is_overwritten }| {
-            let note = if is_overwritten { " overwritten" } else { "" };
-            format!("{base} {end} {size} {aborted_bytes} {is_lost}{note}")
+        let line = |&InventoryEntry { base, end, size, aborted_bytes, is_lost }| {
+            format!("{base} {end} {size} {aborted_bytes} {is_lost}")
         };
         let mut lines = vec![format!("{} {}", self.compacted_below, self.is_replicated)];
         lines.extend(self.entries.iter().map(line));
@@ -147,7 +139,7 @@ impl Inventory {
 impl InventoryEntry {
     /// Returns an entry that only says that a segment begins at `base`.
     pub(crate) fn unknown(base: Offset) -> InventoryEntry {
-        InventoryEntry { base, end: base, size: 0, aborted_bytes: 0, is_lost: false, is_overwritten: false }
+        InventoryEntry { base, end: base, size: 0, aborted_bytes: 0, is_lost: false }
     }
 
     fn decode(line: &str) -> Option<InventoryEntry> {
@@ -158,7 +150,6 @@ impl InventoryEntry {
             size: number(words.next()?)?,
             aborted_bytes: number(words.next()?)?,
             is_lost: words.next()?.parse().ok()?,
-            is_overwritten: words.next() == Some("overwritten"),
         })
     }
 }

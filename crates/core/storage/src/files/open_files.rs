@@ -84,8 +84,6 @@ pub(crate) struct LogFiles {
     stops_at_missing_batches: AtomicBool,
     /// `true` if the log is a mirror or tiered. Its source or its store is like another replica.
     has_outside_copy: AtomicBool,
-    /// `true` if the log's settings ask for compactions.
-    is_compacted: AtomicBool,
     misses: PageCacheMissCounter,
     /// The waker for the thread that checks and repairs suspect segments.
     scrubber: OnceLock<Waker>,
@@ -265,7 +263,7 @@ impl LogFiles {
     pub(crate) fn new(open_files: &Arc<OpenFiles>, dir: &Path) -> Arc<LogFiles> {
         let (open_files, dir) = (Arc::clone(open_files), Box::from(dir));
         let (is_deleted, moved, misses) = (AtomicBool::new(false), OnceLock::new(), PageCacheMissCounter::default());
-        let (has_retired, stops_at_missing_batches, has_outside_copy, is_compacted) = Default::default();
+        let (has_retired, stops_at_missing_batches, has_outside_copy) = Default::default();
         Arc::new(LogFiles {
             open_files,
             dir,
@@ -274,7 +272,6 @@ impl LogFiles {
             has_retired,
             stops_at_missing_batches,
             has_outside_copy,
-            is_compacted,
             misses,
             scrubber: OnceLock::new(),
         })
@@ -298,14 +295,9 @@ impl LogFiles {
         self.stops_at_missing_batches.load(Ordering::Relaxed) || self.has_outside_copy.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn is_compacted(&self) -> bool {
-        self.is_compacted.load(Ordering::Relaxed)
-    }
-
     /// Notes those settings of the log that its readers need.
     pub(crate) fn configure(&self, config: &LogConfig) {
         self.has_outside_copy.store(config.is_mirror || config.is_tiered, Ordering::Relaxed);
-        self.is_compacted.store(config.is_compacted, Ordering::Relaxed);
     }
 
     pub(crate) fn stop_at_missing_batches(&self, stops: bool) {

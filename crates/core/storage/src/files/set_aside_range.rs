@@ -19,8 +19,6 @@ pub(crate) struct OffsetRangeBeforeRecopy {
     pub(crate) end: Offset,
     /// The leader epoch of the last record of the old log.
     pub(crate) epoch: LeaderEpoch,
-    /// `true` if the file `results` is about these records. Stored as a plus sign in front of `from`.
-    pub(crate) has_results: bool,
 }
 
 impl OffsetRangeBeforeRecopy {
@@ -33,13 +31,12 @@ impl OffsetRangeBeforeRecopy {
     fn decode(text: &[u8]) -> Option<OffsetRangeBeforeRecopy> {
         let [from, end, epoch] = checkpoint::decode(text, checkpoint::number::<i64>)?[..] else { return None };
         let (from, end, epoch) = (Offset(from), Offset(end), LeaderEpoch(epoch.try_into().ok()?));
-        Some(OffsetRangeBeforeRecopy { from, end, epoch, has_results: text.contains(&b'+') })
+        Some(OffsetRangeBeforeRecopy { from, end, epoch })
     }
 
     /// Replaces the file in `dir`, durably.
     pub(crate) fn store(self, disk: &Disk, dir: &Path) -> io::Result<()> {
-        let sign = if self.has_results { "+" } else { "" };
-        let lines = [format!("{sign}{}", self.from.0), self.end.0.to_string(), self.epoch.0.to_string()];
+        let lines = [self.from.0, self.end.0, self.epoch.0.into()];
         disk.write_atomic(&dir.join(FILE), &checkpoint::with_checksum(&checkpoint::encode(lines.iter())))
     }
 }

@@ -48,7 +48,7 @@ impl AppendOutcome {
 
 /// The results of one append, one for each batch and in their order. Up to four need no allocation; most appends have
 /// no more batches.
-pub type AppendOutcomes = SmallVec<[AppendOutcome; 4]>;
+pub type AppendOutcomes = SmallVec<AppendOutcome, 4>;
 
 /// The error of an operation that changes a log. Records that were acknowledged before are not affected.
 #[derive(Debug, thiserror::Error)]
@@ -107,6 +107,7 @@ impl Log {
             return self.refusable(undone);
         }
         // Readers see the batches only now, when all of them are written and can't be undone.
+        invariant!(outcomes.len() - outcomes_before == batches.len(), "each batch has one outcome");
         self.publish_appended(end, now);
         Ok(())
     }
@@ -125,6 +126,7 @@ impl Log {
                 self.take_snapshot();
             }
         }
+        self.check_rules();
     }
 
     /// Reserves disk space in the log for batches of `needed` bytes. The first of them has the header `first` and gets
@@ -273,6 +275,7 @@ impl Log {
     ///
     /// After an error no file of the new segment is left, or the next start finds an empty segment.
     pub(super) fn roll(&mut self, durable: Durable) -> io::Result<()> {
+        invariant!(self.next_offset > self.active.segment().base_offset, "a new segment has a name of its own");
         // Otherwise a power failure could keep the name of the next segment and take that of this one.
         self.sync_names()?;
         self.active.finish()?;

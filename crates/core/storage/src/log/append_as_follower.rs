@@ -13,7 +13,7 @@
 use std::io::{self, IoSlice};
 
 use deletion::{DirKind, Reason, delete_file};
-use record::{Batch, BatchHeader, LeaderEpoch, Offset, ReplicatedBatches, Timestamp, TransactionMarker};
+use record::{Batch, BatchHeader, LeaderEpoch, Offset, ReplicatedBatches, Timestamp, TransactionMarker, invariant};
 
 use super::{AppendError, Log};
 use crate::files::{Durable, offset_gaps};
@@ -67,7 +67,6 @@ impl Log {
         self.dir.check().map_err(AppendError::from)?;
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else { return Ok(()) };
         self.check_order(&first)?;
-        self.list_repairs_in(batches)?;
         let start = self.shared.log_start_offset();
         let holds_start = first.base_offset < self.next_offset;
         // A batch is stored whole, so the log begins at the batch for now, and its start is raised again below.
@@ -88,6 +87,7 @@ impl Log {
         if holds_start {
             self.advance_start(start)?;
         }
+        invariant!(self.next_offset == last.next_offset(), "{} ends with the leader's last batch", self.name());
         Ok(())
     }
 
@@ -120,32 +120,22 @@ impl Log {
         let reserved = self.reserve(batches.len() as u64, &first, first.base_offset, now);
         self.refusable(reserved)?;
         let end = self.next_offset;
-        let has_given_up = match self.write_replicated(batches, now) {
-            Ok(has_given_up) => has_given_up,
-            Err(error) => {
-                let undone = self.undo_to(end, error);
-                return self.refusable(undone);
-            }
-        };
-        self.publish_appended(end, now);
-        if has_given_up {
-            // Only in a sealed segment would a start notice the return of the old file. The append counts either way.
-            let _ = self.seal();
+        if let Err(error) = self.write_replicated(batches, now) {
+            let undone = self.undo_to(end, error);
+            return self.refusable(undone);
         }
+        self.publish_appended(end, now);
         Ok(())
     }
 
-    /// Writes `batches`, and returns whether one of them is a marker for given-up records.
-    fn write_replicated(&mut self, mut batches: &[u8], now: Timestamp) -> io::Result<bool> {
-        let mut has_given_up = false;
+    fn write_replicated(&mut self, mut batches: &[u8], now: Timestamp) -> io::Result<()> {
         // The number of bytes at the start of `batches` that the next write stores in the active segment.
         let mut len = 0;
         for batch in whole_batches(batches) {
             let header = *batch.header();
             assert!(header.base_offset >= self.next_offset, "the offsets of a log are in order");
-            has_given_up |= record::given_up_offsets(&batch).is_some();
             // Durable before the batch is written. Otherwise recovery would doubt the offset of that batch.
-            if header.base_offset > self.next_offset || has_given_up {
+            if header.base_offset > self.next_offset {
                 self.allow_gaps()?;
             }
             if self.active.is_full_for(len as u32, &header, header.base_offset, &self.config, now) {
@@ -161,8 +151,7 @@ impl Log {
             self.next_offset = header.next_offset();
             len += header.total_len();
         }
-        self.write_first(batches, len, now)?;
-        Ok(has_given_up)
+        self.write_first(batches, len, now).map(drop)
     }
 
     /// Writes the first `len` bytes of `batches` to the active segment, and returns the rest.
@@ -173,7 +162,7 @@ impl Log {
     }
 
     /// Creates the file `offset-gaps`, durably, unless it exists.
-    pub(super) fn allow_gaps(&mut self) -> io::Result<()> {
+    fn allow_gaps(&mut self) -> io::Result<()> {
         if self.may_have_gaps {
             return Ok(());
         }
@@ -185,6 +174,7 @@ impl Log {
     /// Begins a new segment at `offset`, so far above the end of the log that no segment could hold both. Everything
     /// before it is durable then, and so is the recovery point at `offset`. An error leaves the log as it was.
     fn skip_to(&mut self, offset: Offset) -> Result<(), AppendError> {
+        assert!(offset > self.next_offset, "a gap lies behind the end of a log");
         // The recovery point is about to pass the gap, so everything before the gap must be on disk.
         self.flush()?;
         let end = self.next_offset;
@@ -206,7 +196,7 @@ impl Log {
         self.shared.end.store(end);
         self.publish_durable(end);
         // Before the segment gets batches: a start ends the log at a gap between segments above the recovery point.
-        self.dir.write_checkpoints()
+        self.dir.checkpoints().write_checkpoints()
     }
 }
 

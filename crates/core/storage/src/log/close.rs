@@ -89,7 +89,7 @@ impl Log {
     /// Notes that all of the closed log is durable: stores the log end offset as the log's recovery point, at which
     /// recovery begins. The caller stores the high watermark, which other replicas may hold back.
     pub(crate) fn note_closed(&self) -> io::Result<()> {
-        self.dir.note_recovery_point(self.name(), self.next_offset)
+        self.dir.checkpoints().note_recovery_point(self.name(), self.next_offset)
     }
 
     /// Renames the log's directory to that of a deleted log, durably, and returns the new path. Readers can continue

@@ -137,13 +137,14 @@ impl Log {
             // Records that were appended during the flush are no older than the last append before it.
             self.unflushed.since = if is_all { None } else { Some(flush.last_append) };
         }
+        self.check_rules();
     }
 
     pub(super) fn publish_durable(&mut self, end: LogPosition) {
         invariant!(end.offset <= self.shared.end.load().offset, "the durable end lies within {}", self.name());
         self.shared.durable_end.store(end);
         // The checkpoint was read when the log was opened, so this only changes memory and can't fail.
-        let _ = self.dir.note_recovery_point(self.name(), end.offset);
+        let _ = self.dir.checkpoints().note_recovery_point(self.name(), end.offset);
     }
 
     /// Makes all records of the log durable, and raises its recovery point, from which on a start after a crash

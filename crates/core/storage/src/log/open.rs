@@ -21,12 +21,12 @@ impl Log {
     ) -> Result<Log, OpenError> {
         dir.check()?;
         // First, so that no crash leaves the new log with the offsets of an earlier one of its name.
-        dir.forget([name])?;
+        dir.checkpoints().forget([name])?;
         dir.watch(dir.disk().create_dir_all(&dir.path().join(name)))?;
         dir.watch(dir.write_topic_id(name, topic_id))?;
         // The name of the log's directory is durable only after a sync of its parent.
         dir.watch(dir.disk().sync_dir(dir.path()))?;
-        dir.resume_stray_start(name)?;
+        dir.deleted_topics().resume_stray_start(name)?;
         // An interrupted creation may have left segments, of which nothing is known.
         Log::open(dir, name, config, LastShutdown::Unknown)
     }
@@ -42,7 +42,7 @@ impl Log {
         dir.check()?;
         let config = config.into();
         let recovered = recovery::open(dir, name, &config, stop, RecoverySyncMode::PerFile)?;
-        dir.store_high_watermarks();
+        dir.checkpoints().store_high_watermarks();
         Ok(Log::new(dir, config, recovered))
     }
 }

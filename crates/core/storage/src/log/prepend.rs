@@ -60,7 +60,7 @@ impl EarlierSegment {
             }
         }
         self.has_gaps |= next < self.end;
-        self.sizes = writer.finish(Some(aborted).filter(|all| !all.is_empty()))?.expect("the file was created");
+        self.sizes = writer.finish(aborted)?.expect("the file was created");
         Ok(())
     }
 }
@@ -113,8 +113,8 @@ impl Log {
             }
         }
         self.dir.watch_sync(disk.sync_dir(&path))?;
-        self.dir.note_log_start_offset(self.name(), start)?;
-        self.dir.write_checkpoints()?;
+        self.dir.checkpoints().note_log_start_offset(self.name(), start)?;
+        self.dir.checkpoints().write_checkpoints()?;
         (self.epochs, self.durable_start) = (epochs, start);
         self.epoch_reader.publish(&self.epochs);
         let first = Arc::new(Segment::compacted(self.files(), &earlier.sizes));

@@ -25,7 +25,6 @@ impl Log {
     pub(crate) fn truncate_to_quarantine(&mut self, offset: Offset) -> Result<(PathBuf, Vec<PathBuf>), AppendError> {
         self.dir.check()?;
         let keep = self.refusable(TruncatedBatchesDir::quarantine(self.dir.disk(), &self.path()))?;
-        self.list_repairs_from(offset)?;
         let retired = self.truncate_keeping(offset, Some(&keep))?;
         Ok((keep.dir, retired))
     }

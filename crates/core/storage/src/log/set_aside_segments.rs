@@ -3,7 +3,6 @@
 //! ```text
 //! <log>/previous/<first offset>.log      the old batches
 //! <log>/previous/range                   the offsets of the old records, and the leader epoch of the last one
-//! <log>/previous/results                 the results of the old log's transactions
 //! ```
 //!
 //! The old segments go when the log has reached their end with the same leader epoch, because it has the same records
@@ -15,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use deletion::{DirKind, Reason, delete_dir, delete_file};
 use host::DirEntry;
-use record::{LeaderEpoch, Offset, ProducerId};
+use record::{LeaderEpoch, Offset};
 
 use super::{AppendError, Log};
 use crate::files;
@@ -23,7 +22,6 @@ use crate::files::offset_gaps;
 use crate::files::set_aside_range::OffsetRangeBeforeRecopy;
 use crate::log_dir::{LossKind, LossNote};
 use crate::segment::removed_batches::{PREVIOUS, TruncatedBatchesDir, segments_in};
-use crate::transactions::TransactionResults;
 
 /// The noted leader epoch of old records that no copy replaces.
 const IRREPLACEABLE: LeaderEpoch = LeaderEpoch(i32::MAX);
@@ -76,7 +74,7 @@ impl Log {
         let old = OffsetRangeBeforeRecopy::load(self.dir.disk(), &self.path().join(PREVIOUS))?;
         let Some(old) = old.filter(|old| old.end > self.next_offset) else { return self.quarantine_previous() };
         let note = LossNote { log: self.name().to_owned(), kind: LossKind::Truncated, end: old.end };
-        self.dir.note_loss(note, || self.quarantine_previous())
+        self.dir.losses().note_loss(note, || self.quarantine_previous())
     }
 
     /// Notes durably that the old segments go to `quarantine` in the end, because the leader may give up records.
@@ -95,7 +93,6 @@ impl Log {
     ) -> Result<Vec<PathBuf>, AppendError> {
         let dir = self.path().join(PREVIOUS);
         let range = self.refusable(self.open_previous(&dir))?;
-        let range = self.refusable(self.keep_results(&dir, range))?;
         let keep = TruncatedBatchesDir { dir, has_from: range.from };
         let retired = truncate(self, &keep)?;
         // Without this note the same records may be kept twice, so a full disk is no error.
@@ -103,30 +100,6 @@ impl Log {
             .dir
             .watch(OffsetRangeBeforeRecopy { from: from.min(range.from), ..range }.store(self.dir.disk(), &keep.dir));
         Ok(retired)
-    }
-
-    /// Stores the results of transactions, whose indexes are about to go. A leader may need them in an unclean repair.
-    /// The directory `dir` has the records of `kept` already.
-    fn keep_results(&self, dir: &Path, kept: OffsetRangeBeforeRecopy) -> io::Result<OffsetRangeBeforeRecopy> {
-        let (disk, offsets) = (self.dir.disk(), self.shared.log_start_offset()..self.next_offset);
-        let known =
-            self.reader().known_results(&offsets, (&self.producers.transaction_starts().collect(), offsets.end));
-        let mut own = known.unwrap_or_else(|_| TransactionResults::all_unknown());
-        own.add_unknown(ProducerId::NONE, Offset(0)..offsets.start);
-        let earlier = match segments_in(disk, dir)?.first() {
-            None => TransactionResults::all_unknown(),
-            Some((_, first)) => {
-                // Both the log and an earlier one have batches here, and either may have forgotten aborts.
-                let twice = *first.max(&offsets.start)..kept.from;
-                let mut earlier = TransactionResults::load(disk, dir)?;
-                own.add_unknown(ProducerId::NONE, twice.clone());
-                earlier.add_unknown(ProducerId::NONE, twice);
-                earlier
-            }
-        };
-        own.below(kept.from, &earlier).store(disk, dir)?;
-        let range = OffsetRangeBeforeRecopy { has_results: true, ..kept };
-        if kept.has_results { Ok(range) } else { range.store(disk, dir).map(|()| range) }
     }
 
     /// Creates the directory for old segments durably, and returns the records that it has.
@@ -137,8 +110,7 @@ impl Log {
         if let Some(range) = earlier.filter(|range| range.end > end) {
             return Ok(range);
         }
-        let has_results = earlier.is_some_and(|range| range.has_results);
-        let range = OffsetRangeBeforeRecopy { from: end, end, epoch: self.epochs.at(end + -1), has_results };
+        let range = OffsetRangeBeforeRecopy { from: end, end, epoch: self.epochs.at(end + -1) };
         disk.create_dir_all(dir)?;
         // Segments are about to move into the directory, so its name must survive a power failure.
         disk.sync_dir(&self.path())?;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use host::OpenMode;
-use record::{Offset, Timestamp};
+use record::{Offset, Timestamp, invariant};
 
 use super::{AppendError, Log};
 use crate::files;
@@ -56,12 +56,16 @@ impl Log {
         if to > self.durable_start {
             // The checkpoint comes before readers see the new start, so that no crash brings back deleted records.
             let wanted = to.max(start);
-            let noted = self.dir.note_log_start_offset(self.name(), wanted).and_then(|()| self.dir.write_checkpoints());
+            let noted = self
+                .dir
+                .checkpoints()
+                .note_log_start_offset(self.name(), wanted)
+                .and_then(|()| self.dir.checkpoints().write_checkpoints());
             if noted.is_ok() {
                 self.durable_start = wanted;
             } else {
                 // No later checkpoint may store an offset that was not promised.
-                let _ = self.dir.note_log_start_offset(self.name(), start);
+                let _ = self.dir.checkpoints().note_log_start_offset(self.name(), start);
             }
             self.refusable(noted)?;
         }
@@ -87,9 +91,10 @@ impl Log {
             self.epochs.truncate_below(to);
             self.epoch_reader.publish(&self.epochs);
             // DeleteRecords may have noted a higher offset and be about to raise the start.
-            self.dir.watch(self.dir.raise_log_start_offset(self.name(), to))?;
+            self.dir.watch(self.dir.checkpoints().raise_log_start_offset(self.name(), to))?;
         }
         let retired = self.retire_below_start(segments_max);
+        invariant!(self.shared.log_start_offset() >= to, "{} has no records below {to} any more", self.name());
         self.refusable(retired)
     }
 
@@ -112,6 +117,7 @@ impl Log {
         let list = shared.segments.load_full();
         let gone = list.count_below(start).min(segments_max);
         let first = list.all()[gone].base_offset;
+        assert!(gone == 0 || first <= start, "only segments below the log start offset are deleted");
         // On a full disk no checkpoint says that these segments have expired.
         if self.files().stops_at_missing_batches() {
             shared.store_inventory_without(&mut sealed, Offset(0)..first)?;

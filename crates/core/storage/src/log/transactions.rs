@@ -196,7 +196,8 @@ impl Log {
     /// entries are lost. If that has happened already, rebuilds the index.
     pub(super) fn note_aborted(&self) -> io::Result<()> {
         let index = &self.active.segment().transactions;
-        if index.has_lost() {
+        // A note must not vouch for entries that the disk has changed.
+        if index.has_lost() || index.verify(ReadMode::MayBlock).is_err_and(|error| is_loss(&error)) {
             self.rebuild_aborted()?;
         } else if index.needs_first_note() {
             self.note_last_abort()?;
@@ -278,7 +279,16 @@ impl LogReader {
         };
         let behind = behind.or_else(|| segments.get(1).map(|next| next.base_offset));
         let end = behind.map_or(options.upper.offset, |behind| behind.min(options.upper.offset));
-        let aborted = self.aborted_in(&list, start.segment, &(start.offset..end), options.mode)?;
-        Ok(Some((records, aborted)))
+        let aborted_below = |end| self.aborted_in(&list, start.segment, &(start.offset..end), options.mode);
+        match aborted_below(end) {
+            // The damage may hide only the result of a later batch.
+            Err(ReadError::Corrupt { .. }) => {
+                let first = segment.scan_with(start.position, readable, options.mode).next();
+                let first = first.map_err(|error| segment.scan_error(error))?.ok_or_else(|| segment.corrupt(0))?;
+                let len = first.header.total_len() as u32;
+                Ok(Some((FileSlice { len, ..records }, aborted_below(first.header.next_offset())?)))
+            }
+            aborted => Ok(Some((records, aborted?))),
+        }
     }
 }

@@ -6,13 +6,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use deletion::{DirKind, Reason, delete_file};
-use record::Offset;
+use record::{Offset, invariant};
 
 use super::{AppendError, Log};
 use crate::files::inventory::Inventory;
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::files::offset_gaps;
-use crate::files::open_files::ReadMode;
 use crate::files::{self, Durable};
 use crate::log_position::LogPosition;
 use crate::producers::ProducerStates;
@@ -23,7 +22,7 @@ use crate::reader::transaction_replay;
 use crate::retention::append_times::AppendTimes;
 use crate::segment::active::{ActiveSegment, unless_dispensable};
 use crate::segment::header_replay::replay;
-use crate::segment::header_scan::{BatchHeaderScan, LocatedBatch};
+use crate::segment::header_scan::LocatedBatch;
 use crate::segment::index::TimeIndexEntry;
 use crate::segment::indexer::SegmentIndexer;
 use crate::segment::rebuilt_aborts::replace_aborts;
@@ -104,20 +103,15 @@ impl Log {
         let pause = CompactionPause::of(&self.shared);
         let list = self.shared.segments.load_full();
         let Some((index, Damage { segment, position, .. })) = first_loss(&list) else { return Ok(Vec::new()) };
-        let end = end_of_batches(segment, list.all()[index].scan(0, position));
-        let (offset, start) = (self.refusable(end)?, self.shared.log_start_offset());
-        let retired = self.keeping_previous(offset, |log, keep| match offset < start {
+        let (offset, start) =
+            (self.refusable(list.all()[index].offset_before(position))?, self.shared.log_start_offset());
+        self.keeping_previous(offset, |log, keep| match offset < start {
             true => log.restart_keeping(start, Some(keep)),
             false => log.truncate_at(
                 TruncationPoint { index, end: LogPosition { offset, segment, position }, pause },
                 Some(keep),
             ),
-        })?;
-        // Such a file may have the only copy of given-up records.
-        if list.all()[index..].iter().any(|segment| segment.is_overwritten()) {
-            self.preserve_previous()?;
-        }
-        Ok(retired)
+        })
     }
 
     fn truncate_at(
@@ -125,6 +119,8 @@ impl Log {
         cut: TruncationPoint,
         keep: Option<&TruncatedBatchesDir>,
     ) -> Result<Vec<PathBuf>, AppendError> {
+        let end = cut.end.offset;
+        assert!(end <= self.next_offset && cut.end.segment <= end, "a log is cut within one of its segments");
         self.refusable(self.dir.check_space_for_change())?;
         self.unshare(cut.index)?;
         // The copy is durable before anything is removed, so a crash loses no batch.
@@ -148,6 +144,8 @@ impl Log {
             if had_journal && !self.active.is_empty() {
                 self.take_snapshot();
             }
+            invariant!(self.next_offset == end, "{} ends where it was cut", self.name());
+            self.check_rules();
             Ok(retired)
         });
         Ok(retired?)
@@ -231,6 +229,7 @@ impl Log {
         if !(is_storage_full(&error) || is_out_of_descriptors(&error)) || self.dir.failed() {
             return self.dir.watch_sync(Err(error));
         }
+        assert!(end >= self.shared.end.load().offset, "no batch is undone that a reader may have seen");
         // The removed batches were never published or acknowledged, so it does no harm if a crash brings them back.
         Arc::clone(&self.dir).change_whole(|| {
             let retired = self.cut(self.locate(end)?, None)?;
@@ -248,9 +247,9 @@ impl Log {
     /// records. The ones that are appended in their place are not durable. Neither are they compacted or committed.
     fn lower_recovery_point(&mut self, end: LogPosition) -> Result<(), AppendError> {
         // After a restart the durable end may lie below the noted recovery point.
-        let noted = self.refusable(self.dir.recovery_point(self.name()))?.unwrap_or_default();
-        let was_compacted = self.refusable(self.dir.lower_compacted_to(self.name(), end.offset))?;
-        let was_committed = self.refusable(self.dir.lower_high_watermark(self.name(), end.offset))?;
+        let noted = self.refusable(self.dir.checkpoints().recovery_point(self.name()))?.unwrap_or_default();
+        let was_compacted = self.refusable(self.dir.checkpoints().lower_compacted_to(self.name(), end.offset))?;
+        let was_committed = self.refusable(self.dir.checkpoints().lower_high_watermark(self.name(), end.offset))?;
         self.owes_checkpoints |=
             self.shared.durable_end.load().offset.max(noted) > end.offset || was_compacted || was_committed;
         if !self.owes_checkpoints {
@@ -258,8 +257,9 @@ impl Log {
         }
         let noted = self
             .dir
+            .checkpoints()
             .note_recovery_point(self.name(), end.offset.min(noted))
-            .and_then(|()| self.dir.write_checkpoints());
+            .and_then(|()| self.dir.checkpoints().write_checkpoints());
         self.owes_checkpoints = noted.is_err();
         self.refusable(noted)
     }
@@ -289,8 +289,7 @@ impl Log {
         let in_front =
             |at, damage: &Damage| if (damage.position..=damage.end()).contains(&at) { damage.position } else { at };
         let position = segment.damage().iter().rfold(cut.end.position, in_front);
-        let scan = segment.scan_for(cut.end.offset + -1, position, ReadMode::MayBlock)?;
-        let offset = end_of_batches(segment.base_offset, scan)?.min(cut.end.offset);
+        let offset = segment.offset_before(position)?.min(cut.end.offset);
         let takes_damage = position < cut.end.position;
         Ok((TruncationPoint { end: LogPosition { offset, position, ..cut.end }, ..cut }, takes_damage))
     }
@@ -429,12 +428,12 @@ impl Log {
         }
         // The old segments are gone durably before the checkpoints change. Otherwise a crash could bring them back.
         disk.sync_dir(&path)?;
-        self.dir.note_log_start_offset(self.name(), offset)?;
-        self.dir.note_recovery_point(self.name(), offset)?;
-        self.dir.lower_compacted_to(self.name(), offset)?;
-        self.dir.lower_high_watermark(self.name(), offset)?;
+        self.dir.checkpoints().note_log_start_offset(self.name(), offset)?;
+        self.dir.checkpoints().note_recovery_point(self.name(), offset)?;
+        self.dir.checkpoints().lower_compacted_to(self.name(), offset)?;
+        self.dir.checkpoints().lower_high_watermark(self.name(), offset)?;
         // Before the segment exists: a start that finds none creates one at the offset in the checkpoint.
-        self.dir.write_checkpoints()?;
+        self.dir.checkpoints().write_checkpoints()?;
         self.durable_start = offset;
         let segment = Arc::new(Segment::create(self.active.segment().files(), offset)?);
         // The recovery point lies in this segment, so its name must be durable.
@@ -455,26 +454,13 @@ impl Log {
     }
 }
 
-/// Returns the first damage of a log, and the number of its segment. Leaves removed oldest files and overwritten ones
-/// to the scrubber: all replicas may lack the right ones, and then no copy could get past them.
+/// Returns the first damage of a log, and the number of its segment. Leaves removed oldest files to the scrubber:
+/// all replicas may lack them, and then no copy could get past them.
 fn first_loss(list: &SegmentList) -> Option<(usize, Damage)> {
     let is_gone =
         |segment: &Segment| segment.is_removed() || segment.missing().is_some() && segment.sealed_size() == Some(0);
-    let rest = list.all().iter().enumerate().skip_while(|(_, segment)| is_gone(segment));
-    let mut rest = rest.filter(|(_, segment)| !segment.is_overwritten());
+    let mut rest = list.all().iter().enumerate().skip_while(|(_, segment)| is_gone(segment));
     rest.find_map(|(index, segment)| Some((index, segment.losses().next()?)))
-}
-
-/// Returns the offset after the last batch that `scan` finds; `start` if there is none.
-fn end_of_batches(start: Offset, mut scan: BatchHeaderScan<'_>) -> io::Result<Offset> {
-    let mut end = start;
-    loop {
-        match scan.next() {
-            Ok(Some(batch)) => end = batch.header.next_offset(),
-            Ok(None) | Err(BatchHeaderScanError::NoBatch { .. }) => return Ok(end),
-            Err(BatchHeaderScanError::Io(error)) => return Err(error),
-        }
-    }
 }
 
 /// Removes the index entries of `segment` for batches from `end` on. `segments` are all segments of the log up to this

@@ -1,6 +1,5 @@
 //! The writer of a log: its state, its settings, and what other parts of the broker ask about the log.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -12,7 +11,6 @@ use super::flush_tracking::UnflushedState;
 use super::snapshot_schedule::LastProducerSnapshot;
 use crate::compaction::Compaction;
 use crate::files::open_files::LogFiles;
-use crate::files::repair_list::ListedRepair;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::producer_id_limit::LogProducerIdCount;
@@ -58,8 +56,6 @@ pub struct Log {
     pub(super) owes_checkpoints: bool,
     /// `true` if the file `offset-gaps` is known to exist. It allows the log to have gaps between its batches.
     pub(super) may_have_gaps: bool,
-    /// The content of the file `unclean-repairs`; `None` until it is needed.
-    pub(super) repairs: Option<Vec<ListedRepair>>,
     /// The offset below which the batches were produced to another topic. See [`Log::set_inherited_end`].
     pub(super) inherited_end: Offset,
 }
@@ -105,11 +101,11 @@ impl Log {
             closed_at,
             owes_checkpoints: false,
             may_have_gaps: false,
-            repairs: None,
             inherited_end: Offset(0),
         };
         log.files().configure(&log.config);
         log.restore_transactions();
+        log.check_rules();
         log
     }
 
@@ -213,17 +209,8 @@ impl Log {
     /// Returns the log as checks and repairs of its old segments need it. They run without the lock on the log.
     pub fn scrub(&self) -> LogScrub {
         let (reader, dir, config) = (self.reader(), Arc::clone(&self.dir), Arc::clone(&self.config));
-        let open_transactions: BTreeMap<_, _> = self.producers.transaction_starts().collect();
-        LogScrub {
-            reader,
-            dir,
-            config,
-            has_transactions: !open_transactions.is_empty() || self.producers.had_transactions(),
-            open_transactions,
-            end: self.next_offset,
-            last_batches: self.producers.last_batches(),
-            epochs: self.epochs.clone(),
-        }
+        let open_transactions = self.producers.transaction_starts().collect();
+        LogScrub { reader, dir, config, open_transactions, end: self.next_offset, epochs: self.epochs.clone() }
     }
 
     /// Returns the log directory that holds the log.

@@ -6,6 +6,7 @@
 //!
 //! A kept log is not open.
 
+use crate::log_dir::DeletedTopics;
 use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -39,30 +40,30 @@ pub(crate) struct KeptTopicPin {
     topic: Uuid,
 }
 
-impl LogDir {
+impl<'a> DeletedTopics<'a> {
     /// Returns the size of the kept logs of deleted topics in bytes, without their indexes. Segments that a fork shares
     /// count too. Takes no lock and does no I/O.
-    pub fn kept_bytes(&self) -> u64 {
-        self.kept.bytes.load(Ordering::Relaxed)
+    pub fn kept_bytes(self) -> u64 {
+        self.0.kept.bytes.load(Ordering::Relaxed)
     }
 
-    /// Describes the log `name` of the deleted topic `id` for [`LogDir::keep`], from its files and the checkpoints. The
-    /// log must not be open.
-    pub fn describe_to_keep(&self, name: &str, id: Uuid) -> io::Result<KeptLog> {
-        self.describe_with_bytes(name, id, files::segment_bytes(&self.disk, &self.path.join(name))?)
+    /// Describes the log `name` of the deleted topic `id` for [`DeletedTopics::keep`], from its files and the
+    /// checkpoints. The log must not be open.
+    pub fn describe_to_keep(self, name: &str, id: Uuid) -> io::Result<KeptLog> {
+        self.describe_with_bytes(name, id, files::segment_bytes(&self.0.disk, &self.0.path.join(name))?)
     }
 
     /// Describes the log `name` of the deleted topic `id`, whose segments have `bytes`, by the checkpoints.
-    pub(crate) fn describe_with_bytes(&self, name: &str, id: Uuid, bytes: u64) -> io::Result<KeptLog> {
+    pub(crate) fn describe_with_bytes(self, name: &str, id: Uuid, bytes: u64) -> io::Result<KeptLog> {
         // The log gets this name when it is deleted.
-        let deleted = self.free_name(name, id, LeftoverPartitionDirKind::Deleted)?;
+        let deleted = self.0.listing().free_name(name, id, LeftoverPartitionDirKind::Deleted)?;
         Ok(KeptLog {
             dir_name: deleted.file_name().expect("the path ends with a name").to_string_lossy().into_owned(),
             bytes,
-            start: self.log_start_offset(name)?,
-            high_watermark: self.high_watermark(name)?.unwrap_or_default(),
-            recovery_point: self.recovery_point(name)?.unwrap_or_default(),
-            compacted_to: self.compacted_to(name)?,
+            start: self.0.checkpoints().log_start_offset(name)?,
+            high_watermark: self.0.checkpoints().high_watermark(name)?.unwrap_or_default(),
+            recovery_point: self.0.checkpoints().recovery_point(name)?.unwrap_or_default(),
+            compacted_to: self.0.checkpoints().compacted_to(name)?,
             end: None,
         })
     }
@@ -72,41 +73,41 @@ impl LogDir {
     ///
     /// # Errors
     /// `StorageFull` if the disk has no space for a note. Other errors fail the log directory.
-    pub fn keep(&self, topics: Vec<KeptTopic>) -> io::Result<()> {
+    pub fn keep(self, topics: Vec<KeptTopic>) -> io::Result<()> {
         if topics.is_empty() {
             return Ok(());
         }
-        self.check().map_err(io::Error::other)?;
-        let syncs_each = topics.len() <= FEW || !self.disk.sync_filesystem_reports_errors();
-        let (mut state, mut stored) = (self.kept.state.lock(), Vec::new());
+        self.0.check().map_err(io::Error::other)?;
+        let syncs_each = topics.len() <= FEW || !self.0.disk.sync_filesystem_reports_errors();
+        let (mut state, mut stored) = (self.0.kept.state.lock(), Vec::new());
         for mut topic in topics {
             // A crash may have come between an earlier note and the rename, when the checkpoints had lost the log.
-            if let Some(mut earlier) = KeptTopic::read(&self.disk, &self.path, topic.id)? {
+            if let Some(mut earlier) = KeptTopic::read(&self.0.disk, &self.0.path, topic.id)? {
                 let listed: HashSet<String> = earlier.logs.iter().map(|log| log.dir_name.clone()).collect();
                 earlier.logs.extend(topic.logs.into_iter().filter(|log| !listed.contains(&log.dir_name)));
                 topic = earlier;
             }
             // A note that is there already must not be torn.
             let durable = if syncs_each || state.topics.contains_key(&topic.id) { Durable::Yes } else { Durable::No };
-            let path = kept_topic_file::path(&self.path, topic.id);
-            self.watch(files::replace(&self.disk, &path, &topic.encode(), durable))?;
+            let path = kept_topic_file::path(&self.0.path, topic.id);
+            self.0.watch(files::replace(&self.0.disk, &path, &topic.encode(), durable))?;
             stored.push(topic);
         }
         if !syncs_each {
-            self.watch_sync(self.sync_filesystem())?;
+            self.0.watch_sync(self.0.sync_filesystem())?;
         }
-        stored.iter().for_each(|topic| self.kept.add(&mut state, topic));
+        stored.iter().for_each(|topic| self.0.kept.add(&mut state, topic));
         Ok(())
     }
 
     /// Takes over the kept `topics` of an earlier process for which `is_wanted` is `true`, and returns the names of
     /// their directories. The logs of the other topics are no longer kept, and the caller removes them.
-    pub fn resume_keeping(&self, topics: &[Uuid], is_wanted: impl Fn(Uuid) -> bool) -> io::Result<HashSet<String>> {
-        let (mut state, mut names, mut unwanted) = (self.kept.state.lock(), HashSet::new(), Vec::new());
+    pub fn resume_keeping(self, topics: &[Uuid], is_wanted: impl Fn(Uuid) -> bool) -> io::Result<HashSet<String>> {
+        let (mut state, mut names, mut unwanted) = (self.0.kept.state.lock(), HashSet::new(), Vec::new());
         for id in topics {
-            match KeptTopic::read(&self.disk, &self.path, *id)?.filter(|_| is_wanted(*id)) {
+            match KeptTopic::read(&self.0.disk, &self.0.path, *id)?.filter(|_| is_wanted(*id)) {
                 Some(topic) => {
-                    self.kept.add(&mut state, &topic);
+                    self.0.kept.add(&mut state, &topic);
                     names.extend(topic.logs.into_iter().map(|log| log.dir_name));
                 }
                 None => unwanted.push(*id),
@@ -117,43 +118,43 @@ impl LogDir {
     }
 
     /// Returns the kept topic `id` of an earlier process, with those of its logs that still have their names.
-    pub fn stored_kept_topic(&self, id: Uuid) -> io::Result<Option<KeptTopic>> {
-        let Some(mut topic) = KeptTopic::read(&self.disk, &self.path, id)? else { return Ok(None) };
+    pub fn stored_kept_topic(self, id: Uuid) -> io::Result<Option<KeptTopic>> {
+        let Some(mut topic) = KeptTopic::read(&self.0.disk, &self.0.path, id)? else { return Ok(None) };
         for log in std::mem::take(&mut topic.logs) {
-            topic.logs.extend(self.has(&log.dir_name)?.then_some(log));
+            topic.logs.extend(self.0.has(&log.dir_name)?.then_some(log));
         }
         Ok(Some(topic))
     }
 
     /// Removes the file of the kept topic `id` once all its logs are in service again. The next deletion of the topic
     /// would otherwise keep the outdated offsets in that file.
-    pub fn forget_revived(&self, id: Uuid) -> io::Result<()> {
+    pub fn forget_revived(self, id: Uuid) -> io::Result<()> {
         let is_done = self.stored_kept_topic(id)?.is_some_and(|topic| topic.logs.is_empty());
         if is_done { self.remove_topic_files(&[id]) } else { Ok(()) }
     }
 
-    /// Marks the kept topics for which `is_wanted` is `false` as expired. The next [`LogDir::give_up_kept`] returns
-    /// their logs. Does no I/O.
-    pub fn keep_only(&self, is_wanted: impl Fn(Uuid) -> bool) {
-        let mut state = self.kept.state.lock();
+    /// Marks the kept topics for which `is_wanted` is `false` as expired. The next [`DeletedTopics::give_up_kept`]
+    /// returns their logs. Does no I/O.
+    pub fn keep_only(self, is_wanted: impl Fn(Uuid) -> bool) {
+        let mut state = self.0.kept.state.lock();
         state.topics.iter_mut().filter(|(id, _)| !is_wanted(**id)).for_each(|(_, topic)| topic.until = UNWANTED);
     }
 
-    /// Stops keeping the topics that [`LogDir::keep_only`] has marked, durably. Returns the directories of their logs,
-    /// which the caller removes. Does no I/O without such topics.
-    pub fn give_up_unwanted(&self) -> io::Result<Vec<PathBuf>> {
-        let mut state = self.kept.state.lock();
-        let unwanted = state.removable().filter(|(_, topic)| topic.until == UNWANTED && !self.failed());
+    /// Stops keeping the topics that [`DeletedTopics::keep_only`] has marked, durably. Returns the directories of their
+    /// logs, which the caller removes. Does no I/O without such topics.
+    pub fn give_up_unwanted(self) -> io::Result<Vec<PathBuf>> {
+        let mut state = self.0.kept.state.lock();
+        let unwanted = state.removable().filter(|(_, topic)| topic.until == UNWANTED && !self.0.failed());
         let unwanted: Vec<Uuid> = unwanted.map(|(id, _)| id).collect();
         self.give_up(&mut state, &unwanted, GiveUpReason::TimeIsOver)
     }
 
     /// Stops keeping the topics that have expired at `now`, and the oldest topics while the disk is low on space.
-    /// Returns the directories of their logs, which the caller removes with [`LogDir::delete_dir`].
-    pub fn give_up_kept(&self, now: Timestamp) -> io::Result<Vec<PathBuf>> {
-        let mut state = self.kept.state.lock();
+    /// Returns the directories of their logs, which the caller removes with [`Listing::delete_dir`].
+    pub fn give_up_kept(self, now: Timestamp) -> io::Result<Vec<PathBuf>> {
+        let mut state = self.0.kept.state.lock();
         state.given_up.retain(|log| self.next_file_in(log).is_some());
-        if state.topics.is_empty() || self.failed() {
+        if state.topics.is_empty() || self.0.failed() {
             return Ok(Vec::new());
         }
         let over: Vec<Uuid> = state.removable().filter(|(_, topic)| topic.until <= now).map(|(id, _)| id).collect();
@@ -161,23 +162,23 @@ impl LogDir {
         if !over.is_empty() || !state.given_up.is_empty() {
             return self.give_up(&mut state, &over, GiveUpReason::TimeIsOver);
         }
-        let oldest = state.oldest(self.space.shortage(&self.disk, &self.path)?);
+        let oldest = state.oldest(self.0.space.shortage(&self.0.disk, &self.0.path)?);
         self.give_up(&mut state, &oldest, GiveUpReason::DiskIsShort)
     }
 
     /// Returns the partitions of the deleted `topics` whose logs are kept, each with the id of its topic. Leaves out
-    /// topics that the next [`LogDir::give_up_kept`] gives up because the disk is low on space.
-    pub fn kept_partitions(&self, topics: &[Uuid]) -> io::Result<Vec<(Uuid, PartitionIndex)>> {
-        let state = self.kept.state.lock();
+    /// topics that the next [`DeletedTopics::give_up_kept`] gives up because the disk is low on space.
+    pub fn kept_partitions(self, topics: &[Uuid]) -> io::Result<Vec<(Uuid, PartitionIndex)>> {
+        let state = self.0.kept.state.lock();
         // The room that earlier removals free is known only when they are done.
         let is_removing = state.given_up.iter().any(|log| self.next_file_in(log).is_some());
-        let shortage = if is_removing { 0 } else { self.space.shortage(&self.disk, &self.path)? };
+        let shortage = if is_removing { 0 } else { self.0.space.shortage(&self.0.disk, &self.0.path)? };
         let leaving: HashSet<Uuid> = state.oldest(shortage).into_iter().collect();
         let staying: Vec<_> = topics.iter().filter(|id| state.is_wanted(**id) && !leaving.contains(*id)).collect();
         drop(state);
         let mut partitions = Vec::new();
         for id in staying {
-            let logs = KeptTopic::read(&self.disk, &self.path, *id)?.into_iter().flat_map(|topic| topic.logs);
+            let logs = KeptTopic::read(&self.0.disk, &self.0.path, *id)?.into_iter().flat_map(|topic| topic.logs);
             partitions.extend(logs.filter_map(|log| Some((*id, log.partition()?.1))));
         }
         Ok(partitions)
@@ -185,55 +186,62 @@ impl LogDir {
 
     /// Takes one step to free room at once: removes a file of a log that is no longer kept, or stops keeping the oldest
     /// topic. Returns `false` if nothing is left, or after an error.
-    pub(super) fn remove_some_kept(&self) -> bool {
-        let mut state = self.kept.state.lock();
+    pub(super) fn remove_some_kept(self) -> bool {
+        let mut state = self.0.kept.state.lock();
         let Some(log) = state.given_up.last().cloned() else {
             let oldest = state.oldest(1);
             return !oldest.is_empty()
-                && !self.failed()
+                && !self.0.failed()
                 && self.give_up(&mut state, &oldest, GiveUpReason::DiskIsShort).is_ok();
         };
         drop(state);
         // One file at a time, because an append waits. Another thread may be removing the same files.
-        let delete = |file: PathBuf| delete_file(&self.disk, DirKind::Log, &file, &Reason::TopicDeleted).is_ok();
+        let delete = |file: PathBuf| delete_file(&self.0.disk, DirKind::Log, &file, &Reason::TopicDeleted).is_ok();
         if !self.next_file_in(&log).is_some_and(delete) {
             // After an error the next start tries again.
-            let _ = self.delete_dir(&log, &Reason::TopicDeleted);
-            self.kept.state.lock().given_up.retain(|path| *path != log);
+            let _ = self.0.listing().delete_dir(&log, &Reason::TopicDeleted);
+            self.0.kept.state.lock().given_up.retain(|path| *path != log);
         }
         true
     }
 
     /// Returns a file that the removal of the kept log at `log` has yet to take. Unknown files and links stay for ever.
-    fn next_file_in(&self, log: &Path) -> Option<PathBuf> {
-        let is_plain = |path: &Path| self.disk.is_link(path).is_ok_and(|is_link| !is_link);
-        let entries = self.disk.read_dir(log).ok().filter(|_| is_plain(log))?;
+    fn next_file_in(self, log: &Path) -> Option<PathBuf> {
+        let is_plain = |path: &Path| self.0.disk.is_link(path).is_ok_and(|is_link| !is_link);
+        let entries = self.0.disk.read_dir(log).ok().filter(|_| is_plain(log))?;
         let files = entries.iter().filter(|entry| !entry.is_dir && DirKind::Log.has(entry));
         files.map(|file| log.join(&file.name)).find(|file| is_plain(file))
     }
 
-    fn give_up(&self, state: &mut KeptLogsState, topics: &[Uuid], reason: GiveUpReason) -> io::Result<Vec<PathBuf>> {
-        let read = topics.iter().filter_map(|id| KeptTopic::read(&self.disk, &self.path, *id).transpose());
+    fn give_up(self, state: &mut KeptLogsState, topics: &[Uuid], reason: GiveUpReason) -> io::Result<Vec<PathBuf>> {
+        let read = topics.iter().filter_map(|id| KeptTopic::read(&self.0.disk, &self.0.path, *id).transpose());
         let described = read.collect::<io::Result<Vec<KeptTopic>>>()?;
         self.remove_topic_files(topics)?;
         let removed = topics.iter().filter_map(|id| state.topics.remove(id));
-        self.kept.bytes.fetch_sub(removed.map(|topic| topic.bytes).sum(), Ordering::Relaxed);
-        described.iter().for_each(|topic| report(&self.path, topic, reason));
+        self.0.kept.bytes.fetch_sub(removed.map(|topic| topic.bytes).sum(), Ordering::Relaxed);
+        described.iter().for_each(|topic| report(&self.0.path, topic, reason));
         let logs = described.iter().flat_map(|topic| &topic.logs);
-        let paths: Vec<PathBuf> = logs.map(|log| self.path.join(&log.dir_name)).collect();
+        let paths: Vec<PathBuf> = logs.map(|log| self.0.path.join(&log.dir_name)).collect();
         state.given_up.extend(paths.iter().cloned());
         Ok(paths)
     }
 
     /// Removes the files that describe the kept `topics`, durably.
-    fn remove_topic_files(&self, topics: &[Uuid]) -> io::Result<()> {
+    fn remove_topic_files(self, topics: &[Uuid]) -> io::Result<()> {
         for id in topics {
-            let file = kept_topic_file::path(&self.path, *id);
-            self.watch(delete_file(&self.disk, DirKind::Data, &file, &Reason::Outdated))?;
+            let file = kept_topic_file::path(&self.0.path, *id);
+            self.0.watch(delete_file(&self.0.disk, DirKind::Data, &file, &Reason::Outdated))?;
         }
-        if topics.is_empty() { Ok(()) } else { self.watch_sync(self.disk.sync_dir(&self.path)) }
+        if topics.is_empty() { Ok(()) } else { self.0.watch_sync(self.0.disk.sync_dir(&self.0.path)) }
     }
 
+    /// Takes the lock that lets only one thread at a time open a kept log.
+    pub(crate) fn lock_kept_opening(self) -> MutexGuard<'a, ()> {
+        self.0.kept.opening.lock()
+    }
+}
+
+impl LogDir {
     /// Finds the kept log of a partition of the deleted `topic`. The log stays as long as the returned pin exists.
     pub(crate) fn pin_kept(
         self: &Arc<Self>,
@@ -250,11 +258,6 @@ impl LogDir {
         };
         let mut logs = KeptTopic::read(&self.disk, &self.path, topic)?.into_iter().flat_map(|topic| topic.logs);
         Ok(logs.find(|log| log.partition().is_some_and(|(_, of)| of == index)).map(|log| (log, pin)))
-    }
-
-    /// Takes the lock that lets only one thread at a time open a kept log.
-    pub(crate) fn lock_kept_opening(&self) -> MutexGuard<'_, ()> {
-        self.kept.opening.lock()
     }
 }
 

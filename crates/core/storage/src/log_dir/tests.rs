@@ -1,4 +1,5 @@
 use host::SimDisk;
+use record::Offset;
 
 use super::*;
 
@@ -11,16 +12,20 @@ fn dir() -> LogDir {
 #[test]
 fn recovery_points_have_kafkas_format_and_are_removed_on_disk() {
     let dir = dir();
-    dir.note_recovery_point("a-b-0", Offset(12)).unwrap();
-    dir.note_recovery_point("c-11", Offset(5)).unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().note_recovery_point("a-b-0", Offset(12)).unwrap();
+    dir.checkpoints().note_recovery_point("c-11", Offset(5)).unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     let path = dir.path().join(RECOVERY_POINTS);
     assert_eq!(dir.disk().read(&path).unwrap(), b"0\n2\na-b 0 12\nc 11 5\n");
     let again = || LogDir::new(dir.disk().clone(), dir.path().to_owned());
-    assert_eq!(again().recovery_point("a-b-0").unwrap(), Some(Offset(12)));
-    again().forget(["a-b-0"]).unwrap();
-    assert_eq!(again().recovery_point("a-b-0").unwrap(), Some(Offset(0)), "it may be younger than the checkpoint");
-    assert_eq!(again().recovery_point("c-11").unwrap(), Some(Offset(5)));
+    assert_eq!(again().checkpoints().recovery_point("a-b-0").unwrap(), Some(Offset(12)));
+    again().checkpoints().forget(["a-b-0"]).unwrap();
+    assert_eq!(
+        again().checkpoints().recovery_point("a-b-0").unwrap(),
+        Some(Offset(0)),
+        "it may be younger than the checkpoint"
+    );
+    assert_eq!(again().checkpoints().recovery_point("c-11").unwrap(), Some(Offset(5)));
 }
 
 #[test]
@@ -47,8 +52,8 @@ fn a_failed_directory_is_not_marked_clean() {
     let dir = dir();
     let failed: io::Result<()> = Err(io::ErrorKind::Other.into());
     dir.watch(failed).unwrap_err();
-    assert!(dir.failed() && dir.mark_clean_shutdown().is_err());
-    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Unknown);
+    assert!(dir.failed() && dir.session().mark_clean_shutdown().is_err());
+    assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::Unknown);
 }
 
 #[test]
@@ -70,10 +75,10 @@ fn a_log_that_is_deleted_twice_has_two_directories() {
     for _ in 0..3 {
         dir.disk().create_dir_all(&dir.path().join("t-0")).unwrap();
         dir.write_topic_id("t-0", Uuid([5; 16])).unwrap();
-        paths.push(dir.set_aside("t-0").unwrap());
+        paths.push(dir.listing().set_aside("t-0").unwrap());
     }
     paths.sort_unstable();
-    assert_eq!(dir.deleted_logs().unwrap(), paths, "all have names of deleted logs");
+    assert_eq!(dir.listing().deleted_logs().unwrap(), paths, "all have names of deleted logs");
     paths.dedup();
     assert_eq!(paths.len(), 3);
 }
@@ -81,25 +86,25 @@ fn a_log_that_is_deleted_twice_has_two_directories() {
 #[test]
 fn only_changed_checkpoints_are_written() {
     let dir = dir();
-    dir.note_log_start_offset("t-0", Offset(3)).unwrap();
-    dir.note_high_watermark("t-0", Offset(9)).unwrap();
-    dir.note_recovery_point("t-0", Offset(8)).unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().note_log_start_offset("t-0", Offset(3)).unwrap();
+    dir.checkpoints().note_high_watermark("t-0", Offset(9)).unwrap();
+    dir.checkpoints().note_recovery_point("t-0", Offset(8)).unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     for (name, offset) in [(LOG_START_OFFSETS, 3), (HIGH_WATERMARKS, 9), (RECOVERY_POINTS, 8)] {
         let text = dir.disk().read(&dir.path().join(name)).unwrap();
         assert_eq!(text, format!("0\n1\nt 0 {offset}\n").as_bytes());
         dir.disk().remove_file(&dir.path().join(name)).unwrap();
     }
-    dir.note_log_start_offset("t-0", Offset(3)).unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().note_log_start_offset("t-0", Offset(3)).unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     assert!(!dir.disk().exists(&dir.path().join(LOG_START_OFFSETS)).unwrap(), "nothing has changed");
-    dir.note_high_watermark("t-0", Offset(10)).unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().note_high_watermark("t-0", Offset(10)).unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     assert!(dir.disk().exists(&dir.path().join(HIGH_WATERMARKS)).unwrap());
-    dir.forget(["t-0"]).unwrap();
+    dir.checkpoints().forget(["t-0"]).unwrap();
     let again = LogDir::new(dir.disk().clone(), dir.path().to_owned());
-    assert_eq!(again.high_watermark("t-0").unwrap(), None);
-    assert_eq!(again.log_start_offset("t-0").unwrap(), Offset(0));
+    assert_eq!(again.checkpoints().high_watermark("t-0").unwrap(), None);
+    assert_eq!(again.checkpoints().log_start_offset("t-0").unwrap(), Offset(0));
 }
 
 #[test]
@@ -109,8 +114,8 @@ fn a_flipped_bit_never_changes_a_log_start_offset() {
     disk.create_dir_all(Path::new("/data")).unwrap();
     let dir = |sim: &SimDisk| LogDir::new(Disk::sim(sim.clone()), PathBuf::from("/data"));
     let first = dir(&sim);
-    first.note_log_start_offset("t-0", Offset(1234)).unwrap();
-    first.write_checkpoints().unwrap();
+    first.checkpoints().note_log_start_offset("t-0", Offset(1234)).unwrap();
+    first.checkpoints().write_checkpoints().unwrap();
     for name in [LOG_START_OFFSETS, LOG_START_OFFSETS_COPY] {
         let path = Path::new("/data").join(name);
         let bytes = disk.read(&path).unwrap();
@@ -119,11 +124,11 @@ fn a_flipped_bit_never_changes_a_log_start_offset() {
             let flipped = bytes[bit / 8] ^ (1 << (bit % 8));
             let file = Disk::sim(copy.clone()).open(&path, host::OpenMode::ReadWrite).unwrap();
             file.write_all_at(&[flipped], (bit / 8) as u64).unwrap();
-            assert_eq!(dir(&copy).log_start_offset("t-0").unwrap(), Offset(1234), "{name} bit {bit}");
+            assert_eq!(dir(&copy).checkpoints().log_start_offset("t-0").unwrap(), Offset(1234), "{name} bit {bit}");
         }
     }
     disk.remove_file(&Path::new("/data").join(LOG_START_OFFSETS_COPY)).unwrap();
-    assert_eq!(dir(&sim).log_start_offset("t-0").unwrap(), Offset(1234));
+    assert_eq!(dir(&sim).checkpoints().log_start_offset("t-0").unwrap(), Offset(1234));
 }
 
 #[test]
@@ -136,18 +141,18 @@ fn a_full_disk_leaves_the_old_checkpoints_and_the_directory_works_on() {
         let disk = Disk::sim(sim.clone());
         disk.create_dir_all(Path::new("/data")).unwrap();
         let dir = LogDir::new(disk, PathBuf::from("/data"));
-        dir.note_recovery_point("t-0", Offset(1)).unwrap();
-        dir.write_checkpoints().unwrap();
-        dir.note_recovery_point("t-0", Offset(2)).unwrap();
+        dir.checkpoints().note_recovery_point("t-0", Offset(1)).unwrap();
+        dir.checkpoints().write_checkpoints().unwrap();
+        dir.checkpoints().note_recovery_point("t-0", Offset(2)).unwrap();
         sim.inject(DiskFault::next(kind, InjectedDiskFailure::NoSpace));
-        let error = dir.write_checkpoints().unwrap_err();
+        let error = dir.checkpoints().write_checkpoints().unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::StorageFull);
         let again = LogDir::new(Disk::sim(sim.clone()), PathBuf::from("/data"));
-        assert_eq!(again.recovery_point("t-0").unwrap(), Some(Offset(1)), "{kind:?}");
+        assert_eq!(again.checkpoints().recovery_point("t-0").unwrap(), Some(Offset(1)), "{kind:?}");
         assert!(!dir.failed());
-        dir.write_checkpoints().unwrap();
+        dir.checkpoints().write_checkpoints().unwrap();
         let again = LogDir::new(Disk::sim(sim.clone()), PathBuf::from("/data"));
-        assert_eq!(again.recovery_point("t-0").unwrap(), Some(Offset(2)), "{kind:?}");
+        assert_eq!(again.checkpoints().recovery_point("t-0").unwrap(), Some(Offset(2)), "{kind:?}");
     }
 }
 
@@ -159,32 +164,36 @@ fn the_kind_of_the_last_stop_is_recognised() {
     disk.sync_dir(Path::new("/")).unwrap();
     let dir = |sim: SimDisk| LogDir::new(Disk::sim(sim), PathBuf::from("/data"));
     assert_eq!(
-        dir(sim.clone()).begin_session().unwrap(),
+        dir(sim.clone()).session().begin_session().unwrap(),
         LastShutdown::Unknown,
         "no process has used the directory before"
     );
-    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::Unknown, "recovery is not complete");
-    dir(sim.clone()).recovery_is_complete().unwrap();
-    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::ProcessCrash);
-    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::ProcessCrash, "killed again at once");
+    assert_eq!(dir(sim.clone()).session().begin_session().unwrap(), LastShutdown::Unknown, "recovery is not complete");
+    dir(sim.clone()).session().recovery_is_complete().unwrap();
+    assert_eq!(dir(sim.clone()).session().begin_session().unwrap(), LastShutdown::ProcessCrash);
+    assert_eq!(dir(sim.clone()).session().begin_session().unwrap(), LastShutdown::ProcessCrash, "killed again at once");
     for subset in sim.subsets(8) {
         let cut = sim.power_failure(subset);
-        assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastShutdown::PowerFailure);
+        assert_eq!(dir(cut.clone()).session().begin_session().unwrap(), LastShutdown::PowerFailure);
         assert_eq!(
-            dir(cut.clone()).begin_session().unwrap(),
+            dir(cut.clone()).session().begin_session().unwrap(),
             LastShutdown::PowerFailure,
             "killed during the recovery after the cut"
         );
     }
-    dir(sim.clone()).mark_clean_shutdown().unwrap();
+    dir(sim.clone()).session().mark_clean_shutdown().unwrap();
     let cut = sim.power_failure(host::sim::PowerLossOutcome::None);
-    assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastShutdown::Clean, "a clean shutdown survives a cut");
-    assert_eq!(dir(cut).begin_session().unwrap(), LastShutdown::ProcessCrash, "everything was durable");
-    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::Clean);
+    assert_eq!(
+        dir(cut.clone()).session().begin_session().unwrap(),
+        LastShutdown::Clean,
+        "a clean shutdown survives a cut"
+    );
+    assert_eq!(dir(cut).session().begin_session().unwrap(), LastShutdown::ProcessCrash, "everything was durable");
+    assert_eq!(dir(sim.clone()).session().begin_session().unwrap(), LastShutdown::Clean);
     let failing = dir(sim.clone());
     let _ = failing.watch_sync::<()>(Err(io::ErrorKind::Other.into()));
     assert_eq!(
-        dir(sim).begin_session().unwrap(),
+        dir(sim).session().begin_session().unwrap(),
         LastShutdown::Unknown,
         "the cache is not trusted after a failed sync"
     );
@@ -196,10 +205,10 @@ fn the_kind_of_the_last_stop_is_recognised() {
 fn the_metadata_log_is_no_log_that_has_to_be_opened() {
     let dir = std::sync::Arc::new(dir());
     dir.disk().create_dir_all(&dir.path().join("__cluster_metadata-0")).unwrap();
-    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Unknown);
+    assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::Unknown);
     assert!(dir.open_logs(&[], LastShutdown::Unknown, 1, &|_| {}).is_empty());
     let again = LogDir::new(dir.disk().clone(), dir.path().to_owned());
-    assert_eq!(again.begin_session().unwrap(), LastShutdown::ProcessCrash);
+    assert_eq!(again.session().begin_session().unwrap(), LastShutdown::ProcessCrash);
 }
 
 #[test]
@@ -215,23 +224,23 @@ fn a_damaged_session_file_is_ignored() {
         ("1\nboot 17\n", LastShutdown::Unknown),
     ] {
         dir.disk().write_atomic(&session, text.as_bytes()).unwrap();
-        assert_eq!(dir.begin_session().unwrap(), stop, "{text:?}");
+        assert_eq!(dir.session().begin_session().unwrap(), stop, "{text:?}");
     }
 }
 
 #[test]
 fn the_session_file_is_written_after_the_recovery_points() {
     let dir = dir();
-    assert_eq!(dir.recovery_point("t-0").unwrap(), None, "no checkpoint");
-    dir.note_recovery_point("t-1", Offset(3)).unwrap();
-    dir.begin_session().unwrap();
-    dir.recovery_is_complete().unwrap();
+    assert_eq!(dir.checkpoints().recovery_point("t-0").unwrap(), None, "no checkpoint");
+    dir.checkpoints().note_recovery_point("t-1", Offset(3)).unwrap();
+    dir.session().begin_session().unwrap();
+    dir.session().recovery_is_complete().unwrap();
     let again = LogDir::new(dir.disk().clone(), dir.path().to_owned());
-    assert_eq!(again.recovery_point("t-1").unwrap(), Some(Offset(3)));
-    assert_eq!(again.recovery_point("t-0").unwrap(), Some(Offset(0)));
+    assert_eq!(again.checkpoints().recovery_point("t-1").unwrap(), Some(Offset(3)));
+    assert_eq!(again.checkpoints().recovery_point("t-0").unwrap(), Some(Offset(0)));
     dir.disk().write_atomic(&dir.path().join(RECOVERY_POINTS), b"garbage").unwrap();
     let again = LogDir::new(dir.disk().clone(), dir.path().to_owned());
-    assert_eq!(again.recovery_point("t-1").unwrap(), None);
+    assert_eq!(again.checkpoints().recovery_point("t-1").unwrap(), None);
 }
 
 #[test]
@@ -263,11 +272,11 @@ fn a_topic_id_that_changed_on_the_disk_is_restored() {
 #[test]
 fn a_directory_that_kafka_has_used_since_is_recognized() {
     let dir = dir();
-    dir.begin_session().unwrap();
-    dir.raise_log_start_offset("t-0", Offset(5)).unwrap();
-    dir.recovery_is_complete().unwrap();
-    dir.set_broker_epoch(7);
-    dir.mark_clean_shutdown().unwrap();
+    dir.session().begin_session().unwrap();
+    dir.checkpoints().raise_log_start_offset("t-0", Offset(5)).unwrap();
+    dir.session().recovery_is_complete().unwrap();
+    dir.session().set_broker_epoch(7);
+    dir.session().mark_clean_shutdown().unwrap();
     let last = |stop, broker_epoch, is_foreign| LastDirUse { stop, broker_epoch, is_foreign, is_copy: false };
     let found = || last_use(dir.disk(), dir.path()).unwrap();
     assert_eq!(found(), last(LastShutdown::Clean, 7, false));
@@ -280,11 +289,11 @@ fn a_directory_that_kafka_has_used_since_is_recognized() {
     dir.disk().write_atomic(&dir.path().join(LOG_START_OFFSETS), b"0\n1\nt 0 8\n").unwrap();
     let again = || LogDir::new(dir.disk().clone(), dir.path().to_owned());
     let (next, killed) = (again(), again());
-    assert_eq!(next.begin_session().unwrap(), LastShutdown::Clean);
-    assert_eq!(next.log_start_offset("t-0").unwrap(), Offset(8), "Kafka's checkpoint counts");
-    assert_eq!(next.last_broker_epoch(), 9);
+    assert_eq!(next.session().begin_session().unwrap(), LastShutdown::Clean);
+    assert_eq!(next.checkpoints().log_start_offset("t-0").unwrap(), Offset(8), "Kafka's checkpoint counts");
+    assert_eq!(next.session().last_broker_epoch(), 9);
     assert_eq!(found(), last(LastShutdown::PowerFailure, -1, true), "killed before all logs were open");
-    assert_eq!(killed.begin_session().unwrap(), LastShutdown::PowerFailure);
-    killed.recovery_is_complete().unwrap();
+    assert_eq!(killed.session().begin_session().unwrap(), LastShutdown::PowerFailure);
+    killed.session().recovery_is_complete().unwrap();
     assert!(!found().is_foreign);
 }

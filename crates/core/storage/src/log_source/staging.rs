@@ -21,7 +21,7 @@ use super::source::LogSource;
 use crate::files::open_files::ReadMode;
 use crate::files::{self, Durable, offset_gaps, partition_metadata};
 use crate::log_dir::{LogDirFailed, StagedLog};
-use crate::read_error::{BatchHeaderScanError, ReadError};
+use crate::read_error::ReadError;
 use crate::recovery;
 use crate::segment::Segment;
 use crate::shared_log::CompactionPause;
@@ -107,7 +107,7 @@ impl LogSource {
             false => (StagedContent::Partial, self.batch_start(prefix.end)?, Vec::new()),
         };
         self.dir.take_space(SMALL_FILES_BYTES)?;
-        let mut log = self.dir.begin_staged(target.topic_id, target.index, now)?;
+        let mut log = self.dir.arrivals().begin_staged(target.topic_id, target.index, now)?;
         (log.end, log.high_watermark) = match content {
             StagedContent::Complete => (cut + prefix.transactions.len() as i64, Offset(i64::MAX)),
             StagedContent::Partial => (cut, self.high_watermark),
@@ -120,7 +120,7 @@ impl LogSource {
         // If the removal fails too, the next start tries again.
         staging
             .run(&markers, content)
-            .inspect_err(|_| _ = self.dir.delete_dir(&holder, &deletion::Reason::Unfinished))?;
+            .inspect_err(|_| _ = self.dir.listing().delete_dir(&holder, &deletion::Reason::Unfinished))?;
         Ok(content)
     }
 }
@@ -147,7 +147,7 @@ impl LogStaging<'_> {
         if source.kept.is_none() && log.segments.iter().any(|segment| segment.is_damaged()) {
             return Err(StageError::Damaged);
         }
-        Ok(dir.finish_staged(self.log)?)
+        Ok(dir.arrivals().finish_staged(self.log)?)
     }
 
     /// Links the sealed segments of the source, copies its small files, and sets the log start offset of the new log.
@@ -177,7 +177,7 @@ impl LogStaging<'_> {
         for offset in files::offsets(disk, from.dir(), files::SNAPSHOT)?.into_iter().filter(|offset| *offset <= cut) {
             link_if_possible(disk, from.dir(), &self.log.path(), offset, [files::WINDOWS, files::SNAPSHOT]);
         }
-        for name in [files::OFFSET_GAPS, files::APPEND_TIMES, files::UNCLEAN_REPAIRS] {
+        for name in [files::OFFSET_GAPS, files::APPEND_TIMES] {
             self.copy_small(&from.dir().join(name))?;
         }
         // Nothing else may show which segments a kept log has lost.
@@ -186,7 +186,7 @@ impl LogStaging<'_> {
         }
         let compacted_to = match &source.kept {
             Some((kept, _)) => kept.compacted_to,
-            None => source.dir.compacted_to(from.name())?,
+            None => source.dir.checkpoints().compacted_to(from.name())?,
         };
         self.log.compacted_to = compacted_to.unwrap_or_default().min(cut);
         Ok(())
@@ -199,14 +199,13 @@ impl LogStaging<'_> {
         let (own, log) = (files::path(from, base, files::LOG), files::path(&to, base, files::LOG));
         // Without any indexes, the new log finds its aborted transactions in the batches.
         let has_all_aborts = segment.transactions.known_bytes() <= segment.transactions.file_len()?;
-        let is_whole = segment.sealed_size() == Some(len) && disk.metadata_len(&own).is_ok_and(|own| own == len.into());
+        let is_whole =
+            segment.sealed_size() == Some(len) && disk.metadata_len(&own).is_ok_and(|own| own == u64::from(len));
         if is_whole && disk.hard_link(&own, &log).is_ok() {
             if has_all_aborts {
                 link_if_possible(disk, from, &to, base, [files::OFFSET_INDEX, files::TIME_INDEX]);
             }
             self.unsynced.push(log);
-        } else if let Err(BatchHeaderScanError::NoBatch { .. }) = segment.checked_len(ReadMode::MayBlock) {
-            return Err(StageError::Damaged);
         } else {
             self.copies.push((Arc::clone(segment), len));
         }

@@ -11,7 +11,6 @@ use std::sync::Arc;
 use record::Offset;
 
 use super::LogReader;
-use super::returned_transactions::returned_from;
 use super::transaction_replay::{TransactionReplay, in_last, producers_from};
 use crate::files::open_files::ReadMode;
 use crate::read_error::ReadError;
@@ -91,12 +90,8 @@ impl LogReader {
             if segment.transactions.is_doubtful() {
                 refuse_from(open_at_damage(&list.all()[..=index], segment.bytes_before(self.end()), mode))?;
             }
-            if segment.is_damaged() && segment.base_offset > records.start {
-                refuse_from(returned_from(list, index, mode))?;
-            }
             if !segment.is_damaged() || segment.awaits_replica() {
-                let is_complete = is_last && !segment.is_overwritten();
-                return if is_complete { Ok(()) } else { segment.check_passable(ReadPurpose::Consume) };
+                return if is_last { Ok(()) } else { segment.check_passable(ReadPurpose::Consume) };
             }
             refuse_from(doubtful_from(list.all(), index, mode))
         })
@@ -105,20 +100,6 @@ impl LogReader {
     /// Returns those aborted transactions with records in `records` that the log still knows, for its repair.
     pub(crate) fn known_aborted(&self, records: &Range<Offset>) -> Result<Vec<AbortedTransaction>, ReadError> {
         self.search_aborted(&self.segment_list(), records.start, records, ReadMode::MayBlock, |_, _| Ok(()))
-    }
-
-    /// Returns the offsets of the damaged segments whose aborted transactions the log may not know. Call
-    /// [`LogReader::known_aborted`] first, which finds the doubtful indexes.
-    pub(crate) fn lacking_aborts(&self) -> io::Result<Vec<Range<Offset>>> {
-        let (list, mut lacking) = (self.segment_list(), Vec::new());
-        for pair in list.from(self.log_start_offset()).windows(2) {
-            if pair[0].is_suspect() && pair[0].may_lack_aborts(pair[1].base_offset)? {
-                lacking.push(pair[0].base_offset..pair[1].base_offset);
-            }
-        }
-        let active = list.all().last().filter(|active| active.transactions.is_doubtful());
-        lacking.extend(active.map(|active| active.base_offset..Offset(i64::MAX)));
-        Ok(lacking)
     }
 
     /// Calls `check` with the number of each searched segment, and whether the search ends there.

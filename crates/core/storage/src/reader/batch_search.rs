@@ -6,7 +6,7 @@ use std::sync::Arc;
 use host::FileSlice;
 use record::Offset;
 
-use super::ReadOptions;
+use super::read_options::ReadOptions;
 use super::verification::Verifier;
 use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
@@ -62,7 +62,7 @@ pub(super) fn search<'s>(
     for (index, segment) in segments.iter().enumerate() {
         let end = readable_bytes(&segments[index..], options)?;
         let mut verifier = Verifier::new(&segments[index..], log_end, options.verification, options.mode);
-        let file_len = segment.checked_len(options.mode).map_err(|error| segment.scan_error(error));
+        let file_len = segment.sealed_file_len(options.mode).map_err(|error| segment.read_error(error));
         match file_len.and_then(|len| Ok((find(segment, from, end, options, &mut verifier)?, len))) {
             Ok((Some((confirmed, first)), file_len)) => {
                 let slice =
@@ -94,7 +94,7 @@ fn readable_bytes(segments: &[Arc<Segment>], ReadOptions { upper, mode, .. }: &R
     if !segment.is_compacted() || end == 0 || segments.get(1).is_none_or(|next| next.base_offset <= upper.offset) {
         return Ok(end);
     }
-    // An unclean repair also moves batches that are not committed or stable, so only the offset still holds.
+    // A salvage also moves batches that are not committed or stable, so only the offset still holds.
     let scan = segment.scan_for(upper.offset, end, *mode).map_err(BatchHeaderScanError::Io);
     let batch = scan.and_then(|scan| scan.find_to_read(upper.offset)).map_err(|error| segment.scan_error(error))?;
     Ok(batch.map_or(end, |batch| batch.position))

@@ -5,6 +5,7 @@ use std::task::Waker;
 use record::Offset;
 
 use super::LogReader;
+use crate::read_error::ReadError;
 use crate::segment::Segment;
 use crate::segment::suspicion::Suspicion;
 
@@ -52,11 +53,41 @@ impl LogReader {
         let (end, list) = (self.end(), self.segment_list());
         for segment in list.all() {
             segment.trusted.age(segment.bytes_before(end));
+            segment.transactions.distrust();
             segment.age_suspicion();
         }
     }
 
     fn with_segment<T>(&self, offset: Offset, work: impl FnOnce(&Segment) -> T) -> T {
         work(&self.shared.segments.load().from(offset)[0])
+    }
+}
+
+impl Segment {
+    /// Notes that a reader has met damage in this segment, and wakes the scrubber unless that knows already.
+    #[cold]
+    pub(crate) fn suspect(&self) {
+        if !self.is_damaged() {
+            self.trusted.remove(0..u32::MAX);
+        }
+        let mut suspicion = self.suspicion.lock();
+        if *suspicion == Suspicion::None {
+            *suspicion = Suspicion::Open;
+            self.files().wake_scrubber();
+        }
+    }
+
+    /// Suspects the segment, and returns the error for a reader that has met damage at `position`.
+    pub(crate) fn corrupt(&self, position: u32) -> ReadError {
+        self.suspect();
+        ReadError::Corrupt { segment: self.base_offset, position }
+    }
+
+    /// Lets the next reader that meets damage wake the scrubber again, unless that has the segment on its list anyway.
+    pub(crate) fn age_suspicion(&self) {
+        let mut suspicion = self.suspicion.lock();
+        if *suspicion == Suspicion::Unrepaired && !self.needs_repair() {
+            *suspicion = Suspicion::None;
+        }
     }
 }

@@ -19,7 +19,6 @@ use std::sync::Arc;
 
 use record::{Batch, DecompressionLimits, Offset, Record, RecordError, Timestamp};
 
-use crate::files::open_files::ReadMode;
 use crate::log_position::LogPosition;
 use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::retention::RetentionCutoff;
@@ -191,7 +190,6 @@ fn earliest_in(
     range: &Range<Offset>,
     end: u32,
 ) -> Result<OffsetAndTimestamp, BatchHeaderScanError> {
-    segment.checked_len(ReadMode::MayBlock)?;
     let start = start_where(segment, range.start, end, |entry_timestamp, _| entry_timestamp < timestamp)?;
     let mut scan = segment.scan(start, end);
     while let Some(batch) = next_in(&mut scan, range)? {
@@ -211,7 +209,6 @@ fn unexpired_in(
     range: &Range<Offset>,
     end: u32,
 ) -> Result<Option<Offset>, BatchHeaderScanError> {
-    segment.checked_len(ReadMode::MayBlock)?;
     let mut scan = segment.scan(start_at(segment, range.start, end)?, end);
     // A gap stays with the batch after it. A group whose offset lies in the gap would otherwise be outside the log.
     let (mut expired_end, mut position) = (range.start.max(segment.base_offset), 0);
@@ -268,7 +265,6 @@ fn largest_between(
     range: &Range<Offset>,
     end: u32,
 ) -> Result<Option<LargestTimestamp>, BatchHeaderScanError> {
-    segment.checked_len(ReadMode::MayBlock)?;
     let mut largest: Option<LargestTimestamp> = None;
     let start = start_where(segment, range.start, end, |_, offset| offset < range.end)?;
     let mut scan = segment.scan(start, end);

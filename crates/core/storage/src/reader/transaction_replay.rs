@@ -16,6 +16,7 @@ use crate::segment::header_scan::LocatedBatch;
 use crate::transactions::{AbortedTransaction, UnstableTransactions};
 
 /// The transactions that are open at one position in a log. Each batch from there on moves the position forward.
+#[derive(Default)]
 pub(crate) struct TransactionReplay {
     producers: ProducerStates,
     unstable: UnstableTransactions,
@@ -29,17 +30,9 @@ impl TransactionReplay {
         TransactionReplay { producers, unstable }
     }
 
-    /// Begins in front of `segment`, which is one of a log's `segments`.
-    ///
-    /// # Errors
-    /// Earlier batches are missing, and no snapshot stands in for them.
-    pub(crate) fn before(segments: &[Arc<Segment>], segment: &Segment) -> io::Result<TransactionReplay> {
-        let (producers, from) = producers_up_to(segment.files(), segment.base_offset)?;
-        let earlier = &segments[..segments.partition_point(|other| other.base_offset < segment.base_offset)];
-        if earlier.iter().any(|other| other.base_offset >= from && other.missing().is_some()) {
-            return Err(io::Error::other("an earlier segment must be repaired first"));
-        }
-        TransactionReplay::new(producers).through(earlier, from)
+    /// Returns the producers with their open transactions.
+    pub(crate) fn producers(&self) -> &ProducerStates {
+        &self.producers
     }
 
     /// Returns the first offset of each transaction that is open behind the sealed `segments`, the first ones of a
@@ -138,7 +131,7 @@ pub(crate) fn producers_up_to(log: &LogFiles, end: Offset) -> io::Result<(Produc
 }
 
 /// Returns the producers in the oldest snapshot of a log that covers all batches below `end`; none without it.
-pub(crate) fn producers_from(log: &LogFiles, end: Offset) -> io::Result<ProducerStates> {
+pub(super) fn producers_from(log: &LogFiles, end: Offset) -> io::Result<ProducerStates> {
     let offsets = files::offsets(log.disk(), log.dir(), files::SNAPSHOT)?;
     Ok(first_snapshot(log, offsets.into_iter().filter(|offset| *offset >= end))?.0)
 }

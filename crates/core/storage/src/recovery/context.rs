@@ -80,9 +80,9 @@ impl<'a> RecoveryContext<'a> {
 
     /// Notes that the log may have lost records from `end` on, for another reason than a crash.
     pub(super) fn note_lost_end(self, end: Offset) {
-        self.dir.note_cut(self.path);
+        self.dir.session().note_cut(self.path);
         if !self.is_aside && !self.config.is_mirror {
-            self.dir.note_lost_end(self.files.name(), end);
+            self.dir.losses().note_lost_end(self.files.name(), end);
         }
     }
 

@@ -6,7 +6,7 @@ use deletion::DirKind;
 use record::Offset;
 
 use super::context::RecoveryContext;
-use crate::files::inventory::{Inventory, InventoryEntry};
+use crate::files::inventory::Inventory;
 use crate::files::{self, last_abort, offset_gaps};
 
 /// The files of a log by their kind, each in ascending order. Unknown files are left alone.
@@ -84,11 +84,11 @@ impl LogFileListing {
         }
     }
 
-    /// Returns the entry of a segment whose file, of `size` bytes, may be another version, or has been one.
-    pub(super) fn changed(&self, base_offset: Offset, size: u32) -> Option<InventoryEntry> {
-        // The segments of a log without gaps have only one version.
+    /// Returns whether the inventory has another size than `size` bytes for the segment at `base_offset`.
+    pub(super) fn has_other_size(&self, base_offset: Offset, size: u32) -> bool {
+        // Without gaps, the offsets tell whether a segment is whole.
         let written = self.inventory.written_at(base_offset, self.compacted_below).filter(|_| self.has_gaps);
-        written.filter(|entry| entry.size != size || entry.is_overwritten)
+        written.is_some_and(|entry| entry.size != size)
     }
 
     /// Returns whether a segment has an index of aborted transactions, or a note about one.

@@ -73,7 +73,7 @@ pub(super) fn verify(
     let (segment, indexer) = verified.settle(opening, listing)?;
     // Removed now. Once later batches follow, these bytes would count as damage.
     if !ends_in_damage && !invalid.is_empty() {
-        opening.dir.note_cut(opening.path);
+        opening.dir.session().note_cut(opening.path);
         remove_tail(opening, &segment, invalid, tail)?;
     }
     // Also without a change: the last process may have left the batches in the page cache only.

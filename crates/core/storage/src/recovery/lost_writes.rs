@@ -90,7 +90,7 @@ pub(super) fn find(
 /// Ends the log at `gap`, where a power failure took a batch and left later ones. Moves everything behind the gap to
 /// the directory `quarantine`, the newest segment first, so that a crash on the way leaves the gap where it is.
 pub(super) fn cut(opening: RecoveryContext<'_>, gap: &LostWriteGap) -> io::Result<()> {
-    opening.dir.note_cut(opening.path);
+    opening.dir.session().note_cut(opening.path);
     let segment = Segment::open(opening.files, gap.segment)?;
     segment.unshare()?;
     let (log, len) = (segment.log()?, segment.file_len()?);

@@ -70,8 +70,6 @@ pub(super) fn judge_gap(
 ) -> io::Result<()> {
     let is_lost = match by_inventory(listing, &(segment.base_offset..gap.end), size) {
         Some(known) => known,
-        // Somebody has put back only some of the files that an unclean repair has replaced.
-        None if !opening.config.is_compacted && listing.inventory.has_inside(segment.base_offset) => true,
         None => size == 0 && !listing.has_gaps || by_offsets(opening, listing, &gap)?,
     };
     if !is_lost {
@@ -87,7 +85,7 @@ pub(super) fn judge_gap(
 fn by_inventory(listing: &LogFileListing, offsets: &Range<Offset>, size: u32) -> Option<bool> {
     let inventory = &listing.inventory;
     let bytes: u64 = inventory.within(offsets).iter().map(|entry| u64::from(entry.size)).sum();
-    if inventory.has_loss(offsets) || listing.changed(offsets.start, size).is_some_and(|entry| entry.size != size) {
+    if inventory.has_loss(offsets) || listing.has_other_size(offsets.start, size) {
         Some(true)
     } else if bytes > size.into() {
         (inventory.compacted_below == listing.compacted_below).then_some(true)
@@ -100,7 +98,7 @@ fn by_inventory(listing: &LogFileListing, offsets: &Range<Offset>, size: u32) ->
 fn by_offsets(opening: RecoveryContext<'_>, listing: &LogFileListing, gap: &Range<Offset>) -> io::Result<bool> {
     // All gaps of Kafka are allowed, but an uncompacted topic should have none.
     let is_inherited =
-        opening.dir.has_foreign_logs() && !opening.config.is_compacted && gap.end <= listing.compacted_below;
+        opening.dir.session().has_foreign_logs() && !opening.config.is_compacted && gap.end <= listing.compacted_below;
     if gap.end <= listing.compacted_below && !is_inherited || gap.end - gap.start > MISSING_OFFSETS_MAX {
         return Ok(false);
     }
@@ -108,7 +106,7 @@ fn by_offsets(opening: RecoveryContext<'_>, listing: &LogFileListing, gap: &Rang
     let may_be_compacted = is_inherited
         || listing.has_gaps_anywhere
         || listing.compacted_below == Offset(0) && opening.config.is_compacted
-        || opening.dir.compacted_to(opening.files.name())? >= Some(gap.end);
+        || opening.dir.checkpoints().compacted_to(opening.files.name())? >= Some(gap.end);
     if !may_be_compacted {
         return Ok(true);
     }

@@ -30,15 +30,14 @@ pub(super) fn trust(
     let size = segment.file_len()?;
     let known = stored_damage::known(opening, listing, &segment, size)?;
     // The inventory has the new size of a damaged file before the repair has replaced it.
-    if let Some(written) = listing.changed(base_offset, size).filter(|_| known.as_ref().is_none_or(Vec::is_empty)) {
-        // In any other log, old files only bring given-up records back.
-        if (listing.inventory.is_replicated || opening.config.is_compacted || written.is_overwritten)
-            && let Some(found) = segment.if_overwritten(size, &written, next)?
-        {
-            found.report_overwritten();
-            return Ok(found);
+    if listing.has_other_size(base_offset, size) && known.as_ref().is_none_or(Vec::is_empty) {
+        let segment = verify(opening, listing, base_offset, next, TrustedSegmentPrefix::Nothing)?;
+        if !segment.is_damaged() {
+            tracing::error!(log = %opening.path.display(), segment = base_offset.0,
+                "a segment's file has another size than the broker has written, and counts as damaged");
+            segment.note_missing_end();
         }
-        return verify(opening, listing, base_offset, next, TrustedSegmentPrefix::Nothing);
+        return Ok(segment);
     }
     let Some(known) = known else {
         return verify(opening, listing, base_offset, next, TrustedSegmentPrefix::Nothing);
@@ -115,7 +114,7 @@ fn settle(
 }
 
 /// Returns the offset after the segment's last batch, or `None` if the segment is empty or doesn't end with a batch.
-pub(super) fn end(segment: &Segment, size: u32) -> io::Result<Option<Offset>> {
+fn end(segment: &Segment, size: u32) -> io::Result<Option<Offset>> {
     match find_end(segment, size) {
         Ok(end) => Ok(end.map(|(end, _)| end)),
         Err(BatchHeaderScanError::NoBatch { .. }) => Ok(None),
@@ -125,7 +124,7 @@ pub(super) fn end(segment: &Segment, size: u32) -> io::Result<Option<Offset>> {
 
 /// Returns the batch of the last entry in the segment's time index, if the first `size` bytes have one with that offset
 /// and timestamp. A segment without time entries is small or has no timestamps.
-pub(super) fn newest_batch(segment: &Segment, size: u32) -> io::Result<Option<BatchHeader>> {
+fn newest_batch(segment: &Segment, size: u32) -> io::Result<Option<BatchHeader>> {
     let Some(entry) = segment.time_index.last()? else { return Ok(None) };
     let offset = segment.base_offset + i64::from(entry.relative_offset);
     let header = segment.find(offset, size).ok().flatten().map(|batch| batch.header);

@@ -59,7 +59,7 @@ fn note_last_abort(opening: RecoveryContext<'_>, segments: &[Arc<Segment>], note
     }
 }
 
-/// Rebuilds the indexes that their notes don't vouch for, because somebody has put back or removed files.
+/// Rebuilds the indexes that their notes don't vouch for, because somebody has removed files.
 fn rebuild_unvouched(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -105,11 +105,10 @@ fn may_be_wrong(listing: &LogFileListing, segment: &Segment) -> io::Result<bool>
     let may_have_lost_note = Some(base) <= listing.last_abort && listing.noted.binary_search(&base).is_err();
     let Some(size) = segment.sealed_size() else { return Ok(may_have_lost_note) };
     match listing.inventory.written_at(base, listing.compacted_below) {
-        _ if listing.changed(base, size).is_some() => Ok(true),
         Some(entry) if entry.size == size => {
             Ok(entry.aborted_bytes > 0 && segment.transactions.file_len()? < entry.aborted_bytes)
         }
-        _ => Ok(may_have_lost_note),
+        _ => Ok(may_have_lost_note || listing.has_other_size(base, size)),
     }
 }
 

@@ -1,7 +1,6 @@
 //! Checks the active segment of a log, which may stay active for long, or have been sealed until a truncation.
 
 use std::io;
-use std::sync::Arc;
 
 use host::DirectFile;
 use record::Timestamp;
@@ -19,7 +18,7 @@ impl LogScrub {
         let (end, list) = (self.reader.end(), self.reader.segment_list());
         let active = list.all().last().filter(|last| last.base_offset == end.segment && !last.is_damaged());
         let Some(segment) = active.filter(|_| end.position > 0) else { return Ok(false) };
-        let recovery_point = self.dir.recovery_point(&self.reader.log_name())?.unwrap_or_default();
+        let recovery_point = self.dir.checkpoints().recovery_point(&self.reader.log_name())?.unwrap_or_default();
         let is_new = recovery_point.max(self.reader.durable_end().offset) <= end.segment;
         if is_new && segment.log_uncounted()?.modified_ms()?.is_some_and(|written| written >= idle_since.0) {
             return Ok(false);
@@ -30,7 +29,7 @@ impl LogScrub {
         let has_gaps = offset_gaps::are_allowed(disk, log)?;
         let valid = find_batches(&bytes, 0, end.position, end.segment..end.offset, has_gaps, |_, _| ());
         // A truncation changes the bytes, and gives the list a new value for the segment.
-        if !self.reader.segment_list().all().iter().any(|one| Arc::ptr_eq(one, segment)) {
+        if !self.reader.segment_list().has(segment) {
             return Ok(false);
         }
         valid.map(|valid| valid.end < end.position || !valid.damage.is_empty())

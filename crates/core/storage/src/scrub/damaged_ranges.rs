@@ -10,22 +10,22 @@ use crate::compaction::IoThrottle;
 use crate::files::bad_sectors::BadSectorReader;
 use crate::files::segment_byte_source::ReadAt;
 use crate::leader_epochs::LeaderEpochs;
-use crate::segment::Segment;
 use crate::segment::batch_scan::find_batches;
+use crate::segment::{MissingBatches, Segment};
 
-/// Records that a segment has lost to damage.
+/// The place of the records that a segment has lost between two intact batches.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LostRecords {
+pub(crate) struct Hole {
     /// The positions of the damaged bytes in the segment's file of batches.
-    pub positions: Range<u32>,
+    pub(crate) positions: Range<u32>,
     /// The offsets that the records had.
-    pub offsets: Range<Offset>,
+    pub(crate) offsets: Range<Offset>,
 }
 
-impl LostRecords {
+impl Hole {
     /// Returns all records of a sealed `segment`, whose next one begins at the offset `end`.
-    pub(super) fn all_of(segment: &Segment, end: Offset) -> LostRecords {
-        LostRecords { positions: 0..segment.sealed_size().unwrap_or_default(), offsets: segment.base_offset..end }
+    fn all_of(segment: &Segment, end: Offset) -> Hole {
+        Hole { positions: 0..segment.sealed_size().unwrap_or_default(), offsets: segment.base_offset..end }
     }
 }
 
@@ -33,9 +33,9 @@ impl LostRecords {
 #[derive(Debug)]
 pub(super) struct SegmentDamageReport {
     /// The records that the disk has lost.
-    pub(super) on_disk: Vec<LostRecords>,
+    pub(super) on_disk: Vec<Hole>,
     /// The records among them that the page cache doesn't have either.
-    pub(super) lost: Vec<LostRecords>,
+    pub(super) holes: Vec<Hole>,
     /// The base offset of the only batch whose leader epoch contradicts the log's. No checksum covers it, and followers
     /// refuse it. Several such batches would speak against the log's epochs instead.
     pub(super) wrong_epoch: Option<Offset>,
@@ -52,7 +52,7 @@ impl SegmentDamageReport {
         epochs: &LeaderEpochs,
         pace: IoThrottle<'_>,
     ) -> io::Result<SegmentDamageReport> {
-        let whole = LostRecords::all_of(segment, end);
+        let whole = Hole::all_of(segment, end);
         let (mut wrong_epoch, mut wrong_count) = (None, 0_u32);
         let check_epoch = |header: &BatchHeader| {
             let both = [header.partition_leader_epoch, epochs.at(header.base_offset)];
@@ -68,18 +68,17 @@ impl SegmentDamageReport {
             }
             None => vec![whole],
         };
-        let lost = not_cached(segment, &on_disk, may_have_gaps, pace)?;
-        Ok(SegmentDamageReport { on_disk, lost, wrong_epoch: wrong_epoch.filter(|_| wrong_count == 1) })
+        let mut holes = not_cached(segment, &on_disk, may_have_gaps, pace)?;
+        // A file of the wrong size that has lost nothing visible is another version, of which no batch counts.
+        if holes.is_empty() && segment.missing() == Some(MissingBatches::AtEnd) {
+            holes.push(Hole::all_of(segment, end));
+        }
+        Ok(SegmentDamageReport { on_disk, holes, wrong_epoch: wrong_epoch.filter(|_| wrong_count == 1) })
     }
 }
 
 /// Returns the records in `parts` that the page cache lacks, too. Only those must come from another replica.
-fn not_cached(
-    segment: &Segment,
-    parts: &[LostRecords],
-    may_have_gaps: bool,
-    pace: IoThrottle<'_>,
-) -> io::Result<Vec<LostRecords>> {
+fn not_cached(segment: &Segment, parts: &[Hole], may_have_gaps: bool, pace: IoThrottle<'_>) -> io::Result<Vec<Hole>> {
     let mut lost = Vec::new();
     for part in parts {
         let file = match segment.log() {
@@ -98,25 +97,19 @@ fn not_cached(
 /// behind the part are valid batches. Calls `see` with each valid batch.
 fn lost_in(
     segment: &Segment,
-    part: &LostRecords,
+    part: &Hole,
     may_have_gaps: bool,
     (bytes, len): (&dyn ReadAt, u32),
     mut see: impl FnMut(&BatchHeader),
-) -> io::Result<Vec<LostRecords>> {
+) -> io::Result<Vec<Hole>> {
     // Where recovery has found that batches are missing, no byte is damaged.
-    let is_marked = |position| {
-        if segment.is_overwritten() {
-            // The segment may have had the records of later files too.
-            return Some(position) == segment.sealed_size();
-        }
-        segment.losses().any(|damage| damage.position == position)
-    };
+    let is_marked = |position| segment.losses().any(|damage| damage.position == position);
     // The position and the offset at which the next batch should begin.
     let mut expected = (part.positions.start, part.offsets.start);
     let mut lost = Vec::new();
     let mut pass = |begin: (u32, Offset), end: (u32, Offset)| {
         if begin.0 > expected.0 || begin.1 > expected.1 && is_marked(begin.0) {
-            lost.push(LostRecords { positions: expected.0..begin.0, offsets: expected.1..begin.1 });
+            lost.push(Hole { positions: expected.0..begin.0, offsets: expected.1..begin.1 });
         }
         expected = end;
     };

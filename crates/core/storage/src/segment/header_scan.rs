@@ -1,9 +1,8 @@
 //! Reads the batch headers of a segment one after the other, a few KiB at a time.
 
 use std::io;
-use std::ops::Range;
 
-use record::{Batch, BatchHeader, GivenUpAnnouncement, HEADER_LEN, MAGIC, Offset, TransactionMarker};
+use record::{Batch, BatchHeader, HEADER_LEN, MAGIC, Offset, TransactionMarker};
 
 use super::Segment;
 use crate::files::open_files::ReadMode;
@@ -32,19 +31,6 @@ impl LocatedBatch {
             return Ok(None);
         }
         Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(TransactionMarker::read))
-    }
-
-    /// Returns the given-up offsets that this batch of `segment` names, if it is a marker of an unclean repair.
-    pub(crate) fn given_up(&self, segment: &Segment) -> io::Result<Option<Range<Offset>>> {
-        Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(record::given_up_offsets))
-    }
-
-    /// Returns the announcement of an unclean repair in this batch of `segment`, if it is such a marker.
-    pub(crate) fn announcement(&self, segment: &Segment) -> io::Result<Option<GivenUpAnnouncement>> {
-        if !self.header.attributes.is_control() {
-            return Ok(None);
-        }
-        Ok(Batch::parse(&self.bytes(segment)?).ok().as_ref().and_then(GivenUpAnnouncement::read))
     }
 
     /// Updates the state of the producer for this batch of `segment`.

@@ -46,7 +46,7 @@ pub(crate) struct TimeIndexEntry {
 }
 
 /// Encoded index entries. Those of one append fit without an allocation.
-type EncodedEntries = SmallVec<[u8; 64]>;
+type EncodedEntries = SmallVec<u8, 64>;
 
 /// An entry of an offset index or of a time index, which are stored and searched in the same way.
 pub(crate) trait IndexEntry: Copy {
@@ -71,8 +71,8 @@ impl IndexEntry for OffsetIndexEntry {
     }
 
     fn encode(self, out: &mut EncodedEntries) {
-        out.extend_from_slice(&self.relative_offset.to_be_bytes());
-        out.extend_from_slice(&self.position.to_be_bytes());
+        out.extend(self.relative_offset.to_be_bytes());
+        out.extend(self.position.to_be_bytes());
     }
 
     fn is_above(&self, before: &OffsetIndexEntry) -> bool {
@@ -90,8 +90,8 @@ impl IndexEntry for TimeIndexEntry {
     }
 
     fn encode(self, out: &mut EncodedEntries) {
-        out.extend_from_slice(&self.timestamp.0.to_be_bytes());
-        out.extend_from_slice(&self.relative_offset.to_be_bytes());
+        out.extend(self.timestamp.0.to_be_bytes());
+        out.extend(self.relative_offset.to_be_bytes());
     }
 
     fn is_above(&self, before: &TimeIndexEntry) -> bool {

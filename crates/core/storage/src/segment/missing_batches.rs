@@ -43,7 +43,7 @@ impl Segment {
     }
 
     /// Returns whether the segment is damaged, or its index of aborted transactions has been made from damaged batches.
-    pub(crate) fn is_suspect(&self) -> bool {
+    pub(crate) fn needs_repair(&self) -> bool {
         self.is_damaged() || self.transactions.is_doubtful()
     }
 
@@ -85,9 +85,6 @@ impl Segment {
     /// Returns whether entries of aborted transactions may be gone with batches of this damaged segment. The next one
     /// begins at `end`.
     pub(crate) fn may_lack_aborts(&self, end: Offset) -> io::Result<bool> {
-        if self.is_overwritten() {
-            return Ok(true);
-        }
         let inventory = Inventory::load(self.files.disk(), self.files.dir())?;
         let is_listed = inventory.covering(&(self.base_offset..end)).is_some();
         let checked = inventory.within(&(self.base_offset..end)).iter().try_for_each(|entry| self.check_index(entry));
@@ -113,7 +110,6 @@ impl Segment {
             None => return Ok(()),
             Some(MissingBatches::AtEnd) => self.sealed_size().unwrap_or_default(),
             Some(MissingBatches::File) => 0,
-            Some(MissingBatches::Overwritten) => return Err(self.corrupt(0)),
         };
         // No operator empties a file to get on.
         if purpose != ReadPurpose::Consume || self.awaits_replica() || self.sealed_size() == Some(0) {

@@ -90,6 +90,22 @@ impl Segment {
         }
     }
 
+    /// Returns the offset behind the last batch in front of `position`, at which a batch or known damage begins.
+    pub(crate) fn offset_before(&self, position: u32) -> io::Result<Offset> {
+        let from = match self.offset_index.last_where(|entry| entry.position < position, ReadMode::MayBlock)? {
+            Some(entry) if self.agrees(entry, position)? => entry.position,
+            _ => 0,
+        };
+        let (mut scan, mut end) = (self.scan(from, position), self.base_offset);
+        loop {
+            match scan.next() {
+                Ok(Some(batch)) => end = batch.header.next_offset(),
+                Ok(None) | Err(BatchHeaderScanError::NoBatch { .. }) => return Ok(end),
+                Err(BatchHeaderScanError::Io(error)) => return Err(error),
+            }
+        }
+    }
+
     /// Returns the largest timestamp of the segment's first batch, if there is a batch before the position `end` and it
     /// has a timestamp. `segment.ms` counts from there.
     pub(crate) fn first_timestamp(&self, end: u32) -> Option<Timestamp> {

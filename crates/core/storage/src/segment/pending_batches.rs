@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 /// The batches of one append that have their offsets and are not written to the segment yet.
 #[derive(Default)]
 pub(crate) struct PendingBatches<'b> {
-    placed: SmallVec<[BatchWithAssignedOffsets<'b>; INLINE]>,
+    placed: SmallVec<BatchWithAssignedOffsets<'b>, INLINE>,
     len: u32,
 }
 
@@ -40,7 +40,7 @@ impl<'b> PendingBatches<'b> {
 
     /// Returns the slices to write to the segment: for each batch the 16 bytes with its offset and leader epoch, then
     /// the rest of the batch.
-    pub(crate) fn slices(&self) -> SmallVec<[IoSlice<'_>; 2 * INLINE]> {
+    pub(crate) fn slices(&self) -> SmallVec<IoSlice<'_>, { 2 * INLINE }> {
         let parts = self.placed.iter().flat_map(|placed| {
             let [header, body] = placed.batch.after_stamp();
             [&placed.stamp[..], header, body]

@@ -52,7 +52,7 @@ pub(crate) fn try_compact(
 ) -> Result<Option<CompactionOutcome>, CompactionError> {
     let (reader, dir) = (log.reader(), log.dir());
     let stable = reader.last_stable(reader.end()).offset;
-    let part = reader.dirty_part(dir.compacted_to(log.name())?, stable, &RULES, now)?;
+    let part = reader.dirty_part(dir.checkpoints().compacted_to(log.name())?, stable, &RULES, now)?;
     if part.dirty_bytes == 0 {
         return Ok(None);
     }
@@ -108,7 +108,7 @@ fn the_last_record_of_each_key_stays_at_its_offset() {
         assert_eq!(records(&log.reader()), wanted);
         let batches = read_all(&log.reader()).unwrap();
         assert_eq!(batches.iter().map(|batch| (batch.base, batch.next)).collect::<Vec<_>>(), [(2, 3), (3, 6), (6, 7)]);
-        assert_eq!(log.dir().compacted_to(NAME).unwrap(), Some(Offset(6)));
+        assert_eq!(log.dir().checkpoints().compacted_to(NAME).unwrap(), Some(Offset(6)));
         assert_eq!(compact(&mut log, NOW.0), 0, "nothing is dirty");
     }
 }
@@ -431,7 +431,9 @@ fn readers_and_appends_continue_while_the_log_is_compacted() {
             write(round * 40);
             let compaction = lock().compaction();
             let (dir, reader) = (std::sync::Arc::clone(lock().dir()), &reader);
-            let part = reader.dirty_part(dir.compacted_to(NAME).unwrap(), reader.end().offset, &RULES, NOW).unwrap();
+            let part = reader
+                .dirty_part(dir.checkpoints().compacted_to(NAME).unwrap(), reader.end().offset, &RULES, NOW)
+                .unwrap();
             let run =
                 CompactionOptions { part, rules: RULES, memory: MEMORY, now: NOW, secret: [9; 16], pace: &|_| Ok(()) };
             compaction.run(&run).unwrap();

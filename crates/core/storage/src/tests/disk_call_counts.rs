@@ -40,8 +40,8 @@ fn ends_of_epochs(log: &Log) -> Vec<Option<(i32, i64)>> {
 fn a_start_after_a_process_crash_writes_nothing_after_a_short_replay() {
     let sim = one_batch();
     let dir = log_dir(&sim);
-    dir.note_recovery_point(NAME, Offset(0)).unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().note_recovery_point(NAME, Offset(0)).unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     let crashed = sim.fork_after_process_crash();
     let dir = log_dir(&crashed);
     let before = (calls(&crashed, &CHANGES), crashed.call_count(DiskOperationKind::Open));

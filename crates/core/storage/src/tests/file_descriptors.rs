@@ -197,8 +197,8 @@ fn opening_an_untouched_log_again_opens_few_files() {
     create(&sim, small()).close().unwrap();
     let dir = log_dir(&sim);
     // The checkpoints of all logs are read only once.
-    dir.log_start_offset(NAME).unwrap();
-    dir.recovery_point(NAME).unwrap();
+    dir.checkpoints().log_start_offset(NAME).unwrap();
+    dir.checkpoints().recovery_point(NAME).unwrap();
     let before = sim.call_count(DiskOperationKind::Open);
     Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap();
     let opened = sim.call_count(DiskOperationKind::Open) - before;

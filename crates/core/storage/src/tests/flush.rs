@@ -129,7 +129,7 @@ fn recovery_does_not_look_below_what_was_flushed_and_never_trusts_what_was_not()
     append(&mut log, &vec![one(); 6].concat());
     log.flush().unwrap();
     append(&mut log, &vec![one(); 6].concat());
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     let text = Disk::sim(sim).read(std::path::Path::new("/data/recovery-point-offset-checkpoint")).unwrap();
     assert_eq!(String::from_utf8(text).unwrap(), "0\n1\norders 3 12\n");
 }

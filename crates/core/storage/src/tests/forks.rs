@@ -35,8 +35,8 @@ pub(super) fn stage(source: &LogSource, prefix: &LogPrefix) -> Result<StagedCont
 
 /// Gives the staged log its name, if there is one.
 fn place(dir: &LogDir) {
-    let staged = dir.take_staged(|_| true);
-    dir.place_staged(staged.iter().map(|log| (log.clone(), FORK.to_owned())).collect()).unwrap();
+    let staged = dir.arrivals().take_staged(|_| true);
+    dir.arrivals().place_staged(staged.iter().map(|log| (log.clone(), FORK.to_owned())).collect()).unwrap();
     staged.iter().for_each(|log| dir.disk().remove_dir_all(&log.holder).unwrap());
 }
 
@@ -78,7 +78,7 @@ fn a_fork_links_whole_segments_and_copies_only_the_one_that_is_cut() {
         assert_eq!(all(&copy), all(&log)[..batches], "up to {end}");
         assert_eq!(link_counts(&sim), links, "up to {end}");
         assert_eq!(log.dir().topic_id(FORK).unwrap(), Some(TARGET.topic_id));
-        assert_eq!(log.dir().high_watermark(FORK).unwrap(), Some(Offset(2 * batches as i64)));
+        assert_eq!(log.dir().checkpoints().high_watermark(FORK).unwrap(), Some(Offset(2 * batches as i64)));
     }
 }
 
@@ -92,7 +92,7 @@ fn a_log_that_was_compacted_since_it_was_sealed_is_forked_with_its_gaps() {
     assert_eq!(compact(&mut log, NOW.0), 1);
     let copy = fork(&log, 5);
     assert_eq!(records(&copy.reader()).iter().map(|(offset, ..)| *offset).collect::<Vec<_>>(), [2, 4]);
-    assert_eq!(log.dir().compacted_to(FORK).unwrap(), Some(Offset(5)));
+    assert_eq!(log.dir().checkpoints().compacted_to(FORK).unwrap(), Some(Offset(5)));
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn a_replica_that_is_behind_or_has_diverged_stages_a_partial_log() {
         place(log.dir());
         let copy = Log::open(log.dir(), FORK, small(), LastShutdown::ProcessCrash).unwrap();
         assert_eq!(copy.reader().end().offset, Offset(staged_end));
-        assert_eq!(log.dir().high_watermark(FORK).unwrap(), Some(Offset(6)));
+        assert_eq!(log.dir().checkpoints().high_watermark(FORK).unwrap(), Some(Offset(6)));
     }
 }
 
@@ -187,7 +187,7 @@ fn a_replica_leaves_out_the_records_that_another_one_has_deleted() {
 fn a_refused_fork_leaves_nothing() {
     let sim = SimDisk::new();
     let mut log = filled(&sim, 12);
-    let (source, before) = (log.source(Offset(24)), log.dir().contents().unwrap());
+    let (source, before) = (log.source(Offset(24)), log.dir().listing().contents().unwrap());
     let within_batch = LogPrefix { start: Offset(0), end: Offset(7), last_epoch: EPOCH, transactions: Vec::new() };
     assert!(matches!(stage(&source, &within_batch), Err(StageError::Mismatch)));
     let prefix = source.prefix(Offset(8)).unwrap();
@@ -195,8 +195,8 @@ fn a_refused_fork_leaves_nothing() {
     assert!(matches!(stage(&source, &prefix), Err(StageError::Io(_))));
     log.truncate_to(Offset(20)).unwrap();
     assert!(matches!(stage(&source, &prefix), Err(StageError::Changed)));
-    assert_eq!(log.dir().contents().unwrap(), before);
-    assert!(!log.dir().failed() && log.dir().take_staged(|_| true).is_empty());
+    assert_eq!(log.dir().listing().contents().unwrap(), before);
+    assert!(!log.dir().failed() && log.dir().arrivals().take_staged(|_| true).is_empty());
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn no_change_of_one_log_reaches_the_other() {
         bases.iter().for_each(|base| log.dir().disk().remove_file(&segment(log.name(), *base, extension)).unwrap());
     }
     fn reopen(log: Log, stop: LastShutdown) -> Log {
-        log.dir().note_recovery_point(log.name(), Offset(0)).unwrap();
+        log.dir().checkpoints().note_recovery_point(log.name(), Offset(0)).unwrap();
         Log::open(log.dir(), log.name(), crate::LogConfig { index_interval_bytes: 300, ..small() }, stop).unwrap()
     }
     type Change = fn(Log) -> Log;
@@ -287,8 +287,8 @@ fn a_crash_at_any_operation_leaves_the_whole_fork_or_none() {
         let staged_at = sim.op_count();
         place(log.dir());
         at_each_crash(&sim, |dir, ops, stop| {
-            for leftover in dir.contents().unwrap().leftovers {
-                dir.resume_staged(&leftover, Duration::ZERO).unwrap();
+            for leftover in dir.listing().contents().unwrap().leftovers {
+                dir.arrivals().resume_staged(&leftover, Duration::ZERO).unwrap();
             }
             place(dir);
             // The source has synced nothing, so it may lose its end and be cut.

@@ -27,7 +27,7 @@ fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
             sim.inject(DiskFault::next(DiskOperationKind::Open, failure).after(nth));
             if log.mark_deleted().is_err() {
                 assert!(!dir.failed());
-                dir.set_aside(NAME).unwrap();
+                dir.listing().set_aside(NAME).unwrap();
             }
             // Uses up a planned failure that has not happened yet.
             (0..10).for_each(|_| drop(dir.disk().open(Path::new("/nothing"), OpenMode::Read)));
@@ -220,9 +220,12 @@ fn retention_never_lowers_a_noted_log_start_offset() {
     let dir = log_dir(&sim);
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     append(&mut log, &at(&[1; 20]));
-    dir.raise_log_start_offset(NAME, Offset(20)).unwrap();
+    dir.checkpoints().raise_log_start_offset(NAME, Offset(20)).unwrap();
     log.expire_to(Offset(10)).unwrap();
-    assert_eq!((log.reader().log_start_offset(), dir.log_start_offset(NAME).unwrap()), (Offset(10), Offset(20)));
+    assert_eq!(
+        (log.reader().log_start_offset(), dir.checkpoints().log_start_offset(NAME).unwrap()),
+        (Offset(10), Offset(20))
+    );
 }
 
 /// A batch whose header the disk has zeroed is damage, because the rest of its sector shows that the batch was written.
@@ -236,7 +239,7 @@ fn zeros_inside_a_sector_end_no_log() {
     let batches = at(&[1; 20]);
     append(&mut log, &batches[..2]);
     log.flush().unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     append(&mut log, &batches[2..]);
     // No checkpoint says that these are on disk.
     log.flush().unwrap();

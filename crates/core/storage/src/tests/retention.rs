@@ -113,7 +113,7 @@ fn a_log_start_offset_that_cannot_be_stored_is_not_raised() {
     sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     assert!(matches!(log.advance_start(Offset(11)), Err(AppendError::StorageFull)));
     assert_eq!(log.reader().log_start_offset(), Offset(0));
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     assert_eq!(
         open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure)
             .reader()

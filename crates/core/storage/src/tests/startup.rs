@@ -113,7 +113,7 @@ fn after_a_power_failure_only_what_is_above_the_recovery_point_is_verified() {
     let mut log = Log::create(&dir, NAME, TOPIC_ID, LogConfig::default()).unwrap();
     append(&mut log, &batches()[..6]);
     log.flush().unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     append(&mut log, &batches()[6..]);
     drop(log);
     let log_file = files(&sim, ".log").remove(0);
@@ -141,8 +141,8 @@ fn a_log_starts_at_the_offset_in_the_checkpoint() {
     for stop in STOPS {
         let sim = closed();
         let dir = log_dir(&sim);
-        dir.note_log_start_offset(NAME, Offset(7)).unwrap();
-        dir.write_checkpoints().unwrap();
+        dir.checkpoints().note_log_start_offset(NAME, Offset(7)).unwrap();
+        dir.checkpoints().write_checkpoints().unwrap();
         let log = open(&sim, small(), stop);
         let reader = log.reader();
         assert_eq!(reader.log_start_offset(), Offset(7));
@@ -158,8 +158,8 @@ fn a_log_whose_start_lies_beyond_its_end_continues_at_its_start() {
     for stop in STOPS {
         let sim = closed();
         let dir = log_dir(&sim);
-        dir.note_log_start_offset(NAME, Offset(30)).unwrap();
-        dir.write_checkpoints().unwrap();
+        dir.checkpoints().note_log_start_offset(NAME, Offset(30)).unwrap();
+        dir.checkpoints().write_checkpoints().unwrap();
         let mut log = open(&sim, small(), stop);
         assert_eq!((log.reader().log_start_offset(), log.reader().end().offset), (Offset(30), Offset(30)));
         assert_eq!(append(&mut log, &batches()[..2]), Offset(30));
@@ -286,13 +286,12 @@ fn a_segment_under_another_name_and_overlapping_ones_lose_no_other_record() {
 }
 
 #[test]
-fn a_file_within_a_segment_of_the_inventory_is_set_aside_and_hides_nothing() {
+fn a_file_within_a_segment_of_the_inventory_is_damage_and_stays() {
     for stop in STOPS {
         let (sim, name) = (closed(), "00000000000000000002.log");
         write(&sim, name, &batches()[1]);
-        assert_whole(&sim, stop);
-        let kept = Path::new("/data/quarantine").join(NAME).join(name);
-        assert_eq!(Disk::sim(sim.clone()).read(&kept).unwrap(), batches()[1], "{stop:?}");
+        assert!(!open(&sim, small(), stop).damage().is_empty(), "{stop:?}");
+        assert_eq!(Disk::sim(sim.clone()).read(&Path::new("/data").join(NAME).join(name)).unwrap(), batches()[1]);
     }
 }
 
@@ -351,7 +350,7 @@ fn a_full_disk_at_any_write_of_a_start_is_told_and_never_becomes_a_clean_stop() 
         for after in 0..40 {
             let sim = source.power_failure(PowerLossOutcome::Random(after)).fork_after_process_crash();
             let dir = log_dir(&sim);
-            if dir.begin_session().is_err() || !dir.logs().unwrap().contains(&NAME.to_owned()) {
+            if dir.session().begin_session().is_err() || !dir.listing().logs().unwrap().contains(&NAME.to_owned()) {
                 continue;
             }
             sim.inject(DiskFault::next(kind, InjectedDiskFailure::NoSpace).after(after).times(u64::MAX));
@@ -360,7 +359,7 @@ fn a_full_disk_at_any_write_of_a_start_is_told_and_never_becomes_a_clean_stop() 
                 Ok(_) => {}
                 Err(OpenError::Io(error)) => {
                     assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
-                    assert!(dir.mark_clean_shutdown().is_err(), "{kind:?} after {after}");
+                    assert!(dir.session().mark_clean_shutdown().is_err(), "{kind:?} after {after}");
                     assert!(!dir.failed(), "{kind:?} after {after}: a full disk is no failure");
                 }
                 Err(error) => panic!("{error}"),
@@ -393,7 +392,7 @@ fn many_logs_are_durable_when_they_are_created_and_when_they_are_opened() {
     for promises in [CrashModel::Posix, CrashModel::Ext4] {
         let sim = SimDisk::with_crash_model(promises);
         let dir = log_dir(&sim);
-        dir.begin_session().unwrap();
+        dir.session().begin_session().unwrap();
         let logs = dir.create_logs(wanted_logs(7), 1);
         let mut logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
         let cut = sim.power_failure(PowerLossOutcome::None);
@@ -404,7 +403,7 @@ fn many_logs_are_durable_when_they_are_created_and_when_they_are_opened() {
         drop(logs);
         let crashed = sim.fork_after_process_crash();
         let logs = opened_with(&crashed, 7, LastShutdown::ProcessCrash, &flushed());
-        assert_eq!(log_dir(&crashed).begin_session().unwrap(), LastShutdown::ProcessCrash, "all are open");
+        assert_eq!(log_dir(&crashed).session().begin_session().unwrap(), LastShutdown::ProcessCrash, "all are open");
         let after_cut = crashed.power_failure(PowerLossOutcome::None);
         for (log, again) in logs.into_iter().zip(opened(&after_cut, 7, LastShutdown::PowerFailure)) {
             let found = read_all(&log.unwrap().reader()).unwrap();
@@ -420,7 +419,7 @@ fn records_of_a_dead_process_are_served_at_once_and_durable_after_a_flush() {
         let sim = SimDisk::with_crash_model(promises);
         let dir = log_dir(&sim);
         // Every start calls this.
-        dir.recovery_is_complete().unwrap();
+        dir.session().recovery_is_complete().unwrap();
         for log in dir.create_logs(wanted_logs(7), 1) {
             append(&mut log.unwrap(), &batches()[..3]);
         }
@@ -456,11 +455,11 @@ fn the_name_of_an_empty_segment_is_synced_even_if_all_records_are_durable() {
     for config in [small(), flushed()] {
         let sim = SimDisk::with_crash_model(CrashModel::Posix);
         let dir = log_dir(&sim);
-        dir.begin_session().unwrap();
+        dir.session().begin_session().unwrap();
         let mut log = dir.create_logs(wanted_logs(7), 1).remove(0).unwrap();
         append(&mut log, &batches()[..2]);
         log.flush().unwrap();
-        dir.write_checkpoints().unwrap();
+        dir.checkpoints().write_checkpoints().unwrap();
         let end = log.reader().end().offset;
         drop(log);
         let crashed = sim.fork_after_process_crash();
@@ -493,7 +492,7 @@ fn a_failed_sync_fails_the_directory_and_a_bad_log_only_itself() {
     let wanted: Vec<_> = wanted_logs(6).into_iter().map(|new| (new.name, new.config)).collect();
     let logs = failed.open_logs(&wanted, LastShutdown::PowerFailure, 2, &|_| {});
     assert!(logs.iter().all(|log| matches!(log, Err(OpenError::Failed(_)))) && failed.failed());
-    assert!(failed.mark_clean_shutdown().is_err());
+    assert!(failed.session().mark_clean_shutdown().is_err());
 }
 
 #[test]

@@ -13,7 +13,7 @@
 
 use std::io;
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use deletion::{DirKind, Reason, delete_file};
@@ -50,16 +50,14 @@ impl AbortedTransaction {
     fn encode(self) -> [u8; ENTRY_LEN] {
         let mut bytes = [0; ENTRY_LEN];
         let fields = [self.producer_id.0, self.first_offset.0, self.last_offset.0, self.last_stable_offset.0];
-        for (at, field) in bytes[2..].chunks_exact_mut(8).zip(fields) {
-            at.copy_from_slice(&field.to_be_bytes());
-        }
+        bytes[2..].copy_from_slice(fields.map(i64::to_be_bytes).as_flattened());
         bytes
     }
 
     /// Decodes an entry. Returns `None` if it makes no sense.
     fn decode(bytes: &[u8]) -> Option<AbortedTransaction> {
         let (version, fields) = bytes.split_first_chunk::<2>()?;
-        let mut fields = fields.chunks_exact(8).map(|field| i64::from_be_bytes(field.try_into().expect("8 bytes")));
+        let mut fields = fields.as_chunks().0.iter().copied().map(i64::from_be_bytes);
         let entry = AbortedTransaction {
             producer_id: ProducerId(fields.next()?),
             first_offset: Offset(fields.next()?),
@@ -102,6 +100,13 @@ pub(crate) fn is_loss(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
 }
 
+/// Returns `digest` with these encoded entries added. Unlike the checksum in a note, it grows with each append.
+fn extended(digest: u64, entries: &[u8]) -> u64 {
+    let (entries, _) = entries.as_chunks::<ENTRY_LEN>();
+    let sum = entries.iter().fold(digest as u32, |sum, entry| sum.wrapping_add(crc32c(entry)));
+    ((digest >> 32) + entries.len() as u64) << 32 | u64::from(sum)
+}
+
 fn damaged() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "the index of aborted transactions is damaged")
 }
@@ -114,6 +119,10 @@ fn damaged() -> io::Error {
 pub(crate) struct TransactionIndex {
     file: LazyFile,
     count: AtomicU32,
+    /// A number of entries in the upper half, and the sum of their checksums as this process has first seen them.
+    digest: AtomicU64,
+    /// `true` if the file has lately agreed with `digest`, and has not been seen to leave the page cache since.
+    is_trusted: AtomicBool,
     /// The number of entries that the file must have at the first look. It still counts if the note is gone too.
     expected: u32,
     /// The number of entries in the note beside the file; 0 if there is none.
@@ -142,6 +151,8 @@ impl TransactionIndex {
             expected,
             file: LazyFile::new(log, base_offset, SegmentFileKind::TransactionIndex),
             count: AtomicU32::new(UNKNOWN),
+            digest: AtomicU64::new(0),
+            is_trusted: AtomicBool::new(true),
             noted: AtomicU32::new(0),
             is_unsynced: AtomicBool::new(false),
             has_lost: AtomicBool::new(false),
@@ -213,6 +224,7 @@ impl TransactionIndex {
         }
         file.write_all_at(&entry.encode(), end)?;
         self.is_unsynced.store(true, Ordering::Relaxed);
+        self.digest.store(extended(self.digest.load(Ordering::Acquire), &entry.encode()), Ordering::Release);
         // After the write, so that no reader looks for an entry that isn't there yet. Pairs with the load in `count`.
         self.count.store(count + 1, Ordering::Release);
         Ok(())
@@ -223,6 +235,7 @@ impl TransactionIndex {
         if self.file_len()? > 0 {
             self.file.file()?.set_len(0)?;
         }
+        self.digest.store(0, Ordering::Release);
         self.count.store(0, Ordering::Release);
         Ok(())
     }
@@ -236,6 +249,7 @@ impl TransactionIndex {
         }
         // The count falls before the file is cut, so that new searches stay within it.
         self.count.store(kept, Ordering::Release);
+        self.digest.store(self.digest_of(kept)?, Ordering::Release);
         self.is_unsynced.store(true, Ordering::Relaxed);
         // The note must not describe more entries than the file has.
         if self.noted.load(Ordering::Relaxed) > kept {
@@ -256,6 +270,7 @@ impl TransactionIndex {
         file.set_len(bytes.len() as u64)?;
         self.is_unsynced.store(true, Ordering::Relaxed);
         self.has_lost.store(false, Ordering::Relaxed);
+        self.digest.store(extended(0, &bytes), Ordering::Release);
         self.count.store(note.entries, Ordering::Release);
         self.is_found_outdated.store(self.found.get().is_some(), Ordering::Release);
         Ok(())
@@ -291,6 +306,9 @@ impl TransactionIndex {
             return Ok(pick(entries, records, found));
         }
         let count = self.count(mode)?;
+        if count > 0 && !self.is_trusted.load(Ordering::Relaxed) {
+            self.verify(mode)?;
+        }
         let mut next = self.first_ending_at(records.start, count, mode)?;
         while next < count {
             let entries = (count - next).min(PER_READ);
@@ -303,6 +321,22 @@ impl TransactionIndex {
             next += entries;
         }
         Ok(false)
+    }
+
+    /// Has the next search verify the file.
+    pub(crate) fn distrust(&self) {
+        self.is_trusted.store(false, Ordering::Relaxed);
+    }
+
+    /// Checks that the disk has changed no entry since this process wrote it, or first read it.
+    pub(crate) fn verify(&self, mode: ReadMode) -> io::Result<()> {
+        if mode == ReadMode::CachedOnly {
+            return Err(io::ErrorKind::WouldBlock.into());
+        }
+        let digest = self.digest.load(Ordering::Acquire);
+        let is_intact = self.digest_of((digest >> 32) as u32)? == digest;
+        self.is_trusted.store(is_intact, Ordering::Relaxed);
+        if is_intact { Ok(()) } else { Err(damaged()) }
     }
 
     /// Makes `entries`, which were found in the batches of a sealed segment, count instead of the file.
@@ -376,6 +410,17 @@ impl TransactionIndex {
             at += piece.len();
         }
         Ok(crc32c(&sums))
+    }
+
+    /// Returns the digest of the first `entries` entries in the file.
+    fn digest_of(&self, entries: u32) -> io::Result<u64> {
+        const PIECE_ENTRIES: usize = 2048;
+        let mut buffer = vec![0; PIECE_ENTRIES.min(entries as usize) * ENTRY_LEN];
+        (0..entries as usize).step_by(PIECE_ENTRIES).try_fold(0, |digest, first| {
+            let piece = &mut buffer[..PIECE_ENTRIES.min(entries as usize - first) * ENTRY_LEN];
+            self.file.read_exact_at(piece, (first * ENTRY_LEN) as u64, ReadMode::MayBlock)?;
+            Ok(extended(digest, piece))
+        })
     }
 
     /// Makes the next [`TransactionIndex::take_unsynced`] return the file, if there is one.
@@ -455,6 +500,7 @@ impl TransactionIndex {
             self.noted.store(note.entries, Ordering::Relaxed);
         }
         // The owner of the log may have appended in the meantime.
+        let _ = self.digest.compare_exchange(0, self.digest_of(count)?, Ordering::AcqRel, Ordering::Acquire);
         match self.count.compare_exchange(UNKNOWN, count, Ordering::AcqRel, Ordering::Acquire) {
             Ok(_) => Ok(count),
             Err(newer) => Ok(newer),
@@ -481,7 +527,9 @@ impl TransactionIndex {
     ) -> io::Result<impl Iterator<Item = io::Result<AbortedTransaction>> + use<>> {
         let mut bytes = [0; ENTRY_LEN * PER_READ as usize];
         let len = entries as usize * ENTRY_LEN;
-        self.file.read_exact_at(&mut bytes[..len], u64::from(first) * ENTRY_LEN as u64, mode)?;
+        // If the bytes are not cached, the next attempt gets them from the disk.
+        let read = self.file.read_exact_at(&mut bytes[..len], u64::from(first) * ENTRY_LEN as u64, mode);
+        read.inspect_err(|_| self.distrust())?;
         Ok((0..entries as usize)
             .map(move |index| AbortedTransaction::decode(&bytes[index * ENTRY_LEN..][..ENTRY_LEN]).ok_or_else(damaged)))
     }

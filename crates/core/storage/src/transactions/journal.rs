@@ -31,7 +31,7 @@ pub(crate) struct JournalEntry {
 impl JournalEntry {
     /// Returns the intact entries in the content of a journal.
     pub(crate) fn all_in(bytes: &[u8]) -> impl Iterator<Item = JournalEntry> {
-        bytes.chunks_exact(ENTRY_LEN).filter_map(JournalEntry::decode)
+        bytes.as_chunks().0.iter().filter_map(JournalEntry::decode)
     }
 
     /// Returns the whole batch if it is a marker, and its checksum confirms the bytes.
@@ -55,7 +55,7 @@ impl JournalEntry {
         bytes
     }
 
-    fn decode(bytes: &[u8]) -> Option<JournalEntry> {
+    fn decode(bytes: &[u8; ENTRY_LEN]) -> Option<JournalEntry> {
         let (_, rest) = bytes.split_first_chunk().filter(|(crc, rest)| u32::from_be_bytes(**crc) == crc32c(rest))?;
         let (position, rest) = rest.split_first_chunk()?;
         let (header, rest) = rest.split_first_chunk()?;

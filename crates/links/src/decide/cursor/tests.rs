@@ -45,7 +45,7 @@ fn continued(mirror: &str, mut source: &[u8], compaction: Compaction) -> Result<
 fn kind(error: CopyError) -> String {
     match error {
         CopyError::Accident(stop) => stop.kind.to_string(),
-        CopyError::Gap(_) | CopyError::GivenUp(_) | CopyError::OutdatedNote(_) => "gap".to_owned(),
+        CopyError::Gap(_) | CopyError::GivenUp(_) => "gap".to_owned(),
         CopyError::Retry(_) => "retry".to_owned(),
     }
 }

@@ -162,7 +162,7 @@ impl<'f> BatchedProduce<'f> {
     fn respond(
         &mut self,
         node: &Arc<Node>,
-        appended: SmallVec<[PartitionAppendResult; 1]>,
+        appended: SmallVec<PartitionAppendResult, 1>,
         outbox: Option<&mut Outbox>,
     ) -> Result<Option<PendingResponse>, CloseReason> {
         let requests = &mut self.requests;

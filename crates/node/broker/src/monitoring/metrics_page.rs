@@ -124,7 +124,7 @@ fn node(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSources<
     let help = "Checks of Ottla's own rules that have failed. Each is a bug, which the log names.";
     text.single("ottla_broken_invariants_total", Counter, help, record::invariants::broken_count());
     // A partition whose log is still missing counts as offline.
-    let notes = of.dirs.iter().flat_map(|dir| dir.loss_notes()).filter(|note| note.kind.awaits_operator());
+    let notes = of.dirs.iter().flat_map(|dir| dir.losses().loss_notes()).filter(|note| note.kind.awaits_operator());
     let shown = of.coordinators.map_or(0, |groups| groups.losses().recent(metrics.clock.monotonic()).len());
     let help = "Losses of records: notes in quarantine/ that nobody has dealt with, and those that groups have shown \
                 within an hour.";
@@ -196,7 +196,7 @@ const DIRS: [DirValue; 6] = [
     (
         "ottla_log_deleted_topics_bytes",
         "Size of the logs of deleted topics that the log directory keeps for an undelete.",
-        LogDir::kept_bytes,
+        |dir| dir.deleted_topics().kept_bytes(),
     ),
     (
         "ottla_log_dir_slow",
@@ -245,7 +245,7 @@ const LOOP_COUNTERS: [LoopCounter; 13] = [
         stats.bytes_out.value()
     }),
     ("ottla_loop_sendfile_bytes_total", "Bytes sent to clients by sendfile.", |stats| stats.bytes_by_sendfile.value()),
-    ("ottla_loop_cold_bytes_total", "Bytes that had to be read from the disk before they were sent.", |stats| {
+    ("ottla_loop_cold_bytes_total", "Bytes that left the page cache while they waited to be sent.", |stats| {
         stats.bytes_cold.value()
     }),
     (
@@ -553,7 +553,7 @@ const SUMMED: [SummedValue; 9] = [
         ("ottla_topic_dirty_bytes", "ottla_partition_dirty_bytes"),
         Gauge,
         "Bytes of the log that could be compacted now and were not yet; 0 if the topic is not compacted.",
-        |one| one.cleaning().dirty_bytes().into(),
+        |one| one.upkeep().cleaning().dirty_bytes().into(),
     ),
 ];
 
@@ -571,7 +571,7 @@ const OFFSETS: [PartitionValue; 5] = [
         "ottla_partition_compacted_timestamp_seconds",
         Gauge,
         "Time of the last compaction of the log, in seconds since the Unix epoch; 0 if there was none since the broker opened the log.",
-        |one| one.cleaning().compacted_at().map_or(0, |at| at.0 / 1000).into(),
+        |one| one.upkeep().cleaning().compacted_at().map_or(0, |at| at.0 / 1000).into(),
     ),
     ("ottla_partition_segments", Gauge, "Number of segments of the log.", |one| one.reader().segment_count() as i128),
 ];
@@ -591,12 +591,13 @@ fn topics(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSource
     text.single("ottla_partitions", Gauge, "Number of partitions with a replica on the broker.", partitions);
     text.single("ottla_led_partitions", Gauge, "Number of partitions that the broker leads.", led);
     text.single("ottla_offline_partitions", Gauge, "Number of partitions whose log could not be opened.", offline);
-    let uncleanable = count(|one| matches!(one, HostedPartition::Open(open) if open.cleaning().is_uncleanable()));
+    let uncleanable =
+        count(|one| matches!(one, HostedPartition::Open(open) if open.upkeep().cleaning().is_uncleanable()));
     let help = "Number of partitions whose logs can't be compacted, because a part of them is damaged.";
     text.single("ottla_uncleanable_partitions", Gauge, help, uncleanable);
     text.metric("ottla_partition_uncleanable", Gauge, UNCLEANABLE_HELP);
     for (topic, partition) in topics.iter().flat_map(|topic| topic.open_partitions().map(|one| (&topic.name, one))) {
-        if let Some(reason) = partition.cleaning().uncleanable_because() {
+        if let Some(reason) = partition.upkeep().cleaning().uncleanable_because() {
             text.series(&[("topic", topic), ("partition", &partition.index().0), ("reason", &reason)], 1);
         }
     }
@@ -630,7 +631,7 @@ fn topics(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSource
     OFFSETS.into_iter().for_each(|what| each_partition(text, &open, what));
     text.metric("ottla_partition_cached_bytes", Gauge, CACHED_HELP);
     for (topic, index, partition) in &open {
-        if let Some(bytes) = partition.cached_bytes().known() {
+        if let Some(bytes) = partition.upkeep().cached_bytes().known() {
             text.series(&[("topic", topic), ("partition", index)], bytes);
         }
     }
@@ -647,11 +648,12 @@ fn cached_topics(text: &mut PrometheusText, metrics: &Metrics, topics: &[&Hosted
     let open: Vec<&Partition> = topics.iter().flat_map(|topic| topic.open_partitions().map(AsRef::as_ref)).collect();
     let deadline = metrics.clock.monotonic() + PAGE_CACHE_TIME;
     // An error is not reported here: the next fetch from the log meets it too.
-    let query = |partition: &Partition| partition.cached_bytes().set(partition.reader().cached_bytes().ok().flatten());
+    let query =
+        |partition: &Partition| partition.upkeep().cached_bytes().set(partition.reader().cached_bytes().ok().flatten());
     metrics.page_cache_cursor.advance(open.iter().copied(), query, || metrics.clock.monotonic() >= deadline);
     text.metric("ottla_topic_cached_bytes", Gauge, CACHED_HELP);
     for topic in topics {
-        let sum: Option<u64> = topic.open_partitions().map(|one| one.cached_bytes().known()).sum();
+        let sum: Option<u64> = topic.open_partitions().map(|one| one.upkeep().cached_bytes().known()).sum();
         if let Some(bytes) = sum {
             text.series(&[("topic", &topic.name)], bytes);
         }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use api::node::Node;
 use api::turn::RequestService;
-use config::{CleanerConfig, ReplicationConfig, TopicConfig};
+use config::{ReplicationConfig, TopicConfig};
 use controller_runtime::peers::replica_reports::isr_changes;
 use controller_runtime::peers::{IsrChange, IsrChangeResults as Alterations, Peers};
 use host::{Clock, Rng};
@@ -149,10 +149,10 @@ impl SimulatedReplicas {
             }
             let hosted = HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions };
             for partition in hosted.open_partitions() {
-                self.store
-                    .iter()
-                    .for_each(|store| partition.set_remote_log(image.remote_logs().of_topic(topic.id), store));
-                partition.set_config(Arc::clone(&settings));
+                self.store.iter().for_each(|store| {
+                    partition.tiering().set_remote_log(image.remote_logs().of_topic(topic.id), store)
+                });
+                partition.hosting().set_config(Arc::clone(&settings));
             }
             changed.push(hosted);
         }
@@ -183,11 +183,12 @@ impl SimulatedReplicas {
             if earlier == Some(metadata) {
                 continue;
             }
-            partition.count_like_controllers(metadata, self.view.image());
-            partition.follow(metadata, this, now);
+            partition.hosting().count_like_controllers(metadata, self.view.image());
+            partition.hosting().follow(metadata, this, now);
             let is_new = earlier.is_none_or(|earlier| earlier.leader_epoch != metadata.leader_epoch);
-            if let Some(leader) = metadata.leader.filter(|leader| is_new && *leader != this) {
-                let damaged = partition.drop_damage(metadata, this);
+            let is_fetched_anew = is_new || partition.following().is_withdrawn();
+            if let Some(leader) = metadata.leader.filter(|leader| is_fetched_anew && *leader != this) {
+                let damaged = if is_new { partition.following().drop_damage(metadata, this) } else { Vec::new() };
                 damaged.into_iter().for_each(|path| self.appender.trash.add(path, now));
                 self.leaders.follow(FollowedPartition::new(&hosted.name, partition, leader, metadata.leader_epoch));
             }
@@ -219,12 +220,12 @@ impl SimulatedReplicas {
     pub fn move_logs(&mut self, settings: impl Fn(&Topic) -> TopicConfig) {
         let image = Arc::clone(self.view.image());
         let replace = |topic: &Topic, open: &Arc<Partition>| {
-            let log = open.is_led_here().then(|| open.retire_to_move())??;
+            let log = open.is_led_here().then(|| open.hosting().retire_to_move())??;
             let moved = self.open(topic, open.index(), TopicSettings::new(settings(topic)), log);
             if !planted::is(Bug::MovedLogsForgetFollowers) {
-                moved.continue_from(open);
+                moved.hosting().continue_from(open);
             }
-            moved.follow(topic.partition(open.index())?, self.appender.this, self.now());
+            moved.hosting().follow(topic.partition(open.index())?, self.appender.this, self.now());
             Some(HostedPartition::Open(moved))
         };
         let moved = self.view.topics().filter_map(|hosted| {
@@ -253,8 +254,7 @@ impl SimulatedReplicas {
     /// Returns the scrubber of this broker, which checks each segment once in `interval`, and reaches the others by
     /// `exchange`.
     pub fn scrubber(&self, interval: Duration, exchange: SimulatedExchange) -> Scrubber {
-        let cleaner = CleanerConfig { dedupe_bytes: 4_096, ..CleanerConfig::default() };
-        Scrubber { interval, cleaner, ..scrubber(&self.node, RepairRoute::Simulated(exchange)) }
+        Scrubber { interval, ..scrubber(&self.node, RepairRoute::Simulated(exchange)) }
     }
 
     /// Compacts the dirtiest log. Returns `false` if no log needs that.
@@ -336,7 +336,7 @@ impl SimulatedReplicas {
     /// Stores the high watermarks for the next checkpoint of the log directory, and lists the segments.
     pub fn prepare_checkpoints(&self) {
         open_partitions(&self.view).for_each(|partition| partition.note_high_watermark());
-        open_partitions(&self.view).for_each(|partition| partition.update_inventory());
+        open_partitions(&self.view).for_each(|partition| partition.upkeep().update_inventory());
     }
 
     /// Takes all partitions out of service, and returns their logs to be closed.
@@ -362,7 +362,7 @@ fn open_partitions(view: &View) -> impl Iterator<Item = Arc<Partition>> {
 /// Takes partitions out of service. Returns their logs, by topic id and index.
 fn retired(partitions: impl Iterator<Item = Arc<Partition>>) -> Vec<(PartitionKey, Log)> {
     let mut logs: Vec<_> = partitions
-        .filter_map(|partition| match partition.retire() {
+        .filter_map(|partition| match partition.hosting().retire() {
             OutOfServiceLog::Log(log) => Some(((partition.topic_id(), partition.index()), log)),
             OutOfServiceLog::Already | OutOfServiceLog::Broken => None,
         })

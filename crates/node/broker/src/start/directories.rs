@@ -226,7 +226,7 @@ impl DataDirectories {
         let max = (open_files_max / self.dirs.len()).max(1);
         let opened = in_parallel(self.dirs, |DataDirectory { path, fault }| {
             let dir = LogDir::new(disk.clone(), path.clone()).with_open_files_max(max).with_stall_limit(stall_limit);
-            match fault.map_or_else(|| dir.last_use(), Err) {
+            match fault.map_or_else(|| dir.session().last_use(), Err) {
                 Ok(last) => Ok((Arc::new(dir), last)),
                 Err(error) => Err((path, error)),
             }

@@ -94,13 +94,12 @@ fn cleaner_threads(node: &Node) -> io::Result<CleanerThreads> {
 pub(crate) fn scrubber(node: &Node, route: RepairRoute) -> Scrubber {
     Scrubber {
         interval: node.config.scrub_interval,
-        cleaner: node.config.cleaner.clone(),
         broker: node.config.broker_id(),
-        dirs: node.partitions.log_dirs.all().to_vec(),
+        dirs: Arc::clone(&node.partitions.log_dirs),
+        trash: node.partitions.trash.clone(),
         published: Arc::clone(&node.partitions.published),
         route,
         clock: node.clock.clone(),
-        rng: node.rng.clone(),
         metrics: Arc::clone(&node.metrics),
         checks: Throttle::default(),
         repairs: Throttle::default(),

@@ -79,12 +79,12 @@ impl EventFiles {
     fn append(&self, events: &[Arc<TimedEvent>]) -> io::Result<()> {
         let (latest, older) = (self.dir.join(LATEST), self.dir.join(OLDER));
         let file = self.disk.open(&latest, OpenMode::Create)?;
-        let (len, mut last) = (file.len()?, [b'\n']);
+        let (len, mut last) = (file.len()?, *b"\n");
         if len > 0 {
             file.read_exact_at(&mut last, len - 1)?;
         }
         // A crash or a full disk may have left a part of a line.
-        let mut text = String::from(if last == [b'\n'] { "" } else { "\n" });
+        let mut text = String::from(if last == *b"\n" { "" } else { "\n" });
         text.extend(events.iter().map(|event| event.line()));
         file.write_all_at(text.as_bytes(), len)?;
         if len + text.len() as u64 >= KEPT_BYTES as u64 {

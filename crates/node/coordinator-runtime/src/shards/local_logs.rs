@@ -14,8 +14,8 @@ impl LocalLogs for HostedLogs<'_> {
     fn log(&self, topic: TopicId, index: PartitionIndex) -> Option<LocalLog> {
         let open = self.view.topic_by_id(topic)?.open_partition(index)?;
         let is_in_sync = self.view.image().topic_by_id(topic)?.partition(index)?.isr.contains(&self.broker);
-        let was_closed = open.dir().last_broker_epoch() >= 0;
-        let (end, may_have_lost) = (open.reader().end().offset, open.dir().may_have_lost_writes());
+        let was_closed = open.dir().session().last_broker_epoch() >= 0;
+        let (end, may_have_lost) = (open.reader().end().offset, open.dir().session().may_have_lost_writes());
         is_in_sync.then(|| LocalLog { end, is_leader: open.is_led_here(), was_closed, may_have_lost })
     }
 

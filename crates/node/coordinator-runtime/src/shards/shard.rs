@@ -93,8 +93,6 @@ struct LockedShard<S: CoordinatorStateMachine> {
     state: ShardState<S>,
     /// The number of times that the shard has begun to load. Only the result of the latest load counts.
     load: u64,
-    /// The partition's count of repairs that may have brought records back, at the start of that load.
-    returns: u64,
     /// The earliest time at which a failed shard loads its log again, on the monotonic clock.
     reload_at: Duration,
     /// The time between the next failure and the load that follows it.
@@ -137,7 +135,6 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
                 // The only state from which `begin_load` starts.
                 state: ShardState::Failed,
                 load: 0,
-                returns: 0,
                 reload_at: Duration::ZERO,
                 reload_delay: RELOAD_DELAY,
                 next_ticket: 0,
@@ -450,7 +447,6 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         let ShardState::Failed = inner.state else { return };
         inner.state = ShardState::Loading;
         inner.load += 1;
-        inner.returns = self.partition.cleaning().returns();
         let load = ShardLoadInProgress { shard: Arc::clone(self), number: inner.load };
         // The load takes the lock itself, and may run on this thread.
         drop(inner);
@@ -605,7 +601,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
     }
 
     fn lock(&self) -> MutexGuard<'_, LockedShard<S>> {
-        let mut inner = self.inner.lock().unwrap_or_else(|poisoned| {
+        self.inner.lock().unwrap_or_else(|poisoned| {
             // A panic in a step may have left the state half changed. The log is in order.
             self.inner.clear_poison();
             let mut inner = poisoned.into_inner();
@@ -618,11 +614,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
                 self.fail(&mut inner);
             }
             inner
-        });
-        if inner.returns != self.partition.cleaning().returns() && matches!(inner.state, ShardState::Active(_)) {
-            self.fail(&mut inner);
-        }
-        inner
+        })
     }
 }
 

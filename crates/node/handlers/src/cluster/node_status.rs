@@ -63,7 +63,7 @@ pub fn losses(node: &Node, view: &View) -> Vec<Loss> {
         let topic = view.topic_by_id(topic_id).filter(|topic| topic.is_offline(index))?.name.to_string();
         Some(Loss { topic, partition_index: index.0, kind: describe_cluster::MISSING, end, note_path: String::new() })
     });
-    let notes = dirs.all().iter().flat_map(|dir| dir.loss_notes().into_iter().map(move |note| (dir, note)));
+    let notes = dirs.all().iter().flat_map(|dir| dir.losses().loss_notes().into_iter().map(move |note| (dir, note)));
     let noted = notes.filter_map(|(dir, note)| {
         let kind = match note.kind {
             LossKind::Truncated => describe_cluster::TRUNCATED,
@@ -75,7 +75,7 @@ pub fn losses(node: &Node, view: &View) -> Vec<Loss> {
             // Nothing is lost unless the replica leads.
             LossKind::Shortened => return None,
         };
-        let ((topic, index), note_path) = (note.log.rsplit_once('-')?, absolute(&dir.loss_note_path(&note)));
+        let ((topic, index), note_path) = (note.log.rsplit_once('-')?, absolute(&dir.losses().loss_note_path(&note)));
         Some(Loss { topic: topic.to_owned(), partition_index: index.parse().ok()?, kind, end: note.end, note_path })
     });
     let shown = node.coordinators.groups.losses().recent(node.clock.monotonic()).into_iter().filter_map(|loss| {
@@ -142,7 +142,6 @@ pub fn status<'s>(
         is_metadata_rolled_back: view.is_rolled_back(),
         quarantines: i64::try_from(node.metrics.followers.quarantines()).unwrap_or(i64::MAX),
         denied_transaction_checks: i32::try_from(node.coordinators.transactions.denied_checks()).unwrap_or(i32::MAX),
-        uncompared_logs: i32::try_from(view.uncompared_logs()).unwrap_or(i32::MAX),
         unchecked_logs: i32::try_from(view.unchecked_logs()).unwrap_or(i32::MAX),
         metadata_offset: view.image().end().offset.0,
         damaged_segments: i32::try_from(view.damaged_segments()).unwrap_or(i32::MAX),

@@ -94,7 +94,7 @@ fn delete(topics: &mut [TopicRecordsDeletion], node: &Node, reason: &Reason) {
         };
         let mut noted = deletions.iter_mut().filter(|deletion| is_in_checkpoint(deletion)).peekable();
         // Before any offset is applied: records that clients saw deleted must not return after a crash.
-        let written = noted.peek().map_or(Ok(()), |_| dir.write_checkpoints());
+        let written = noted.peek().map_or(Ok(()), |_| dir.checkpoints().write_checkpoints());
         if let Err(error) = written {
             tracing::warn!(%error, "deleted no records: could not write the new log start offsets");
             noted.for_each(|deletion| deletion.result = Err(ErrorCode::KAFKA_STORAGE_ERROR));
@@ -177,7 +177,7 @@ impl PartitionRecordsDeletion {
         let (Some(partition), Ok(before)) = (&self.partition, self.result) else { return };
         self.result = match partition.advance_start(before, reason) {
             Ok(files) => {
-                let due = node.clock.monotonic().saturating_add(partition.file_delete_delay());
+                let due = node.clock.monotonic().saturating_add(partition.upkeep().file_delete_delay());
                 files.into_iter().for_each(|file| node.partitions.trash.add(file, due));
                 Ok(partition.log_start_offset())
             }
@@ -191,7 +191,7 @@ impl PartitionRecordsDeletion {
     /// Waits until all replicas on live brokers have deleted the records, or until `deadline`.
     async fn wait_for_followers(&mut self, node: &Node, deadline: Instant) {
         let (Some(partition), Ok(start)) = (&self.partition, self.result) else { return };
-        if partition.start_waiters().is_none() {
+        if partition.leading().start_waiters().is_none() {
             return;
         }
         self.result = loop {
@@ -216,7 +216,7 @@ impl PartitionRecordsDeletion {
 /// A future that is ready when the logs of all replicas on live brokers begin at `start` or later. Its value is the
 /// lowest of these log start offsets, or the error for the client if this node no longer leads the partition.
 struct LowWatermarkFuture<'d> {
-    partition: &'d Partition,
+    partition: &'d Arc<Partition>,
     node: &'d Node,
     start: Offset,
     waiter: Option<OffsetWaiterId>,
@@ -230,11 +230,11 @@ impl Future for LowWatermarkFuture<'_> {
         let LowWatermarkFuture { partition, node, start, .. } = *self;
         // Registered before the check, so that no change is missed. A waiter is woken when an offset passes its own.
         let register = |waiters: &Waiters| waiters.register(Offset(start.0 - 1), Wake::of(cx));
-        self.waiter = partition.start_waiters().map(register);
+        self.waiter = partition.leading().start_waiters().map(register);
         let view = node.view();
         // As in Apache Kafka, only live replicas count for the low watermark, in sync or not (KIP-107).
         let is_alive = |id: BrokerId| view.image().broker(id).is_some_and(|broker| !broker.fenced);
-        match partition.low_watermark(is_alive) {
+        match partition.leading().low_watermark(is_alive) {
             _ if !partition.is_served() => Poll::Ready(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
             low if low >= start => Poll::Ready(Ok(low)),
             _ => Poll::Pending,
@@ -244,7 +244,7 @@ impl Future for LowWatermarkFuture<'_> {
 
 impl LowWatermarkFuture<'_> {
     fn withdraw(&mut self) {
-        if let Some((waiter, waiters)) = self.waiter.take().zip(self.partition.start_waiters()) {
+        if let Some((waiter, waiters)) = self.waiter.take().zip(self.partition.leading().start_waiters()) {
             waiters.withdraw(waiter);
         }
     }

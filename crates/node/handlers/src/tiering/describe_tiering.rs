@@ -62,7 +62,7 @@ async fn replicas(node: &Node, only: Option<String>) -> Result<Vec<DescribedRepl
 }
 
 impl DescribedReplica {
-    fn new(topic: &Arc<str>, partition: &Partition, tiered: &partition::TieredReplica) -> DescribedReplica {
+    fn new(topic: &Arc<str>, partition: &Arc<Partition>, tiered: &partition::TieredReplica) -> DescribedReplica {
         let (manifest, start, work) = (tiered.records().manifest, partition.log_start_offset(), tiered.work().clone());
         let (pending_bytes, pending_timestamp) = status::pending(partition, manifest.end);
         let borrowed = manifest.from(start).iter().filter(|extent| extent.start < manifest.borrowed_below);
@@ -87,7 +87,7 @@ impl DescribedReplica {
             is_downloaded: agrees
                 && work.downloaded_at.is_some()
                 && work.leaders_local_start.is_none()
-                && partition.tiering_settings().is_downloading,
+                && partition.tiering().tiering_settings().is_downloading,
             problem: None,
         };
         DescribedReplica { topic: Arc::clone(topic), problem: status::problem_of(tiered), figures }

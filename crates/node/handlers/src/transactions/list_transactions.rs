@@ -27,7 +27,7 @@ pub fn handle(call: &Call<'_>, request: ListTransactionsRequest<'_>, outbox: &mu
     }
     let filter = TransactionFilter {
         producers: request.producer_id_filters.iter().map(ProducerId).collect(),
-        states: Some(states).filter(|_| !request.state_filters.is_empty()),
+        states: (!request.state_filters.is_empty()).then_some(states),
         min_duration_ms: request.duration_filter,
         pattern: compiled.flatten(),
     };

@@ -85,7 +85,7 @@ struct WatchedFetchPartition {
 /// The result of one attempt to read the partitions of a full fetch that are not idle.
 pub struct FullFetchRead {
     /// The results with their places, in ascending order.
-    parts: SmallVec<[(u32, PartitionRead); 1]>,
+    parts: SmallVec<(u32, PartitionRead), 1>,
     /// The bytes and errors of all partitions, which decide whether the response is due.
     pub totals: FetchReadTotals,
 }

@@ -321,10 +321,14 @@ impl PartitionFetchRequest {
 
     /// Sends a consumer away that is ahead of a leader which may have been replaced. Its offset may be from the
     /// successor, and OFFSET_OUT_OF_RANGE would make it read all records again, or skip some.
-    fn check_end_is_known(&self, partition: &Partition, sender: &FetchRequester) -> Result<(), ErrorCode> {
+    fn check_end_is_known(&self, partition: &Arc<Partition>, sender: &FetchRequester) -> Result<(), ErrorCode> {
         let FetchRequester::Consumer { leaseless_at: Some(now), .. } = sender else { return Ok(()) };
         let is_ahead = self.fetch_offset > partition.high_watermark().offset;
-        if is_ahead && !partition.is_confirmed_leader(*now) { Err(ErrorCode::NOT_LEADER_OR_FOLLOWER) } else { Ok(()) }
+        if is_ahead && !partition.leading().is_confirmed_leader(*now) {
+            Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)
+        } else {
+            Ok(())
+        }
     }
 
     /// Notes the progress of the follower that sent this request, after its partition was read up to `end`. `epoch` is
@@ -352,7 +356,7 @@ impl PartitionFetchRequest {
             log_start: self.log_start_offset,
             leader_end: end.offset,
         };
-        let noted = partition.fetched_by(&fetch, epoch, follower.leader.clock.monotonic());
+        let noted = partition.leading().fetched_by(&fetch, epoch, follower.leader.clock.monotonic());
         noted.map_err(|error_code| match error_code {
             // Only a follower that knows this epoch may hope that this node learns of its replica soon.
             ErrorCode::UNKNOWN_LEADER_EPOCH if self.current_leader_epoch == LeaderEpoch::NONE => {
@@ -362,11 +366,12 @@ impl PartitionFetchRequest {
         })
     }
 
-    /// Reads the requested batches of `partition` up to `upper`, with the aborted transactions if the client wants them.
+    /// Reads the requested batches of `partition` up to `upper`, with the aborted transactions if the client wants
+    /// them.
     #[inline]
     fn read(
         &self,
-        partition: &Partition,
+        partition: &Arc<Partition>,
         upper: LogPosition,
         options: &ReadAttemptOptions<'_>,
     ) -> Result<Option<(FileSlice, Vec<AbortedTransaction>)>, ReadError> {
@@ -374,7 +379,7 @@ impl PartitionFetchRequest {
         let (purpose, verification) = (sender.purpose(), self.verification);
         // A follower also refuses a wrong leader epoch. The read below can't end on an event loop, so this is reached.
         if verification == Verification::All && self.end == ReadUpperBound::LogEnd && mode == ReadMode::MayBlock {
-            partition.verify_from(self.fetch_offset, max_bytes);
+            partition.leading().verify_from(self.fetch_offset, max_bytes);
         }
         let limits = ReadOptions { upper, max_bytes, at_least_one_batch, hint, mode, purpose, verification };
         partition.read(self.fetch_offset, limits, sender.reads_committed())

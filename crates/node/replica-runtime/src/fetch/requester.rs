@@ -153,26 +153,28 @@ impl FetchRequester {
 
     /// Returns the broker from which the sender should read the record at `offset` in `partition`, because it is closer
     /// than this node (KIP-392).
-    pub fn closer_replica(&self, partition: &Partition, offset: Offset) -> Option<BrokerId> {
+    pub fn closer_replica(&self, partition: &Arc<Partition>, offset: Offset) -> Option<BrokerId> {
         match self {
-            FetchRequester::Consumer { nearer, .. } if !nearer.is_empty() => partition.closest_of(nearer, offset),
+            FetchRequester::Consumer { nearer, .. } if !nearer.is_empty() => {
+                partition.leading().closest_of(nearer, offset)
+            }
             _ => None,
         }
     }
 
     /// Returns whether the sender is a follower to which `partition` must not send records now.
-    pub fn must_pause(&self, partition: &Partition) -> bool {
+    pub fn must_pause(&self, partition: &Arc<Partition>) -> bool {
         matches!(self, FetchRequester::Follower(follower) if follower.must_pause(partition))
     }
 
     /// Counts the bytes of records that a response to this sender has for `partition`.
-    pub fn count_sent(&self, partition: &Partition, bytes: u64) {
+    pub fn count_sent(&self, partition: &Arc<Partition>, bytes: u64) {
         partition.traffic().fetched(bytes);
         if let FetchRequester::Follower(follower) = self
             && follower.is_throttled(partition)
         {
             let LeaderFetchContext { clock, throttles, .. } = &follower.leader;
-            throttles.leader.spend_for_replica(bytes, partition.is_in_sync(follower.id), clock.monotonic());
+            throttles.leader.spend_for_replica(bytes, partition.leading().is_in_sync(follower.id), clock.monotonic());
         }
     }
 }
@@ -180,15 +182,15 @@ impl FetchRequester {
 impl FollowerBroker {
     /// Returns whether `partition` must not send records to this follower now. Replicas in sync are never throttled:
     /// they would fall out of sync.
-    pub fn must_pause(&self, partition: &Partition) -> bool {
+    pub fn must_pause(&self, partition: &Arc<Partition>) -> bool {
         let LeaderFetchContext { clock, throttles, .. } = &self.leader;
         self.is_throttled(partition)
             && throttles.leader.pause(clock.monotonic()).is_some()
-            && !partition.is_in_sync(self.id)
+            && !partition.leading().is_in_sync(self.id)
     }
 
-    fn is_throttled(&self, partition: &Partition) -> bool {
-        partition.is_throttled_leader(self.leader.id)
+    fn is_throttled(&self, partition: &Arc<Partition>) -> bool {
+        partition.leading().is_throttled_leader(self.leader.id)
     }
 }
 

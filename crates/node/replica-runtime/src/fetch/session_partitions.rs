@@ -334,7 +334,7 @@ impl SessionPartitions {
     /// sent in the response to `sender`. Records that the client knows their offsets from now on.
     pub fn take_changes(&mut self, result: FetchSessionRead, sender: &FetchRequester) -> Vec<SessionPartitionChange> {
         let mut changes = Vec::with_capacity(result.parts.len());
-        let mut with_records = SmallVec::<[u32; 16]>::new();
+        let mut with_records = SmallVec::<u32, 16>::new();
         self.queue.clear();
         for (number, read) in result.parts {
             let Some(queued) = &mut self.by_number[number as usize] else { continue };
@@ -430,7 +430,7 @@ impl SessionPartition {
     /// records.
     fn is_awaited(&self, sender: &FetchRequester) -> bool {
         let FetchRequester::Follower(follower) = sender else { return false };
-        self.partition.as_ref().ok().and_then(Weak::upgrade).is_some_and(|one| one.awaits_fetch(follower.id))
+        self.partition.as_ref().ok().and_then(Weak::upgrade).is_some_and(|one| one.leading().awaits_fetch(follower.id))
     }
 
     /// Notes what the client learns from a response that contains `read`.

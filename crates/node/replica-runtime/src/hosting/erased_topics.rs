@@ -35,7 +35,7 @@ pub(super) fn after_change(dirs: &LogDirs, before: &Image, after: &Image, now_ms
 /// each with the index of its log directory. The metadata no longer says whether they were erased or have expired.
 pub(super) fn at_start(dirs: &LogDirs, known: &KnownTopics<'_>, leftovers: &[(usize, LeftoverPartitionDir)]) {
     let gone = Vec::from_iter(leftovers.iter().filter_map(|(index, leftover)| {
-        let id = dirs.all()[*index].leftover_topic_id(leftover).ok()?.filter(|id| known.is_deleted(*id))?;
+        let id = dirs.all()[*index].listing().leftover_topic_id(leftover).ok()?.filter(|id| known.is_deleted(*id))?;
         Some(GoneTopic { id, name: leftover.log_name().rsplit_once('-')?.0, deleted_ms: i64::MIN })
     }));
     let image = known.image();
@@ -45,7 +45,9 @@ pub(super) fn at_start(dirs: &LogDirs, known: &KnownTopics<'_>, leftovers: &[(us
 /// Calls `is_erased` only for topics with quarantined files, because it searches all topics.
 fn empty_quarantine(dirs: &LogDirs, gone: &[GoneTopic<'_>], is_erased: impl Fn(&GoneTopic<'_>) -> bool) {
     for (_, dir) in dirs.working().filter(|_| !gone.is_empty()) {
-        if let Err(error) = dir.empty_quarantine(|name| gone.iter().any(|one| one.name == name && is_erased(one))) {
+        if let Err(error) =
+            dir.losses().empty_quarantine(|name| gone.iter().any(|one| one.name == name && is_erased(one)))
+        {
             tracing::error!(dir = %dir.path().display(), %error,
                 "the quarantined records of a deleted topic cannot be removed; remove them by hand");
         }

@@ -22,7 +22,7 @@ impl LogDirShutdown<'_> {
             is_clean = false;
         }
         // The mark comes last, and only if all logs are on disk: with it, the next start skips their recovery.
-        if is_clean && let Err(error) = self.dir.mark_clean_shutdown() {
+        if is_clean && let Err(error) = self.dir.session().mark_clean_shutdown() {
             tracing::error!(
                 %error,
                 "the mark of a clean shutdown could not be written; the next start recovers the logs"

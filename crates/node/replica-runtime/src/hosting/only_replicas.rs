@@ -71,9 +71,9 @@ impl MissingLogSearch<'_> {
             LogLocation::NotFound => None,
         };
         if let Some(dir) = place
-            && all[dir].has_segment(name)?
+            && all[dir].losses().has_segment(name)?
         {
-            let was_missing = self.dirs.working().any(|(_, dir)| dir.noted_missing(name).is_some());
+            let was_missing = self.dirs.working().any(|(_, dir)| dir.losses().noted_missing(name).is_some());
             let needs_verifying = was_missing && location == LogLocation::Found(dir);
             return Ok(if needs_verifying { OnlyReplicaPlan::Verify(dir) } else { OnlyReplicaPlan::Open(location) });
         }
@@ -82,7 +82,7 @@ impl MissingLogSearch<'_> {
         let (dir, note) = (&all[index], |kind| LossNote { log: name.to_owned(), kind, end });
         let path = dir.path().join(name);
         if self.dirs.lost.is_accepted(key) {
-            dir.note_loss(note(LossKind::Accepted), || dir.continue_log_at(name, end))?;
+            dir.losses().note_loss(note(LossKind::Accepted), || dir.losses().continue_log_at(name, end))?;
             tracing::warn!(log = name, %end, "an operator has accepted the loss of a log; its partition continues");
         } else if !trace.is_end_certain || self.dirs.lost.is_rolled_back() || self.dirs.may_hide_logs() {
             if self.dirs.lost.add(key, end) {
@@ -91,12 +91,12 @@ impl MissingLogSearch<'_> {
                      the log is back, or until `ottla cluster elect` lets it continue without its records");
             }
             // The note outlives a clean shutdown, after which the checkpoints alone would pass for the end of the log.
-            if dir.noted_missing(name).is_none() {
-                dir.note_loss(note(LossKind::Missing), || Ok::<_, io::Error>(()))?;
+            if dir.losses().noted_missing(name).is_none() {
+                dir.losses().note_loss(note(LossKind::Missing), || Ok::<_, io::Error>(()))?;
             }
             return Ok(OnlyReplicaPlan::Wait);
         } else if end > Offset(0) {
-            dir.note_loss(note(LossKind::Replaced), || dir.continue_log_at(name, end))?;
+            dir.losses().note_loss(note(LossKind::Replaced), || dir.losses().continue_log_at(name, end))?;
             tracing::error!(log = name, path = %path.display(), %end,
                 "the log of an only replica is missing, and its records are lost; the partition continues at its end");
         }
@@ -106,20 +106,22 @@ impl MissingLogSearch<'_> {
     /// Returns the proof that the log `name` has existed; `None` without one.
     fn trace(&self, name: &str, topic_id: TopicId, replica: OnlyReplica) -> io::Result<Option<LogTrace>> {
         let uncertain = |dir, known_end| Ok(Some(LogTrace { dir, known_end, is_end_certain: false }));
-        if let Some((index, end)) = self.dirs.working().find_map(|(at, dir)| Some((at, dir.noted_missing(name)?))) {
+        if let Some((index, end)) =
+            self.dirs.working().find_map(|(at, dir)| Some((at, dir.losses().noted_missing(name)?)))
+        {
             return uncertain(index, end);
         }
         let (mut traces, mut has_old_dir) = (Vec::new(), self.dirs.may_hide_logs());
         for (index, dir) in self.dirs.working() {
             let is_end_certain = self.stops[index] == LastShutdown::Clean;
-            match dir.checkpointed_end(name)? {
+            match dir.losses().checkpointed_end(name)? {
                 Some(known_end) => traces.push(LogTrace { dir: index, known_end, is_end_certain }),
-                None if dir.was_just_created(name, topic_id)? => {
+                None if dir.losses().was_just_created(name, topic_id)? => {
                     traces.push(LogTrace { dir: index, known_end: Offset(0), is_end_certain: false });
                 }
                 None => {}
             }
-            has_old_dir |= dir.has_checkpoints()?;
+            has_old_dir |= dir.arrivals().has_checkpoints()?;
         }
         let is_older = self.dirs.lost.is_rolled_back();
         // An operator who takes one of several disks out of service has said that its logs are gone.
@@ -137,11 +139,11 @@ impl MissingLogSearch<'_> {
 pub fn note_open(dirs: &LogDirs, partition: (TopicId, PartitionIndex), log: &Log) {
     let (name, end) = (log.name(), log.reader().end().offset);
     let offsets = log.reader().log_start_offset()..end;
-    let mut noted = dirs.working().try_for_each(|(_, dir)| dir.withdraw_missing(name, offsets.clone()));
+    let mut noted = dirs.working().try_for_each(|(_, dir)| dir.losses().withdraw_missing(name, offsets.clone()));
     if dirs.lost.is_rolled_back() {
         tracing::error!(log = name, %end,
             "the disk of this node is in an older state than before, so the log of an only replica may lack records");
-        noted = noted.and(log.dir().note_rollback(name, end));
+        noted = noted.and(log.dir().losses().note_rollback(name, end));
     }
     if let Err(error) = noted {
         tracing::warn!(log = name, %error, "a note about lost records could not be changed");

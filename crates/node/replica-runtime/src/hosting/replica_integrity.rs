@@ -58,7 +58,10 @@ impl PossiblyIncompleteReplicas {
 /// Returns the elections that count as clean in `view`, although their leaders lack records of this broker.
 pub fn refuted_elections(view: &View) -> Vec<RefutedElection> {
     let partitions = view.topics().flat_map(|topic| topic.open_partitions());
-    partitions.filter_map(|open| open.refuted_election()).filter(|election| election.is_update(view.image())).collect()
+    partitions
+        .filter_map(|open| open.following().refuted_election())
+        .filter(|election| election.is_update(view.image()))
+        .collect()
 }
 
 /// The keeper of a broker's doubtful replicas, and of the notes about them in its log directories.
@@ -86,8 +89,11 @@ impl ReplicaDataLossTracker {
         broker: BrokerId,
         dirs: impl IntoIterator<Item = (Arc<LogDir>, LastShutdown)>,
     ) -> ReplicaDataLossTracker {
-        let read =
-            |(dir, stop): (Arc<LogDir>, LastShutdown)| PreviousLogDirState { note: dir.replicas_note(), dir, stop };
+        let read = |(dir, stop): (Arc<LogDir>, LastShutdown)| PreviousLogDirState {
+            note: dir.session().replicas_note(),
+            dir,
+            stop,
+        };
         let dirs: Vec<PreviousLogDirState> = dirs.into_iter().map(read).collect();
         let noted = dirs.first().and_then(|first| first.note.clone());
         // Notes that differ, after a crash between two of them or with a new directory, prove no epoch.
@@ -130,7 +136,7 @@ impl ReplicaDataLossTracker {
                 let place = self.dirs.iter().find(|last| !last.dir.failed() && last.dir.has(&name).unwrap_or(false));
                 match place.filter(|last| last.has_kept((topic.id, index))) {
                     Some(last) => {
-                        let committed = last.dir.high_watermark(&name).ok().flatten().unwrap_or_default();
+                        let committed = last.dir.checkpoints().high_watermark(&name).ok().flatten().unwrap_or_default();
                         self.expected.insert((topic.id, index), (name, committed));
                     }
                     None if place.is_none() && self.never_had(&name, (topic.id, index)) => {
@@ -149,8 +155,8 @@ impl ReplicaDataLossTracker {
     fn never_had(&self, name: &str, key: PartitionKey) -> bool {
         self.dirs.iter().all(|last| {
             let has_no_trace = || {
-                matches!(last.dir.checkpointed_end(name), Ok(None))
-                    && matches!(last.dir.was_just_created(name, key.0), Ok(false))
+                matches!(last.dir.losses().checkpointed_end(name), Ok(None))
+                    && matches!(last.dir.losses().was_just_created(name, key.0), Ok(false))
             };
             !last.dir.failed() && last.has_kept(key) && has_no_trace()
         })
@@ -164,7 +170,7 @@ impl ReplicaDataLossTracker {
         }
         for (key @ (topic, index), (name, committed)) in std::mem::take(&mut self.expected) {
             let open = view.topic_by_id(topic).and_then(|hosted| hosted.open_partition(index));
-            let is_shorter = |dir: &LogDir| dir.has_cut(&name) || dir.has_lost_end(&name);
+            let is_shorter = |dir: &LogDir| dir.session().has_cut(&name) || dir.losses().has_lost_end(&name);
             if open.is_none_or(|open| is_shorter(open.dir()) || open.reader().end().offset < committed) {
                 self.doubts.lock().insert(key);
             }
@@ -220,7 +226,7 @@ impl ReplicaDataLossTracker {
 
     fn store(&mut self, note: ReplicaDurabilityMarker) {
         if self.noted.as_ref() != Some(&note) {
-            self.dirs.iter().for_each(|last| last.dir.store_replicas_note(&note));
+            self.dirs.iter().for_each(|last| last.dir.session().store_replicas_note(&note));
             self.noted = Some(note);
         }
     }

@@ -15,9 +15,11 @@ pub fn is_unknown_log(dir: &LogDir, known: &KnownTopics<'_>, name: &str, id: Uui
         // Under that name it would pass for the partition's log, whose own may lie in a renamed directory.
         LogMetadataMatch::Unknown if known.hosts(name) => Ok(false),
         LogMetadataMatch::DeletedTopic if has_name_of_its_topic(known, name, id) => Ok(false),
-        LogMetadataMatch::DeletedTopic => Ok(!dir.has_used(name)? && !dir.was_just_created(name, id)?),
+        LogMetadataMatch::DeletedTopic => {
+            Ok(!dir.arrivals().has_used(name)? && !dir.losses().was_just_created(name, id)?)
+        }
         // A log that a broker has used here is this cluster's, whatever the metadata has lost.
-        LogMetadataMatch::Unknown => Ok(known.topic_of(name) != Some(id) && !dir.has_used(name)?),
+        LogMetadataMatch::Unknown => Ok(known.topic_of(name) != Some(id) && !dir.arrivals().has_used(name)?),
     }
 }
 
@@ -34,11 +36,11 @@ pub fn is_unknown_leftover(dir: &LogDir, known: &KnownTopics<'_>, leftover: &Lef
     let may_be_foreign = match leftover.kind {
         LeftoverPartitionDirKind::Stray => false,
         // Apache Kafka leaves the logs of topics whose deletion its metadata log no longer has.
-        LeftoverPartitionDirKind::Deleted => !dir.has_foreign_logs(),
+        LeftoverPartitionDirKind::Deleted => !dir.session().has_foreign_logs(),
         LeftoverPartitionDirKind::Future => true,
     };
     match dir.topic_id(&leftover.name)? {
         Some(id) => Ok(may_be_foreign && !known.contains(id)),
-        None => dir.holds_only_unknown(&leftover.name),
+        None => dir.listing().holds_only_unknown(&leftover.name),
     }
 }

@@ -143,11 +143,11 @@ impl PeriodicTasks {
             PeriodicTaskKind::DiskSpace => {
                 self.give_up_unused_logs(expiry);
                 self.check_space();
-                self.dir.check_loss_notes();
+                self.dir.losses().check_loss_notes();
             }
             PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
             PeriodicTaskKind::Retention => self.apply_retention(jumps),
-            PeriodicTaskKind::Producers => self.each(|partition| partition.expire_producers(expiry)),
+            PeriodicTaskKind::Producers => self.each(|partition| partition.upkeep().expire_producers(expiry)),
             PeriodicTaskKind::Trust => self.each(|partition| partition.reader().age_trust()),
             PeriodicTaskKind::Checkpoints => self.write_checkpoints(),
             PeriodicTaskKind::OpenOffline => {
@@ -209,13 +209,13 @@ impl PeriodicTasks {
             return;
         }
         let expired = self.partitions(&view).filter_map(|(topic, partition)| {
-            let noted = partition.mark_expired(trusted, set_ahead_ms);
+            let noted = partition.upkeep().mark_expired(trusted, set_ahead_ms);
             Some((topic, partition, unless_retired(topic, partition, noted)?))
         });
         let expired: Vec<_> = expired.collect();
         // One checkpoint for all logs, before any record goes, so that no crash brings expired records back.
         if expired.iter().any(|(_, partition, start)| *start > partition.log_start_offset())
-            && let Err(error) = self.dir.background_write(|| self.dir.write_checkpoints())
+            && let Err(error) = self.dir.background_write(|| self.dir.checkpoints().write_checkpoints())
         {
             // Retention continues, because it must free space when the disk is full.
             tracing::warn!(
@@ -225,11 +225,11 @@ impl PeriodicTasks {
             );
         }
         for (topic, partition, start) in expired {
-            let removed = partition.advance_start(start, &partition.retention()).map_err(RetentionError::from);
+            let removed = partition.advance_start(start, &partition.upkeep().retention()).map_err(RetentionError::from);
             let Some(removed) = unless_retired(topic, partition, removed) else { continue };
             self.metrics.retention_deleted_files.fetch_add(removed.len() as u64, Ordering::Relaxed);
             // Delayed, because responses on their way may still read the segments.
-            let due = self.clock.monotonic().saturating_add(partition.file_delete_delay());
+            let due = self.clock.monotonic().saturating_add(partition.upkeep().file_delete_delay());
             removed.into_iter().for_each(|path| self.trash.add(path, due));
         }
         deletion::report_sums(self.clock.monotonic());
@@ -238,7 +238,7 @@ impl PeriodicTasks {
     /// Begins to remove the kept logs of deleted topics whose time is over or whose room is needed, and the staged logs
     /// whose topics were never created.
     fn give_up_unused_logs(&self, now: Timestamp) {
-        let kept = self.dir.background_write(|| self.dir.give_up_kept(now)).unwrap_or_else(|error| {
+        let kept = self.dir.background_write(|| self.dir.deleted_topics().give_up_kept(now)).unwrap_or_else(|error| {
             tracing::warn!(%error, "the kept logs of deleted topics could not be checked; the broker tries again");
             Vec::new()
         });
@@ -247,7 +247,7 @@ impl PeriodicTasks {
             monotonic.saturating_sub(log.since) >= STAGED_LOG_LIFETIME && view.topic_by_id(log.topic_id).is_none()
         };
         kept.into_iter().for_each(|path| self.trash.add_log(path, Reason::TopicDeleted, monotonic));
-        let staged = self.dir.take_staged(is_unused).into_iter();
+        let staged = self.dir.arrivals().take_staged(is_unused).into_iter();
         staged.for_each(|log| self.trash.add_log(log.holder, Reason::StagedLogUnused, monotonic));
         self.trash.remove_due(monotonic);
     }
@@ -268,13 +268,12 @@ impl PeriodicTasks {
         }
         self.each(|partition| {
             partition.note_high_watermark();
-            partition.write_indexes();
-            partition.update_inventory();
-            partition.announce_unannounced();
+            partition.upkeep().write_indexes();
+            partition.upkeep().update_inventory();
             // The flush runs in the background. Its recovery point gets into the next checkpoint.
             partition.flush_rolled();
         });
-        if let Err(error) = self.dir.background_write(|| self.dir.write_checkpoints()) {
+        if let Err(error) = self.dir.background_write(|| self.dir.checkpoints().write_checkpoints()) {
             tracing::error!(
                 %error,
                 "the checkpoints of the log directory could not be written; the broker tries again"

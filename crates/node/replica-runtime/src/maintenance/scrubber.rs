@@ -2,25 +2,17 @@
 //! has the records.
 //!
 //! ```text
-//! due segments --> check: are all batches on the disk valid? --> report the damage --> repair with the records of another replica
-//!                                                                                        | none can help
-//!                                                                                        '--> try again later
+//! due segments --> check: are all batches on the disk valid? --> report the damage --> repair, or try again later
 //! ```
 //!
 //! [`storage`] does the work, without the lock on the log. This module decides which segments are due (`schedule`),
-//! keeps the reads within their budget, and passes the damaged segments to `repairs`. The `suspects`, in which readers
+//! keeps the reads within their budget, and passes the damaged segments to `repair`. The `suspects`, in which readers
 //! have met damage, come first.
 
 mod backlog;
-mod failed_repairs;
-mod marker_comparison;
-mod remote_replicas;
-mod repairs;
-mod route;
+mod repair;
 mod schedule;
 mod suspects;
-mod unclean_source;
-mod uploaded_records;
 
 use std::cell::RefCell;
 use std::collections::HashSet;
@@ -32,20 +24,21 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use config::{CleanerConfig, effective_settings};
-use host::{Clock, Rng};
+use config::effective_settings;
+use host::Clock;
 use metrics::{Metrics, ThreadExitFlagGuard};
 use record::{BrokerId, Offset, Timestamp};
-use storage::{LogDir, LostRecords};
+use storage::DamagedSegment;
 
+use crate::log_dirs::{LogDirs, Trash};
 use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::stop_signal::StopSignal;
 use crate::view::View;
 use crate::wake_signal::WakeSignal;
 use backlog::{Backlog, SEARCH_INTERVAL_MAX};
-use failed_repairs::{SegmentKey, key};
-pub use route::{RepairRoute, SimulatedExchange};
+pub use repair::{RepairRoute, SimulatedExchange};
+use repair::{SegmentKey, key};
 use schedule::ScrubWindow;
 
 /// The running thread of the scrubber.
@@ -59,27 +52,25 @@ pub struct Scrubber {
     /// The time in which each old segment is checked once, as set at startup; 0 for never. The value in the cluster
     /// metadata comes on top.
     pub interval: Duration,
-    /// The settings of the log cleaner, whose memory repairs use as well.
-    pub cleaner: CleanerConfig,
     /// The id of this broker, whose stored configs apply.
     pub broker: BrokerId,
     /// The log directories. The first one keeps the progress.
-    pub dirs: Vec<Arc<LogDir>>,
+    pub dirs: Arc<LogDirs>,
+    /// The files that have left their logs, and are removed after `file.delete.delay.ms`.
+    pub trash: Trash,
     /// The latest view of the cluster, with the open partitions.
     pub published: Arc<ArcSwap<View>>,
     /// The way to the other replicas.
     pub route: RepairRoute,
     /// The clock that decides which segments are due.
     pub clock: Clock,
-    /// The source of the secrets with which keys are hashed.
-    pub rng: Rng,
     /// The metrics of the node, which count the work of the scrubber.
     pub metrics: Arc<Metrics>,
     /// The limit on the bytes that checks read.
     pub checks: Throttle,
     /// The limit on the bytes that repairs read and write.
     pub repairs: Throttle,
-    /// The signal that a partition awaits a comparison or a check.
+    /// The signal that a partition awaits a check or a repair.
     pub wake: Arc<WakeSignal>,
     /// The signal that ends the thread.
     pub stop: StopSignal,
@@ -167,16 +158,17 @@ impl Scrubber {
         effective_settings::scrub_interval(self.interval, self.published.load().image().as_ref(), self.broker)
     }
 
-    /// Makes the comparisons and repairs that are due, and decides on the time of the next search for them.
+    /// Makes the repairs that are due, and decides on the time of the next search for them.
     fn work_off(&self, backlog: &mut Backlog, is_woken: bool, interval: Duration) {
-        self.compare_markers(&mut backlog.comparisons);
         self.repair_suspects_and_known(&mut backlog.failures, interval);
+        self.salvage_as_ordered(&mut backlog.failures);
+        self.copy_withdrawn();
         backlog.note_search(self.clock.monotonic(), is_woken);
     }
 
     /// Returns the time up to which all due segments were checked, by this process or an earlier one.
     fn resume(&self) -> Timestamp {
-        let stored = self.dirs.first().and_then(|dir| dir.scrubbed_until().ok().flatten());
+        let stored = self.dirs.all().first().and_then(|dir| dir.checkpoints().scrubbed_until().ok().flatten());
         stored.unwrap_or_else(|| {
             let now = Timestamp(self.clock.now_ms());
             self.note_progress(now);
@@ -185,8 +177,8 @@ impl Scrubber {
     }
 
     fn note_progress(&self, until: Timestamp) {
-        if let Some(dir) = self.dirs.first().filter(|dir| !dir.failed())
-            && let Err(error) = dir.note_scrubbed_until(until)
+        if let Some(dir) = self.dirs.all().first().filter(|dir| !dir.failed())
+            && let Err(error) = dir.checkpoints().note_scrubbed_until(until)
         {
             tracing::debug!(
                 %error,
@@ -210,12 +202,11 @@ impl Scrubber {
         for partition in self.partitions() {
             let log = partition.reader().log_name();
             // Somebody has met damage, and could not locate all of it.
-            let is_suspect = partition.cleaning().take_suspicion();
-            let is_active_suspect = is_suspect && partition.cleaning().take_active_suspicion();
-            if is_active_suspect || partition.reader().active_segment_needs_check() {
-                partition.seal_for_scrub();
+            let is_suspect = partition.upkeep().cleaning().take_suspicion();
+            if is_suspect {
+                partition.upkeep().seal_for_scrub();
             }
-            suspects.extend(partition.cleaning().awaits_check().then(|| Arc::clone(&partition)));
+            suspects.extend(partition.upkeep().cleaning().awaits_check().then(|| Arc::clone(&partition)));
             let end = partition.reader().end();
             bytes += u64::from(end.position);
             let again_at = unchecked.contains(&key(&partition, end.segment)).then_some(now);
@@ -223,8 +214,7 @@ impl Scrubber {
             due.extend(active_at.map(|at| (at, Arc::clone(&partition), end.segment)));
             for segment in partition.reader().sealed_segments() {
                 bytes += u64::from(segment.bytes);
-                let is_due =
-                    is_suspect || segment.needs_check || unchecked.contains(&key(&partition, segment.base_offset));
+                let is_due = is_suspect || unchecked.contains(&key(&partition, segment.base_offset));
                 let at = window.due_at(&log, segment.base_offset).or(is_due.then_some(now));
                 if let Some(at) = at.filter(|_| !segment.is_damaged) {
                     due.push((at, Arc::clone(&partition), segment.base_offset));
@@ -252,21 +242,23 @@ impl Scrubber {
             }
             self.note_progress(at);
         }
-        suspects.iter().for_each(|partition| partition.cleaning().note_checked());
+        suspects.iter().for_each(|partition| partition.upkeep().cleaning().note_checked());
         now
     }
 
     /// Returns the open partitions whose log directories work.
     fn partitions(&self) -> Vec<Arc<Partition>> {
-        let view = self.published.load_full();
-        let all = view.topics().flat_map(|topic| topic.open_partitions());
-        all.filter(|partition| !partition.is_retired() && !partition.dir().failed()).cloned().collect()
+        self.all_partitions().into_iter().filter(|partition| !partition.dir().failed()).collect()
     }
 
-    /// Calls `read` with the metadata of `partition`, unless it has been deleted.
-    fn assignment<T>(&self, partition: &Partition, read: impl FnOnce(&metadata::Partition) -> T) -> Option<T> {
-        let view = self.published.load();
-        view.image().topic_by_id(partition.topic_id())?.partition(partition.index()).map(read)
+    fn all_partitions(&self) -> Vec<Arc<Partition>> {
+        let view = self.published.load_full();
+        view.topics().flat_map(|topic| topic.open_partitions()).filter(|one| !one.is_retired()).cloned().collect()
+    }
+
+    /// Returns the metadata of `partition`, unless it has been deleted.
+    fn assignment(&self, partition: &Partition) -> Option<metadata::Partition> {
+        self.published.load().image().topic_by_id(partition.topic_id())?.partition(partition.index()).cloned()
     }
 
     /// Checks a segment, and repairs it if it is damaged.
@@ -275,13 +267,13 @@ impl Scrubber {
     /// `Interrupted` if the node stops. After any other error it is unknown whether the segment is damaged.
     fn check(
         &self,
-        partition: &Partition,
+        partition: &Arc<Partition>,
         base_offset: Offset,
         backlog: &mut Backlog,
         interval: Duration,
     ) -> io::Result<()> {
-        let Some(scrub) = partition.scrub() else { return Ok(()) };
-        let throttle = if partition.cleaning().awaits_check() { &self.repairs } else { &self.checks };
+        let Some(scrub) = partition.upkeep().scrub() else { return Ok(()) };
+        let throttle = if partition.upkeep().cleaning().awaits_check() { &self.repairs } else { &self.checks };
         let shared_backlog = RefCell::new(&mut *backlog);
         let pace = |bytes| {
             // One check may take a quarter of an hour, and clients may wait for a repair.
@@ -293,33 +285,13 @@ impl Scrubber {
         };
         if base_offset == partition.reader().end().segment {
             if scrub.finds_damage_in_active_segment(Timestamp(self.clock.now_ms() - IDLE_MS), &pace)? {
-                partition.cleaning().suspect();
+                partition.upkeep().cleaning().suspect();
             }
-        } else if let Some(lost) = scrub.check(base_offset, &pace)? {
-            self.report(partition, base_offset, &lost);
-            self.repair(partition, base_offset, &mut backlog.failures);
+        } else if let Some(damaged) = scrub.check(base_offset, &pace)? {
+            report(partition, &damaged);
+            let _ = self.repair(partition, &damaged, &mut backlog.failures);
         }
         Ok(())
-    }
-
-    /// Logs which records a segment has lost, and what happens now.
-    fn report(&self, partition: &Partition, base_offset: Offset, lost: &[LostRecords]) {
-        // The check has logged that, and the disk is not to blame.
-        if partition.reader().is_overwritten(base_offset) {
-            return;
-        }
-        let file =
-            partition.dir().path().join(partition.reader().log_name()).join(format!("{:020}.log", base_offset.0));
-        let offsets = listed(lost.iter().map(|records| &records.offsets));
-        let what_now = match (lost.is_empty(), !self.has_source(partition, base_offset)) {
-            (true, _) => "no record is lost; the file is rewritten",
-            (false, false) => "the records are fetched again from another broker or from tiered storage",
-            (false, true) => {
-                "no other broker has the partition in sync, so consumers get CORRUPT_MESSAGE at damaged bytes; all \
-                 other records are served, unless their transaction's result is lost too"
-            }
-        };
-        tracing::error!(file = %file.display(), offsets, "the disk has damaged a segment: {what_now}");
     }
 
     /// Counts `bytes` that are read or written, and waits until they fit into the limit `throttle`.
@@ -338,6 +310,16 @@ impl Scrubber {
     }
 }
 
-fn listed<'r>(ranges: impl Iterator<Item = &'r Range<Offset>>) -> String {
+/// Logs which records a segment has lost.
+fn report(partition: &Partition, damaged: &DamagedSegment) {
+    let name = format!("{:020}.log", damaged.base_offset().0);
+    let file = partition.dir().path().join(partition.reader().log_name()).join(name);
+    match listed(damaged.lost_offsets()).as_str() {
+        "" => tracing::error!(file = %file.display(), "the disk has damaged a segment: no record is lost"),
+        offsets => tracing::error!(file = %file.display(), offsets, "the disk has damaged a segment"),
+    }
+}
+
+fn listed(ranges: impl Iterator<Item = Range<Offset>>) -> String {
     ranges.map(|offsets| format!("{} to {}", offsets.start, offsets.end.0 - 1)).collect::<Vec<_>>().join(", ")
 }

@@ -141,7 +141,7 @@ impl FlushState {
     /// Records the request for a flush of the partition. Returns whether the caller must put the partition in the
     /// queue.
     fn request(&self) -> bool {
-        let before = self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, |state| match state {
+        let before = self.0.try_update(Ordering::AcqRel, Ordering::Acquire, |state| match state {
             IDLE => Some(QUEUED),
             // The running flush may have read the log end before the caller's records.
             RUNNING => Some(RUNNING_AGAIN),
@@ -157,7 +157,7 @@ impl FlushState {
 
     /// Records the end of the partition's flush. Returns whether the caller must put the partition in the queue again.
     fn end(&self) -> bool {
-        let before = self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, |state| {
+        let before = self.0.try_update(Ordering::AcqRel, Ordering::Acquire, |state| {
             Some(if state == RUNNING_AGAIN { QUEUED } else { IDLE })
         });
         before == Ok(RUNNING_AGAIN)

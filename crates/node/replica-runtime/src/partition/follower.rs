@@ -5,11 +5,12 @@
 //! sent gets into the log after a change of leaders (KIP-101).
 
 mod truncated_records;
+mod withdrawal;
 
+use crate::partition::Following;
 use std::future::Future;
 use std::path::PathBuf;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
@@ -24,7 +25,7 @@ use super::Partition;
 use super::errors::PartitionAppendError;
 use super::leadership::Leadership;
 use super::offset_waiters::OffsetWaiterId;
-use super::replication::FollowerState;
+use super::replication::{FollowerState, Withdrawal};
 pub use truncated_records::RemovedSegmentFiles;
 
 /// The position at which a follower continues to copy its leader's log.
@@ -121,26 +122,27 @@ impl From<AppendError> for FollowerAppendError {
     }
 }
 
-impl Partition {
+impl Following<'_> {
     /// Returns the position at which this follower continues to copy; `None` if this node leads the partition, or its
     /// log is out of service.
-    pub fn fetch_from(&self) -> Option<FollowerFetchPosition> {
-        let place = self.log.with(|_| {
-            let Leadership { epoch, is_here } = self.leadership.load();
-            let (log_start, end) = (self.log_start_offset(), self.reader.end().offset);
-            let last_epoch = if end > log_start { self.epoch_at(end + -1) } else { LeaderEpoch::NONE };
-            let is_doubted = self.replication.get().is_some_and(|of| of.follower_state().doubted_at == Some(end));
+    pub fn fetch_from(self) -> Option<FollowerFetchPosition> {
+        let place = self.0.log.with(|_| {
+            let Leadership { epoch, is_here } = self.0.leadership.load();
+            let (log_start, end) = (self.0.log_start_offset(), self.0.reader.end().offset);
+            let last_epoch = if end > log_start { self.0.epoch_at(end + -1) } else { LeaderEpoch::NONE };
+            let is_doubted = self.0.replication.get().is_some_and(|of| of.follower_state().doubted_at == Some(end));
             (!is_here).then_some(FollowerFetchPosition { epoch, end, last_epoch, log_start, is_doubted })
         });
         place.ok().flatten()
     }
 
-    /// Has the leader verify its response to the next fetch from `fetched`, if damage there may be the cause of `error`.
-    pub fn doubt_leader(&self, fetched: &FollowerFetchPosition, error: &FollowerAppendError) {
+    /// Has the leader verify its response to the next fetch from `fetched`, if damage there may be the cause of
+    /// `error`.
+    pub fn doubt_leader(self, fetched: &FollowerFetchPosition, error: &FollowerAppendError) {
         use FollowerAppendError::{Cut, Invalid, LaterEpoch, Misplaced};
         if matches!(error, Invalid(_) | Cut(_) | Misplaced(_) | LaterEpoch(_)) {
             // Another leader has other bytes.
-            let _ = self.change_copy(fetched.epoch, |_, copy| Ok(copy.doubted_at.replace(fetched.end)));
+            let _ = self.0.change_copy(fetched.epoch, |_, copy| Ok(copy.doubted_at.replace(fetched.end)));
         }
     }
 
@@ -156,7 +158,7 @@ impl Partition {
     /// The log is unchanged after all errors but [`FollowerAppendError::Log`], after which it may have some of the
     /// batches.
     pub fn append_copies(
-        self: &Arc<Self>,
+        self,
         fetched: &FollowerFetchPosition,
         records: &[u8],
         leader: LeaderOffsets,
@@ -164,12 +166,12 @@ impl Partition {
     ) -> Result<RemovedSegmentFiles, FollowerAppendError> {
         // Checksums are checked before the lock of the log is taken.
         let batches = checked_batches(fetched, records)?;
-        let mut removed = self.change_copy(fetched.epoch, |log, copy| {
-            let end = self.reader.end().offset;
+        let mut removed = self.0.change_copy(fetched.epoch, |log, copy| {
+            let end = self.0.reader.end().offset;
             if end != fetched.end {
                 return Err(FollowerAppendError::OtherEnd { fetched: fetched.end, end });
             }
-            let topic = &self.settings.load().topic;
+            let topic = &self.0.settings.load().topic;
             let rules = (fetched.epoch, &topic.compaction);
             // A mirror gets gaps from its source. The leader's own cleaner makes none above the high watermark.
             let has_sources_gaps = topic.mirror.is_some() && end >= leader.high_watermark;
@@ -178,76 +180,62 @@ impl Partition {
                 && !has_sources_gaps
             {
                 // Counted as a truncation, so that a move to another log directory gives up its copy.
-                self.truncations.fetch_add(1, Ordering::SeqCst);
-                let start = leader.log_start.max(self.log_start_offset()).min(end);
+                self.0.truncations.fetch_add(1, Ordering::SeqCst);
+                let start = leader.log_start.max(self.0.log_start_offset()).min(end);
                 return Ok(truncated_records::start_recopy(log, copy, start)?);
             }
-            if !self.follow_announcements(log, copy, &batches, fetched.epoch)? {
-                self.truncations.fetch_add(1, Ordering::SeqCst);
-                let removed = truncated_records::start_recopy(log, copy, self.local_start())?;
+            if copy.may_have_previous && truncated_records::has_salvage_marker(&batches) {
                 // The old segments may be the last ones with the given-up records.
                 log.preserve_previous()?;
-                return Ok(removed);
             }
             let appended = log.append_as_follower(&batches, now);
             let has_all = batches.is_empty() && end >= leader.high_watermark;
             // Also after a full disk has refused the batches, because it may make space.
             let settled = truncated_records::settle(log, copy, has_all);
             appended?;
-            self.withdraw_loss(log, copy, &batches);
-            self.traffic.copied(batches.bytes().len() as u64);
+            self.0.withdraw_loss(log, copy, &batches);
+            self.0.traffic.copied(batches.bytes().len() as u64);
             Ok(settled?)
         })?;
         if !batches.is_empty() {
-            self.log_has_grown();
+            self.0.log_has_grown();
             self.flush_copies();
         }
         // After the append, because a follower's high watermark never exceeds its own log end.
-        self.leaders_high_watermark(leader.high_watermark);
+        self.0.leaders_high_watermark(leader.high_watermark);
         if removed.is_recopied {
             // Consumers of this follower may wait at an offset that it no longer has.
-            self.wake_fetches();
+            self.0.wake_fetches();
         }
-        self.traffic.set_lag(Some(leader.high_watermark.0.saturating_sub(self.reader.end().offset.0)));
+        self.0.traffic.set_lag(Some(leader.high_watermark.0.saturating_sub(self.0.reader.end().offset.0)));
         // Records that aren't committed here yet can't be deleted there.
-        let start = leader.log_start.min(self.high_watermark().offset);
-        if start > self.log_start_offset() {
+        let start = leader.log_start.min(self.0.high_watermark().offset);
+        if start > self.0.log_start_offset() {
             // A log without retention loses records only when later ones replace them, as the snapshots of share
             // partitions do. A power failure must not keep the deletion and lose those.
-            if !self.cleanup().deletes {
-                self.flush();
+            if !self.0.cleanup().deletes {
+                self.0.flush();
             }
-            let leader = self.replication.get().map_or(BrokerId::NONE, |of| of.follower_state().leader);
-            removed.files.extend(self.advance_start(start, &Reason::LeaderDeleted(leader)).map_err(unavailable)?);
+            let leader = self.0.replication.get().map_or(BrokerId::NONE, |of| of.follower_state().leader);
+            removed.files.extend(self.0.advance_start(start, &Reason::LeaderDeleted(leader)).map_err(unavailable)?);
         }
         Ok(removed)
     }
 
-    /// Takes back the report of a lost batch if the leader's `batches` have brought it back.
-    fn withdraw_loss(&self, log: &Log, copy: &mut FollowerState, batches: &ReplicatedBatches<'_>) {
-        if truncated_records::withdraw_loss(log, copy, batches) {
-            self.replication.get().inspect(|of| of.refuted_epoch.store(LeaderEpoch::NONE.0, Ordering::Relaxed));
-            tracing::warn!(
-                log = log.name(),
-                "the leader has the quarantined batch with another epoch; nothing is lost"
-            );
-        }
-    }
-
     /// Applies a response without records if it only concerns the high watermark, as half of all responses do. Returns
-    /// `false`, and has changed nothing, if [`Partition::append_copies`] must apply it.
-    pub fn follow_high_watermark(&self, fetched: &FollowerFetchPosition, leader: LeaderOffsets) -> bool {
-        let is_settled = self.replication.get().is_some_and(|of| !of.follower_state().may_have_previous);
+    /// `false`, and has changed nothing, if [`Following::append_copies`] must apply it.
+    pub fn follow_high_watermark(self, fetched: &FollowerFetchPosition, leader: LeaderOffsets) -> bool {
+        let is_settled = self.0.replication.get().is_some_and(|of| !of.follower_state().may_have_previous);
         let is_plain = is_settled
-            && self.leadership.load() == Leadership { epoch: fetched.epoch, is_here: false }
-            && self.reader.end().offset == fetched.end
-            && self.log_start_offset() == fetched.log_start
+            && self.0.leadership.load() == Leadership { epoch: fetched.epoch, is_here: false }
+            && self.0.reader.end().offset == fetched.end
+            && self.0.log_start_offset() == fetched.log_start
             && leader.log_start <= fetched.log_start
             // A follower that lacks records may have to pause for its throttle.
             && leader.high_watermark <= fetched.end;
         if is_plain {
-            self.leaders_high_watermark(leader.high_watermark);
-            self.traffic.set_lag(Some(0));
+            self.0.leaders_high_watermark(leader.high_watermark);
+            self.0.traffic.set_lag(Some(0));
         }
         is_plain
     }
@@ -255,28 +243,28 @@ impl Partition {
     /// Removes the records after the place where this log and that of the leader diverge. `leaders` is the diverging
     /// epoch in the response to a fetch in `epoch`. The logs may still differ afterwards, and then the next response
     /// says so.
-    pub fn truncate_diverging(&self, epoch: LeaderEpoch, leaders: EpochEnd) -> Result<Truncation, FollowerAppendError> {
-        self.truncate_copy(epoch, |log, copy, end| {
+    pub fn truncate_diverging(self, epoch: LeaderEpoch, leaders: EpochEnd) -> Result<Truncation, FollowerAppendError> {
+        self.0.truncate_copy(epoch, |log, copy, end| {
             let own = log.end_of_epoch(leaders.epoch).map(|(epoch, end)| EpochEnd { epoch, end });
             let to = truncation(leaders, own, end);
             // Without a truncation, the next fetch would get the same response for ever.
             if to >= end {
                 return Err(FollowerAppendError::NoDivergence(leaders));
             }
-            Ok(truncated_records::truncate(log, copy, to, self.high_watermark().offset)?)
+            Ok(truncated_records::truncate(log, copy, to, self.0.high_watermark().offset)?)
         })
     }
 
     /// Brings this log into the range of the leader's log, which begins and ends at these offsets, after the leader has
     /// refused a fetch in `epoch` because of its offset or its last leader epoch.
     pub fn realign(
-        &self,
+        self,
         epoch: LeaderEpoch,
         leaders_start: Offset,
         leaders_end: Offset,
     ) -> Result<Truncation, FollowerAppendError> {
-        self.truncate_copy(epoch, |log, copy, end| {
-            let start = self.local_start();
+        self.0.truncate_copy(epoch, |log, copy, end| {
+            let start = self.0.local_start();
             if end > start && log.epoch_at(end + -1) > epoch {
                 // The cluster metadata went back to an earlier state. Its present epoch may be given for the second
                 // time, so records of that epoch can't be compared either.
@@ -285,10 +273,10 @@ impl Partition {
             }
             Ok(match OutOfRangeAction::new(end, leaders_start, leaders_end) {
                 OutOfRangeAction::TruncateTo(to) => {
-                    truncated_records::truncate(log, copy, to, self.high_watermark().offset)?
+                    truncated_records::truncate(log, copy, to, self.0.high_watermark().offset)?
                 }
                 OutOfRangeAction::RestartAt(at) => {
-                    self.raise_remote_start(at);
+                    self.0.raise_remote_start(at);
                     let reason = Reason::LeaderDeleted(copy.leader);
                     RemovedSegmentFiles::deleted(log.delete_for(&reason).truncate_fully_and_start_at(at)?)
                 }
@@ -298,20 +286,16 @@ impl Partition {
     }
 
     /// Continues the log with the records that this follower has set aside, because the leader of `epoch` can't read
-    /// its own. If they don't help, they are kept for good: an unclean repair must not delete a last copy.
-    pub fn pass_leaders_damage(
-        self: &Arc<Self>,
-        epoch: LeaderEpoch,
-        now: Timestamp,
-    ) -> Result<(), FollowerAppendError> {
-        self.change_copy(epoch, |log, copy| {
-            let end = self.reader.end().offset;
+    /// its own. If they don't help, they are kept for good: a salvage must not delete a last copy.
+    pub fn pass_leaders_damage(self, epoch: LeaderEpoch, now: Timestamp) -> Result<(), FollowerAppendError> {
+        self.0.change_copy(epoch, |log, copy| {
+            let end = self.0.reader.end().offset;
             if copy.stuck_at == Some((epoch, end)) {
                 return Ok(());
             }
             // A copy from scratch passes gaps, which may have had the tombstones for old values.
-            let is_from_scratch = copy.fresh.is_some() || end == self.log_start_offset();
-            let may_revive_keys = self.cleanup().compacts && is_from_scratch;
+            let is_from_scratch = copy.fresh.is_some() || end == self.0.log_start_offset();
+            let may_revive_keys = self.0.cleanup().compacts && is_from_scratch;
             if may_revive_keys || !log.reuse_previous(epoch, now)? {
                 log.preserve_previous()?;
                 copy.stuck_at = Some((epoch, end));
@@ -327,13 +311,14 @@ impl Partition {
     ///
     /// Does nothing while the cluster relies on the replica of this node, the broker `this`, because it is in sync or
     /// may lead. After a crash it is neither.
-    pub fn drop_damage(&self, assignment: &metadata::Partition, this: BrokerId) -> Vec<PathBuf> {
+    pub fn drop_damage(self, assignment: &metadata::Partition, this: BrokerId) -> Vec<PathBuf> {
         let is_relied_on = assignment.isr.contains(&this) || assignment.elr().contains(&this);
         if is_relied_on || assignment.leader.is_none_or(|leader| leader == this) {
             return Vec::new();
         }
-        let truncated = self.truncate_copy(assignment.leader_epoch, |log, copy, _| {
-            if log.damage().is_empty() {
+        let truncated = self.0.truncate_copy(assignment.leader_epoch, |log, copy, _| {
+            // A replica that has withdrawn copies all of the log.
+            if log.damage().is_empty() || copy.withdrawal == Withdrawal::Leaving {
                 return Ok(RemovedSegmentFiles::default());
             }
             copy.may_have_previous = true;
@@ -342,7 +327,7 @@ impl Partition {
         match truncated {
             Ok(Truncation { from, to, removed, .. }) => {
                 if from != to {
-                    let log = self.reader.log_name();
+                    let log = self.0.reader.log_name();
                     tracing::warn!(
                         log,
                         %from,
@@ -354,12 +339,56 @@ impl Partition {
             }
             Err(error) => {
                 tracing::error!(
-                    log = self.reader.log_name(),
+                    log = self.0.reader.log_name(),
                     %error,
                     "the damaged end of a replica could not be removed"
                 );
                 Vec::new()
             }
+        }
+    }
+
+    /// Returns whether the leader may learn of the end of this log, as [`Partition::can_report_log_end`] does. Requests
+    /// a flush otherwise.
+    pub fn flush_copies(self) -> bool {
+        let is_safe = self.0.can_report_log_end();
+        if !is_safe {
+            self.0.flush_queue.add(self.0);
+        }
+        is_safe
+    }
+
+    /// Waits until [`Partition::can_report_log_end`], or until the flush for it has failed.
+    pub async fn wait_for_required_flush(self) {
+        FollowerFlushFuture { partition: self.0, waiter: None }.await;
+    }
+
+    /// Returns whether the configs of the topic limit the rate at which this replica, on the broker `this`, is copied
+    /// from its leader.
+    pub fn is_throttled_follower(self, this: BrokerId) -> bool {
+        self.0.settings.load().topic.throttled_followers.contains(self.0.index, this)
+    }
+
+    /// Returns the election whose leader has lacked records of this replica; `None` if there was none.
+    pub fn refuted_election(self) -> Option<RefutedElection> {
+        let leader_epoch = LeaderEpoch(self.0.replication.get()?.refuted_epoch.load(Ordering::Relaxed));
+        (leader_epoch != LeaderEpoch::NONE).then_some(RefutedElection {
+            topic_id: self.0.topic_id,
+            index: self.0.index,
+            leader_epoch,
+        })
+    }
+}
+
+impl Partition {
+    /// Takes back the report of a lost batch if the leader's `batches` have brought it back.
+    fn withdraw_loss(&self, log: &Log, copy: &mut FollowerState, batches: &ReplicatedBatches<'_>) {
+        if truncated_records::withdraw_loss(log, copy, batches) {
+            self.replication.get().inspect(|of| of.refuted_epoch.store(LeaderEpoch::NONE.0, Ordering::Relaxed));
+            tracing::warn!(
+                log = log.name(),
+                "the leader has the quarantined batch with another epoch; nothing is lost"
+            );
         }
     }
 
@@ -369,40 +398,9 @@ impl Partition {
         self.required_flush_end() <= self.reader.durable_end().offset
     }
 
-    /// Returns whether the leader may learn of the end of this log, as [`Partition::can_report_log_end`] does. Requests
-    /// a flush otherwise.
-    pub fn flush_copies(self: &Arc<Self>) -> bool {
-        let is_safe = self.can_report_log_end();
-        if !is_safe {
-            self.flush_queue.add(self);
-        }
-        is_safe
-    }
-
-    /// Waits until [`Partition::can_report_log_end`], or until the flush for it has failed.
-    pub async fn wait_for_required_flush(&self) {
-        FollowerFlushFuture { partition: self, waiter: None }.await;
-    }
-
-    /// Returns whether the configs of the topic limit the rate at which this replica, on the broker `this`, is copied
-    /// from its leader.
-    pub fn is_throttled_follower(&self, this: BrokerId) -> bool {
-        self.settings.load().topic.throttled_followers.contains(self.index, this)
-    }
-
     /// Returns whether a reassignment adds this replica, and the replica is not in sync yet.
     pub fn is_being_added(&self) -> bool {
         self.is_being_added.load(Ordering::Relaxed)
-    }
-
-    /// Returns the election whose leader has lacked records of this replica; `None` if there was none.
-    pub fn refuted_election(&self) -> Option<RefutedElection> {
-        let leader_epoch = LeaderEpoch(self.replication.get()?.refuted_epoch.load(Ordering::Relaxed));
-        (leader_epoch != LeaderEpoch::NONE).then_some(RefutedElection {
-            topic_id: self.topic_id,
-            index: self.index,
-            leader_epoch,
-        })
     }
 
     /// Returns the number of times that records were removed from the end of this log. A copy in another log directory
@@ -440,8 +438,6 @@ impl Partition {
                 self.truncations.fetch_add(1, Ordering::SeqCst);
             }
             if to < from {
-                // The log may know of a repair only now, from the announcement that it has lost.
-                self.compare_if_repaired(log);
                 self.limit_remote_start(to)?;
             }
             Ok(Truncation { from, to, lost_committed: to < committed, removed: removed? })

@@ -3,6 +3,7 @@
 //! Retention and DeleteRecords take two steps. The first one notes the new log start offset. Once the log directory has
 //! written its checkpoints, the new start survives a crash, and the second step removes the records.
 
+use crate::partition::Upkeep;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -13,38 +14,40 @@ use storage::{AppendError, LogDir};
 use super::Partition;
 use super::errors::{DeleteRecordsError, PartitionAppendError, RetentionError};
 
-impl Partition {
+impl Upkeep<'_> {
     /// Takes the first step of retention: finds the log start offset that `retention.ms` and `retention.bytes` demand,
     /// stores it for the next checkpoint if it is a higher one, and returns it. [`Partition::advance_start`] takes the
     /// second step. `set_ahead_ms` is the time by which somebody has set the wall clock ahead since the last call.
     ///
     /// `now` is `None` while the clock is in doubt. Then only `retention.bytes` applies.
-    pub fn mark_expired(&self, now: Option<Timestamp>, set_ahead_ms: i64) -> Result<Offset, RetentionError> {
-        let settings = self.settings.load();
-        let noted = self.log.with(|log| now.map_or(Ok(Offset(0)), |now| log.note_written(now, set_ahead_ms)))?;
+    pub fn mark_expired(self, now: Option<Timestamp>, set_ahead_ms: i64) -> Result<Offset, RetentionError> {
+        let settings = self.0.settings.load();
+        let noted = self.0.log.with(|log| now.map_or(Ok(Offset(0)), |now| log.note_written(now, set_ahead_ms)))?;
         let now = now.unwrap_or(Timestamp(i64::MIN));
         let written_before = noted.map_err(PartitionAppendError::from)?;
         // A mirror gets its start from its link. Its configs may be older than the source's, which may keep more.
         if settings.topic.mirror.is_some() {
-            return Ok(self.log_start_offset());
+            return Ok(self.0.log_start_offset());
         }
         // Never beyond the high watermark: records that are not committed don't expire.
-        let start = self.reader.retained_from(&settings.log, now, written_before, self.high_watermark().offset)?;
-        let start = self.retained_with_remote(start, &settings.log, now)?;
-        if start > self.log_start_offset() {
+        let start = self.0.reader.retained_from(&settings.log, now, written_before, self.0.high_watermark().offset)?;
+        let start = self.0.retained_with_remote(start, &settings.log, now)?;
+        if start > self.0.log_start_offset() {
             // Retention must free space when the disk is full. After a crash the records expire again.
-            let _ = self.note_remote_start(start);
-            self.note_start(start)?;
+            let _ = self.0.note_remote_start(start);
+            self.0.note_start(start)?;
         }
         Ok(start)
     }
 
     /// Returns the reason for which records of the partition expire.
-    pub fn retention(&self) -> Reason {
-        let settings = self.settings.load();
+    pub fn retention(self) -> Reason {
+        let settings = self.0.settings.load();
         Reason::Retention { ms: settings.log.retention_ms, bytes: settings.log.retention_bytes }
     }
+}
 
+impl Partition {
     /// Takes the first step of DeleteRecords: stores `before` as the new log start offset for the next checkpoint.
     /// [`Partition::advance_start`] takes the second step.
     pub fn mark_deleted(&self, before: Offset) -> Result<(), DeleteRecordsError> {
@@ -63,7 +66,7 @@ impl Partition {
     fn note_start(&self, start: Offset) -> Result<(), PartitionAppendError> {
         // Only a log in use may get a new start.
         self.log.with(|_| ())?;
-        let noted = self.dir.raise_log_start_offset(&self.reader.log_name(), start);
+        let noted = self.dir.checkpoints().raise_log_start_offset(&self.reader.log_name(), start);
         noted.map_err(|error| AppendError::from(error).into())
     }
 
@@ -113,7 +116,7 @@ impl Partition {
             {
                 copy.is_noted = log.note_may_be_committed(copy.may_be_committed).is_ok();
             }
-            self.dir.note_high_watermark(log.name(), high_watermark)
+            self.dir.checkpoints().note_high_watermark(log.name(), high_watermark)
         });
     }
 

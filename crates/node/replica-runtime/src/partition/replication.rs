@@ -16,7 +16,7 @@ use replica::{Leader, PartitionState};
 use storage::{AtomicLogPosition, LogPosition, LogReader, ReadError, ReadMode};
 
 use super::offset_waiters::Waiters;
-pub use follower_state::FollowerState;
+pub use follower_state::{FollowerState, Withdrawal};
 
 /// The state of a partition with several replicas: the followers' progress while this node leads, and the high
 /// watermark.

@@ -3,6 +3,7 @@
 //! Only a topic with the config `ottla.unfinished.restore` takes such batches. It serves no producers or consumers, so
 //! nothing else takes offsets in its logs, and nobody mistakes a part of its records for all.
 
+use crate::partition::Importing;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -52,30 +53,32 @@ pub enum RestoreError {
     Partition(#[from] PartitionAppendError),
 }
 
-impl Partition {
-    /// Returns whether the topic is being restored from a backup, and so serves no producers or consumers.
-    pub fn is_being_restored(&self) -> bool {
-        self.is_being_restored.load(Ordering::Acquire)
-    }
-
+impl Importing<'_> {
     /// Appends `batches` at their own offsets, in the present leader epoch. Returns the end of the log, and the state
     /// that the partition must reach before a client may learn of that end. Blocks.
     ///
     /// # Errors
     /// The log is unchanged, except after an error of the disk.
     pub fn append_restored(
-        self: &Arc<Self>,
+        self,
         batches: RestoredBatches,
         now: Timestamp,
     ) -> Result<(Offset, AckCondition), RestoreError> {
         let RestoredBatches { log_end, mut bytes, flush } = batches;
-        let check = || self.is_being_restored().then_some(()).ok_or(RestoreError::NotBeingRestored);
-        let (end, mut point) = self.append_at_own_offsets(log_end, &mut bytes, now, &check)?;
+        let check = || self.0.is_being_restored().then_some(()).ok_or(RestoreError::NotBeingRestored);
+        let (end, mut point) = self.0.append_at_own_offsets(log_end, &mut bytes, now, &check)?;
         if flush {
             point.durable = end;
-            self.flush_queue.add(self);
+            self.0.flush_queue.add(self.0);
         }
         Ok((end, point))
+    }
+}
+
+impl Partition {
+    /// Returns whether the topic is being restored from a backup, and so serves no producers or consumers.
+    pub fn is_being_restored(&self) -> bool {
+        self.is_being_restored.load(Ordering::Acquire)
     }
 
     /// Appends the batches in `bytes` if the log ends at `log_end`, and if `check` passes under the lock of the log.

@@ -42,7 +42,7 @@ pub fn fetched(partition: &Arc<Partition>, follower: i32, offset: i64, epoch: i3
         log_start: partition.log_start_offset(),
         leader_end: reader.end().offset,
     };
-    partition.fetched_by(&fetch, LeaderEpoch(epoch), Duration::ZERO)
+    partition.leading().fetched_by(&fetch, LeaderEpoch(epoch), Duration::ZERO)
 }
 
 /// Makes this node lead `partition` in `epoch`, with the only replica.
@@ -57,7 +57,7 @@ pub fn lead_elsewhere(partition: &Arc<Partition>, epoch: i32) {
 
 /// Applies the metadata in `assignment` to `partition`.
 pub fn follow(partition: &Arc<Partition>, assignment: &metadata::Partition) {
-    partition.follow(assignment, BrokerId(THIS), Duration::ZERO);
+    partition.hosting().follow(assignment, BrokerId(THIS), Duration::ZERO);
 }
 
 /// Returns the metadata of a partition with these brokers as replicas, in-sync replicas and leader. The partition epoch

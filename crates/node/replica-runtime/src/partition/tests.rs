@@ -173,7 +173,7 @@ fn requests_that_wait_for_the_disk_fail_when_the_partition_is_deleted() {
     let (waker, woken) = test_waker();
     let until = append(&partition, 1);
     register(&partition.flush_waiters, Offset(0), &waker);
-    partition.retire();
+    partition.hosting().retire();
     woken.recv().unwrap();
     assert!(matches!(partition.acknowledgement(&until), Some(Err(PartitionAppendError::Deleted))));
 }
@@ -186,17 +186,20 @@ fn a_log_whose_append_panicked_cannot_be_moved() {
         let _ = broken.log.with(|_| panic!("an append panicked"));
     });
     assert!(append.join().is_err());
-    assert!(partition.retire_to_move().is_none() && !partition.is_retired());
-    assert!(matches!(partition.retire(), OutOfServiceLog::Broken), "a stop learns that the log is not closed");
+    assert!(partition.hosting().retire_to_move().is_none() && !partition.is_retired());
+    assert!(
+        matches!(partition.hosting().retire(), OutOfServiceLog::Broken),
+        "a stop learns that the log is not closed"
+    );
 }
 
 #[test]
 fn a_moved_partition_gives_its_log_away_once_and_stays_moved() {
     let partition = partition(&SimDisk::new(), TopicConfig::default(), Pool::inline());
     assert!(!partition.is_retired());
-    assert!(partition.retire_to_move().is_some() && partition.is_retired());
-    assert!(partition.retire_to_move().is_none());
-    assert!(matches!(partition.retire(), OutOfServiceLog::Already));
+    assert!(partition.hosting().retire_to_move().is_some() && partition.is_retired());
+    assert!(partition.hosting().retire_to_move().is_none());
+    assert!(matches!(partition.hosting().retire(), OutOfServiceLog::Already));
     assert!(matches!(partition.retired_error(), PartitionAppendError::Moved));
 }
 
@@ -204,7 +207,7 @@ fn a_moved_partition_gives_its_log_away_once_and_stays_moved() {
 fn the_high_watermark_stays_when_a_topic_becomes_durable() {
     let partition = partition(&SimDisk::new(), TopicConfig::default(), Pool::inline());
     append(&partition, 4);
-    partition.set_config(TopicSettings::new(flush_messages(1)));
+    partition.hosting().set_config(TopicSettings::new(flush_messages(1)));
     assert_eq!(partition.high_watermark().offset, Offset(4));
     assert_eq!(append(&partition, 1).durable, Offset(5));
 }
@@ -212,7 +215,7 @@ fn the_high_watermark_stays_when_a_topic_becomes_durable() {
 #[test]
 fn changed_settings_hold_for_the_next_batch() {
     let partition = partition(&SimDisk::new(), TopicConfig::default(), Pool::inline());
-    partition.set_config(TopicSettings::new(TopicConfig { max_message_bytes: 10, ..TopicConfig::default() }));
+    partition.hosting().set_config(TopicSettings::new(TopicConfig { max_message_bytes: 10, ..TopicConfig::default() }));
     assert_eq!(partition.rules(NOW).max_message_bytes, 10);
 }
 

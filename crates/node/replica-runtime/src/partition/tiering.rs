@@ -3,6 +3,7 @@
 //! The log in `storage` has only the local records. Its start passes the log start offset only after the file
 //! `remote-log` durably has a manifest with the records in between.
 
+use crate::partition::Tiering;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -30,14 +31,133 @@ impl Wake for FetchWaker {
     }
 }
 
+impl Tiering<'_> {
+    pub fn tiering_settings(self) -> TopicTiering {
+        self.0.settings.load().topic.effective_tiering()
+    }
+
+    /// Applies the id of the topic's remote log in the metadata. For a log that was just opened, this must be called
+    /// before [`Hosting::follow`].
+    pub fn set_remote_log(self, log: Option<Uuid>, store: &Arc<RemoteStore>) {
+        let before = self.0.tiered();
+        if before.as_ref().map(|tiered| tiered.place.log) == log {
+            return before.iter().for_each(|tiered| tiered.hurry());
+        }
+        let next = log.map(|log| {
+            let place = Place { cluster: store.cluster, log, index: self.0.index };
+            let mut known = RemoteRecords::load(&self.0.reader, log);
+            if !known.is_known && self.0.leadership.load() != Leadership::UNKNOWN {
+                known = RemoteRecords::none_of(&self.0.reader);
+            }
+            let waker = Arc::new(FetchWaker(Arc::downgrade(self.0))).into();
+            Arc::new(TieredReplica::new(place, Arc::clone(store), known, waker))
+        });
+        {
+            // Held so that a round of the old remote log publishes no start afterwards.
+            let _known = before.as_ref().map(|tiered| tiered.known());
+            self.0.remote_start.store(next.as_ref().map_or(i64::MAX, |next| next.known().start.0), Ordering::Release);
+            self.0.tiered.store(next);
+        }
+        before.inspect(|tiered| self.assume_deferred(tiered, self.0.leader_epoch()));
+        self.0.wake_fetches();
+    }
+
+    /// Returns whether tiered storage has not been turned off since the partition had the state `tiered`.
+    pub fn has_remote_log_of(self, tiered: &TieredReplica) -> bool {
+        self.0.is_tiered_as(tiered)
+    }
+
+    /// Has readers use `manifest`, which the store has, and makes it durable.
+    pub fn adopt_manifest(self, tiered: &TieredReplica, manifest: &Manifest) -> std::io::Result<()> {
+        if *tiered.records().manifest != *manifest {
+            let manifest = Arc::new(manifest.clone());
+            self.0.change_remote(tiered, |known| {
+                *known = RemoteRecords { start: known.start.max(manifest.start), is_known: true, manifest };
+            });
+            self.0.wake_fetches();
+        }
+        tiered.write_note(&self.0.reader, Offset(0))
+    }
+
+    /// Brings the file `remote-log` of a tiered partition up to date, if the disk has room. A new, empty log stays
+    /// without the file until it leads, so that it is known as new after a restart too.
+    pub fn note_remote_records(self) {
+        if let Some(tiered) =
+            self.0.tiered().filter(|_| self.0.leadership.has_led() || self.0.reader.end().offset > Offset(0))
+        {
+            // The steps that need the file write it themselves, and fail without it.
+            let _ = tiered.write_note(&self.0.reader, Offset(0));
+        }
+    }
+
+    /// Removes the local segments below `end`, which the caller has found in the store. Returns their files.
+    pub fn release_local(self, tiered: &TieredReplica, end: Offset) -> Result<Vec<PathBuf>, PartitionAppendError> {
+        let is_listed = end <= tiered.known().manifest.end.max(self.0.local_start());
+        assert!(is_listed || planted::is(Bug::SegmentsGoBeforeUpload), "only uploaded segments leave the disk");
+        tiered.write_note(&self.0.reader, Offset(0)).map_err(AppendError::from)?;
+        self.0.expire_below(end, &Reason::InStore)
+    }
+
+    /// Restarts the log at `offset`, up to which the adopted manifest has all records, unless the replica leads or has
+    /// left `epoch`. With `keeps_own` its records go to quarantine. Returns the files that are no longer needed.
+    pub fn restart_after_remote(
+        self,
+        epoch: LeaderEpoch,
+        (offset, producers): (Offset, ProducerReplay),
+        keeps_own: bool,
+    ) -> Result<Vec<PathBuf>, PartitionAppendError> {
+        let files = self.0.log.with(|log| {
+            let is_behind = keeps_own || self.0.reader.end().offset < offset;
+            if self.0.leadership.load() != (Leadership { epoch, is_here: false }) || !is_behind {
+                return Ok(Vec::new());
+            }
+            self.0.truncations.fetch_add(1, Ordering::SeqCst);
+            let mut files = Vec::new();
+            if keeps_own {
+                let kept;
+                (kept, files) = log.delete_for(&Reason::InStore).truncate_to_quarantine(self.0.local_start())?;
+                tracing::warn!(log = log.name(), kept = %kept.display(),
+                    "tiered storage has other records than this replica, which has moved its own to quarantine");
+            }
+            files.extend(log.delete_for(&Reason::InStore).restart_with(offset, producers)?);
+            Ok::<_, AppendError>(files)
+        });
+        self.0.leaders_high_watermark(Offset(0));
+        self.0.wake_fetches();
+        Ok(files??)
+    }
+
+    /// Begins a segment with `offsets` for [`Tiering::prepend`].
+    pub fn earlier_segment(self, offsets: Range<Offset>) -> Result<EarlierSegment, PartitionAppendError> {
+        self.0.log.with(|log| log.earlier_segment(offsets))
+    }
+
+    /// Puts a segment from the store in front of the local log.
+    pub fn prepend(self, earlier: &EarlierSegment, open: &ProducerReplay) -> Result<(), PartitionAppendError> {
+        Ok(self.0.log.with(|log| log.prepend(earlier, open, self.0.log_start_offset()))?.map_err(AppendError::from)?)
+    }
+
+    /// Returns the leader epoch, and whether this broker is elected in it, even if it doesn't serve clients yet.
+    pub fn elected(self, tiered: &TieredReplica) -> (LeaderEpoch, bool) {
+        let deferred = tiered.deferred.lock();
+        let Leadership { epoch, is_here } = self.0.leadership.load();
+        (epoch, is_here || deferred.is_some())
+    }
+
+    /// Begins to lead in `epoch`, after the log was compared with the store.
+    pub fn assume_deferred(self, tiered: &TieredReplica, epoch: LeaderEpoch) {
+        let mut deferred = tiered.deferred.lock();
+        if let Some((assignment, this)) = deferred.take_if(|(assignment, _)| assignment.leader_epoch == epoch) {
+            self.0.assume(Leadership::of(&assignment, this), &assignment, this, tiered.store.clock.monotonic());
+            tiered.work().is_deferred = false;
+        }
+    }
+}
+
 impl Partition {
     /// Returns the state of tiered storage; `None` unless the partition is tiered.
     pub fn tiered(&self) -> Option<Arc<TieredReplica>> {
         self.tiered.load_full()
-    }
-
-    pub fn tiering_settings(&self) -> TopicTiering {
-        self.settings.load().topic.effective_tiering()
     }
 
     /// Returns the first offset on this node's disk. Only tiered storage has records below it.
@@ -45,65 +165,15 @@ impl Partition {
         self.reader.log_start_offset()
     }
 
-    /// Applies the id of the topic's remote log in the metadata. For a log that was just opened, this must be called
-    /// before [`Partition::follow`].
-    pub fn set_remote_log(self: &Arc<Self>, log: Option<Uuid>, store: &Arc<RemoteStore>) {
-        let before = self.tiered();
-        if before.as_ref().map(|tiered| tiered.place.log) == log {
-            return before.iter().for_each(|tiered| tiered.hurry());
-        }
-        let next = log.map(|log| {
-            let place = Place { cluster: store.cluster, log, index: self.index };
-            let mut known = RemoteRecords::load(&self.reader, log);
-            if !known.is_known && self.leadership.load() != Leadership::UNKNOWN {
-                known = RemoteRecords::none_of(&self.reader);
-            }
-            let waker = Arc::new(FetchWaker(Arc::downgrade(self))).into();
-            Arc::new(TieredReplica::new(place, Arc::clone(store), known, waker))
-        });
-        {
-            // Held so that a round of the old remote log publishes no start afterwards.
-            let _known = before.as_ref().map(|tiered| tiered.known());
-            self.remote_start.store(next.as_ref().map_or(i64::MAX, |next| next.known().start.0), Ordering::Release);
-            self.tiered.store(next);
-        }
-        before.inspect(|tiered| self.assume_deferred(tiered, self.leader_epoch()));
-        self.wake_fetches();
+    fn is_tiered_as(&self, tiered: &TieredReplica) -> bool {
+        self.tiered.load().as_ref().is_some_and(|present| present.place == tiered.place)
     }
 
     fn change_remote(&self, tiered: &TieredReplica, change: impl FnOnce(&mut RemoteRecords)) {
         let mut known = tiered.known();
         change(&mut known);
-        if self.has_remote_log_of(tiered) {
+        if self.is_tiered_as(tiered) {
             self.remote_start.store(known.start.0, Ordering::Release);
-        }
-    }
-
-    /// Returns whether tiered storage has not been turned off since the partition had the state `tiered`.
-    pub fn has_remote_log_of(&self, tiered: &TieredReplica) -> bool {
-        self.tiered.load().as_ref().is_some_and(|present| present.place == tiered.place)
-    }
-
-    /// Has readers use `manifest`, which the store has, and makes it durable.
-    pub fn adopt_manifest(&self, tiered: &TieredReplica, manifest: &Manifest) -> std::io::Result<()> {
-        if *tiered.records().manifest != *manifest {
-            let manifest = Arc::new(manifest.clone());
-            self.change_remote(tiered, |known| {
-                *known = RemoteRecords { start: known.start.max(manifest.start), is_known: true, manifest };
-            });
-            self.wake_fetches();
-        }
-        tiered.write_note(&self.reader, Offset(0))
-    }
-
-    /// Brings the file `remote-log` of a tiered partition up to date, if the disk has room. A new, empty log stays
-    /// without the file until it leads, so that it is known as new after a restart too.
-    pub fn note_remote_records(&self) {
-        if let Some(tiered) =
-            self.tiered().filter(|_| self.leadership.has_led() || self.reader.end().offset > Offset(0))
-        {
-            // The steps that need the file write it themselves, and fail without it.
-            let _ = tiered.write_note(&self.reader, Offset(0));
         }
     }
 
@@ -142,55 +212,8 @@ impl Partition {
         Ok(if of_remote >= self.local_start() { of_remote.max(of_local) } else { of_remote })
     }
 
-    /// Removes the local segments below `end`, which the caller has found in the store. Returns their files.
-    pub fn release_local(&self, tiered: &TieredReplica, end: Offset) -> Result<Vec<PathBuf>, PartitionAppendError> {
-        let is_listed = end <= tiered.known().manifest.end.max(self.local_start());
-        assert!(is_listed || planted::is(Bug::SegmentsGoBeforeUpload), "only uploaded segments leave the disk");
-        tiered.write_note(&self.reader, Offset(0)).map_err(AppendError::from)?;
-        self.expire_below(end, &Reason::InStore)
-    }
-
-    /// Restarts the log at `offset`, up to which the adopted manifest has all records, unless the replica leads or has
-    /// left `epoch`. With `keeps_own` its records go to quarantine. Returns the files that are no longer needed.
-    pub fn restart_after_remote(
-        &self,
-        epoch: LeaderEpoch,
-        (offset, producers): (Offset, ProducerReplay),
-        keeps_own: bool,
-    ) -> Result<Vec<PathBuf>, PartitionAppendError> {
-        let files = self.log.with(|log| {
-            let is_behind = keeps_own || self.reader.end().offset < offset;
-            if self.leadership.load() != (Leadership { epoch, is_here: false }) || !is_behind {
-                return Ok(Vec::new());
-            }
-            self.truncations.fetch_add(1, Ordering::SeqCst);
-            let mut files = Vec::new();
-            if keeps_own {
-                let kept;
-                (kept, files) = log.delete_for(&Reason::InStore).truncate_to_quarantine(self.local_start())?;
-                tracing::warn!(log = log.name(), kept = %kept.display(),
-                    "tiered storage has other records than this replica, which has moved its own to quarantine");
-            }
-            files.extend(log.delete_for(&Reason::InStore).restart_with(offset, producers)?);
-            Ok::<_, AppendError>(files)
-        });
-        self.leaders_high_watermark(Offset(0));
-        self.wake_fetches();
-        Ok(files??)
-    }
-
-    /// Begins a segment with `offsets` for [`Partition::prepend`].
-    pub fn earlier_segment(&self, offsets: Range<Offset>) -> Result<EarlierSegment, PartitionAppendError> {
-        self.log.with(|log| log.earlier_segment(offsets))
-    }
-
-    /// Puts a segment from the store in front of the local log.
-    pub fn prepend(&self, earlier: &EarlierSegment, open: &ProducerReplay) -> Result<(), PartitionAppendError> {
-        Ok(self.log.with(|log| log.prepend(earlier, open, self.log_start_offset()))?.map_err(AppendError::from)?)
-    }
-
-    /// Applies the role `next` like [`Partition::follow`]. A new leader whose log may end before the uploaded records
-    /// would give their offsets to other records, so it serves nobody until [`Partition::assume_deferred`].
+    /// Applies the role `next` like [`Hosting::follow`]. A new leader whose log may end before the uploaded records
+    /// would give their offsets to other records, so it serves nobody until [`Tiering::assume_deferred`].
     pub(super) fn follow_tiered(
         self: &Arc<Self>,
         tiered: &TieredReplica,
@@ -222,21 +245,5 @@ impl Partition {
         let may_be_lost = is_new_log && assignment.replicas.len() == 1 && assignment.leader_epoch > LeaderEpoch(0);
         (end < manifest.end.max(inherited_end) || is_doubtful || may_be_lost)
             && !planted::is(Bug::ElectionsIgnoreTheStore)
-    }
-
-    /// Returns the leader epoch, and whether this broker is elected in it, even if it doesn't serve clients yet.
-    pub fn elected(&self, tiered: &TieredReplica) -> (LeaderEpoch, bool) {
-        let deferred = tiered.deferred.lock();
-        let Leadership { epoch, is_here } = self.leadership.load();
-        (epoch, is_here || deferred.is_some())
-    }
-
-    /// Begins to lead in `epoch`, after the log was compared with the store.
-    pub fn assume_deferred(self: &Arc<Self>, tiered: &TieredReplica, epoch: LeaderEpoch) {
-        let mut deferred = tiered.deferred.lock();
-        if let Some((assignment, this)) = deferred.take_if(|(assignment, _)| assignment.leader_epoch == epoch) {
-            self.assume(Leadership::of(&assignment, this), &assignment, this, tiered.store.clock.monotonic());
-            tiered.work().is_deferred = false;
-        }
     }
 }

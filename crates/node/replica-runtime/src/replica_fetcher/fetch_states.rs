@@ -96,7 +96,7 @@ enum PartitionFetchReadiness {
     Gone,
 }
 
-/// The time until a partition is looked at again whose records are not on disk yet.
+/// The time until a partition is looked at again whose records are not on disk yet, or that is about to start over.
 const SYNC_PAUSE: Duration = Duration::from_millis(20);
 /// The time until a partition is looked at again whose log directory has failed. It works again after a restart at the
 /// earliest.
@@ -326,19 +326,24 @@ fn readiness(
     now: Duration,
 ) -> PartitionFetchReadiness {
     let Some(partition) = followed.partition() else { return PartitionFetchReadiness::Gone };
-    let Some(from) = partition.fetch_from().filter(|from| from.epoch == followed.epoch) else {
+    let Some(from) = partition.following().fetch_from().filter(|from| from.epoch == followed.epoch) else {
         return PartitionFetchReadiness::Gone;
     };
     if partition.dir().failed() {
         return PartitionFetchReadiness::BacksOff(now + FAILED_DIR_PAUSE);
     }
+    // In the session of an idle partition, nothing would tell the leader of the new log end.
+    if partition.following().awaits_copy() {
+        return PartitionFetchReadiness::BacksOff(now + SYNC_PAUSE);
+    }
     // A fetch acknowledges all records before its offset, so it waits until they are on disk where that is
     // promised.
-    if !partition.flush_copies() {
+    if !partition.following().flush_copies() {
         return PartitionFetchReadiness::BacksOff(now + SYNC_PAUSE);
     }
     // A follower that has all records isn't throttled, or it would fall out of sync.
-    let may_be_throttled = partition.traffic().lag() != Some(0) && partition.is_throttled_follower(appender.this);
+    let may_be_throttled =
+        partition.traffic().lag() != Some(0) && partition.following().is_throttled_follower(appender.this);
     if let Some(pause) = appender.throttles.follower.pause(now).filter(|_| may_be_throttled) {
         return PartitionFetchReadiness::BacksOff(now + pause);
     }

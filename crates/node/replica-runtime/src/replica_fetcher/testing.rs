@@ -66,9 +66,9 @@ impl TestReplica {
     pub fn restarted(self, sim: &SimDisk, stop: LastShutdown, epoch: i32) -> TestReplica {
         if stop == LastShutdown::Clean {
             self.note_high_watermark();
-            let OutOfServiceLog::Log(log) = self.retire() else { panic!("the replica is in service") };
+            let OutOfServiceLog::Log(log) = self.hosting().retire() else { panic!("the replica is in service") };
             log.close().expect("the disk works");
-            self.dir().write_checkpoints().expect("the disk works");
+            self.dir().checkpoints().write_checkpoints().expect("the disk works");
         }
         let topic = TopicConfig::default();
         let log = Log::open(&log_dir(sim), "t-0", topic.log_config(), stop).expect("the disk works");

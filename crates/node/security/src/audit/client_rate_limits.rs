@@ -35,7 +35,7 @@ impl AuditLineRateLimits {
         let share = usize::try_from(self.hasher.hash_one(client) % SHARES).expect("there are few shares");
         let now_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
         let time_ms = (bytes as u64).saturating_mul(FILL_MS) / self.log_bytes;
-        let used = self.used_until_ms[share].fetch_update(Relaxed, Relaxed, |until_ms| {
+        let used = self.used_until_ms[share].try_update(Relaxed, Relaxed, |until_ms| {
             // An idle client saves nothing up, so no burst goes far beyond `AT_ONCE_MS`.
             let from_ms = until_ms.max(now_ms);
             (from_ms - now_ms <= AT_ONCE_MS).then_some(from_ms.saturating_add(time_ms))

@@ -48,7 +48,7 @@ impl QuotaAllowance {
         }
         // Saturates.
         let (needed, now) = ((amount / limit * 1e9) as u64, nanoseconds(now));
-        let _ = self.fits_at.fetch_update(Relaxed, Relaxed, |fits_at| Some(fits_at.max(now).saturating_add(needed)));
+        let _ = self.fits_at.try_update(Relaxed, Relaxed, |fits_at| Some(fits_at.max(now).saturating_add(needed)));
         self.used_at.store(now, Relaxed);
     }
 

@@ -27,8 +27,7 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
     };
     let of_node =
         of_clock(status).into_iter().chain(of_denied_checks(status)).chain(of_tiering(status)).chain(of_damage(status));
-    let pending = of_unchecked_logs(status).into_iter().chain(of_uncompared_logs(status));
-    of_node.chain(pending).chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
+    of_node.chain(of_unchecked_logs(status)).chain(losses.chunk_by(|a, b| a.kind == b.kind).flat_map(of_kind)).collect()
 }
 
 /// Removes the leader of each partition that waits for its log on the node of `status`. Other nodes still name it.
@@ -71,27 +70,16 @@ pub fn unknown_loss(status: &NodeStatus) -> Option<String> {
 fn of_unchecked_logs(status: &NodeStatus) -> Option<Finding> {
     let (id, count) = (status.node, status.unchecked_logs);
     let text = format!("node {id} has yet to check {} for damage", plural(count as u64, "log"));
-    let remedy = "wait; it has met damage, or a topic has ottla.unclean.repair.enable, which must stay until then. \
-                  ottla.scrub.interval.ms must not be 0";
-    (count > 0).then(|| Finding::warning(Node(id), text, remedy))
-}
-
-fn of_uncompared_logs(status: &NodeStatus) -> Option<Finding> {
-    let (id, count) = (status.node, status.uncompared_logs);
-    let logs = plural(count as u64, "log");
-    let text = format!("node {id} has yet to compare {logs} with the leader, where records were once given up");
-    let remedy = "wait; that needs a leader that answers, and no damage at these offsets. If the leader runs Apache \
-                  Kafka, the nodes' user needs Read on the topic";
+    let remedy = "wait; it has met damage. ottla.scrub.interval.ms must not be 0";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 
 fn of_damage(status: &NodeStatus) -> Option<Finding> {
     let (id, count) = (status.node, status.damaged_segments);
     let text = format!("node {id} has {}", plural(count as u64, "damaged segment"));
-    let remedy = "its log names the files, and it repairs them from a replica in sync. Without one, consumers and \
-                  followers stop at damaged bytes, and may pass a missing file. Give up the lost records with `ottla \
-                  topic alter TOPIC --set ottla.unclean.repair.enable=true`. The leader's log then names any replica \
-                  that it waits for. Nothing is repaired while ottla.scrub.interval.ms is 0";
+    let remedy = "its log names the files, and it repairs them from an intact replica. Without one, consumers and \
+                  followers stop at damaged bytes, and may pass a missing file; `ottla topic salvage TOPIC --dry-run` \
+                  shows what is lost. Nothing is repaired while ottla.scrub.interval.ms is 0";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 

@@ -14,8 +14,6 @@ pub enum Restart {
     Truncated,
     /// A compaction may have removed tombstones that the copy lacks, or has made most of the copy obsolete.
     Compacted,
-    /// The cluster has records again that it had given up before their copy.
-    Returned,
 }
 
 /// Returns `delete.retention.ms` of a compacted topic whose configs `config` returns; `None` for other topics.

@@ -106,9 +106,7 @@ fn add_topic(
     let CopyReport { manifest, topics, warnings, .. } = report;
     let earlier = continued(manifest, &topic).map(|index| manifest.topics.swap_remove(index));
     let has_fewer_partitions = earlier.as_ref().is_some_and(|earlier| earlier.partitions.len() > partitions.len());
-    let restarts_as = |reason| partitions.iter().any(|one| one.restart == Some(reason));
-    let (is_truncated, has_returned) =
-        (has_fewer_partitions || restarts_as(Restart::Truncated), restarts_as(Restart::Returned));
+    let is_truncated = has_fewer_partitions || partitions.iter().any(|one| one.restart == Some(Restart::Truncated));
     let is_recopied = anew || is_truncated || partitions.iter().any(|one| one.restart.is_some());
     topics.push(CopiedTopic {
         name: topic.name.clone(),
@@ -139,11 +137,9 @@ fn add_topic(
         warnings.extend(partition.warnings);
     }
     if let Some(earlier) = earlier.filter(|_| is_recopied) {
-        let (label, is_superseded) = (earlier.label(), !anew && !is_truncated && !has_returned);
+        let (label, is_superseded) = (earlier.label(), !anew && !is_truncated);
         if is_truncated {
             warnings.push(CopyWarning::Truncated { label });
-        } else if has_returned {
-            warnings.push(CopyWarning::GivenUpReturned { label });
         } else if is_superseded && earlier.has_uncompacted_records() {
             warnings.push(CopyWarning::Compacted { label });
         }

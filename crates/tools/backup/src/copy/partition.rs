@@ -110,27 +110,10 @@ impl PartitionJob {
             if let FetchedBatches::Batches(found) = transfer.fetch(&self.partition, range).await?
                 && !is_same_log(last, found.last, self.tombstone_retention_ms.is_some())
             {
-                // Records that come back take the place of their marker.
-                let was_marker = earlier.given_up.iter().any(|offsets| offsets.contains(&last.start));
-                let is_back = was_marker && self.has_returned(earlier, transfer).await?;
-                return Ok(Some(if is_back { Restart::Returned } else { Restart::Truncated }));
+                return Ok(Some(Restart::Truncated));
             }
-        }
-        if self.has_returned(earlier, transfer).await? {
-            return Ok(Some(Restart::Returned));
         }
         Ok(earlier.may_lack_tombstones.then_some(Restart::Compacted))
-    }
-
-    /// Returns whether the cluster has records again that `earlier` lacks because they were given up.
-    async fn has_returned(&self, earlier: &PartitionCopy, transfer: &mut BatchTransfer) -> Result<bool, BackupError> {
-        for offsets in &earlier.given_up {
-            let passed = offsets.start.max(self.bounds.start)..offsets.end.min(earlier.end);
-            if transfer.has_returned(&self.partition, passed, true).await? {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 
     /// Adds the batches up to the end of the bounds to `copy`, or returns the reason why the copy must start over.

@@ -20,15 +20,6 @@ pub enum CopyWarning {
         /// The label of the earlier copy, which has the lost records.
         label: String,
     },
-    /// The cluster has records again that it had given up before their copy.
-    #[error(
-        "the cluster has given-up records again that copy `{label}` lacks; that copy stays in the backup, and a new \
-         one has begun"
-    )]
-    GivenUpReturned {
-        /// The label of the earlier copy, which lacks the records.
-        label: String,
-    },
     /// The topic has become compacted, and the cluster has removed records that the backup has.
     #[error("the topic of copy `{label}` has become compacted; that copy stays in the backup, and a new one has begun")]
     Compacted {

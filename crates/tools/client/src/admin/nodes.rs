@@ -6,6 +6,7 @@ mod links;
 mod losses;
 mod own_apis;
 mod registration;
+mod salvage;
 mod status;
 mod stop_safety;
 mod strays;
@@ -14,6 +15,7 @@ pub use history::{HistoryStep, Latencies, NodeHistory, StandingGroup, Standstill
 pub use links::BrokenLink;
 pub use losses::{RecordLoss, RecordLossKind};
 pub use registration::RegisteredBroker;
+pub use salvage::{Salvage, SalvageLoss, SalvageState, SalvagedResult, TransactionAtLoss};
 pub use status::{NodeDescription, NodeStatus, OverriddenSetting, StalledDisk};
 pub use stop_safety::StopBlocker;
 pub use strays::{AdoptedPartition, Adoption, StrayLog};

@@ -102,7 +102,10 @@ impl Consumer {
     pub(super) fn retry_later(&mut self, tokens: &[u64], error: RequestError) -> Result<(), PollError> {
         let (now, patience) = (Instant::now(), self.config.retry_timeout);
         let client: &Client = &self.client;
-        let mut is_over = !error.is_retriable();
+        // Kafka counts damage as temporary, but a broker of Ottla reports only what it can't repair.
+        let is_damage =
+            matches!(&error, RequestError::Refused(refusal) if refusal.code == wire::ErrorCode::CORRUPT_MESSAGE);
+        let mut is_over = is_damage || !error.is_retriable();
         for reader in self.partitions.iter_mut().filter(|reader| tokens.contains(&reader.token)) {
             is_over |= reader.retries.fail(now, patience, |tries| client.next_pause(tries));
             // The next metadata request, which retries, shows whether the topic still exists.

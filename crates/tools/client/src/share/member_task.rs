@@ -103,7 +103,7 @@ impl ShareMember {
         // Both before the request: the broker may carry it out even if the response is lost.
         let is_confirmed = self.confirmed.take().is_some_and(|confirmed| confirmed == topics);
         self.has_joined = true;
-        let result = match self.exchange(self.epoch, Some(&topics).filter(|_| !is_confirmed)).await {
+        let result = match self.exchange(self.epoch, (!is_confirmed).then_some(&topics)).await {
             Ok(result) => result,
             Err(error) => return self.recover(error),
         };

@@ -11,6 +11,7 @@ mod discard;
 mod fork_and_undelete;
 mod page_cache_residency;
 mod replication_factor;
+mod salvage;
 
 use admin::formatting::plural;
 use admin::key_value::key_value;
@@ -50,6 +51,7 @@ pub enum TopicCommand {
     Discard(discard::TopicDiscardArgs),
     Fork(fork_and_undelete::TopicForkArgs),
     Adopt(adopt::TopicAdoptArgs),
+    Salvage(salvage::TopicSalvageArgs),
     DeleteRecords(delete_records::DeleteRecordsArgs),
     DeleteKey(delete_key::DeleteKeyArgs),
 }
@@ -121,6 +123,7 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
         TopicCommand::Discard(args) => discard::run(&args, &admin, output).await,
         TopicCommand::Fork(args) => fork_and_undelete::fork(&args, &admin, output).await,
         TopicCommand::Adopt(args) => adopt::run(&args, &client, output).await,
+        TopicCommand::Salvage(args) => salvage::run(&args, &admin, output).await,
         TopicCommand::DeleteRecords(args) => delete_records::run(&args, &admin, output).await,
         TopicCommand::DeleteKey(args) => delete_key::run(&args, &client, &registry, output).await,
     }

@@ -1,7 +1,7 @@
 //! [`Action`]: a change that is planned and shown before it is applied.
 
 use futures_util::future::LocalBoxFuture;
-use maud::Markup;
+use maud::Html;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 
@@ -47,7 +47,7 @@ pub trait Action: Serialize + JsonSchema + Sized + 'static {
     fn command(&self, call: &Call) -> Command;
 
     /// Renders the plan.
-    fn preview(&self) -> Markup;
+    fn preview(&self) -> Html;
 
     /// Makes the change. The future runs to its end, also if the browser leaves.
     async fn apply(self, call: &Call) -> Result<Done, Problem>;
@@ -113,7 +113,7 @@ pub(super) trait Plan {
     /// Returns the result of [`Action::command`].
     fn same_command(&self, call: &Call) -> Command;
     /// Returns the result of [`Action::preview`].
-    fn markup(&self) -> Markup;
+    fn markup(&self) -> Html;
     /// Calls [`Action::apply`].
     fn carry_out(self: Box<Self>, call: &Call) -> Pending<'_, Done>;
 }
@@ -131,7 +131,7 @@ impl<A: Action> Plan for A {
         self.command(call)
     }
 
-    fn markup(&self) -> Markup {
+    fn markup(&self) -> Html {
         self.preview()
     }
 

@@ -1,6 +1,6 @@
 //! The steps of an action: its form, its preview and its application, by a browser or by the API.
 
-use maud::Markup;
+use maud::Html;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
@@ -27,7 +27,7 @@ struct ActionResponse {
 /// The content of a form beside its fields.
 #[derive(Default)]
 struct FormState {
-    preview: Option<(Markup, Command, Receipt)>,
+    preview: Option<(Html, Command, Receipt)>,
     problem: Option<Problem>,
 }
 

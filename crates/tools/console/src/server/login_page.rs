@@ -4,7 +4,7 @@ use client::Password;
 use http::header::LOCATION;
 use http::request::Parts;
 use http::{Method, Uri};
-use maud::{Markup, html};
+use maud::{Html, html};
 use net::http::HttpRequest;
 
 use super::logins::Logins;
@@ -92,7 +92,7 @@ fn is_page(target: &str) -> bool {
 
 /// Returns the form, which leads to the page `next`.
 pub fn page(logins: &Logins, next: &str, user: &str, problem: Option<&Problem>) -> Page {
-    let form = |fields: Markup, button: &str| {
+    let form = |fields: Html, button: &str| {
         html! {
             form.stack method="post" action=(Url::page("/login").with("next", next)) {
                 (fields)

@@ -43,7 +43,11 @@ impl PageFrame {
             form_token: call.request().visitor.form_token.reveal(),
             json,
         };
-        let reply = Reply::bytes(status, HTML, without_denied_links(&ui::document(&frame, page).0, call.permissions()));
+        let reply = Reply::bytes(
+            status,
+            HTML,
+            without_denied_links(&ui::document(&frame, page).into_string(), call.permissions()),
+        );
         if notice.is_some() { reply.cookie(&notice_cookie(call).removal()) } else { reply }
     }
 

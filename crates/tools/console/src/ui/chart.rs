@@ -13,7 +13,7 @@ use std::ops::Range;
 use admin::escape::on_one_line;
 use admin::formatting;
 use client::Timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 pub use axes::Unit;
 
@@ -32,7 +32,7 @@ pub struct Series<'a> {
 
 /// Returns a chart of the points within `range_ms`, whose end counts too. The legend has the last and the largest value
 /// of each series.
-pub fn chart(title: &str, unit: Unit, range_ms: Range<i64>, series: &[Series<'_>]) -> Markup {
+pub fn chart(title: &str, unit: Unit, range_ms: Range<i64>, series: &[Series<'_>]) -> Html {
     let series: Vec<Series<'_>> = series.iter().map(|one| one.within(&range_ms)).collect();
     let largest = series.iter().filter_map(Series::largest).reduce(f64::max);
     let levels = axes::levels(unit, largest.unwrap_or_default());
@@ -78,7 +78,7 @@ fn class_of(index: usize) -> String {
     format!("series-{}", index % COLOURS)
 }
 
-fn legend(unit: Unit, series: &[Series<'_>]) -> Markup {
+fn legend(unit: Unit, series: &[Series<'_>]) -> Html {
     html! {
         ul.legend {
             @for (index, one) in series.iter().enumerate() {
@@ -117,7 +117,7 @@ impl Plot {
         100.0 - (value / self.top).clamp(0.0, 1.0) * 100.0
     }
 
-    fn grid(&self, unit: Unit, levels: &[f64], has_values: bool) -> Markup {
+    fn grid(&self, unit: Unit, levels: &[f64], has_values: bool) -> Html {
         let (times, precision) = axes::times(&self.range_ms);
         html! {
             @for level in levels {

@@ -1,6 +1,6 @@
 //! Forms, which follow from the declarations of parameters: fields, the filter of a list, and the form of an action.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::blocks::{callout, problem};
 use super::inline::{command, name, text};
@@ -28,13 +28,13 @@ pub struct ActionForm<'a> {
     /// The parameters with their values. The items of a list are joined by line feeds.
     pub fields: Vec<(&'a Param, String)>,
     /// The effect of the present values, and the command that has this effect.
-    pub preview: Option<(Markup, Command)>,
+    pub preview: Option<(Html, Command)>,
     /// The reason why the present values have no preview, or why the action failed.
     pub problem: Option<&'a Problem>,
 }
 
 /// Returns the form of an action: the fields, and beside them the preview with the buttons.
-pub fn action_form(form: &ActionForm<'_>) -> Markup {
+pub fn action_form(form: &ActionForm<'_>) -> Html {
     let error_of = |param: &Param| {
         form.problem.filter(|problem| problem.parameter == Some(param.name)).map(|problem| problem.message.as_str())
     };
@@ -51,7 +51,7 @@ pub fn action_form(form: &ActionForm<'_>) -> Markup {
 }
 
 /// Returns the part of an action's form that the script replaces while the user types.
-fn outcome(form: &ActionForm<'_>) -> Markup {
+fn outcome(form: &ActionForm<'_>) -> Html {
     let has_password = form.fields.iter().any(|(param, _)| matches!(param.kind, ParamKind::Password));
     let can_apply = form.preview.is_some() && !form.is_read_only;
     html! {
@@ -85,16 +85,16 @@ fn outcome(form: &ActionForm<'_>) -> Markup {
 }
 
 /// Returns the field for a parameter with its label, its help and its `error`. A password is never filled in.
-pub fn field(param: &Param, value: &str, error: Option<&str>) -> Markup {
+pub fn field(param: &Param, value: &str, error: Option<&str>) -> Html {
     field_with(param, value, error, None)
 }
 
 /// Returns a field that a password manager may fill. `autocomplete` says with what, such as `username`.
-pub fn login_field(param: &Param, value: &str, autocomplete: &'static str) -> Markup {
+pub fn login_field(param: &Param, value: &str, autocomplete: &'static str) -> Html {
     field_with(param, value, None, Some(autocomplete))
 }
 
-fn field_with(param: &Param, value: &str, error: Option<&str>, autocomplete: Option<&'static str>) -> Markup {
+fn field_with(param: &Param, value: &str, error: Option<&str>, autocomplete: Option<&'static str>) -> Html {
     let id = id_of(param);
     let described_by = format!("{id}-error {id}-help");
     let control =
@@ -114,7 +114,7 @@ fn field_with(param: &Param, value: &str, error: Option<&str>, autocomplete: Opt
 
 /// Returns a form that loads the present page with other values of `params`. The key `/` moves the focus there.
 /// If one of the values is wrong, its field is marked, and the reason follows.
-pub fn filters(call: &Call, params: &[Param], button: &str) -> Markup {
+pub fn filters(call: &Call, params: &[Param], button: &str) -> Html {
     let is_invalid = |param: &Param| call.mistake().is_some_and(|mistake| mistake.parameter == Some(param.name));
     html! {
         form.filters id=(FILTERS_ID) method="get" role="search" autocomplete="off" data-keep {
@@ -155,7 +155,7 @@ enum Place<'a> {
     Filter { is_invalid: bool },
 }
 
-fn control(param: &Param, value: &str, place: Place<'_>) -> Markup {
+fn control(param: &Param, value: &str, place: Place<'_>) -> Html {
     let (id, key, is_required) = (id_of(param), param.name, param.is_required && param.default.is_none());
     let placeholder = param.default.or(param.example);
     let (described_by, invalid, tip, no_choice) = match place {

@@ -1,7 +1,7 @@
 //! The document around a page: the head, the navigation, the heading and the footer.
 
 use config::ClusterLabel;
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::assets::{ASSETS, SCRIPT, STYLE_SHEET};
 use super::blocks::callout;
@@ -35,7 +35,7 @@ pub struct Frame<'a> {
 }
 
 /// Returns the whole HTML document of a page.
-pub fn document(frame: &Frame<'_>, page: Page) -> Markup {
+pub fn document(frame: &Frame<'_>, page: Page) -> Html {
     html! {
         (DOCTYPE)
         html lang="en" data-prefix=(prefix()) data-color=[Some(&frame.label.color).filter(|one| !one.is_empty())] {
@@ -53,7 +53,7 @@ pub fn document(frame: &Frame<'_>, page: Page) -> Markup {
     }
 }
 
-fn head(page: &Page, cluster: &str) -> Markup {
+fn head(page: &Page, cluster: &str) -> Html {
     let tab = page.tabs.iter().find(|tab| tab.is_current && tab.label != page.title);
     html! {
         head {
@@ -77,15 +77,15 @@ fn head(page: &Page, cluster: &str) -> Markup {
     }
 }
 
-fn brand() -> Markup {
+fn brand() -> Html {
     html! { img src=(Url::page("/assets/icon.svg")) alt="" width="24" height="24"; "Ottla" }
 }
 
-fn cluster_name(label: &ClusterLabel) -> Markup {
+fn cluster_name(label: &ClusterLabel) -> Html {
     html! { @if !label.name.is_empty() { span.cluster-name { (text(&label.name)) } } }
 }
 
-fn sidebar(frame: &Frame<'_>, current: Section) -> Markup {
+fn sidebar(frame: &Frame<'_>, current: Section) -> Html {
     let entries: [(Section, Icon, Url); 9] = [
         (Section::Overview, icons::OVERVIEW, links::overview()),
         (Section::Topics, icons::TOPICS, links::topics()),
@@ -131,7 +131,7 @@ fn sidebar(frame: &Frame<'_>, current: Section) -> Markup {
     }
 }
 
-fn content(frame: &Frame<'_>, page: &Page) -> Markup {
+fn content(frame: &Frame<'_>, page: &Page) -> Html {
     html! {
         main id="main" tabindex="-1" {
             (notice(frame))
@@ -146,7 +146,7 @@ fn content(frame: &Frame<'_>, page: &Page) -> Markup {
     }
 }
 
-fn notice(frame: &Frame<'_>) -> Markup {
+fn notice(frame: &Frame<'_>) -> Html {
     html! {
         @if let Some(notice) = frame.notice {
             div.notice role="status" { (callout(Tone::Good, text(notice), None)) }
@@ -154,7 +154,7 @@ fn notice(frame: &Frame<'_>) -> Markup {
     }
 }
 
-fn heading(page: &Page) -> Markup {
+fn heading(page: &Page) -> Html {
     html! {
         header.heading {
             div.titles {
@@ -185,7 +185,7 @@ fn heading(page: &Page) -> Markup {
     }
 }
 
-fn footer(frame: &Frame<'_>, page: &Page) -> Markup {
+fn footer(frame: &Frame<'_>, page: &Page) -> Html {
     html! {
         footer.footer {
             @if let Some(line) = &page.command { (command(line)) }
@@ -197,7 +197,7 @@ fn footer(frame: &Frame<'_>, page: &Page) -> Markup {
     }
 }
 
-fn login_frame(frame: &Frame<'_>, page: &Page) -> Markup {
+fn login_frame(frame: &Frame<'_>, page: &Page) -> Html {
     html! {
         main id="main" {
             div.brand { (brand()) (cluster_name(frame.label)) }

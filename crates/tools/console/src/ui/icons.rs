@@ -1,6 +1,6 @@
 //! Small line drawings on a grid of 16 by 16. An icon only decorates a text, so screen readers skip it.
 
-use maud::{Markup, Render, html};
+use maud::{Output, ToHtml, html};
 
 /// The SVG path of a drawing.
 #[derive(Clone, Copy)]
@@ -33,8 +33,8 @@ pub const COPY: Icon = Icon("M5.75 5.75h8v8h-8zM10.25 3.5V2.25h-8v8H3.5");
 pub const THEME: Icon = Icon("M13.75 9.5A6 6 0 1 1 6.5 2.25a5.25 5.25 0 0 0 7.25 7.25z");
 pub const LOG_OUT: Icon = Icon("M6.5 2.5h-4v11h4M6.5 8H14M11.25 5.25L14 8l-2.75 2.75");
 
-impl Render for Icon {
-    fn render(&self) -> Markup {
-        html! { svg.icon viewBox="0 0 16 16" aria-hidden="true" { path d=(self.0) {} } }
+impl ToHtml for Icon {
+    fn append_html_to(&self, output: &mut Output) {
+        output.push(html! { svg.icon viewBox="0 0 16 16" aria-hidden="true" { path d=(self.0) {} } });
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::escape::{KeptControlChars, escaped, on_one_line};
 use admin::formatting;
 use client::Timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schema::Format;
 
 use super::icons;
@@ -22,7 +22,7 @@ const LONG_CODE_LINES: usize = 12;
 const OPTION_BYTES_MAX: usize = 28;
 
 /// Shows a name that a client has chosen. Control characters and those that reverse the direction become escapes.
-pub fn name(name: &str) -> Markup {
+pub fn name(name: &str) -> Html {
     html! { span.name.muted[name.is_empty()] { (shown_name(name)) } }
 }
 
@@ -36,12 +36,12 @@ pub(super) fn shown_name(name: &str) -> Cow<'_, str> {
 }
 
 /// Shows a sentence that may contain foreign text, with control characters as escapes.
-pub fn text(sentence: &str) -> Markup {
+pub fn text(sentence: &str) -> Html {
     html! { (on_one_line(sentence)) }
 }
 
 /// Shows a sentence that the command line prints too, with the parts between backticks as code.
-pub fn prose(sentence: &str) -> Markup {
+pub fn prose(sentence: &str) -> Html {
     html! {
         @for (index, part) in sentence.split('`').enumerate() {
             @if index % 2 == 0 { (text(part)) } @else { (code(part)) }
@@ -50,32 +50,32 @@ pub fn prose(sentence: &str) -> Markup {
 }
 
 /// Returns a link whose label is shown as by [`name`].
-pub fn link(label: &str, url: Url) -> Markup {
+pub fn link(label: &str, url: Url) -> Html {
     html! { a.name href=(url) { (shown_name(label)) } }
 }
 
 /// Returns a link that looks like a button.
-pub fn button(label: &str, url: Url) -> Markup {
+pub fn button(label: &str, url: Url) -> Html {
     html! { a.button href=(url) { (text(label)) } }
 }
 
 /// Returns the button for the main action of a page.
-pub fn primary_button(label: &str, url: Url) -> Markup {
+pub fn primary_button(label: &str, url: Url) -> Html {
     html! { a.button.primary href=(url) { (text(label)) } }
 }
 
 /// Returns the button for an action that destroys something.
-pub fn danger_button(label: &str, url: Url) -> Markup {
+pub fn danger_button(label: &str, url: Url) -> Html {
     html! { a.button.danger href=(url) { (text(label)) } }
 }
 
 /// Shows a state in a word or two.
-pub fn badge(tone: Tone, state: &str) -> Markup {
+pub fn badge(tone: Tone, state: &str) -> Html {
     html! { span class={ "badge " (tone.class()) } { (shown_name(state)) } }
 }
 
 /// Shows a command line with a button that copies it.
-pub fn command(command: &Command) -> Markup {
+pub fn command(command: &Command) -> Html {
     let line = command.to_string();
     let line = escaped(line.as_bytes(), KeptControlChars::Layout);
     // A browser would break the line between the hyphens of an option and its name.
@@ -94,58 +94,58 @@ pub fn command(command: &Command) -> Markup {
 }
 
 /// Returns the button that copies the code beside it.
-pub fn copy_button() -> Markup {
+pub fn copy_button() -> Html {
     html! { button.quiet.scripted type="button" data-copy title="Copy" { (icons::COPY) span.unseen { "Copy" } } }
 }
 
 /// Shows a setting, a value or a short command within a sentence.
-pub fn code(code: &str) -> Markup {
+pub fn code(code: &str) -> Html {
     html! { code { (text(code)) } }
 }
 
 /// Shows text of several lines with its layout. Other control characters become escapes.
-pub fn code_block(code: &str) -> Markup {
+pub fn code_block(code: &str) -> Html {
     preformatted(code, html! { (escaped(code.as_bytes(), KeptControlChars::Layout)) })
 }
 
-fn preformatted(code: &str, shown: Markup) -> Markup {
+fn preformatted(code: &str, shown: Html) -> Html {
     let is_long = code.len() > LONG_CODE_BYTES || code.lines().count() > LONG_CODE_LINES;
     html! { pre.long[is_long] tabindex=[is_long.then_some("0")] { code { (shown) } } }
 }
 
 /// Shows that there is no value.
-pub fn dash() -> Markup {
+pub fn dash() -> Html {
     html! { span.muted { "–" } }
 }
 
 /// Shows that a value could not be read.
-pub fn unknown() -> Markup {
+pub fn unknown() -> Html {
     html! { span.muted { "unknown" } }
 }
 
 /// Shows a number with all its digits in groups of three, such as `1,234`.
-pub fn count(number: impl Into<i128>) -> Markup {
+pub fn count(number: impl Into<i128>) -> Html {
     grouped(number.into())
 }
 
-fn grouped(number: i128) -> Markup {
+fn grouped(number: i128) -> Html {
     let digits =
         u64::try_from(number.unsigned_abs()).map_or_else(|_| number.unsigned_abs().to_string(), formatting::count);
     figure(&if number < 0 { format!("-{digits}") } else { digits })
 }
 
 /// Shows an offset or an id as plain digits, which can be pasted into a command.
-pub fn offset(offset: i64) -> Markup {
+pub fn offset(offset: i64) -> Html {
     figure(&offset.to_string())
 }
 
 /// Shows a size with a binary unit, and the exact number as its tool tip.
-pub fn size(bytes: u64) -> Markup {
+pub fn size(bytes: u64) -> Html {
     html! { span.figure title=(formatting::plural(bytes, "byte")) { (formatting::size(bytes)) } }
 }
 
 /// Shows a throughput, such as `1.5 MiB/s`.
-pub fn rate(bytes_per_second: f64) -> Markup {
+pub fn rate(bytes_per_second: f64) -> Html {
     figure(&rate_text(bytes_per_second))
 }
 
@@ -154,19 +154,19 @@ pub(super) fn rate_text(bytes_per_second: f64) -> String {
 }
 
 /// Shows a length of time with its two largest units, or in milliseconds if it is shorter than a second.
-pub fn duration(duration: Duration) -> Markup {
+pub fn duration(duration: Duration) -> Html {
     match duration.as_millis() {
         ms @ 1..1000 => figure(&format!("{ms} ms")),
         _ => figure(&formatting::duration(duration)),
     }
 }
 
-fn figure(figure: &str) -> Markup {
+fn figure(figure: &str) -> Html {
     html! { span.figure { (figure) } }
 }
 
 /// Shows a time in UTC, which the script changes to the viewer's zone. Kafka's -1 for no time becomes a dash.
-pub fn time(ms: i64) -> Markup {
+pub fn time(ms: i64) -> Html {
     if Timestamp(ms) == Timestamp::NONE {
         return dash();
     }
@@ -176,7 +176,7 @@ pub fn time(ms: i64) -> Markup {
 }
 
 /// Shows the distance of a time from now, such as `2 min 13 s ago` and `in 5 s`.
-pub fn ago(now_ms: i64, ms: i64) -> Markup {
+pub fn ago(now_ms: i64, ms: i64) -> Html {
     if Timestamp(ms) == Timestamp::NONE {
         return dash();
     }
@@ -190,7 +190,7 @@ pub fn ago(now_ms: i64, ms: i64) -> Markup {
 }
 
 /// Shows a fraction from 0 to 1 as a bar and in percent.
-pub fn meter(fraction: f64, tone: Tone) -> Markup {
+pub fn meter(fraction: f64, tone: Tone) -> Html {
     if !fraction.is_finite() {
         return dash();
     }
@@ -205,7 +205,7 @@ pub fn meter(fraction: f64, tone: Tone) -> Markup {
 }
 
 /// Shows a value if there is one, and otherwise a dash.
-pub fn optional<T>(value: Option<T>, show: impl FnOnce(T) -> Markup) -> Markup {
+pub fn optional<T>(value: Option<T>, show: impl FnOnce(T) -> Html) -> Html {
     value.map_or_else(dash, show)
 }
 
@@ -219,7 +219,7 @@ pub fn format_name(format: Format) -> &'static str {
 }
 
 /// Shows the ids of nodes in their order, or a dash for none.
-pub fn nodes(ids: &[i32]) -> Markup {
+pub fn nodes(ids: &[i32]) -> Html {
     let ids: Vec<String> = ids.iter().map(i32::to_string).collect();
     if ids.is_empty() {
         dash()

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use maud::Markup;
+use maud::Html;
 
 use super::inline::shown_name;
 use crate::links;
@@ -51,10 +51,10 @@ impl Section {
 /// The content of a page.
 pub struct Page {
     pub(super) title: String,
-    pub(super) body: Markup,
+    pub(super) body: Html,
     pub(super) parents: Vec<(String, Url)>,
-    pub(super) subtitle: Option<Markup>,
-    pub(super) actions: Option<Markup>,
+    pub(super) subtitle: Option<Html>,
+    pub(super) actions: Option<Html>,
     pub(super) tabs: Vec<Tab>,
     pub(super) command: Option<Command>,
     pub(super) refresh_interval: Option<Duration>,
@@ -62,7 +62,7 @@ pub struct Page {
 
 impl Page {
     /// Returns a page with a heading. The `title` may be a name that a client has chosen.
-    pub fn new(title: &str, body: Markup) -> Page {
+    pub fn new(title: &str, body: Html) -> Page {
         Page {
             title: shown_name(title).into_owned(),
             body,
@@ -82,12 +82,12 @@ impl Page {
     }
 
     /// Sets the line below the title.
-    pub fn subtitle(self, subtitle: Markup) -> Page {
+    pub fn subtitle(self, subtitle: Html) -> Page {
         Page { subtitle: Some(subtitle), ..self }
     }
 
     /// Sets the buttons beside the title.
-    pub fn actions(self, buttons: Markup) -> Page {
+    pub fn actions(self, buttons: Html) -> Page {
         Page { actions: Some(buttons), ..self }
     }
 

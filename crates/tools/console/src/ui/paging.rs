@@ -1,6 +1,6 @@
 //! The division of a long list into pages.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -57,7 +57,7 @@ pub fn paged<T>(call: &Call, mut all: Vec<T>) -> Result<(Vec<T>, Paging), Proble
 }
 
 /// Returns the links to the previous and the next page, or nothing if the list has only one page.
-pub fn pager(call: &Call, paging: &Paging) -> Markup {
+pub fn pager(call: &Call, paging: &Paging) -> Html {
     let (skipped, total) = (paging.skipped(), paging.total);
     let end = (skipped + paging.limit).min(total);
     let to = |page: usize| call.url().with(PAGE.name, page);

@@ -1,6 +1,6 @@
 //! Tables, which scroll within themselves on a narrow screen.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::web::Url;
 
@@ -56,7 +56,7 @@ impl Column {
         }
     }
 
-    fn heading(&self) -> Markup {
+    fn heading(&self) -> Html {
         let order = self.sorting.as_ref().and_then(|(_, order)| *order).map(|order| match order {
             Order::Ascending => "ascending",
             Order::Descending => "descending",
@@ -76,7 +76,7 @@ impl Column {
 }
 
 /// Returns a table. Each row has a cell for each column. Only screen readers get the `caption`.
-pub fn table(caption: &str, columns: &[Column], rows: Vec<Vec<Markup>>) -> Markup {
+pub fn table(caption: &str, columns: &[Column], rows: Vec<Vec<Html>>) -> Html {
     debug_assert!(rows.iter().all(|row| row.len() == columns.len()), "each row of {caption} fills all columns");
     html! {
         div.table role="group" aria-label=(caption) tabindex="0" {

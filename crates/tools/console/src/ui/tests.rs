@@ -1,4 +1,4 @@
-use maud::Markup;
+use maud::Html;
 
 use super::*;
 use crate::web::{Param, ParamKind, Problem, Url};
@@ -6,7 +6,7 @@ use crate::web::{Param, ParamKind, Problem, Url};
 const HOSTILE: &str = "<b>\"\u{1b}\u{202e}";
 
 /// Returns the text of `markup` without its tags.
-fn shown(markup: Markup) -> String {
+fn shown(markup: Html) -> String {
     markup.into_string().split('<').filter_map(|piece| piece.split('>').next_back()).collect()
 }
 
@@ -36,7 +36,7 @@ fn foreign_text_stays_text() {
         chart("Lag", Unit::Count, 0..1, &[Series { label: HOSTILE, points: Vec::new() }]),
         document(&frame, Page::new(HOSTILE, dash()).parent(HOSTILE, Url::page("/"))),
     ];
-    for html in parts.map(Markup::into_string) {
+    for html in parts.map(Html::into_string) {
         assert!(html.contains(r"&lt;b&gt;&quot;\u{1b}\u{202e}"), "{html}");
         assert!(!html.contains("<b>") && !html.contains(['\u{1b}', '\u{202e}']), "{html}");
     }

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display};
 
-use maud::Render;
+use maud::{Output, ToHtml};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Serialize, Serializer};
 
@@ -95,9 +95,9 @@ impl Display for Url {
     }
 }
 
-impl Render for Url {
-    fn render_to(&self, buffer: &mut String) {
-        self.to_string().render_to(buffer);
+impl ToHtml for Url {
+    fn append_html_to(&self, output: &mut Output) {
+        output.push(maud::display(self));
     }
 }
 
@@ -116,6 +116,6 @@ mod tests {
         let url = Url::page("/topics").segment("a/b?c").with("id", "old").with("x", 1).with("id", "a&b=\"c\" #");
         assert_eq!(url.to_string(), "/ui/topics/a%2Fb%3Fc?x=1&id=a%26b%3D%22c%22%20%23");
         assert_eq!(url.clone().without("id").api().to_string(), "/api/v1/topics/a%2Fb%3Fc?x=1");
-        assert!(url.render().into_string().contains("?x=1&amp;id="));
+        assert!(url.to_html().into_string().contains("?x=1&amp;id="));
     }
 }

@@ -213,9 +213,16 @@ structs! {
     }
     balancer::BalancerMove<'static> { topic, partition_index, from_node, to_node, reason, bytes, copied_bytes }
 
-    salvage_batches::SalvageBatchesRequest { topic_id, partition_index, start_offset, end_offset }
-    salvage_batches::SalvageBatchesResponse<'static> { error_code, batches, results }
-    salvage_batches::BatchResult { base_offset, leader_epoch, is_committed }
+    describe_damage::DescribeDamageRequest { topic_id, partition_index }
+    describe_damage::DescribeDamageResponse<'static> { error_code, is_damaged, awaits_check, is_copying, lacking }
+    describe_damage::OffsetRange { start_offset, end_offset }
+    salvage_replica::SalvageReplicaRequest<'static> {
+        topic_id, partition_index, validate_only, lost, committed_producers, aborted_producers,
+    }
+    salvage_replica::SalvageReplicaResponse<'static> {
+        error_code, error_message, state, lost, transactions, is_compacted,
+    }
+    salvage_replica::TransactionAtLoss { producer_id, first_offset, verdict }
     restore_batches::RestoreBatchesRequest<'static> {
         topic_id, partition_index, log_end_offset, batches, flush, timeout_ms,
     }

@@ -214,7 +214,7 @@ impl Generator {
             (0, _) => drop(fields.remove(index)),
             (1, _) => field.has_default = !field.has_default,
             (2, _) => fields.swap(0, index),
-            (3 | 4, Some(name)) => (field.alias, field.name) = (Some(field.name).filter(|_| !self.one_in(4)), name),
+            (3 | 4, Some(name)) => (field.alias, field.name) = ((!self.one_in(4)).then_some(field.name), name),
             _ => self.change_use(&mut field.type_use, count),
         }
     }

@@ -123,7 +123,8 @@ impl TransactionModel {
 fn compact_and_delete(log: &mut Log, now: Timestamp, start: Offset) {
     log.flush().unwrap();
     let (reader, compaction) = (log.reader(), log.compaction());
-    let (compacted_to, stable) = (log.dir().compacted_to(NAME).unwrap(), reader.last_stable(reader.end()).offset);
+    let (compacted_to, stable) =
+        (log.dir().checkpoints().compacted_to(NAME).unwrap(), reader.last_stable(reader.end()).offset);
     let part = reader.dirty_part(compacted_to, stable, &RULES, now).unwrap();
     let log = Mutex::new(Some(log));
     let pace = |_| {
@@ -195,7 +196,7 @@ proptest! {
         let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
         for action in actions {
             log.flush().unwrap();
-            log.dir().write_checkpoints().unwrap();
+            log.dir().checkpoints().write_checkpoints().unwrap();
             sim.forget_history();
             model.run(&mut log, action);
             if let Action::Compact(..) = action {
@@ -294,6 +295,6 @@ fn an_aborted_transaction_that_leaves_the_log_during_a_compaction_takes_no_commi
     log.end_transaction(&end(1, TransactionResult::Commit), EPOCH, NOW).unwrap();
     begin_segment(&mut log);
     compact_and_delete(&mut log, NOW, Offset(2));
-    assert_eq!(log.dir().compacted_to(NAME).unwrap(), Some(Offset(4)));
+    assert_eq!(log.dir().checkpoints().compacted_to(NAME).unwrap(), Some(Offset(4)));
     assert_eq!(records(&log.reader()), [(2, "committed".to_owned(), Some("value".to_owned()))]);
 }

@@ -21,8 +21,8 @@ struct WrittenLog {
 fn written(closed: bool) -> WrittenLog {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
-    dir.begin_session().unwrap();
-    dir.recovery_is_complete().unwrap();
+    dir.session().begin_session().unwrap();
+    dir.session().recovery_is_complete().unwrap();
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     let mut batches = Vec::new();
     for index in 0..16 {
@@ -35,11 +35,11 @@ fn written(closed: bool) -> WrittenLog {
         }
     }
     let log_start = Offset(6);
-    dir.note_log_start_offset(NAME, log_start).unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().note_log_start_offset(NAME, log_start).unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     if closed {
         log.close().unwrap();
-        dir.mark_clean_shutdown().unwrap();
+        dir.session().mark_clean_shutdown().unwrap();
     }
     sim.forget_history();
     WrittenLog { sim, batches: expected(&batches, 0), log_start }
@@ -126,7 +126,7 @@ fn is_as_written(written: &WrittenLog, served: &[Option<ExpectedBatch>], is_stam
 
 fn begin_and_open(sim: &SimDisk) -> (LastShutdown, Result<Log, String>) {
     let dir = log_dir(sim);
-    let stop = dir.begin_session().unwrap();
+    let stop = dir.session().begin_session().unwrap();
     (stop, Log::open(&dir, NAME, small(), stop).map_err(|error| error.to_string()))
 }
 
@@ -272,7 +272,7 @@ fn check_usable(written: &WrittenLog, sim: &SimDisk, context: &str) {
     let dir = std::sync::Arc::clone(log.dir());
     log.close().unwrap();
     // Above the recovery point, zeros on the disk look like a write that a power failure took.
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     let log = Log::open(&log_dir(sim), NAME, small(), LastShutdown::PowerFailure)
         .unwrap_or_else(|error| panic!("{context}: {error}"));
     assert_eq!(log.reader().end().offset, end + 1, "{context}: the second open lost what was appended");

@@ -24,7 +24,7 @@ fn written(was_closed: bool) -> SimDisk {
     if was_closed {
         log.close().unwrap();
     }
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     sim
 }
 
@@ -52,7 +52,10 @@ fn no_flipped_bit_in_the_last_batch_takes_its_bytes_or_its_offsets() {
             let case = format!("byte {at}, mask {mask}, {stop:?}, closed: {was_closed}");
             let (sim, log, bytes) = changed(&sim, stop, |bytes| bytes[2 * len + at] ^= mask);
             assert_eq!(log.reader().end().offset, END, "{case}");
-            assert!(stop != ProcessCrash || !log.dir().has_cut(NAME), "it must win against shorter logs: {case}");
+            assert!(
+                stop != ProcessCrash || !log.dir().session().has_cut(NAME),
+                "it must win against shorter logs: {case}"
+            );
             let again = open(&sim, LogConfig::default(), PowerFailure);
             assert_eq!((again.reader().end().offset, segment(&sim)), (END, bytes), "{case}");
         }
@@ -66,7 +69,7 @@ fn a_checkpoint_tells_the_end_of_batches_that_have_lost_their_headers() {
         for (from, byte) in [(0, 0), (len + 30, 0), (2 * len, 0xEE)] {
             let (_, mut log, _) = changed(&sim, stop, |bytes| bytes[from..].fill(byte));
             assert_eq!((log.damage().len(), append(&mut log, &[one_batch()])), (1, END), "{stop:?}, from {from}");
-            assert_eq!(log.dir().has_lost_end(NAME), stop != Clean, "a checkpoint may be old");
+            assert_eq!(log.dir().losses().has_lost_end(NAME), stop != Clean, "a checkpoint may be old");
         }
     }
 }
@@ -77,9 +80,9 @@ fn bytes_that_nothing_explains_are_kept_in_the_quarantine() {
     let (sim, log, _) = changed(&written(false), ProcessCrash, |bytes| bytes[2 * len..].fill(0xEE));
     let copy = format!("/data/quarantine/{NAME}/{:020}-{}-{len}", 0, 2 * len);
     assert_eq!(Disk::sim(sim).read(Path::new(&copy)).unwrap(), vec![0xEE; len]);
-    assert!(log.dir().has_lost_end(NAME));
+    assert!(log.dir().losses().has_lost_end(NAME));
     let (_, log, _) = changed(&written(false), ProcessCrash, |bytes| bytes[2 * len..].fill(0));
-    assert!(log.dir().has_lost_end(NAME), "only a power failure leaves zeros");
+    assert!(log.dir().losses().has_lost_end(NAME), "only a power failure leaves zeros");
 }
 
 /// Some filesystems leave any bytes in a write that wasn't synced, and that must stop no consumer.
@@ -91,10 +94,10 @@ fn a_wrong_batch_that_a_power_failure_may_have_taken_is_set_aside_and_reported()
         let (sim, log, bytes) = changed(&sim, PowerFailure, |bytes| bytes[2 * len + at] ^= 0x10);
         let copy = format!("/data/quarantine/{NAME}/{:020}-{}-{len}", 0, 2 * len);
         assert_eq!(Disk::sim(sim).read(Path::new(&copy)).unwrap(), bytes[2 * len..], "byte {at}");
-        assert!(log.dir().has_lost_end(NAME) && log.damage().is_empty(), "byte {at}");
+        assert!(log.dir().losses().has_lost_end(NAME) && log.damage().is_empty(), "byte {at}");
     }
     let (_, log, _) = changed(&sim, PowerFailure, |bytes| bytes[3 * len - 20..].fill(0));
-    assert!(!log.dir().has_lost_end(NAME));
+    assert!(!log.dir().losses().has_lost_end(NAME));
 }
 
 #[test]
@@ -104,7 +107,7 @@ fn a_shorter_file_is_a_loss_only_below_a_checkpoint() {
         for left in [0, 10, len - 1] {
             let (_, log, _) = changed(&written(was_closed), stop, |bytes| bytes.truncate(2 * len + left));
             assert_eq!((log.reader().end().offset, log.damage()), (Offset(6), vec![]));
-            assert_eq!(log.dir().has_lost_end(NAME), was_closed, "{stop:?}, {left} bytes left");
+            assert_eq!(log.dir().losses().has_lost_end(NAME), was_closed, "{stop:?}, {left} bytes left");
         }
     }
 }
@@ -115,8 +118,8 @@ fn a_replica_that_leads_before_it_has_copied_its_damaged_end_again_notes_the_los
     log.truncate_damage().unwrap();
     log.abandon_previous().unwrap();
     let dir = log_dir(&sim);
-    dir.read_loss_notes().unwrap();
-    assert_eq!(dir.loss_notes(), [LossNote { log: NAME.to_owned(), kind: LossKind::Truncated, end: END }]);
+    dir.losses().read_loss_notes().unwrap();
+    assert_eq!(dir.losses().loss_notes(), [LossNote { log: NAME.to_owned(), kind: LossKind::Truncated, end: END }]);
 }
 
 #[test]
@@ -124,8 +127,8 @@ fn a_lost_end_is_known_after_further_starts_until_another_log_gets_the_name() {
     let (sim, log, _) = changed(&written(true), Clean, |bytes| bytes.truncate(10));
     let is_known = || {
         let dir = log_dir(&sim);
-        dir.read_loss_notes().unwrap();
-        dir.has_lost_end(NAME)
+        dir.losses().read_loss_notes().unwrap();
+        dir.losses().has_lost_end(NAME)
     };
     assert!(is_known());
     log.mark_deleted().unwrap();
@@ -154,11 +157,15 @@ fn a_stored_high_watermark_falls_with_the_end_of_its_log() {
     for (case, shorten) in steps.into_iter().enumerate() {
         let sim = written(false);
         let log = open(&sim, LogConfig::default(), ProcessCrash);
-        log.dir().note_high_watermark(NAME, END).unwrap();
-        log.dir().write_checkpoints().unwrap();
+        log.dir().checkpoints().note_high_watermark(NAME, END).unwrap();
+        log.dir().checkpoints().write_checkpoints().unwrap();
         let sim = shorten(sim, log);
-        let stored = log_dir(&sim).high_watermark(NAME).unwrap();
+        let stored = log_dir(&sim).checkpoints().high_watermark(NAME).unwrap();
         let log = open(&sim, LogConfig::default(), ProcessCrash);
-        assert_eq!((stored, log.dir().has_lost_end(NAME)), (Some(log.reader().end().offset), false), "case {case}");
+        assert_eq!(
+            (stored, log.dir().losses().has_lost_end(NAME)),
+            (Some(log.reader().end().offset), false),
+            "case {case}"
+        );
     }
 }

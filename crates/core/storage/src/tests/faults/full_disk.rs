@@ -158,7 +158,7 @@ fn fetches_deletes_and_checkpoints_continue_while_the_disk_is_full() {
     assert_eq!(read_all(&log.reader()).unwrap(), expected(&all, 0));
     log.flush().unwrap();
     log.advance_start(Offset(20)).unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     let reader = log.reader();
     let config = LogConfig { retention_bytes: 0, ..small() };
     log.note_written(NOW, 0).unwrap();
@@ -179,9 +179,9 @@ fn a_checkpoint_without_room_leaves_the_old_one() {
     let before = dir.disk().read(&file).unwrap();
     log.expire_to(Offset(15)).unwrap();
     sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
-    dir.write_checkpoints().unwrap_err();
+    dir.checkpoints().write_checkpoints().unwrap_err();
     assert_eq!(dir.disk().read(&file).unwrap(), before);
     assert!(!dir.failed());
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     assert_ne!(dir.disk().read(&file).unwrap(), before);
 }

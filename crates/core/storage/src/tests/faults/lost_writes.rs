@@ -25,7 +25,7 @@ fn written(config: LogConfig, count: usize) -> SimDisk {
     let batches = batches(count);
     append(&mut log, &batches[..2]);
     log.flush().unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     batches[2..].iter().for_each(|bytes| _ = append(&mut log, std::slice::from_ref(bytes)));
     sim
 }
@@ -203,7 +203,7 @@ fn written_dense(total: usize, in_segment: usize) -> (SimDisk, LogConfig) {
     let mut log = Log::create(&dir, NAME, TOPIC_ID, config.clone()).unwrap();
     append(&mut log, &[dense_of_total(total)]);
     log.flush().unwrap();
-    dir.write_checkpoints().unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
     (1..3 * in_segment).for_each(|_| _ = append(&mut log, &[dense_of_total(total)]));
     assert_eq!(files(&sim, ".log").len(), 3);
     (sim, config)
@@ -294,8 +294,8 @@ fn a_gap_below_the_log_start_offset_removes_no_batch_above_it() {
         let lost = batches[3].len() + batches[4].len();
         log_file(&sim, 0).write_all_at(&vec![0; lost], position as u64).unwrap();
         let dir = log_dir(&sim);
-        dir.note_log_start_offset(NAME, Offset(start)).unwrap();
-        dir.write_checkpoints().unwrap();
+        dir.checkpoints().note_log_start_offset(NAME, Offset(start)).unwrap();
+        dir.checkpoints().write_checkpoints().unwrap();
         let log = open(&sim, config.clone(), LastShutdown::PowerFailure);
         assert_eq!(log.reader().end().offset, Offset(end), "a start at {start}");
         let wanted = expected(&batches, 0)[start as usize..end as usize].to_vec();
@@ -308,8 +308,8 @@ fn a_log_missing_in_the_checkpoint_has_recovery_point_0() {
     for (checkpoint, kept) in [("as it was", 2), ("garbage", 12), ("none", 12)] {
         let sim = SimDisk::new();
         let dir = log_dir(&sim);
-        dir.begin_session().unwrap();
-        dir.recovery_is_complete().unwrap();
+        dir.session().begin_session().unwrap();
+        dir.session().recovery_is_complete().unwrap();
         let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
         append(&mut log, &batches(12));
         drop(log);
@@ -335,7 +335,7 @@ fn a_log_missing_in_the_checkpoint_has_recovery_point_0() {
 fn readers_pass_a_gap_in_synced_batches() {
     let synced = |dir: &crate::LogDir, log: &mut Log| {
         log.flush().unwrap();
-        dir.write_checkpoints().unwrap();
+        dir.checkpoints().write_checkpoints().unwrap();
     };
     type Prepare<'p> = &'p dyn Fn(&crate::LogDir, &mut Log);
     let cases: [(Prepare<'_>, LastShutdown); 3] = [

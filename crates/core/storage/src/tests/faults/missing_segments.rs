@@ -58,7 +58,7 @@ fn readers_at_a_gap_without_records_behind_continue_with_the_next_one() {
     for stop in [LastShutdown::ProcessCrash, LastShutdown::Clean] {
         let sim = sim.fork_after_process_crash();
         let dir = log_dir(&sim);
-        dir.note_recovery_point(NAME, Offset(3)).unwrap();
+        dir.checkpoints().note_recovery_point(NAME, Offset(3)).unwrap();
         let mut log = Log::open(&dir, NAME, config.clone(), stop).unwrap();
         let reader = log.reader();
         assert_eq!(reader.end().offset, Offset(3), "offsets are not used twice");

@@ -146,16 +146,16 @@ impl ScriptRun {
             ScriptStep::Advance(to) => self.retired.extend(log.advance_start(Offset(*to)).ok()?),
             ScriptStep::Expire(to) => self.retired.extend(log.expire_to(Offset(*to)).ok()?),
             ScriptStep::Truncate(to) => self.retired.extend(log.truncate_to(Offset(*to)).ok()?),
-            ScriptStep::Checkpoint => self.dir.write_checkpoints().ok()?,
+            ScriptStep::Checkpoint => self.dir.checkpoints().write_checkpoints().ok()?,
             ScriptStep::Sweep => {
                 let disk = Disk::sim(self.sim.clone());
                 self.retired.drain(..).for_each(|path| drop(disk.remove_file(&path)));
             }
             ScriptStep::Restart => {
                 self.log.take()?.close().ok()?;
-                self.dir.mark_clean_shutdown().ok()?;
+                self.dir.session().mark_clean_shutdown().ok()?;
                 self.dir = std::sync::Arc::new(LogDir::new(Disk::sim(self.sim.clone()), "/data".into()));
-                let stop = self.dir.begin_session().ok()?;
+                let stop = self.dir.session().begin_session().ok()?;
                 self.log = Some(Log::open(&self.dir, NAME, small(), stop).ok()?);
             }
             ScriptStep::Delete => {
@@ -207,7 +207,7 @@ fn recovered(sim: &SimDisk) -> Result<Option<LogAfterCrash>, String> {
     if !dir.disk().exists(&dir.path().join(NAME)).unwrap() {
         return Ok(None);
     }
-    let stop = dir.begin_session().unwrap();
+    let stop = dir.session().begin_session().unwrap();
     let log = Log::open(&dir, NAME, small(), stop).map_err(|error| format!("it doesn't open: {error}"))?;
     let reader = log.reader();
     let (start, mut batches, mut from) = (reader.log_start_offset(), Vec::new(), reader.log_start_offset());

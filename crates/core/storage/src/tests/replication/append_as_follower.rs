@@ -178,7 +178,7 @@ fn the_log_start_offset_may_lie_in_a_gap() {
         copy(&mut log, &batches).unwrap();
         log.expire_to(Offset(start)).unwrap();
         log.flush().unwrap();
-        log.dir().write_checkpoints().unwrap();
+        log.dir().checkpoints().write_checkpoints().unwrap();
         let left: Vec<_> = batches.iter().filter(|batch| batch.next > start).cloned().collect();
         let next = at(ends_of(&batches) + 4, 2);
         copy(&mut log, std::slice::from_ref(&next)).unwrap();

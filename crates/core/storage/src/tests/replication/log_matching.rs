@@ -25,12 +25,12 @@ impl TestReplica {
     /// Starts on the disk `sim` as a broker does, and opens or creates the log.
     fn start(sim: SimDisk) -> TestReplica {
         let dir = log_dir(&sim);
-        let stop = dir.begin_session().unwrap();
+        let stop = dir.session().begin_session().unwrap();
         let log = match dir.has(NAME).unwrap() {
             true => Log::open(&dir, NAME, small(), stop).unwrap(),
             false => Log::create(&dir, NAME, TOPIC_ID, small()).unwrap(),
         };
-        dir.recovery_is_complete().unwrap();
+        dir.session().recovery_is_complete().unwrap();
         TestReplica { sim, dir, log }
     }
 
@@ -82,7 +82,7 @@ fn story(seed: u64) -> (SimDisk, Vec<ReplicaState>) {
     let rng = Rng::seeded(seed);
     let model = if seed.is_multiple_of(2) { CrashModel::Ext4 } else { CrashModel::Posix };
     let mut node = TestReplica::start(SimDisk::with_crash_model(model));
-    node.dir.write_checkpoints().unwrap();
+    node.dir.checkpoints().write_checkpoints().unwrap();
     let mut epoch = 0;
     let mut states = vec![ReplicaState { ops: node.sim.op_count(), batches: vec![], durable: 0 }];
     for _ in 0..10 {
@@ -97,7 +97,7 @@ fn story(seed: u64) -> (SimDisk, Vec<ReplicaState>) {
                 node.log.flush().unwrap();
                 durable = batches.len();
             }
-            6 => node.dir.write_checkpoints().unwrap(),
+            6 => node.dir.checkpoints().write_checkpoints().unwrap(),
             _ => {
                 let kept = batches.len() - rng.below(batches.len() as u64 / 2 + 1) as usize;
                 let to = batches.get(kept).map_or(node.end().0, |batch| batch.base);
@@ -241,7 +241,7 @@ impl LeaderAndFollower {
             Event::Copy(max_bytes) => self.copy(max_bytes),
             Event::Flush => {
                 self.follower.log.flush().unwrap();
-                self.follower.dir.write_checkpoints().unwrap();
+                self.follower.dir.checkpoints().write_checkpoints().unwrap();
             }
             Event::Kill => self.follower = TestReplica::start(self.follower.sim.fork_after_process_crash()),
             Event::PowerFailure(seed) => {

@@ -55,16 +55,20 @@ fn truncating_after_a_process_crash_lowers_the_recovery_point() {
     let mut log = create(&sim, small());
     append(&mut log, &batches(2));
     log.flush().unwrap();
-    log.dir().write_checkpoints().unwrap();
+    log.dir().checkpoints().write_checkpoints().unwrap();
     append(&mut log, &batches(1));
     drop(log);
     let crashed = sim.fork_after_process_crash();
     let mut log = open(&crashed, small(), LastShutdown::ProcessCrash);
-    assert_eq!(log.dir().recovery_point(NAME).unwrap(), Some(Offset(6)), "the records above were not synced");
+    assert_eq!(
+        log.dir().checkpoints().recovery_point(NAME).unwrap(),
+        Some(Offset(6)),
+        "the records above were not synced"
+    );
     log.truncate_to(Offset(3)).unwrap();
-    assert_eq!(log.dir().recovery_point(NAME).unwrap(), Some(Offset(3)));
+    assert_eq!(log.dir().checkpoints().recovery_point(NAME).unwrap(), Some(Offset(3)));
     append(&mut log, &batches(2));
-    log.dir().write_checkpoints().unwrap();
+    log.dir().checkpoints().write_checkpoints().unwrap();
     let cut = open(&crashed.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
     assert!(cut.damage().is_empty());
 }

@@ -1,12 +1,13 @@
 //! Tests of transactions whose markers may have been in a segment that no replica has.
 
+use proptest::prelude::*;
 use record::TransactionResult::{Abort, Commit};
-use record::{BatchBuilder, ProducerEpoch, ProducerId};
+use record::{ProducerId, ReplicatedBatches};
 
 use super::*;
-use crate::TransactionEnd;
+use crate::LogConfig;
 use crate::tests::transactions::Action::{self, End, Plain, Write};
-use crate::tests::transactions::{TransactionModel, committed, end};
+use crate::tests::transactions::{TransactionModel, action, committed};
 
 /// The second segment has two abort markers.
 const ABORTS: [&[Action]; 3] =
@@ -21,7 +22,7 @@ fn shortened(segments: [&[Action]; 3], log_len: u64, index_len: u64) -> (SimDisk
         log.seal().unwrap();
     }
     log.flush().unwrap();
-    log.dir().write_checkpoints().unwrap();
+    log.dir().checkpoints().write_checkpoints().unwrap();
     log.close().unwrap();
     for (path, len) in [(&files(&sim, ".log")[1], log_len), (&files(&sim, ".txnindex")[0], index_len)] {
         Disk::sim(sim.clone()).open(path, OpenMode::ReadWrite).unwrap().set_len(len).unwrap();
@@ -29,15 +30,19 @@ fn shortened(segments: [&[Action]; 3], log_len: u64, index_len: u64) -> (SimDisk
     (sim, model)
 }
 
-pub(super) fn give_up(log: &Log) -> Result<(), SegmentRepairError> {
-    let run = repair_run(log, &|_| Err(io::ErrorKind::NotFound.into()), NOW);
-    let Some(damage) = log.damage().pop() else { return Ok(()) };
-    log.scrub().repair_uncleanly(damage.segment, &run, &|_| Ok(Default::default()), &|_| Ok(())).map(drop)
+/// Salvages the log. Its operator knows that the transactions of the `aborted` producers were aborted.
+fn give_up(log: &mut Log, aborted: &[i64]) -> Result<SalvagePlan, RepairError> {
+    salvage(log, &aborted.iter().map(|id| (ProducerId(*id), Abort)).collect())
 }
 
-fn committed_after_restart(sim: &SimDisk) -> (Vec<i64>, i64) {
-    let log = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
-    give_up(&log).unwrap();
+/// Returns the results of the transactions in the first segment of [`ABORTS`].
+fn chosen() -> TransactionResults {
+    [(ProducerId(1), Abort), (ProducerId(2), Abort), (ProducerId(3), Commit)].into()
+}
+
+fn committed_after_restart(sim: &SimDisk, chosen: &TransactionResults) -> (Vec<i64>, i64) {
+    let mut log = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
+    salvage(&mut log, chosen).unwrap();
     committed(&log.reader())
 }
 
@@ -45,14 +50,22 @@ fn committed_after_restart(sim: &SimDisk) -> (Vec<i64>, i64) {
 fn transactions_keep_their_results_whatever_is_left_of_a_segments_files() {
     for (log_len, index_len) in [(0, 0), (0, 34), (0, 68), (100, 0)] {
         let (sim, model) = shortened(ABORTS, log_len, index_len);
-        let log = open(&sim, small(), LastShutdown::Clean);
-        let read = log.reader().read_committed(Offset(0), ReadOptions::up_to(log.reader().end()));
+        let mut log = open(&sim, small(), LastShutdown::Clean);
+        // The marker of the second producer is lost in each case.
+        let read = log.reader().read_committed(Offset(1), ReadOptions::up_to(log.reader().end()));
         assert!(matches!(read, Err(ReadError::Corrupt { .. })), "{log_len} {index_len}");
+        if let Ok(Some((_, aborted))) = log.reader().read_committed(Offset(0), ReadOptions::up_to(log.reader().end())) {
+            assert!(aborted.iter().any(|one| one.first_offset == Offset(0)), "{log_len} {index_len}");
+        }
         sim.forget_history();
-        give_up(&log).unwrap();
+        salvage(&mut log, &chosen()).unwrap();
         assert_eq!(committed(&log.reader()), model.expected(), "{log_len} {index_len}");
         for (at, crashed) in sim.crash_points().enumerate() {
-            assert_eq!(committed_after_restart(&crashed), model.expected(), "{log_len} {index_len}, crash {at}");
+            assert_eq!(
+                committed_after_restart(&crashed, &chosen()),
+                model.expected(),
+                "{log_len} {index_len}, crash {at}"
+            );
         }
     }
 }
@@ -61,82 +74,77 @@ fn transactions_keep_their_results_whatever_is_left_of_a_segments_files() {
 fn a_lack_of_descriptors_aborts_no_committed_transaction() {
     for opens in 0.. {
         let (sim, model) = shortened([&[Write(1), Write(2)], &[End(1, Abort), End(2, Commit)], &[Plain]], 0, 34);
-        let log = open(&sim, small(), LastShutdown::Clean);
+        let mut log = open(&sim, small(), LastShutdown::Clean);
         let before = sim.call_count(DiskOperationKind::Open);
         sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoDescriptors).after(opens));
-        let repaired = give_up(&log);
-        assert_eq!(committed_after_restart(&sim), model.expected(), "{repaired:?} after {opens} calls");
+        let repaired = give_up(&mut log, &[]);
+        assert_eq!(
+            committed_after_restart(&sim, &TransactionResults::new()),
+            model.expected(),
+            "{repaired:?} after {opens} calls"
+        );
         if sim.call_count(DiskOperationKind::Open) - before <= opens {
             break;
         }
     }
 }
 
-/// Appends one batch for each character: `w` has a record of producer 1, `+` commits and `-` aborts its transaction,
-/// and `x` aborts one of producer 2. `|` begins a segment. Each transaction has its own epoch (KIP-890),
-/// unless `a` aborts it. `!` announces a repair.
-fn write_with_epochs(log: &mut Log, steps: &str) {
-    let (id, mut epoch, mut sequence) = (ProducerId(1), ProducerEpoch(0), 0);
-    for step in steps.chars() {
-        match step {
-            'w' => {
-                if let Some(guard) = log.begin_verification(id, epoch, sequence, NOW).unwrap() {
-                    log.confirm_verification(id, guard);
-                }
-                let mut builder = BatchBuilder::new(Compression::None);
-                builder.producer(id, epoch, sequence).transactional(true);
-                builder.append(NOW, None, None, &[]);
-                append(log, &[builder.build()]);
-                sequence += 1;
-            }
-            'x' => _ = log.end_transaction(&end(2, Abort), EPOCH, NOW).unwrap(),
-            'a' => _ = log.end_transaction(&end(1, Abort), EPOCH, NOW).unwrap(),
-            '!' => announce(log, Offset(0)..Offset(0)),
-            '|' => log.seal().unwrap(),
-            _ => {
-                (epoch, sequence) = (ProducerEpoch(epoch.0 + 1), 0);
-                let result = if step == '+' { Commit } else { Abort };
-                let marker = TransactionEnd { producer_epoch: epoch, has_own_epoch: true, ..end(1, result) };
-                log.end_transaction(&marker, EPOCH, NOW).unwrap();
-            }
+#[test]
+fn committed_records_in_front_of_a_lost_result_are_served() {
+    let (sim, _) = shortened([&[Write(1), End(1, Commit), Write(2)], &[End(2, Abort)], &[Plain]], 0, 0);
+    let reader = open(&sim, small(), LastShutdown::Clean).reader();
+    let is_served = |offset| reader.read_committed(Offset(offset), ReadOptions::up_to(reader.end())).is_ok();
+    assert_eq!([0, 1, 2].map(is_served), [true, true, false]);
+}
+
+#[test]
+fn only_an_operator_knows_the_results_that_are_lost_with_their_index() {
+    let (sim, model) = shortened(ABORTS, 0, 0);
+    let mut log = open(&sim, small(), LastShutdown::Clean);
+    let refused = give_up(&mut log, &[1]);
+    assert!(matches!(refused, Err(RepairError::Undecided(ProducerId(2)))), "{refused:?}");
+    assert_eq!(log.reader().damaged_segments(), 1);
+    salvage(&mut log, &chosen()).unwrap();
+    assert_eq!(committed(&log.reader()), model.expected());
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(testkit::slice_or_full(100, 2_000)))]
+
+    /// A follower has nothing but the batches, so it shows that the markers are right and not only the index.
+    #[test(long)]
+    fn a_salvage_changes_the_result_of_no_intact_record(
+        actions in prop::collection::vec(action(), 5..60),
+        segment_len in 2..20_usize,
+        damaged in prop::collection::btree_set(0..60_i64, 1..8),
+    ) {
+        let sim = SimDisk::new();
+        let (mut log, mut model) = (create(&sim, LogConfig::default()), TransactionModel::default());
+        for segment in actions.chunks(segment_len) {
+            segment.iter().for_each(|action| model.run(&mut log, *action));
+            log.seal().unwrap();
+        }
+        log.flush().unwrap();
+        let reader = log.reader();
+        for offset in damaged.range(..actions.len() as i64) {
+            let (at, slice) = reader.read_at(Offset(*offset), ReadOptions::up_to(reader.end())).unwrap().unwrap();
+            let path = first_segment().with_file_name(format!("{:020}.log", at.segment.0));
+            let file = Disk::sim(sim.clone()).open(&path, OpenMode::ReadWrite).unwrap();
+            file.write_all_at(b"bad", slice.position + 30).unwrap();
+        }
+        check_all(&log);
+        give_up(&mut log, &[]).unwrap();
+        // The transactions that are still open commit.
+        (1..5).for_each(|id| model.run(&mut log, End(id, Commit)));
+        let (mut expected, stable) = model.expected();
+        expected.retain(|offset| !damaged.contains(offset) || *offset >= actions.len() as i64);
+        let mut follower = create(&SimDisk::new(), LogConfig::default());
+        for batch in read_all(&reader).unwrap() {
+            follower.append_as_follower(&ReplicatedBatches::check(&batch.bytes).unwrap(), NOW).unwrap();
+        }
+        let restarted = open(&sim.fork_after_process_crash(), LogConfig::default(), LastShutdown::ProcessCrash);
+        for log in [log, restarted, follower] {
+            prop_assert_eq!(committed(&log.reader()), (expected.clone(), stable));
         }
     }
-}
-
-#[test]
-fn the_epoch_of_a_transaction_shows_that_it_spans_a_gap() {
-    for (steps, expected) in
-        [("w|x|w+|", &[0, 2][..]), ("w|x|!w+|", &[0, 3]), ("w|x|w-|", &[]), ("w|-|w+|", &[2]), ("w|-w|+|", &[])]
-    {
-        let sim = SimDisk::new();
-        let mut log = create(&sim, small());
-        write_with_epochs(&mut log, steps);
-        log.close().unwrap();
-        let segments = files(&sim, ".log");
-        let is_lost = |path: &PathBuf| {
-            path.file_stem() == segments[1].file_stem()
-                || *path == segments[2].with_extension("snapshot")
-                || path.ends_with("sealed-segments")
-        };
-        files(&sim, "").into_iter().filter(is_lost).for_each(|path| Disk::sim(sim.clone()).remove_file(&path).unwrap());
-        let log = open(&sim, small(), LastShutdown::Clean);
-        give_up(&log).unwrap();
-        assert_eq!(committed(&log.reader()).0, expected, "{steps}");
-    }
-}
-
-#[test]
-fn a_new_epoch_behind_another_gap_proves_nothing() {
-    let sim = SimDisk::new();
-    let mut log = create(&sim, small());
-    write_with_epochs(&mut log, "w|a|w|+w|+|");
-    let segments = files(&sim, ".log");
-    for lost in [&segments[3], &segments[1]] {
-        log.close().unwrap();
-        let paths = files(&sim, "").into_iter().filter(|path| path.file_stem() == lost.file_stem());
-        paths.for_each(|path| Disk::sim(sim.clone()).remove_file(&path).unwrap());
-        log = open(&sim, small(), LastShutdown::Clean);
-        give_up(&log).unwrap();
-    }
-    assert_eq!(committed(&log.reader()).0, [2]);
 }

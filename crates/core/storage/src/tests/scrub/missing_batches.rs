@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::files::inventory::Inventory;
-use crate::tests::compaction::{begin_segment, compact, keyed, records};
+use crate::tests::compaction::{begin_segment, compact, keyed};
 use crate::{LogConfig, ReadPurpose};
 
 fn remove(sim: &SimDisk, numbers: Range<usize>) {
@@ -14,12 +14,13 @@ fn close_files(log: &Log) {
 }
 
 #[track_caller]
-fn assert_stops_until_repaired(sim: &SimDisk, log: &Log) {
+fn assert_stops_until_repaired(sim: &SimDisk, log: &mut Log) {
     let (other, batches) = filled(&SimDisk::new());
     log.reader().stop_at_missing_batches(true);
     assert!(matches!(read_all(&log.reader()), Err(ReadError::Corrupt { .. })));
     check_all(log);
     repair_all(log, &other.reader()).unwrap();
+    assert_eq!(files(sim, ".index").len(), files(sim, ".log").len());
     let again = open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
     for reader in [log.reader(), again.reader()] {
         assert_eq!((&read_all(&reader).unwrap(), reader.damaged_segments()), (&batches, 0));
@@ -32,15 +33,15 @@ fn a_start_finds_missing_batches_and_a_repair_brings_them_back() {
         for removed in [1..1, 1..2, 1..3] {
             let sim = SimDisk::new();
             let (log, batches) = filled(&sim);
-            log.dir().write_checkpoints().unwrap();
+            log.dir().checkpoints().write_checkpoints().unwrap();
             log.close().unwrap();
             if removed.is_empty() {
                 Disk::sim(sim.clone()).write_atomic(&files(&sim, ".log")[0], &batches[0].bytes).unwrap();
             }
             remove(&sim, removed);
-            let log = open(&sim, small(), stop);
+            let mut log = open(&sim, small(), stop);
             assert_eq!(log.reader().damaged_segments(), 1, "{stop:?}");
-            assert_stops_until_repaired(&sim, &log);
+            assert_stops_until_repaired(&sim, &mut log);
         }
     }
 }
@@ -48,10 +49,10 @@ fn a_start_finds_missing_batches_and_a_repair_brings_them_back() {
 #[test]
 fn files_that_are_removed_from_an_open_log_come_back() {
     let sim = SimDisk::new();
-    let (log, _) = filled(&sim);
+    let (mut log, _) = filled(&sim);
     remove(&sim, 1..3);
     close_files(&log);
-    assert_stops_until_repaired(&sim, &log);
+    assert_stops_until_repaired(&sim, &mut log);
 }
 
 #[test]
@@ -109,7 +110,7 @@ fn replicated(sim: &SimDisk) -> Log {
     let (log, _) = filled(sim);
     log.reader().stop_at_missing_batches(true);
     log.reader().update_inventory().unwrap();
-    log.dir().write_checkpoints().unwrap();
+    log.dir().checkpoints().write_checkpoints().unwrap();
     log
 }
 
@@ -127,7 +128,7 @@ fn the_oldest_files_of_one_of_several_replicas_come_back() {
             log = open(&sim, small(), stop);
         }
         assert!(log.truncate_damage().unwrap().is_empty());
-        assert_stops_until_repaired(&sim, &log);
+        assert_stops_until_repaired(&sim, &mut log);
     }
 }
 
@@ -165,12 +166,12 @@ fn compacted(sim: &SimDisk) -> Log {
     }
     begin_segment(&mut log);
     assert!(compact(&mut log, NOW.0) > 0);
-    log.dir().write_checkpoints().unwrap();
+    log.dir().checkpoints().write_checkpoints().unwrap();
     log
 }
 
 #[test]
-fn a_compacted_segment_that_was_removed_or_emptied_comes_back() {
+fn a_compacted_segment_that_was_removed_or_emptied_is_damaged_and_never_patched() {
     for is_emptied in [false, true] {
         let (sim, other) = (SimDisk::new(), compacted(&SimDisk::new()).reader());
         drop(compacted(&sim));
@@ -179,12 +180,10 @@ fn a_compacted_segment_that_was_removed_or_emptied_comes_back() {
             false => remove(&sim, 1..2),
         }
         open(&sim, small(), LastShutdown::ProcessCrash).close().unwrap();
-        let (log, source) = (open(&sim, small(), LastShutdown::Clean), replica(other.clone()));
+        let mut log = open(&sim, small(), LastShutdown::Clean);
         assert_eq!(log.damage().len(), 1);
-        let run = SegmentRepairOptions { is_compacted: true, ..repair_run(&log, &source, NOW) };
-        log.scrub().repair(log.damage()[0].segment, &run).unwrap();
-        let again = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
-        assert_eq!((records(&again.reader()), again.damage()), (records(&other), vec![]));
+        let refused = repair_all(&mut log, &other).unwrap_err();
+        assert_eq!(refused.to_string(), "a compaction has changed the segment");
     }
 }
 

@@ -1,19 +1,17 @@
 //! Tests indexes of aborted transactions that are lost, and made again from damaged batches.
 
-use record::ReplicatedBatches;
+use record::ProducerId;
 use record::TransactionResult::{Abort, Commit};
 
-use super::both_damaged::{Source, repair_leader, with_damage};
-use super::compacted_logs::Action::{self, Compact, End, Plain, Write};
-use super::compacted_logs::Replicas;
-use super::returned_records::config;
+use super::replicas::Action::{self, Compact, End, Plain, Write};
+use super::replicas::{Replicas, config, with_damage};
 use super::*;
 use crate::tests::transactions::committed;
 use crate::{AbortedTransaction, files};
 
 /// The files that are gone with the indexes of the damaged segments.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Loss {
+enum Loss {
     OnlyIndexes,
     /// The lists of damaged bytes, as before any check.
     AlsoDamage,
@@ -21,7 +19,7 @@ pub(super) enum Loss {
     AlsoInventory,
 }
 
-pub(super) const LOSSES: [Loss; 3] = [Loss::OnlyIndexes, Loss::AlsoDamage, Loss::AlsoInventory];
+const LOSSES: [Loss; 3] = [Loss::OnlyIndexes, Loss::AlsoDamage, Loss::AlsoInventory];
 
 /// The positions of the last bytes of a producer id, and of the type of a marker, in their batch.
 const PRODUCER_ID: u64 = 50;
@@ -31,7 +29,7 @@ const MARKER_TYPE: u64 = 69;
 const ABORTED: [Action; 6] = [Plain(0, 1), Write(1, 1, 1), End(1, Abort), Write(1, 2, 1), End(1, Commit), Plain(3, 1)];
 
 /// Restarts the log with this `number` without the indexes of its damaged segments.
-pub(super) fn lose_indexes(replicas: &mut Replicas, number: usize, loss: Loss) {
+fn lose_indexes(replicas: &mut Replicas, number: usize, loss: Loss) {
     let damaged = replicas.logs[number].reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged);
     let dir = first_segment().with_file_name("");
     let mut paths = Vec::from_iter((loss == Loss::AlsoInventory).then(|| dir.join(files::INVENTORY)));
@@ -44,7 +42,7 @@ pub(super) fn lose_indexes(replicas: &mut Replicas, number: usize, loss: Loss) {
 
 fn restart_without(replicas: &mut Replicas, number: usize, paths: &[PathBuf]) {
     let (log, sim) = (&mut replicas.logs[number], &mut replicas.sims[number]);
-    log.dir().write_checkpoints().unwrap();
+    log.dir().checkpoints().write_checkpoints().unwrap();
     std::mem::replace(log, create(&SimDisk::new(), config())).close().unwrap();
     for path in paths {
         let _ = Disk::sim(sim.clone()).remove_file(path);
@@ -60,9 +58,7 @@ fn assert_holds_back(log: &Log) {
     let read = reader.read_committed(Offset(1), ReadOptions::up_to(reader.last_stable(reader.end())));
     let aborted = read.map(|read| read.map(|(_, aborted)| aborted));
     assert!(matches!(aborted, Err(ReadError::Corrupt { .. })), "{aborted:?}");
-    let first = reader.sealed_segments().first().is_some_and(|first| first.is_damaged || first.needs_check);
-    let active = reader.has_damaged_active_segment() || reader.active_segment_needs_check();
-    assert!(reader.damaged_segments() == 1 && (first || active));
+    assert!(reader.damaged_segments() == 1 && reader.has_known_damage(Offset(0)));
 }
 
 /// Returns two logs with [`ABORTED`] in their active segments. The first one has damage in the abort marker.
@@ -93,23 +89,26 @@ fn files_with(replicas: &Replicas, extensions: &[&str]) -> Vec<PathBuf> {
 
 /// Checks the first log, and repairs its first segment with the second one.
 fn repair_first(replicas: &mut Replicas) {
-    replicas.logs.iter_mut().for_each(|log| _ = (log.seal().unwrap(), log.flush().unwrap()));
+    replicas.seal();
     assert_eq!(check_all(&replicas.logs[0]).len(), 1);
-    let source = replica(replicas.logs[1].reader());
-    let run = repair_run(&replicas.logs[0], &source, NOW);
-    repair_as_follower(&mut replicas.logs[0], run, |scrub, run| scrub.repair(Offset(0), run)).unwrap();
+    let [damaged, intact] = &mut replicas.logs;
+    repair_all(damaged, &intact.reader()).unwrap();
 }
 
 #[test]
 fn no_abort_becomes_a_commit_if_all_replicas_have_lost_it() {
     for loss in LOSSES {
-        let (mut replicas, ..) = with_damage(&ABORTED, 6, [&[2], &[2]]);
+        let mut replicas = with_damage(&ABORTED, 6, [&[2], &[2]]);
         for number in 0..2 {
             lose_indexes(&mut replicas, number, loss);
             assert_holds_back(&replicas.logs[number]);
             restart_without(&mut replicas, number, &[first_segment().with_extension(files::TXN_NOTE)]);
         }
-        repair_leader(&mut replicas, false, Source::Salvaged);
+        check_all(&replicas.logs[0]);
+        let refused = salvage(&mut replicas.logs[0], &TransactionResults::new());
+        assert!(matches!(refused, Err(RepairError::Undecided(ProducerId(1)))), "{loss:?}: {refused:?}");
+        assert_holds_back(&replicas.logs[0]);
+        salvage(&mut replicas.logs[0], &[(ProducerId(1), Abort)].into()).unwrap();
         assert_eq!(committed(&replicas.logs[0].reader()).0[..3], [0, 3, 5], "{loss:?}");
     }
 }
@@ -149,37 +148,8 @@ fn a_doubtful_index_is_made_again_when_the_damage_is_gone() {
     file.write_all_at(&intact, 0).unwrap();
 
     assert_eq!(check_all(&replicas.logs[0]), [(Offset(0), vec![])]);
-    let run = repair_run(&replicas.logs[0], &|_| Err(io::ErrorKind::NotFound.into()), NOW);
-    repair_as_follower(&mut replicas.logs[0], run, |scrub, run| scrub.repair(Offset(0), run)).unwrap();
+    patch_all(&mut replicas.logs[0], &[]).unwrap();
     assert_eq!((committed(&replicas.logs[0].reader()).0, replicas.logs[0].reader().damaged_segments()), (vec![0], 0));
-}
-
-#[test]
-fn a_replica_without_its_index_knows_the_commit_behind_a_gap_of_its_compaction() {
-    let rest = [End(2, Abort), Write(1, 1, 1), Plain(2, 1), Plain(3, 1), Plain(4, 1), End(1, Commit), Plain(4, 2)];
-    let actions = [&[Write(2, 5, 1)][..], &rest, &[Compact(0, 0), Compact(1, 0)]].concat();
-    // The commit is in the same segment, or in the next one.
-    for segment_len in [8, 6] {
-        let (mut replicas, ..) = with_damage(&actions, segment_len, [&[1, 2], &[1]]);
-        (0..2).for_each(|number| lose_indexes(&mut replicas, number, Loss::OnlyIndexes));
-        repair_leader(&mut replicas, true, Source::Salvaged);
-        assert!(committed(&replicas.logs[0].reader()).0.contains(&2), "{segment_len}");
-    }
-}
-
-#[test]
-fn a_follower_that_copies_its_log_again_tells_the_results_behind_its_old_damage() {
-    let writes = [Plain(0, 1), Write(1, 1, 1), Plain(2, 1), Write(1, 3, 1), End(1, Commit), End(2, Abort)];
-    let actions = [&[Write(2, 4, 1)][..], &writes].concat();
-    let (mut replicas, ..) = with_damage(&actions, 7, [&[5], &[1, 3, 5]]);
-    lose_indexes(&mut replicas, 0, Loss::AlsoInventory);
-    let [leader, follower] = &mut replicas.logs;
-    check_all(leader);
-    follower.truncate_damage().unwrap();
-    let copied = leader.scrub().salvage(&(Offset(1)..Offset(5))).unwrap().bytes;
-    follower.append_as_follower(&ReplicatedBatches::check(&copied).unwrap(), NOW).unwrap();
-    repair_leader(&mut replicas, false, Source::Salvaged);
-    assert_eq!(committed(&replicas.logs[0].reader()).0[..4], [1, 2, 3, 4]);
 }
 
 #[test]
@@ -208,21 +178,11 @@ fn damage_behind_the_loss_of_the_active_index_is_noticed() {
 
 #[test]
 fn damage_outside_of_all_transactions_holds_back_no_other_record() {
-    let (mut replicas, ..) = with_damage(&ABORTED, 6, [&[0], &[]]);
+    let mut replicas = with_damage(&ABORTED, 6, [&[0], &[]]);
     lose_indexes(&mut replicas, 0, Loss::AlsoInventory);
     let reader = replicas.logs[0].reader();
     let (_, aborted) = reader.read_committed(Offset(1), ReadOptions::up_to(reader.end())).unwrap().unwrap();
     assert_eq!(Vec::from_iter(aborted.iter().map(|one| one.first_offset.0)), [1]);
-}
-
-#[test]
-fn a_commit_that_damage_has_turned_into_an_abort_counts_if_a_replica_knows_it() {
-    let (mut replicas, ..) = with_damage(&ABORTED, 6, [&[], &[]]);
-    (0..2).for_each(|number| flip(&replicas, number, 4, MARKER_TYPE));
-    replicas.logs.iter().for_each(|log| _ = check_all(log));
-    lose_indexes(&mut replicas, 0, Loss::AlsoDamage);
-    repair_leader(&mut replicas, false, Source::Salvaged);
-    assert_eq!(committed(&replicas.logs[0].reader()).0[..3], [0, 3, 5]);
 }
 
 #[test]
@@ -295,7 +255,7 @@ fn a_gap_in_front_of_the_last_batch_is_no_damage_without_the_note_about_compacti
         .into_iter()
         .for_each(|one| replicas.run(one));
     replicas.logs[0].seal().unwrap();
-    replicas.run(Compact(0, 0));
+    replicas.run(Compact(0));
     let mut paths = files_with(&replicas, &[files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_INDEX]);
     paths.extend([files::OFFSET_GAPS, files::INVENTORY].map(|name| first_segment().with_file_name(name)));
     restart_without(&mut replicas, 0, &paths);
@@ -306,15 +266,19 @@ fn a_gap_in_front_of_the_last_batch_is_no_damage_without_the_note_about_compacti
 }
 
 #[test]
-fn the_only_offset_of_a_gap_ends_the_transaction_that_no_marker_follows() {
+fn the_only_offset_of_a_gap_has_room_for_one_marker() {
     for (lost, other) in [(1, 2), (2, 1)] {
         let ends = [End(lost, Abort), Write(lost, 3, 1), End(lost, Commit), End(other, Commit)];
         let actions = [&[Write(lost, 1, 1), Write(other, 2, 1)][..], &ends].concat();
-        let (mut replicas, ..) = with_damage(&actions, 6, [&[], &[]]);
+        let mut replicas = with_damage(&actions, 6, [&[], &[]]);
         (0..2).for_each(|number| flip(&replicas, number, 2, MARKER_TYPE));
         replicas.logs.iter().for_each(|log| _ = check_all(log));
         (0..2).for_each(|number| lose_indexes(&mut replicas, number, Loss::AlsoInventory));
-        repair_leader(&mut replicas, false, Source::WithoutResults);
+        check_all(&replicas.logs[0]);
+        let impossible =
+            salvage(&mut replicas.logs[0], &[(ProducerId(lost), Abort), (ProducerId(other), Abort)].into());
+        assert!(matches!(impossible, Err(RepairError::NoRoom(_))), "{impossible:?}");
+        salvage(&mut replicas.logs[0], &[(ProducerId(lost), Abort), (ProducerId(other), Commit)].into()).unwrap();
         assert_eq!(committed(&replicas.logs[0].reader()).0[..2], [1, 3], "{lost}");
     }
 }

@@ -239,7 +239,7 @@ fn an_index_without_a_note_is_used_as_it_is_and_protected_from_then_on() {
 fn many() -> (SimDisk, TransactionModel) {
     let (sim, mut model) = (SimDisk::new(), TransactionModel::default());
     let dir = log_dir(&sim);
-    dir.begin_session().unwrap();
+    dir.session().begin_session().unwrap();
     let names = [NAME, "b-0", "c-0", "d-0", "e-0", "f-0"];
     let wanted =
         names.map(|name| NewLog { name: name.to_owned(), topic_id: TOPIC_ID, config: small().into() }).to_vec();
@@ -252,14 +252,14 @@ fn many() -> (SimDisk, TransactionModel) {
 fn close_all(logs: Vec<Log>) {
     let dir = Arc::clone(logs[0].dir());
     assert!(dir.close_logs(logs, 1).iter().all(Result::is_ok));
-    dir.mark_clean_shutdown().unwrap();
+    dir.session().mark_clean_shutdown().unwrap();
 }
 
 /// Opens all logs after a graceful shutdown. The one with transactions comes first.
 fn open_all(sim: &SimDisk) -> Vec<Log> {
     let dir = log_dir(sim);
-    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
-    let mut wanted: Vec<_> = dir.logs().unwrap().into_iter().map(|name| (name, small().into())).collect();
+    assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::Clean);
+    let mut wanted: Vec<_> = dir.listing().logs().unwrap().into_iter().map(|name| (name, small().into())).collect();
     wanted.sort_by_key(|(name, _)| name != NAME);
     dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {}).into_iter().map(Result::unwrap).collect()
 }
@@ -339,7 +339,7 @@ fn a_flush_makes_a_new_index_durable_also_that_of_the_last_process() {
     for crashes in 0..3 {
         let sim = SimDisk::new();
         let mut log = with_abort(&sim);
-        log.dir().write_checkpoints().unwrap();
+        log.dir().checkpoints().write_checkpoints().unwrap();
         for _ in 0..crashes {
             log = open(&sim, LogConfig::default(), LastShutdown::ProcessCrash);
         }
@@ -358,7 +358,7 @@ fn no_power_failure_after_a_start_keeps_its_snapshot_without_the_aborts_below() 
         if is_lost {
             lose(&sim, &files(&sim, ".txnindex")[0], |_| None);
         }
-        log.dir().write_checkpoints().unwrap();
+        log.dir().checkpoints().write_checkpoints().unwrap();
         let sim = sim.power_failure(PowerLossOutcome::All);
         drop(open(&sim, LogConfig::default(), stop));
         for (ops, crashed) in sim.crash_points().enumerate() {
@@ -368,5 +368,29 @@ fn no_power_failure_after_a_start_keeps_its_snapshot_without_the_aborts_below() 
                 assert_eq!(committed(&log.reader()), (vec![2], 3), "{stop:?}, lost: {is_lost}, {ops}, {seed}");
             }
         }
+    }
+}
+
+#[test]
+fn an_entry_that_the_disk_changes_in_an_open_log_counts_for_nothing() {
+    for (number, is_read_first) in [(0, true), (0, false), (1, true), (1, false)] {
+        let sim = SimDisk::new();
+        let (mut log, mut model) = (create(&sim, LogConfig::default()), TransactionModel::default());
+        for seals in [true, false] {
+            [Action::Write(1), Action::End(1, Abort)].into_iter().for_each(|action| model.run(&mut log, action));
+            if seals {
+                log.seal().unwrap();
+            }
+        }
+        let index = Disk::sim(sim.clone()).open(&files(&sim, ".txnindex")[number], OpenMode::ReadWrite).unwrap();
+        // A byte of the producer id.
+        index.write_all_at(&[1], 8).unwrap();
+        log.reader().age_trust();
+        if is_read_first {
+            assert_eq!(committed(&log.reader()), model.expected(), "index {number}");
+        }
+        log.seal().unwrap();
+        let again = open(&sim.fork_after_process_crash(), LogConfig::default(), LastShutdown::ProcessCrash);
+        assert_eq!(committed(&again.reader()), model.expected(), "index {number} after a restart");
     }
 }

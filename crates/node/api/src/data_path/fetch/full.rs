@@ -69,7 +69,7 @@ impl FullFetch {
         session_id: i32,
         outbox: &mut Outbox,
     ) {
-        let mut responses: SmallVec<[PartitionData<'_>; 1]> = partitions.responses(result).collect();
+        let mut responses: SmallVec<PartitionData<'_>, 1> = partitions.responses(result).collect();
         let view;
         let mut node_endpoints = Array::EMPTY;
         if result.reads().any(|read| leader_hints::is_named_beside(self.responder.version(), read.error_code)) {
@@ -85,7 +85,7 @@ impl FullFetch {
             rest = later;
             FetchableTopicResponse { topic: topic.name(), topic_id: topic.id(), partitions: Array::Slice(own) }
         });
-        let topics: SmallVec<[FetchableTopicResponse<'_>; 1]> = topics.collect();
+        let topics: SmallVec<FetchableTopicResponse<'_>, 1> = topics.collect();
         let response =
             FetchResponse { session_id, responses: Array::Slice(&topics), node_endpoints, ..Default::default() };
         // In the order of the response: each range fills the next place that the encoder leaves for records.

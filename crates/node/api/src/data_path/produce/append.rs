@@ -23,7 +23,7 @@ const LINEAR_SEARCH_MAX: usize = 8;
 /// The batches from the Produce requests of one turn, grouped by partition, to be appended together.
 #[derive(Default)]
 pub struct BulkAppends<'f> {
-    partitions: SmallVec<[PartitionProduceBatches<'f>; 1]>,
+    partitions: SmallVec<PartitionProduceBatches<'f>, 1>,
     /// The index in `partitions` of each partition, by the partition's address in memory; empty up to
     /// [`LINEAR_SEARCH_MAX`] partitions.
     indexes: HashMap<usize, usize, FixedState>,
@@ -43,7 +43,7 @@ struct PartitionProduceBatches<'f> {
     partition: Arc<Partition>,
     /// The time at which the batches are appended, in milliseconds since 1970.
     now: Timestamp,
-    batches: SmallVec<[ProducedBatch<'f>; 4]>,
+    batches: SmallVec<ProducedBatch<'f>, 4>,
     /// The batches that turned out to be invalid when they were decompressed, by their index in `batches`, in order.
     refused: Vec<(usize, BatchError)>,
     /// The time of the append when a thread of the pool appends the batches; `None` on the event loop.
@@ -212,7 +212,7 @@ impl<'f> BulkAppends<'f> {
     }
 
     /// Appends all batches to their partitions and leaves `self` empty. Returns one result for each partition.
-    pub fn append_all(&mut self) -> SmallVec<[PartitionAppendResult; 1]> {
+    pub fn append_all(&mut self) -> SmallVec<PartitionAppendResult, 1> {
         let appended = self.partitions.iter_mut().map(PartitionProduceBatches::append).collect();
         self.partitions.clear();
         self.indexes.clear();
@@ -256,7 +256,7 @@ impl PartitionProduceBatches<'_> {
         // One call for all batches, so that the turn takes the partition's lock once.
         let ack_point = self.partition.append(&self.batches, self.now, &mut outcomes);
         if let Err(PartitionAppendError::Log(AppendError::StorageFull)) = &ack_point {
-            self.partition.needs_successor();
+            self.partition.leading().needs_successor();
         }
         let (partition, pool_append_time) = (Arc::clone(&self.partition), self.pool_append_time);
         PartitionAppendResult { partition, outcomes, refused, pool_append_time, ack_point }
@@ -264,10 +264,7 @@ impl PartitionProduceBatches<'_> {
 }
 
 /// Removes the items at `indexes`, which are in ascending order.
-fn remove_all<T, const N: usize>(items: &mut SmallVec<[T; N]>, indexes: impl Iterator<Item = usize>)
-where
-    [T; N]: smallvec::Array<Item = T>,
-{
+fn remove_all<T, const N: usize>(items: &mut SmallVec<T, N>, indexes: impl Iterator<Item = usize>) {
     let mut indexes = indexes.peekable();
     let mut current = 0..;
     items.retain(|_| current.next().is_some_and(|current| indexes.next_if_eq(&current).is_none()));
@@ -339,7 +336,7 @@ mod tests {
     fn remove_all_keeps_the_order_of_the_rest() {
         for (indexes, left) in [(vec![], "abcde"), (vec![0], "bcde"), (vec![1, 2, 4], "ad"), (vec![0, 1, 2, 3, 4], "")]
         {
-            let mut items: SmallVec<[char; 4]> = "abcde".chars().collect();
+            let mut items: SmallVec<char, 4> = "abcde".chars().collect();
             remove_all(&mut items, indexes.iter().copied());
             assert_eq!(items.iter().collect::<String>(), left, "{indexes:?}");
         }

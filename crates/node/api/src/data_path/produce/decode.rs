@@ -64,24 +64,21 @@ pub fn request<'f>(
     let transaction = transactional::check(&request, &context.authorization);
     let fields = ProduceRequestFields::new(&request, version, RequiredAcks::of(request.acks, context.node));
     // Each part is filled in its final place, because these values are too large to be moved cheaply.
-    let call = pushed(
-        requests,
-        ProduceCall {
-            responder: Responder::new(header).limited(context.limits.clone()),
-            listener: context.listener,
-            acks: request.acks,
-            required_acks: fields.required_acks,
-            timeout: fields.required_acks.timeout(Duration::from_millis(request.timeout_ms.try_into().unwrap_or(0))),
-            topics: SmallVec::with_capacity(request.topic_data.len()),
-        },
-    );
+    let call = requests.push_mut(ProduceCall {
+        responder: Responder::new(header).limited(context.limits.clone()),
+        listener: context.listener,
+        acks: request.acks,
+        required_acks: fields.required_acks,
+        timeout: fields.required_acks.timeout(Duration::from_millis(request.timeout_ms.try_into().unwrap_or(0))),
+        topics: SmallVec::with_capacity(request.topic_data.len()),
+    });
     for data in request.topic_data.iter() {
         let topic = transaction.clone().and_then(|()| find_topic(context, &data, header));
         let topic = topic.and_then(|topic| check_acks(request.acks).map(|()| topic));
         let topic = topic.and_then(|topic| check_writable(topic, header.client_id, &context.authorization));
         let partitions = SmallVec::with_capacity(data.partition_data.len());
         let pending = PendingProduceTopic { name: Cow::Borrowed(data.name), id: data.topic_id, partitions };
-        let (pending, mut written) = (pushed(&mut call.topics, pending), WrittenBatches::default());
+        let (pending, mut written) = (call.topics.push_mut(pending), WrittenBatches::default());
         for data in data.partition_data.iter() {
             let gathered = gather(context, &fields, &topic, &data, appends, &mut written);
             let batch = gathered.map_or_else(ProducedBatchState::refused, ProducedBatchState::Checked);
@@ -93,13 +90,6 @@ pub fn request<'f>(
         }
     }
     Ok(())
-}
-
-/// Adds `item` to the end of `items`, and returns it there.
-#[inline]
-fn pushed<A: smallvec::Array>(items: &mut SmallVec<A>, item: A::Item) -> &mut A::Item {
-    items.push(item);
-    items.last_mut().expect("an item was just added")
 }
 
 /// Checks the batch of one partition, and adds it to `appends` and to `written`.

@@ -21,7 +21,7 @@ use crate::node::Node;
 
 /// The Produce requests of a turn, in order. In the usual case, a few requests with one partition each, this type and
 /// all that it contains allocate no memory.
-pub type ProduceRequests<'f> = SmallVec<[ProduceCall<'f>; 4]>;
+pub type ProduceRequests<'f> = SmallVec<ProduceCall<'f>, 4>;
 
 /// One Produce request of a turn, without its records. It borrows names from the received request until it has to
 /// outlive the turn.
@@ -38,7 +38,7 @@ pub struct ProduceCall<'n> {
     /// The longest time that the producer wants to wait for the acknowledgement.
     pub timeout: Duration,
     /// The topics of the Produce request, in its order.
-    pub topics: SmallVec<[PendingProduceTopic<'n>; 1]>,
+    pub topics: SmallVec<PendingProduceTopic<'n>, 1>,
 }
 
 /// One topic of a Produce request, with its partitions.
@@ -48,7 +48,7 @@ pub struct PendingProduceTopic<'n> {
     /// The id of the topic; zero when the request uses names.
     pub id: Uuid,
     /// The partitions of the topic, in the order of the request.
-    pub partitions: SmallVec<[PendingProducePartition; 1]>,
+    pub partitions: SmallVec<PendingProducePartition, 1>,
 }
 
 /// One partition of a Produce request, with the state of its batch.
@@ -135,7 +135,7 @@ impl ProduceCall<'_> {
         }
         // Apache Kafka builds its response from partitions, so a topic without partitions is missing there.
         let topics = || self.topics.iter().filter(|topic| !topic.partitions.is_empty());
-        let mut partitions: SmallVec<[_; 1]> = topics().map(|topic| topic.responses(appended)).collect();
+        let mut partitions: SmallVec<_, 1> = topics().map(|topic| topic.responses(appended)).collect();
         let view;
         let mut node_endpoints = Array::EMPTY;
         // The latest view, because that of the turn may still name this node as the leader.
@@ -150,7 +150,7 @@ impl ProduceCall<'_> {
             topic_id: topic.id,
             partition_responses: Array::Slice(partitions),
         });
-        let responses: SmallVec<[TopicProduceResponse<'_>; 1]> = responses.collect();
+        let responses: SmallVec<TopicProduceResponse<'_>, 1> = responses.collect();
         let response = ProduceResponse { responses: Array::Slice(&responses), node_endpoints, ..Default::default() };
         self.responder.respond(outbox, &response);
         if outbox.notes().has_errors() {
@@ -201,7 +201,7 @@ impl ProduceCall<'_> {
 }
 
 impl PendingProduceTopic<'_> {
-    fn responses(&self, appended: &[PartitionAppendResult]) -> SmallVec<[PartitionProduceResponse<'_>; 1]> {
+    fn responses(&self, appended: &[PartitionAppendResult]) -> SmallVec<PartitionProduceResponse<'_>, 1> {
         self.partitions.iter().map(|partition| partition.response(appended)).collect()
     }
 

@@ -1,5 +1,6 @@
 //! Decides how safe the records of a Produce request must be before they are acknowledged.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::Image;
@@ -57,7 +58,7 @@ impl RequiredAcks {
     }
 
     /// Refuses records for `partition` that can't become this safe.
-    pub fn check(self, partition: &Partition, image: &Image, node: &Node) -> Result<(), KafkaError> {
+    pub fn check(self, partition: &Arc<Partition>, image: &Image, node: &Node) -> Result<(), KafkaError> {
         match self {
             RequiredAcks::InSync => Ok(partition.check_in_sync()?),
             RequiredAcks::Followers if may_be_replaced(partition, image, node) => Err(KafkaError::new(
@@ -70,9 +71,9 @@ impl RequiredAcks {
 }
 
 /// Returns whether another replica may lead `partition`, for all that a broker without a lease can know.
-fn may_be_replaced(partition: &Partition, image: &Image, node: &Node) -> bool {
+fn may_be_replaced(partition: &Arc<Partition>, image: &Image, node: &Node) -> bool {
     let now = node.clock.monotonic();
-    match partition.in_sync_count() {
+    match partition.leading().in_sync_count() {
         None => false,
         // Only an eligible leader can take over, and only after the whole session.
         Some(1) => {

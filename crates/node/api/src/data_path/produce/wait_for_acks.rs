@@ -26,7 +26,7 @@ use crate::node::Node;
 pub fn respond_when_safe(
     node: Arc<Node>,
     requests: ProduceRequests<'static>,
-    appended: SmallVec<[PartitionAppendResult; 1]>,
+    appended: SmallVec<PartitionAppendResult, 1>,
     close_reason: Option<CloseReason>,
 ) -> PendingResponse {
     let timeout = requests.first().map_or(Duration::ZERO, |first| first.timeout);
@@ -47,7 +47,7 @@ struct WaitingRequests {
     node: Arc<Node>,
     requests: VecDeque<ProduceCall<'static>>,
     /// The results of the appends, one for each partition.
-    appended: Rc<SmallVec<[PartitionAppendResult; 1]>>,
+    appended: Rc<SmallVec<PartitionAppendResult, 1>>,
     close_reason: Option<CloseReason>,
     /// The time of the appends on the monotonic clock. All timeouts count from there.
     began: Duration,

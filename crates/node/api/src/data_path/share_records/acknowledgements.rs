@@ -12,7 +12,7 @@ use crate::call::Call;
 use crate::listener_view::CurrentLeaderHints;
 
 /// The results of the acknowledgements of one request, ordered by partition. Each partition has one.
-pub type AcknowledgeResults = SmallVec<[(PartitionId, Result<(), KafkaError>); 1]>;
+pub type AcknowledgeResults = SmallVec<(PartitionId, Result<(), KafkaError>), 1>;
 
 /// The result of applying the acknowledgements of one partition; `None` if the request names it without any.
 type AppliedToPartition = Result<Option<PendingAcknowledgements>, KafkaError>;
@@ -20,7 +20,7 @@ type AppliedToPartition = Result<Option<PendingAcknowledgements>, KafkaError>;
 /// The acknowledgements of one request, which have taken effect or were refused.
 #[derive(Default)]
 pub struct AppliedAcknowledgements {
-    partitions: SmallVec<[(PartitionId, AppliedToPartition); 1]>,
+    partitions: SmallVec<(PartitionId, AppliedToPartition), 1>,
     /// `true` once acknowledgements have reached a share partition.
     has_any: bool,
 }

@@ -85,7 +85,7 @@ fn begin(call: &Call<'_>, request: &ShareFetchRequest<'_>, max_wait: Duration) -
     }
     let responder = call.responder();
     let limits = limits(request, responder.fetch_bytes_max(call.node.config.fetch_max_bytes));
-    let fetching = Some(session).filter(|_| request.share_session_epoch != FINAL_EPOCH && !request.is_renew_ack);
+    let fetching = (request.share_session_epoch != FINAL_EPOCH && !request.is_renew_ack).then_some(session);
     if let Some(session) = &fetching {
         let (authorization, wants_records) = (call.authorization(), request.max_records > 0 && request.max_bytes > 0);
         session.prepare_fetch(call.view, wants_records, |topic| {

@@ -49,13 +49,16 @@ impl Peers {
         loop {
             // Before the view is read, so that a change during the report isn't missed.
             images.borrow_and_update();
-            let unreported = replicas.unreported(self.0.node);
+            let (has_withdrawn, unreported) = (replicas.has_withdrawn(), replicas.unreported(self.0.node));
             for assignments in unreported.chunks(REPLICAS_MAX) {
                 self.assign(&replicas, assignments).await;
             }
             // A report that didn't arrive is repeated.
-            if unreported.is_empty() && images.changed().await.is_err() {
-                return;
+            if unreported.is_empty() && !has_withdrawn {
+                tokio::select! {
+                    changed = images.changed() => if changed.is_err() { return },
+                    () = replicas.dirs.withdrawals.notified() => continue,
+                }
             }
             sleep(PAUSE).await;
         }

@@ -23,7 +23,7 @@ pub type IsrChangeResults = HashMap<(Uuid, PartitionIndex), IsrAlterationOutcome
 /// is `replica.lag.time.max.ms`.
 pub fn wanted(partitions: Vec<Arc<Partition>>, image: &Image, max_lag: Duration, now: Duration) -> Vec<IsrChange> {
     let alteration = |partition: Arc<Partition>| {
-        let alteration = partition.alteration(image, max_lag, now)?;
+        let alteration = partition.leading().alteration(image, max_lag, now)?;
         Some((partition, alteration))
     };
     partitions.into_iter().filter_map(alteration).collect()
@@ -65,14 +65,14 @@ pub fn settle(wanted: &[IsrChange], mut outcomes: IsrChangeResults, queue: &IsrC
         match outcome {
             // Another follower may wait to join.
             IsrAlterationOutcome::Accepted { .. } => {
-                partition.altered(alteration, outcome);
+                partition.leading().altered(alteration, outcome);
                 queue.add(partition);
             }
             IsrAlterationOutcome::NotApplied | IsrAlterationOutcome::Retry => {
-                partition.altered(alteration, outcome);
+                partition.leading().altered(alteration, outcome);
                 is_done = false;
             }
-            IsrAlterationOutcome::Unknown => partition.altered(alteration, outcome),
+            IsrAlterationOutcome::Unknown => partition.leading().altered(alteration, outcome),
         }
     }
     is_done

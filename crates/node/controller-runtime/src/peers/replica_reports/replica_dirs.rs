@@ -36,6 +36,7 @@ impl ReplicaDirs {
             for (index, partition) in topic.partitions() {
                 let Some(known) = partition.directory(broker) else { continue };
                 let place = match hosted.open_partition(index) {
+                    Some(open) if open.following().is_withdrawn() => ReplicaLocation::Nowhere,
                     Some(open) => self.dirs.id_of(open.dir()).map_or(ReplicaLocation::Unknown, ReplicaLocation::In),
                     None if hosted.is_offline(index) && partition.replicas.len() > 1 => ReplicaLocation::Nowhere,
                     None => ReplicaLocation::Unknown,
@@ -46,6 +47,12 @@ impl ReplicaDirs {
         }
         unreported
     }
+
+    /// Returns whether a replica is withdrawn. Nothing but its own progress ends that.
+    pub fn has_withdrawn(&self) -> bool {
+        let view = self.published.load();
+        view.topics().flat_map(|topic| topic.open_partitions()).any(|open| open.following().is_withdrawn())
+    }
 }
 
 /// The place of a replica's log on this node.
@@ -53,7 +60,7 @@ impl ReplicaDirs {
 enum ReplicaLocation {
     /// The log is open, and lies in the directory with this id.
     In(Uuid),
-    /// The log can't be opened, although other brokers have replicas that could take over.
+    /// The log can't be opened or must be copied again, and other brokers have replicas that could take over.
     Nowhere,
     /// Nothing is known that the controllers need.
     Unknown,

@@ -53,5 +53,5 @@ fn the_first_search_compacts_sealed_segments_that_were_not_durable() {
         threads: Mutex::default(),
     };
     assert!(cleaner.clean_dirtiest(&settings, &mut Vec::new()));
-    assert_eq!(partition.dir().compacted_to("t-0").unwrap(), Some(Offset(2)));
+    assert_eq!(partition.dir().checkpoints().compacted_to("t-0").unwrap(), Some(Offset(2)));
 }

@@ -7,13 +7,13 @@ use std::time::Duration;
 use record::Offset;
 use record::planted::{self, Bug};
 
-use super::failed_repairs::{FailedSegmentRepairs, key};
-use super::{REPAIR_RATE, Scrubber};
+use super::repair::{FailedRepairs, key};
+use super::{REPAIR_RATE, Scrubber, report};
 use crate::partition::Partition;
 
 impl Scrubber {
     /// Checks the suspect segments, and repairs them and the other damaged ones. An `interval` of 0 forbids both.
-    pub(super) fn repair_suspects_and_known(&self, failures: &mut FailedSegmentRepairs, interval: Duration) {
+    pub(super) fn repair_suspects_and_known(&self, failures: &mut FailedRepairs, interval: Duration) {
         let of_partition = |partition: Arc<Partition>| {
             partition.reader().suspects().into_iter().map(move |segment| (Arc::clone(&partition), segment))
         };
@@ -26,34 +26,35 @@ impl Scrubber {
             self.repairs.set_rate(u64::MAX);
         }
         for (partition, segment) in &suspects {
-            if !partition.reader().has_known_damage(*segment) {
-                self.check_suspect(partition, *segment, failures);
-            }
+            self.check_suspect(partition, *segment, failures);
         }
         self.repair_known(failures, interval);
         self.repairs.set_rate(REPAIR_RATE);
         for (partition, segment) in suspects {
-            let is_hopeless = failures.is_lasting(&key(&partition, segment)) || !self.can_repair(&partition, segment);
-            if is_hopeless && partition.reader().has_known_damage(segment) {
+            if failures.is_lasting(&key(&partition, segment)) && partition.reader().has_known_damage(segment) {
                 give_up_waiting(&partition, segment);
             }
         }
     }
 
-    /// Checks a segment that has no known damage. Afterwards it is repaired, or its damage is known, or no reader waits
-    /// for it.
-    fn check_suspect(&self, partition: &Partition, segment: Offset, failures: &mut FailedSegmentRepairs) {
+    /// Checks a segment unless its damage is known. Afterwards it is repaired, or its damage is known, or no reader
+    /// waits for it.
+    pub(super) fn check_suspect(&self, partition: &Arc<Partition>, segment: Offset, failures: &mut FailedRepairs) {
+        if partition.reader().has_known_damage(segment) {
+            return;
+        }
         // Only sealed segments on the disk can be checked.
         if segment == partition.reader().end().segment {
-            partition.seal_for_scrub()
+            partition.upkeep().seal_for_scrub()
         } else {
-            partition.await_rolled()
+            partition.upkeep().await_rolled()
         }
-        let Some(scrub) = partition.scrub() else { return };
+        let Some(scrub) = partition.upkeep().scrub() else { return };
         match scrub.check(segment, &|bytes| self.pace(bytes, &self.repairs)) {
-            Ok(Some(lost)) => {
-                self.report(partition, segment, &lost);
-                if !self.repair(partition, segment, failures) && !partition.reader().has_known_damage(segment) {
+            Ok(Some(damaged)) => {
+                report(partition, &damaged);
+                if self.repair(partition, &damaged, failures).is_err() && !partition.reader().has_known_damage(segment)
+                {
                     give_up_waiting(partition, segment);
                 }
             }
@@ -70,7 +71,7 @@ impl Scrubber {
 /// Leaves a suspect segment to a check of the whole log, which reports its errors and stays due until it succeeds.
 fn put_off(partition: &Partition, segment: Offset) {
     if !partition.reader().has_known_damage(segment) {
-        partition.cleaning().suspect();
+        partition.upkeep().cleaning().suspect();
     }
     give_up_waiting(partition, segment);
 }

@@ -49,7 +49,8 @@ pub fn truncate(
     let (start, end) = (reader.log_start_offset(), reader.end().offset);
     // The high watermark alone may be too low: after a crash it comes from an old checkpoint.
     let committed = high_watermark.max(copy.may_be_committed).max(noted).min(end);
-    let was_compacted = start < end && log.dir().compacted_to(log.name())?.is_some_and(|compacted| compacted > to);
+    let was_compacted =
+        start < end && log.dir().checkpoints().compacted_to(log.name())?.is_some_and(|compacted| compacted > to);
     let reason = Reason::LeaderLacks(copy.leader);
     // Records that may have been acknowledged are never deleted: this replica may have their last copy.
     let mut removed = if (to.max(start) < committed || was_compacted) && !planted::is(Bug::NothingIsQuarantined) {
@@ -58,10 +59,10 @@ pub fn truncate(
         let is_loss = first < high_watermark.min(end) || first < committed && epoch < copy.doubtful_epoch;
         let (dir, files) = if is_loss {
             // After an earlier truncation, more than this batch is lost.
-            let is_first = !log.dir().has_loss_note(log.name());
+            let is_first = !log.dir().losses().has_loss_note(log.name());
             copy.lost_batch = only_batch(log, first).filter(|_| is_first);
             let note = LossNote { log: log.name().to_owned(), kind: LossKind::Truncated, end };
-            Arc::clone(log.dir()).note_loss(note, || log.delete_for(&reason).truncate_to_quarantine(to))?
+            Arc::clone(log.dir()).losses().note_loss(note, || log.delete_for(&reason).truncate_to_quarantine(to))?
         } else {
             log.delete_for(&reason).truncate_to_quarantine(to)?
         };
@@ -96,7 +97,12 @@ fn only_batch(log: &Log, offset: Offset) -> Option<(Offset, u32)> {
 pub fn withdraw_loss(log: &Log, copy: &mut FollowerState, batches: &ReplicatedBatches<'_>) -> bool {
     let Some((end, crc)) = copy.lost_batch.take_if(|_| !batches.is_empty()) else { return false };
     let is_back = batches.iter().next().is_some_and(|one| (one.header().next_offset(), one.header().crc) == (end, crc));
-    is_back && log.dir().withdraw_loss(&LossNote { log: log.name().to_owned(), kind: LossKind::Truncated, end }).is_ok()
+    is_back
+        && log
+            .dir()
+            .losses()
+            .withdraw_loss(&LossNote { log: log.name().to_owned(), kind: LossKind::Truncated, end })
+            .is_ok()
 }
 
 /// Returns whether the follower of a compacted topic must copy its log again instead of appending `batches`, because it
@@ -119,10 +125,13 @@ pub fn may_miss_deletions(
         false => copy.fresh.map(|fresh| fresh.advance(now)),
     };
     let may_pass = copy.fresh.is_some_and(|fresh| fresh.may_pass_gaps(epoch, rules.delete_retention_ms));
-    // The kept part of the log may have been compacted with given-up records that lay behind its damage.
-    let has_lost_own =
-        || batches.iter().any(|one| record::given_up_offsets(&one).is_some()) && log.previous_dir().is_some();
-    !may_pass && (has_gap(end, batches.iter().map(|batch| *batch.header())) || has_lost_own())
+    // The leader's salvage may have given up more than this, and the follower may still have that.
+    !may_pass && (has_gap(end, batches.iter().map(|batch| *batch.header())) || has_salvage_marker(batches))
+}
+
+/// Returns whether one of `batches` stands in the place of records that a salvage has given up.
+pub fn has_salvage_marker(batches: &ReplicatedBatches<'_>) -> bool {
+    batches.iter().any(|batch| record::given_up_offsets(&batch).is_some())
 }
 
 /// Empties the log, so that the follower copies it again from `start` on.
@@ -135,8 +144,8 @@ pub fn start_recopy(
     copy.may_have_previous = true;
     let files = log.delete_for(&Reason::CopyAgain(copy.leader)).start_recopy(start)?;
     // The replica lacks committed records, whatever its cluster metadata says so far.
-    let FollowerState { leader, doubtful_epoch, .. } = *copy;
-    *copy = FollowerState { leader, doubtful_epoch, ..FollowerState::new(Offset(0)) };
+    let FollowerState { leader, doubtful_epoch, withdrawal, .. } = *copy;
+    *copy = FollowerState { leader, doubtful_epoch, withdrawal, ..FollowerState::new(Offset(0)) };
     Ok(RemovedSegmentFiles { files, is_recopied: true, ..RemovedSegmentFiles::default() })
 }
 

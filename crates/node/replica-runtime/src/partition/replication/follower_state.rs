@@ -28,8 +28,18 @@ pub struct FollowerState {
     pub doubtful_epoch: LeaderEpoch,
     /// The end offset and the checksum of a single batch that was noted as a loss, until the leader has sent its own.
     pub lost_batch: Option<(Offset, u32)>,
-    /// The latest leader epoch in which the copy began with an empty log.
-    pub empty_in: LeaderEpoch,
+    /// The step that the replica has reached if it copies the log again because of damage.
+    pub withdrawal: Withdrawal,
+}
+
+/// The way of a damaged replica out of the ISR and back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Withdrawal {
+    None,
+    /// The replica still has its log, and waits for the controller to take it out of the ISR.
+    Leaving,
+    /// The replica has emptied its log in this leader epoch.
+    Copying(LeaderEpoch),
 }
 
 impl FollowerState {
@@ -46,7 +56,7 @@ impl FollowerState {
             leader: BrokerId::NONE,
             doubtful_epoch: LeaderEpoch::NONE,
             lost_batch: None,
-            empty_in: LeaderEpoch::NONE,
+            withdrawal: Withdrawal::None,
         }
     }
 

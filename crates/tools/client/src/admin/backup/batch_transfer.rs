@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use net::outgoing::ResponseFrame;
-use record::{Batch, BatchHeader, BrokerId, LeaderEpoch, Offset, ProducerId, ReplicatedBatches, TopicId};
+use record::{BatchHeader, BrokerId, LeaderEpoch, Offset, ProducerId, ReplicatedBatches, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
@@ -15,9 +15,6 @@ use crate::aborted_transactions::{AbortedTransactions, is_abort};
 use crate::copy_connection::CopyConnection;
 use crate::topic_partition::no_such_partition;
 use crate::{Admin, Isolation, Refusal, RequestError, TopicPartition};
-
-/// The size of one fetch of [`BatchTransfer::has_returned`] in bytes. It usually finds a single marker.
-const RETURN_CHECK_BYTES: i32 = 16 << 10;
 
 /// A reader and writer of whole batches. It has connections of its own, so that several transfers run side by side.
 pub struct BatchTransfer {
@@ -108,40 +105,9 @@ impl BatchTransfer {
         }
     }
 
-    /// Returns the offsets that an unclean repair has given up, once for each of its markers in the last fetch.
+    /// Returns the offsets that a salvage has given up, once for each of its markers in the last fetch.
     pub fn given_up(&self) -> &[Range<Offset>] {
         &self.given_up
-    }
-
-    /// Returns whether the leader serves committed records or their commit at `offsets`, which an unclean repair has
-    /// given up. They end at the last stable offset or before. If it `retries`, it does so until the request timeout.
-    ///
-    /// # Errors
-    /// The broker refused or did not respond, or the batches are damaged.
-    pub async fn has_returned(
-        &mut self,
-        partition: &IdentifiedPartition,
-        offsets: Range<Offset>,
-        retries: bool,
-    ) -> Result<bool, RequestError> {
-        let deadline = Instant::now() + self.admin.client.config().request_timeout * u32::from(retries);
-        let (from, until) = (offsets.start, offsets.end);
-        let mut range = BatchRange { from, last_epoch: LeaderEpoch::NONE, until, max_bytes: RETURN_CHECK_BYTES };
-        let is_original =
-            |marker: &Bytes| Batch::parse(marker).is_ok_and(|one| record::given_up_offsets(&one).is_none());
-        while range.from < range.until {
-            match self.fetch_once(partition, range).await {
-                Ok(FetchedBatches::Batches(read))
-                    if read.records > 0 || read.commit_markers.iter().any(is_original) =>
-                {
-                    return Ok(true);
-                }
-                Ok(FetchedBatches::Batches(read)) => range.from = read.next,
-                Ok(FetchedBatches::OutOfRange | FetchedBatches::Diverged | FetchedBatches::Deleted) => break,
-                Err(error) => self.pause_or_fail(partition, error, deadline).await?,
-            }
-        }
-        Ok(false)
     }
 
     async fn fetch_once(

@@ -93,11 +93,8 @@ pub struct NodeStatus {
     pub tiering_problems: Vec<String>,
     /// The number of segments on the node that are known to be damaged.
     pub damaged_segments: usize,
-    /// The number of logs that wait for a check, after a sign of damage or for an unclean repair.
+    /// The number of logs that wait for a check, after a sign of damage.
     pub unchecked_logs: usize,
-    /// The number of followers that may differ from their leaders because of an unclean repair, and wait for a
-    /// comparison.
-    pub uncompared_logs: usize,
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -240,7 +237,6 @@ impl NodeStatus {
             has_hidden_transactions: status.has_hidden_transactions,
             tiering_problems: status.tiering_problems.iter().map(str::to_owned).collect(),
             unchecked_logs: usize::try_from(status.unchecked_logs).unwrap_or(0),
-            uncompared_logs: usize::try_from(status.uncompared_logs).unwrap_or(0),
             damaged_segments: usize::try_from(status.damaged_segments).unwrap_or(0),
             denied_transaction_checks: usize::try_from(status.denied_transaction_checks).unwrap_or(0),
         }

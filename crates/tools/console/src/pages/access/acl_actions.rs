@@ -5,7 +5,7 @@ use admin::access::decision;
 use admin::access::lockouts::{self, AclChange};
 use admin::formatting::plural;
 use client::{Acl, AclFilter, Operation, Pattern, Permission, ResourceType};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -108,7 +108,7 @@ impl Action for AddAcl {
             .option_some("--host", call.text(&HOST).filter(|host| *host != "*"))
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             @if !self.acls.is_empty() {
                 p { "The cluster gets " (plural(self.acls.len() as u64, "new ACL")) "." }
@@ -252,7 +252,7 @@ impl Action for RemoveAcl {
             .option("--host", &acl.host)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p { "The cluster loses this ACL, and no other." }
             (acl_table::plain("Removed ACL", std::slice::from_ref(&self.acl)))

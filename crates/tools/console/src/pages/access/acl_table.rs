@@ -2,12 +2,12 @@
 
 use admin::access::acls::{AclRow, EVERYBODY, short_principal};
 use client::{Pattern, Permission, ResourceType};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::ui::{self, Column, Tone};
 use crate::web::Url;
 
-fn cells(row: &AclRow) -> Vec<Markup> {
+fn cells(row: &AclRow) -> Vec<Html> {
     let (acl, kind) = (&row.acl, row.resource_type);
     vec![
         match row.principal.as_str() {
@@ -46,13 +46,13 @@ fn removal(row: &AclRow) -> Url {
 }
 
 /// Returns a table in which each ACL reads as a sentence, with a button that removes it.
-pub fn with_buttons(caption: &str, acls: &[AclRow]) -> Markup {
+pub fn with_buttons(caption: &str, acls: &[AclRow]) -> Html {
     let with_button = |row: &AclRow| [cells(row), vec![ui::danger_button("Remove", removal(row))]].concat();
     ui::table(caption, &columns(), acls.iter().map(with_button).collect())
 }
 
 /// Returns a table in which each ACL reads as a sentence.
-pub fn plain(caption: &str, acls: &[AclRow]) -> Markup {
+pub fn plain(caption: &str, acls: &[AclRow]) -> Html {
     ui::table(caption, &columns()[..5], acls.iter().map(cells).collect())
 }
 

@@ -2,7 +2,7 @@
 
 use admin::access::acls::{AclRow, EVERYBODY, short_principal};
 use client::{Acl, AclFilter, PatternFilter};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -100,7 +100,7 @@ impl View for AclsView {
     }
 }
 
-fn first_acls() -> Markup {
+fn first_acls() -> Html {
     let add = |operation: &str| Url::action("add-acl").with(OPERATION.name, operation);
     html! {
         p { "Only the principals in super.users may do anything, unless allow.everyone.if.no.acl.found is true." }

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use admin::access::acls::{self, AclRow};
 use admin::access::decision;
 use client::{AccessQuestion, AclFilter, Operation, ResourceType};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -105,7 +105,7 @@ impl View for AccessCheckView {
 }
 
 impl AccessAnswer {
-    fn verdict(&self, call: &Call) -> Markup {
+    fn verdict(&self, call: &Call) -> Html {
         let AccessQuestion { operation, resource_type: kind, resource_name, host, .. } = &self.question;
         let message = html! {
             strong { @if self.allowed { "Allowed: " } @else { "Denied: " } }

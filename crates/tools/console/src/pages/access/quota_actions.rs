@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use admin::access::quotas::{self, DEFAULT};
 use client::{Admin, QuotaOwner, RequestError};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -85,7 +85,7 @@ impl Action for SetQuota {
         self.target.command(call, "set").arg(format!("{}={}", self.target.quota, self.limit))
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             (self.target.facts(limit(&self.target.quota, self.limit)))
             (ui::note("The limit applies at once, also to open connections."))
@@ -127,7 +127,7 @@ impl Action for RemoveQuota {
         self.target.command(call, "remove").arg(&self.target.quota)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             (self.target.facts(html! { "none" }))
             (ui::note("A less specific quota, such as one for each user, applies to these clients afterwards."))
@@ -158,7 +158,7 @@ impl ChangedQuota {
         self.owner.properties.iter().fold(call.command(&["quota", verb]), with)
     }
 
-    fn facts(&self, afterwards: Markup) -> Markup {
+    fn facts(&self, afterwards: Html) -> Html {
         let now = self.present_limit.map_or_else(|| html! { "none" }, |present| limit(&self.quota, present));
         ui::facts(vec![
             ("Clients", ui::name(&self.clients)),

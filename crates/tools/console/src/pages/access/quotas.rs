@@ -2,7 +2,7 @@
 
 use admin::access::quotas::{self, CLIENT_ID, DEFAULT, IP, USER};
 use client::{AclFilter, QuotaOwner, ResourceType};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -106,7 +106,7 @@ impl View for QuotasView {
 }
 
 impl QuotaRow {
-    fn cells(&self) -> Vec<Markup> {
+    fn cells(&self) -> Vec<Html> {
         let action = |name: &str| {
             let url = Url::action(name).with_some("user", self.user.as_ref());
             url.with_some("client_id", self.client_id.as_ref())
@@ -136,7 +136,7 @@ pub fn label(name: &str) -> &str {
 }
 
 /// Returns the limit of the quota `name` with its unit.
-pub fn limit(name: &str, limit: f64) -> Markup {
+pub fn limit(name: &str, limit: f64) -> Html {
     match name {
         "producer_byte_rate" | "consumer_byte_rate" => ui::rate(limit),
         "request_percentage" => html! { span.figure { (limit.to_string()) "%" } },

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use admin::access::acls::{self, HOW_TO_SWITCH_ON};
 use client::{Acl, AclFilter, Operation, RequestError};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::links;
 use crate::route::wait_until_visible;
@@ -15,7 +15,7 @@ use crate::web::{Call, PART_DEADLINE, Problem, within};
 pub const CHANGE_DEADLINE: Duration = Duration::from_secs(15);
 
 /// Returns a page of the section, whose tab has the label `tab`.
-pub fn page(tab: &str, question: &str, body: Markup) -> Page {
+pub fn page(tab: &str, question: &str, body: Html) -> Page {
     let tabs = [
         ("Users", links::users()),
         ("ACLs", links::acls()),
@@ -34,9 +34,9 @@ pub async fn list_acls(call: &Call, filter: &AclFilter) -> Result<Option<Vec<Acl
 
 /// Returns the notice that everybody may do everything, with the way to change that; nothing for a cluster that has an
 /// authorizer, or of which that is unknown.
-pub fn open_cluster(call: &Call, has_authorizer: Option<bool>) -> Markup {
+pub fn open_cluster(call: &Call, has_authorizer: Option<bool>) -> Html {
     if has_authorizer != Some(false) {
-        return Markup::default();
+        return Html::default();
     }
     let authorizer = "--set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let (message, advice, options) = match call.user() {
@@ -82,7 +82,7 @@ pub async fn found_warnings(search: impl Future<Output = Result<Vec<String>, Req
 }
 
 /// Returns a message for each of the warnings of a plan.
-pub fn warnings(warnings: &[String]) -> Markup {
+pub fn warnings(warnings: &[String]) -> Html {
     html! { @for warning in warnings { (ui::callout(Tone::Warning, ui::text(warning), None)) } }
 }
 

@@ -3,7 +3,7 @@
 use admin::access::{decision, users};
 use admin::formatting::plural;
 use client::{AclFilter, Password, RequestError, ScramUser};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -61,7 +61,7 @@ impl Action for AddUser {
         password_command(call, &self.user)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p {
                 "The new user " strong { (ui::name(&self.user)) } " can log in by " (self.mechanisms.join(" and ")) "."
@@ -115,7 +115,7 @@ impl Action for SetPassword {
         password_command(call, &self.user)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p {
                 "The user " strong { (ui::name(&self.user)) } " gets a new password. "
@@ -165,7 +165,7 @@ impl Action for RemoveUser {
         call.command(&["user", "remove"]).arg(&self.user)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p {
                 "The user " strong { (ui::name(&self.user)) } " can't log in any more. "
@@ -229,7 +229,7 @@ fn password_command(call: &Call, name: &str) -> Command {
     call.command(&["user", "add"]).arg(name).option("--new-password-file", PASSWORD_FILE)
 }
 
-fn password_note() -> Markup {
+fn password_note() -> Html {
     ui::note(html! { "The command reads the password from the first line of " (ui::code(PASSWORD_FILE)) "." })
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use admin::access::acls::{EVERYBODY, short_principal};
 use admin::access::users;
 use client::AclFilter;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -95,7 +95,7 @@ impl View for UsersView {
 }
 
 impl UserRow {
-    fn cells(&self, call: &Call) -> Vec<Markup> {
+    fn cells(&self, call: &Call) -> Vec<Html> {
         let principal = format!("User:{}", self.name);
         let action = |name: &str| Url::action(name).with("user", &self.name);
         let acls = links::acls().with_some("user", short_principal(&principal));
@@ -120,7 +120,7 @@ impl UserRow {
 }
 
 /// Returns the notice for a console that reaches a cluster with ACLs without a user's name.
-fn without_login() -> Markup {
+fn without_login() -> Html {
     let advice = html! { "Passwords count at listeners with SASL, as with " (ui::code("ottla serve --login")) "." };
     let message = "There is no login here. To ACLs, all clients without a login or a certificate are ANONYMOUS.";
     ui::callout(Tone::Neutral, message, Some(advice))

@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::clients;
 use admin::formatting::plural;
 use client::{ClientConnection, ClientFilter, NodeCoverage, TopicUse, UnknownClients};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -210,7 +210,7 @@ impl View for ClientsView {
 }
 
 impl ClientsView {
-    fn list(&self, call: &Call) -> Markup {
+    fn list(&self, call: &Call) -> Html {
         let (names, rates) = traffic::columns(call);
         let columns = Vec::from_iter(names.into_iter().chain(["Address", "Activity"].map(Column::text)).chain(rates));
         let connections = html! {
@@ -276,11 +276,11 @@ impl ClientConnectionRow {
         }
     }
 
-    fn cells(&self, call: &Call) -> Vec<Markup> {
+    fn cells(&self, call: &Call) -> Vec<Html> {
         let now_ms = call.now().0;
         let only = |param: &Param, value: &str| traffic::only(call, param, value);
         let software = format!("{} {}", self.software_name, self.software_version);
-        let activity = html! { (self.purposes()) (self.problems(now_ms)) };
+        let activity = html! { (self.purposes()) (self.problems(now_ms)) }.into_string();
         // The connections of a node's console have the address of the browser, and no port.
         let address =
             if self.port == 0 { self.host.to_string() } else { SocketAddr::new(self.host, self.port).to_string() };
@@ -306,7 +306,7 @@ impl ClientConnectionRow {
                     }
                 }))
             },
-            if activity.0.is_empty() { ui::dash() } else { activity },
+            if activity.is_empty() { ui::dash() } else { Html::from_already_escaped(activity) },
             html! { (ui::rate(self.bytes_in_per_second)) (ui::note(ui::size(self.in_bytes))) },
             html! { (ui::rate(self.bytes_out_per_second)) (ui::note(ui::size(self.out_bytes))) },
             html! { (traffic::request_rate(self.requests_per_second)) (ui::note(ui::count(self.requests))) },
@@ -314,8 +314,8 @@ impl ClientConnectionRow {
     }
 
     /// Returns the topics and the groups for which the client uses the connection.
-    fn purposes(&self) -> Markup {
-        let topics = |is_meant: fn(&&ClientTopicUse) -> bool| -> Vec<Markup> {
+    fn purposes(&self) -> Html {
+        let topics = |is_meant: fn(&&ClientTopicUse) -> bool| -> Vec<Html> {
             self.topics.iter().filter(is_meant).map(|used| ui::link(&used.topic, links::topic(&used.topic))).collect()
         };
         let is_ambiguous = self.groups_inferred && self.groups.len() > 1;
@@ -332,7 +332,7 @@ impl ClientConnectionRow {
     }
 
     /// Returns the throttling and the last error, each with a link to its cause.
-    fn problems(&self, now_ms: i64) -> Markup {
+    fn problems(&self, now_ms: i64) -> Html {
         html! {
             @if self.throttled_share > 0.0 {
                 div {
@@ -387,7 +387,7 @@ fn unknown_node(coverage: &NodeCoverage) -> Option<UnknownClientsNode> {
 }
 
 /// Returns the message for an empty list.
-fn nobody(call: &Call) -> Markup {
+fn nobody(call: &Call) -> Html {
     let has_filter = [USER, CLIENT_ID, HOST, TOPIC, GROUP, NODE].iter().any(|param| call.text(param).is_some());
     let show = call.required(&SHOW);
     let with_closed = html! {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::access::acls::short_principal;
 use admin::clients::{self, RefusalFilter};
 use client::{RefusedAttempt, RefusedStep};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -139,7 +139,7 @@ impl View for RefusalsView {
 }
 
 impl RefusalsView {
-    fn list(&self, call: &Call) -> Markup {
+    fn list(&self, call: &Call) -> Html {
         let columns = [
             Column::text("Last"),
             Column::text("Refusal"),
@@ -181,7 +181,7 @@ impl RefusalRow {
         }
     }
 
-    fn cells(&self, call: &Call) -> Vec<Markup> {
+    fn cells(&self, call: &Call) -> Vec<Html> {
         let now_ms = call.now().0;
         let of_user = |user: &str| ui::link(user, call.url().without(PAGE.name).with(USER.name, user));
         let (badge, verb) = match self.kind {
@@ -218,8 +218,8 @@ impl RefusalRow {
     }
 
     /// Returns the buttons that lead to the cause of the refusal, and to its cure.
-    fn remedies(&self) -> Markup {
-        let Some(user) = self.user.as_deref().filter(|_| !self.is_cut) else { return Markup::default() };
+    fn remedies(&self) -> Html {
+        let Some(user) = self.user.as_deref().filter(|_| !self.is_cut) else { return Html::default() };
         let Some(request) = &self.request else {
             return ui::button("Find user", links::users().with("search", user));
         };
@@ -229,7 +229,7 @@ impl RefusalRow {
             with_user(url)
                 .with("operation", request.operation)
                 .with("resource_type", request.resource_type)
-                .with_some("resource", Some(&request.resource).filter(|_| request.resource_type != "cluster"))
+                .with_some("resource", (request.resource_type != "cluster").then_some(&request.resource))
         };
         let allow = |grant: &Grant| {
             let form = match grant.other_type {

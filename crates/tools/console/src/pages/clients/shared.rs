@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use admin::clients::user_name;
 use client::BrokerId;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -80,7 +80,7 @@ pub fn check_any_known(unknown: &[UnknownClientsNode], has_known: bool) -> Resul
 }
 
 /// Returns a message for each node whose `what`, such as "clients", are unknown.
-pub fn unknown_nodes(what: &str, nodes: &[UnknownClientsNode]) -> Markup {
+pub fn unknown_nodes(what: &str, nodes: &[UnknownClientsNode]) -> Html {
     html! {
         @for UnknownClientsNode { node, problem } in nodes {
             @let message = html! {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use client::{ClientConnection, ConnectionRates};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -115,7 +115,7 @@ pub fn columns(call: &Call) -> ([Column; 2], [Column; 3]) {
 }
 
 /// Shows the first of `sums`, which are all by client or all by user, in a card.
-pub fn card(call: &Call, title: &str, sums: &[TrafficSum]) -> Markup {
+pub fn card(call: &Call, title: &str, sums: &[TrafficSum]) -> Html {
     let ([client, user], rates) = columns(call);
     let mut columns = match sums.first().is_some_and(|sum| sum.client_id.is_some()) {
         true => vec![client, user, Column::text("Address")],
@@ -130,7 +130,7 @@ pub fn card(call: &Call, title: &str, sums: &[TrafficSum]) -> Markup {
 }
 
 /// Returns a link to the connections that have `value` for `param`.
-pub fn only(call: &Call, param: &Param, value: &str) -> Markup {
+pub fn only(call: &Call, param: &Param, value: &str) -> Html {
     if value.is_empty() {
         ui::name(value)
     } else {
@@ -139,7 +139,7 @@ pub fn only(call: &Call, param: &Param, value: &str) -> Markup {
 }
 
 /// Shows a number of requests in each second.
-pub fn request_rate(per_second: f64) -> Markup {
+pub fn request_rate(per_second: f64) -> Html {
     html! { span.figure { (format!("{per_second:.1}/s")) } }
 }
 
@@ -156,7 +156,7 @@ impl TrafficSum {
         SortKey { client_id: self.client_id.as_deref().unwrap_or_default(), user: &self.user, rates }
     }
 
-    fn cells(&self, call: &Call) -> Vec<Markup> {
+    fn cells(&self, call: &Call) -> Vec<Html> {
         let client = self.client_id.as_deref().map(|id| only(call, &CLIENT_ID, id));
         let host = self.host.map(|host| only(call, &HOST, &host.to_string()));
         let mut cells = Vec::from_iter([client, Some(only(call, &USER, &self.user)), host].into_iter().flatten());

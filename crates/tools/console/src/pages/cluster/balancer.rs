@@ -4,7 +4,7 @@ use admin::cluster::balance::{APPLY_HINT, NO_BALANCER, set_mode};
 use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::{plural, size};
 use client::{Admin, BalancerAction, BalancerStatus};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -66,7 +66,7 @@ impl BalancerState {
     }
 
     /// Shows the state as a list of facts.
-    pub fn show(&self) -> Markup {
+    pub fn show(&self) -> Html {
         let tone = match self.state.as_str() {
             "stuck" => Tone::Warning,
             "moving" => Tone::Good,
@@ -88,7 +88,7 @@ impl BalancerState {
     }
 
     /// Returns the buttons that apply in the present state.
-    pub fn buttons(&self) -> Markup {
+    pub fn buttons(&self) -> Html {
         html! {
             (ui::button("Set mode", Url::action(SetBalancerMode::NAME)))
             @if self.is_paused_by_operator {
@@ -124,7 +124,7 @@ impl BalancerBefore {
         Ok(BalancerBefore { balancer: BalancerState::load(&status).await?, admin: status.admin })
     }
 
-    fn preview(&self, effect: &str) -> Markup {
+    fn preview(&self, effect: &str) -> Html {
         html! { p { (effect) } (self.balancer.show()) }
     }
 
@@ -171,7 +171,7 @@ impl Action for SetBalancerMode {
         balance_command(call).option("--mode", &self.mode)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         self.before.preview(match self.mode.as_str() {
             "continuous" => "The balancer will check once a minute, and move replicas at a limited rate. It is now:",
             "join" => "The balancer will move replicas only after a node has joined or was drained. It is now:",
@@ -209,7 +209,7 @@ impl Action for PauseBalancer {
         balance_command(call).flag("--pause", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         self.0.preview("Running moves will continue, and the pause lasts until somebody ends it. The balancer is now:")
     }
 
@@ -242,7 +242,7 @@ impl Action for ResumeBalancer {
         balance_command(call).flag("--resume", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         self.0.preview("The balancer will begin the moves that its mode and the drains demand. It is now:")
     }
 
@@ -276,7 +276,7 @@ impl Action for CancelMoves {
         balance_command(call).flag("--cancel", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let moves = plural(self.0.balancer.running_moves, "move");
         self.0.preview(&format!("{moves} will end, and partitions keep their old replicas. The balancer is now:"))
     }

@@ -3,7 +3,7 @@
 use admin::cluster::disks::finding;
 use admin::cluster::overview::ClusterOverview;
 use client::{BrokerId, LogDirSpace};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -47,7 +47,7 @@ impl BrokerDisks {
         BrokerDisks { node: id.0, log_dirs: log_dirs.into() }
     }
 
-    fn rows(&self) -> Vec<Vec<Markup>> {
+    fn rows(&self) -> Vec<Vec<Html>> {
         let without = |reason: &str| {
             let reason = html! { span.muted { (ui::text(reason)) } };
             vec![vec![nodes::link(self.node), reason, ui::unknown(), ui::unknown(), ui::unknown()]]
@@ -71,7 +71,7 @@ impl BrokerLogDir {
         }
     }
 
-    fn row(&self, node: i32) -> Vec<Markup> {
+    fn row(&self, node: i32) -> Vec<Html> {
         vec![
             nodes::link(node),
             html! { (ui::name(&self.path)) @if self.is_cordoned { " " (ui::badge(Tone::Warning, "Cordoned")) } },
@@ -83,7 +83,7 @@ impl BrokerLogDir {
 }
 
 /// Shows the log directories of `brokers` in a table.
-pub fn table(brokers: &[BrokerDisks]) -> Markup {
+pub fn table(brokers: &[BrokerDisks]) -> Html {
     let [node, dir, used] = ["Node", "Log directory", "Used"].map(Column::text);
     let columns = [node, dir, used, Column::number("Free"), Column::number("Size")];
     ui::table("Disks", &columns, brokers.iter().flat_map(BrokerDisks::rows).collect())

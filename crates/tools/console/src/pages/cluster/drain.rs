@@ -4,7 +4,7 @@ use admin::cluster::drain::{self, DrainError};
 use admin::cluster::kept_logs;
 use admin::formatting::plural;
 use client::{Admin, BalanceError, RegisteredBroker};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -75,7 +75,7 @@ impl Action for DrainNode {
         call.command(&["cluster", "drain"]).arg(self.node).flag("--no-wait", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let partitions = plural(self.plan.total_moves + self.plan.running_moves, "partition");
         html! {
             p { (partitions) " will leave node " (self.node) ". It gets no new ones until the drain is cancelled." }
@@ -126,7 +126,7 @@ impl Action for CancelDrain {
         call.command(&["cluster", "drain"]).arg(self.node).flag("--cancel", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p {
                 (plural(self.running_moves, "move")) " away from node " (self.node) " will end. "

@@ -2,7 +2,7 @@
 
 use admin::formatting::plural;
 use client::{Admin, ErrorCode, TopicPartition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -56,7 +56,7 @@ impl Action for ElectLeaders {
         call.command(&["cluster", "balance"]).flag("--apply", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             @if self.elections == 0 {
                 p { "Each partition has its preferred leader, so nothing will change." }

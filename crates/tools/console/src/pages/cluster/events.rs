@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use admin::events::{self, EventRow};
 use client::EventFilter;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -96,7 +96,7 @@ impl View for EventsView {
     }
 }
 
-fn cells(event: &EventRow) -> Vec<Markup> {
+fn cells(event: &EventRow) -> Vec<Html> {
     let cause = html! {
         (ui::text(&event.cause))
         @if let Some(user) = &event.user { (ui::note(html! { "by " (ui::name(user)) })) }

@@ -2,7 +2,7 @@
 
 use admin::cluster::feature_levels::{ClusterFeatures, FeatureLevels};
 use admin::cluster::status_poll::ClusterStatus;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::survey;
 use crate::ui::{self, Column, Tone};
@@ -19,7 +19,7 @@ pub async fn load(status: &ClusterStatus) -> Result<Vec<FeatureLevels>, Problem>
 }
 
 /// Shows the features in a table, and the command that tries to raise them.
-pub fn show(features: &[FeatureLevels], call: &Call) -> Markup {
+pub fn show(features: &[FeatureLevels], call: &Call) -> Html {
     let row = |feature: &FeatureLevels| {
         let level = if feature.level == 0 { ui::badge(Tone::Neutral, "Off") } else { ui::count(feature.level) };
         vec![ui::name(&feature.name), level, ui::count(feature.highest), ui::nodes(&feature.limited_by)]

@@ -4,7 +4,7 @@ use admin::cluster::finding::{Finding, FindingSubject, Severity};
 use admin::cluster::overview::ClusterOverview;
 use admin::cluster::status_poll::{ClusterStatus, QuorumState};
 use admin::formatting::plural;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -75,7 +75,7 @@ impl ClusterHealth {
     }
 
     /// Shows the sentence, and below it the problems with their remedies.
-    pub fn show(&self) -> Markup {
+    pub fn show(&self) -> Html {
         let incomplete = self.incomplete.as_ref().map(|reason| {
             html! { (ui::text(&reason.message)) @if let Some(advice) = &reason.advice { " " (ui::prose(advice)) } }
         });
@@ -89,7 +89,7 @@ impl ClusterHealth {
     }
 
     /// Shows the advice that is no problem.
-    pub fn show_notes(&self) -> Markup {
+    pub fn show_notes(&self) -> Html {
         html! { @for note in &self.notes { (ui::callout(Tone::Neutral, ui::prose(note), None)) } }
     }
 }
@@ -107,11 +107,11 @@ impl ClusterFinding {
     }
 
     /// Shows the finding as a message of its own.
-    pub fn show(&self) -> Markup {
+    pub fn show(&self) -> Html {
         ui::callout(self.tone, ui::text(&self.message), Some(ui::prose(&self.advice)))
     }
 
-    fn row(&self) -> Vec<Markup> {
+    fn row(&self) -> Vec<Html> {
         let button = match self.node {
             Some(id) => ui::button(&format!("Node {id}"), links::node(id)),
             None if self.is_of_partitions => ui::button("Affected topics", links::topics().with("problems", true)),

@@ -6,7 +6,7 @@ use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::duration;
 use client::{BrokerId, NodeHistory};
 use futures_util::future::join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -93,16 +93,16 @@ impl LastHour {
     }
 
     /// Shows throughput, latency of produce and lag, and says what the sums lack.
-    pub fn show(&self, now_ms: i64) -> Markup {
+    pub fn show(&self, now_ms: i64) -> Html {
         self.show_charts(now_ms, CHARTS.len() - 1)
     }
 
     /// Shows the charts of [`LastHour::show`], and the latency of offset commits.
-    pub fn show_all(&self, now_ms: i64) -> Markup {
+    pub fn show_all(&self, now_ms: i64) -> Html {
         self.show_charts(now_ms, CHARTS.len())
     }
 
-    fn show_charts(&self, now_ms: i64, count: usize) -> Markup {
+    fn show_charts(&self, now_ms: i64, count: usize) -> Html {
         let end_ms = self.latest().map_or(now_ms, |point| point.time_ms);
         let start_ms = self.points.first().map_or(end_ms, |point| point.time_ms).min(end_ms - RANGE_MS_MIN);
         let series = |&(label, value): &Line| Series {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use admin::links::summary::{LinkSummary, MirrorSummary};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -51,7 +51,7 @@ impl View for LinksView {
     }
 }
 
-fn card(link: &LinkSummary) -> Markup {
+fn card(link: &LinkSummary) -> Html {
     let tone = if link.problems.is_empty() { Tone::Good } else { Tone::Warning };
     let [lag, behind] = lag_cells(["running", "paused"].contains(&link.state), link.lag_records, link.lag_ms);
     let checkpoint = link.checkpoint_age_ms.map_or_else(|| html! { "none" }, time_span);
@@ -87,7 +87,7 @@ fn card(link: &LinkSummary) -> Markup {
     }
 }
 
-fn cells(mirror: &MirrorSummary) -> Vec<Markup> {
+fn cells(mirror: &MirrorSummary) -> Vec<Html> {
     let tone = match mirror.state {
         "copying" | "writable" => Tone::Good,
         "unknown" => Tone::Unknown,
@@ -101,11 +101,11 @@ fn cells(mirror: &MirrorSummary) -> Vec<Markup> {
     vec![ui::link(&mirror.topic, links::topic(&mirror.topic)), state, ui::count(mirror.partitions as u64), lag, behind]
 }
 
-fn lag_cells(is_mirroring: bool, records: Option<u64>, ms: Option<u64>) -> [Markup; 2] {
+fn lag_cells(is_mirroring: bool, records: Option<u64>, ms: Option<u64>) -> [Html; 2] {
     let absent = if is_mirroring { ui::unknown } else { ui::dash };
     [records.map(ui::count), ms.map(time_span)].map(|cell| cell.unwrap_or_else(absent))
 }
 
-fn time_span(ms: u64) -> Markup {
+fn time_span(ms: u64) -> Html {
     ui::duration(Duration::from_secs(ms.div_ceil(1000)))
 }

@@ -4,7 +4,7 @@ use admin::cluster::move_progress::{CopyProgressByReplica, copies};
 use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::count;
 use client::{BrokerId, Reassignment, TopicPartition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -65,7 +65,7 @@ impl RunningMoves {
     }
 
     /// Shows the moves in a table.
-    pub fn show(&self) -> Markup {
+    pub fn show(&self) -> Html {
         if self.total == 0 {
             return html! { p.muted { "No replica is moving." } };
         }
@@ -91,7 +91,7 @@ impl RunningMove {
         }
     }
 
-    fn row(&self) -> Vec<Markup> {
+    fn row(&self) -> Vec<Html> {
         let meter = |(copied, total): (u64, u64)| ui::meter(copied as f64 / total as f64, Tone::Neutral);
         vec![
             partition_link(&self.topic, self.partition),
@@ -104,11 +104,11 @@ impl RunningMove {
 }
 
 /// Returns a link to the partitions of `topic`, with the name of one partition as its label.
-pub fn partition_link(topic: &str, partition: i32) -> Markup {
+pub fn partition_link(topic: &str, partition: i32) -> Html {
     ui::link(&format!("{topic}-{partition}"), links::topic_partitions(topic))
 }
 
 /// Says that a table has only `listed` of `total` moves. Shows nothing if it has all.
-pub fn more(total: u64, listed: usize) -> Markup {
+pub fn more(total: u64, listed: usize) -> Html {
     html! { @if total > listed as u64 { (ui::note(format!("The first {listed} of {} moves.", count(total)))) } }
 }

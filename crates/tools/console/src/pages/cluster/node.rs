@@ -5,7 +5,7 @@ use std::time::Duration;
 use admin::cluster::finding::{Finding, FindingSubject};
 use admin::cluster::status_poll::ClusterStatus;
 use client::{BrokerId, Config, ConfigOrigin, ConfigResource};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -128,7 +128,7 @@ async fn settings(status: &ClusterStatus, id: BrokerId) -> Result<Vec<NodeSettin
     Ok(configs.into_iter().filter(|config| config.origin != ConfigOrigin::Default).map(setting).collect())
 }
 
-fn show_settings(settings: &[NodeSetting], node: i32, call: &Call) -> Markup {
+fn show_settings(settings: &[NodeSetting], node: i32, call: &Call) -> Html {
     let row = |setting: &NodeSetting| {
         let value = match setting.is_sensitive {
             true => html! { span.muted { "secret" } },

@@ -3,7 +3,7 @@
 use admin::cluster::node_summary::{NodeState, NodeSummary};
 use admin::cluster::overview::ClusterOverview;
 use admin::cluster::status_poll::ClusterStatus;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -77,12 +77,12 @@ impl ClusterNode {
     }
 
     /// Says why the numbers of partitions are unknown, if topics are hidden from the user.
-    pub fn unknown_note(&self) -> Markup {
+    pub fn unknown_note(&self) -> Html {
         self.unknown_reason.as_deref().map(ui::note).unwrap_or_default()
     }
 
     /// Shows the state, and whether the node is cordoned.
-    pub fn badges(&self) -> Markup {
+    pub fn badges(&self) -> Html {
         html! {
             (state_badge(self.tone, self.state))
             @if self.is_cordoned { " " (ui::badge(Tone::Warning, "Cordoned")) }
@@ -91,22 +91,22 @@ impl ClusterNode {
 }
 
 /// Shows a state that JSON has in lower case, such as `running`.
-pub fn state_badge(tone: Tone, state: &str) -> Markup {
+pub fn state_badge(tone: Tone, state: &str) -> Html {
     ui::badge(tone, sentence(state).trim_end_matches('.'))
 }
 
 /// Shows a number that may be unknown.
-pub fn count_or_unknown(count: Option<u64>) -> Markup {
+pub fn count_or_unknown(count: Option<u64>) -> Html {
     count.map_or_else(ui::unknown, ui::count)
 }
 
 /// Returns a link to the page of a node.
-pub fn link(id: i32) -> Markup {
+pub fn link(id: i32) -> Html {
     ui::link(&format!("Node {id}"), links::node(id))
 }
 
 /// Shows the nodes in a table. Racks and shares have columns only where they tell something.
-pub fn table(nodes: &[ClusterNode]) -> Markup {
+pub fn table(nodes: &[ClusterNode]) -> Html {
     let has_racks = nodes.iter().any(|node| node.rack.is_some());
     let all_replicas: u64 = nodes.iter().filter_map(|node| node.replicas).sum();
     let has_shares = nodes.len() > 1 && all_replicas > 0;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use admin::cluster::overview::ClusterOverview;
 use admin::cluster::status_poll::ClusterStatus;
 use client::{BrokerId, Operation, Topic};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -146,8 +146,8 @@ impl Overview {
         }
     }
 
-    fn figures(&self) -> Markup {
-        let linked = |url: Url, figure: Option<Markup>| html! { a href=(url) { (figure.unwrap_or_else(ui::unknown)) } };
+    fn figures(&self) -> Html {
+        let linked = |url: Url, figure: Option<Html>| html! { a href=(url) { (figure.unwrap_or_else(ui::unknown)) } };
         let running = self.nodes.known().map(|all| {
             html! { (all.iter().filter(|node| node.is_running).count()) span.muted { " of " (all.len()) } }
         });
@@ -167,7 +167,7 @@ impl Overview {
             ("Groups", linked(links::groups(), self.groups.known().copied().map(ui::count))),
         ]);
         if let Some(point) = self.history.known().and_then(LastHour::latest) {
-            let sum = |figure: Option<Markup>, is_partial: bool| match figure {
+            let sum = |figure: Option<Html>, is_partial: bool| match figure {
                 Some(figure) if is_partial || !point.missing_nodes.is_empty() => {
                     html! { (figure) (ui::note("or more")) }
                 }
@@ -180,7 +180,7 @@ impl Overview {
         ui::stats(figures)
     }
 
-    fn first_steps(&self, call: &Call) -> Markup {
+    fn first_steps(&self, call: &Call) -> Html {
         let broker = self.nodes.known().and_then(|all| all.iter().find(|node| node.is_broker && node.is_running));
         let title = if call.user().is_some() { "No topics yet, or none that you may see" } else { "No topics yet" };
         let steps = html! {

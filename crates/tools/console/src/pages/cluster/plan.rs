@@ -4,7 +4,7 @@ use admin::cluster::balance::{hidden_topics, is_balanced, summary, warnings};
 use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::plural;
 use client::{BalanceGoal, BalancePlan, NodeShare, PlannedMove};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -102,12 +102,12 @@ impl MovePlan {
     }
 
     /// Shows the warnings.
-    pub fn show_warnings(&self) -> Markup {
+    pub fn show_warnings(&self) -> Html {
         html! { @for warning in &self.warnings { (ui::callout(Tone::Warning, ui::prose(warning), None)) } }
     }
 
     /// Shows the shares of the brokers before and after the moves.
-    pub fn show_shares(&self) -> Markup {
+    pub fn show_shares(&self) -> Html {
         let change = |before: usize, after: usize| {
             let count = |count: usize| html! { @if self.has_hidden_topics { "≥ " } (ui::count(count as u64)) };
             html! { (count(before)) @if after != before { " → " strong { (count(after)) } } }
@@ -120,7 +120,7 @@ impl MovePlan {
     }
 
     /// Shows the moves, with their bytes and their time.
-    pub fn show_moves(&self) -> Markup {
+    pub fn show_moves(&self) -> Html {
         let row = |one: &MovePlanEntry| {
             let (link, size) = (moves::partition_link(&one.topic, one.partition), one.copy_bytes.map(ui::size));
             let size = size.unwrap_or_else(ui::unknown);
@@ -199,7 +199,7 @@ impl View for BalanceView {
 }
 
 impl BalanceView {
-    fn verdict(&self, call: &Call) -> Markup {
+    fn verdict(&self, call: &Call) -> Html {
         let (moves, running) = (plural(self.plan.total_moves, "move"), plural(self.plan.running_moves, "running move"));
         let (tone, text) = match (self.plan.total_moves, self.plan.running_moves) {
             (0, 1..) if self.is_balanced => (Tone::Neutral, format!("The cluster is balanced after {running}.")),

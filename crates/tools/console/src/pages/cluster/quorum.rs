@@ -2,7 +2,7 @@
 
 use admin::cluster::status_poll::{ClusterStatus, QuorumState};
 use client::{Quorum, QuorumReplica};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -64,7 +64,7 @@ impl MetadataQuorum {
     }
 
     /// Shows the copies in a table, with the epoch below it.
-    pub fn show(&self, now_ms: i64) -> Markup {
+    pub fn show(&self, now_ms: i64) -> Html {
         let row = |replica: &MetadataReplica| {
             let role = match replica.is_voter {
                 _ if self.leader == Some(replica.node) => "leader",

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use admin::formatting::{duration, plural};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -82,7 +82,7 @@ pub fn add_unusable_dead_letter_topic(findings: &mut Vec<GroupFinding>, unusable
 }
 
 /// Shows the findings about `group`, the most serious first.
-pub fn show(group: &str, findings: &[GroupFinding]) -> Markup {
+pub fn show(group: &str, findings: &[GroupFinding]) -> Html {
     let mut sorted: Vec<&GroupFinding> = findings.iter().collect();
     sorted.sort_by_key(|finding| std::cmp::Reverse(finding.tone));
     html! {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use admin::dead_letters::{LetterId, Redrive, TOPIC_KEY, topic_warning};
 use admin::escape::{KeptControlChars, escaped};
 use client::{ConsumerRecord, Offset, Operation, PartitionIndex, RecordFilter, ResourceType};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -177,7 +177,7 @@ fn excerpt(bytes: &[u8]) -> String {
 }
 
 /// Shows the newest dead letters, or how to get a topic for them.
-pub fn card(call: &Call, queue: &GroupSummary, letters: &Part<Option<DeadLetters>>) -> Markup {
+pub fn card(call: &Call, queue: &GroupSummary, letters: &Part<Option<DeadLetters>>) -> Html {
     let all =
         letters.known().and_then(Option::as_ref).filter(|letters| letters.newest.known().is_some()).map(|letters| {
             let all = links::records(&letters.topic).with("header", format!("{GROUP_HEADER}={}", queue.id));
@@ -191,7 +191,7 @@ pub fn card(call: &Call, queue: &GroupSummary, letters: &Part<Option<DeadLetters
     ui::card_with("Dead letters", all.unwrap_or_default(), body)
 }
 
-fn how_to_begin(call: &Call, queue: &GroupSummary) -> Markup {
+fn how_to_begin(call: &Call, queue: &GroupSummary) -> Html {
     let topic = format!("dlq.{}", queue.topics.first().map_or("jobs", String::as_str));
     let create = call.command(&["topic", "create"]).arg(&topic).option("--config", format!("{ENABLE_KEY}=true"));
     let alter = call.command(&["config", "alter"]).option("--group", &queue.id);
@@ -203,7 +203,7 @@ fn how_to_begin(call: &Call, queue: &GroupSummary) -> Markup {
     }
 }
 
-fn table(queue: &str, topic: &str, newest: &NewestDeadLetters) -> Markup {
+fn table(queue: &str, topic: &str, newest: &NewestDeadLetters) -> Html {
     let row = |letter: &DeadLetter| {
         let origin = ui::optional(letter.origin.as_ref(), |DeadLetterOrigin { topic, partition, offset }| {
             ui::link(&format!("{topic} / {partition} / {offset}"), links::record(topic, *partition, *offset))

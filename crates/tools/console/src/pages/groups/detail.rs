@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use admin::dead_letters::queue_of_progress;
 use client::{Survey, SurveyedGroup};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -94,7 +94,7 @@ impl GroupDetail {
     }
 
     /// Returns the page of the group. The cards `own` stand before the members, and for a queue after the partitions.
-    pub fn page(&self, call: &Call, own: Markup) -> Page {
+    pub fn page(&self, call: &Call, own: Html) -> Page {
         let group = &self.summary;
         let (parent, list, members) = match group.is_queue() {
             true => ("Queues", links::queues(), "Workers"),
@@ -131,7 +131,7 @@ impl GroupDetail {
         }
     }
 
-    fn subtitle(&self) -> Markup {
+    fn subtitle(&self) -> Html {
         let group = &self.summary;
         html! {
             (group.state_badge()) " " (ui::name(group.kind())) " group"
@@ -141,8 +141,8 @@ impl GroupDetail {
     }
 
     /// Explains a group that is Ottla's own.
-    fn purpose(&self) -> Markup {
-        let Some(queue) = queue_of_progress(&self.summary.id) else { return Markup::default() };
+    fn purpose(&self) -> Html {
+        let Some(queue) = queue_of_progress(&self.summary.id) else { return Html::default() };
         let queue = ui::link(queue, links::queue(queue));
         let message =
             html! { "This is Ottla's own group. It stores which dead letters of " (queue) " were sent back." };
@@ -151,7 +151,7 @@ impl GroupDetail {
         ui::callout(Tone::Neutral, message, Some(advice))
     }
 
-    fn buttons(&self) -> Markup {
+    fn buttons(&self) -> Html {
         let action = |name: &str| Url::action(name).with("group", &self.summary.id);
         html! {
             @if !self.summary.internal {
@@ -161,14 +161,14 @@ impl GroupDetail {
         }
     }
 
-    fn members_card(&self, members: &[GroupMemberView]) -> Markup {
+    fn members_card(&self, members: &[GroupMemberView]) -> Html {
         match members.is_empty() {
             true => ui::note("Nobody is in the group now."),
             false => members::table(&self.summary, members),
         }
     }
 
-    fn partitions_card(&self, call: &Call) -> Markup {
+    fn partitions_card(&self, call: &Call) -> Html {
         let all = call.url().without(TOPIC.name).without(ui::PAGE.name);
         let buttons = html! { @if call.text(&TOPIC).is_some() { (ui::button("Show all topics", all)) } };
         let body = html! { (lag::partition_table(&self.summary, &self.partitions)) (ui::pager(call, &self.paging)) };

@@ -1,7 +1,7 @@
 //! The recent events of a group, such as rebalances with their causes.
 
 use client::{CallError, GroupHappening, RequestError};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -45,7 +45,7 @@ pub async fn load(call: &Call, group: &str) -> Result<Vec<GroupEventView>, Probl
 }
 
 /// Shows the newest events, and the older ones after a click.
-pub fn table(events: &[GroupEventView]) -> Markup {
+pub fn table(events: &[GroupEventView]) -> Html {
     if events.is_empty() {
         return ui::note("Nothing has happened in the group since its coordinator has started.");
     }

@@ -1,6 +1,6 @@
 //! The page of a group, which answers how far it is behind, and why.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -75,7 +75,7 @@ impl View for GroupView {
     }
 }
 
-fn chart(points: &[GroupLagPoint], now_ms: i64) -> Markup {
+fn chart(points: &[GroupLagPoint], now_ms: i64) -> Html {
     let start_ms = points.first().map_or(now_ms, |point| point.time_ms).min(now_ms - CHART_MS_MIN);
     let points = points.iter().map(|point| (point.time_ms, point.lag_records.map(|lag| lag as f64))).collect();
     ui::chart("Lag", Unit::Count, start_ms..now_ms, &[Series { label: "Records", points }])

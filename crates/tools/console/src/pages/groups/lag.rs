@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use client::{GroupMember, PartitionProgress, RangeContent, Standstill, Survey, TopicPartition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -162,12 +162,12 @@ pub fn oldest_ms(partitions: &[GroupPartitionLag]) -> Option<i64> {
 }
 
 /// Shows a lag in time.
-pub fn age(lag_ms: Option<i64>) -> Markup {
+pub fn age(lag_ms: Option<i64>) -> Html {
     ui::optional(lag_ms, |ms| ui::duration(Duration::from_millis(ms.unsigned_abs())))
 }
 
 /// Shows the lag by topic, with the actions on the offsets in each. `filter` names the parameter that selects a topic.
-pub fn topic_table(call: &Call, group: &GroupSummary, topics: &[GroupTopicLag], filter: &str) -> Markup {
+pub fn topic_table(call: &Call, group: &GroupSummary, topics: &[GroupTopicLag], filter: &str) -> Html {
     let [lag, time] = lag_columns(group);
     let columns = [Column::text("Topic"), lag, time, Column::number("Partitions"), Column::buttons()];
     let row = |one: &GroupTopicLag| {
@@ -194,7 +194,7 @@ pub fn topic_table(call: &Call, group: &GroupSummary, topics: &[GroupTopicLag], 
 }
 
 /// Shows the lag by partition.
-pub fn partition_table(group: &GroupSummary, partitions: &[GroupPartitionLag]) -> Markup {
+pub fn partition_table(group: &GroupSummary, partitions: &[GroupPartitionLag]) -> Html {
     let [lag, time] = lag_columns(group);
     let committed = Column::number(if group.is_queue() { "Finished up to" } else { "Committed" });
     let columns = [

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use client::{BrokerId, GroupScope};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -227,7 +227,7 @@ impl GroupTotals {
         }
     }
 
-    fn stats(&self, [groups, behind, stalled, lag]: [&str; 4]) -> Markup {
+    fn stats(&self, [groups, behind, stalled, lag]: [&str; 4]) -> Html {
         ui::stats(vec![
             (groups, ui::count(self.groups as u64)),
             (behind, ui::count(self.behind as u64)),
@@ -237,7 +237,7 @@ impl GroupTotals {
     }
 }
 
-fn table(call: &Call, groups: &[GroupSummary], standing: &StandingGroups, are_queues: bool) -> Markup {
+fn table(call: &Call, groups: &[GroupSummary], standing: &StandingGroups, are_queues: bool) -> Html {
     let sortable = |column: Column, key: &str, order: Order| {
         let url = call.url().without(ui::PAGE.name).with(SORT.name, key);
         column.sorted_by(url, (call.required(&SORT) == key).then_some(order))

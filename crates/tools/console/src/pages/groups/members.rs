@@ -1,7 +1,7 @@
 //! The members of a group with their partitions, and the tasks and the topology of a streams group.
 
 use client::{AnyGroup, GroupMember, StreamsMember, StreamsTask, TopicPartition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -135,7 +135,7 @@ pub fn topology(group: &AnyGroup) -> Vec<GroupSubtopology> {
 }
 
 /// Shows the members with their partitions or tasks.
-pub fn table(group: &GroupSummary, members: &[GroupMemberView]) -> Markup {
+pub fn table(group: &GroupSummary, members: &[GroupMemberView]) -> Html {
     let mut columns = vec![Column::text("Client"), Column::text("Host")];
     match group.group_type.as_str() {
         "streams" => columns.extend(["Active tasks", "Standby tasks", "Endpoint"].map(Column::text)),
@@ -176,11 +176,11 @@ pub fn table(group: &GroupSummary, members: &[GroupMemberView]) -> Markup {
     }
 }
 
-fn task_names(tasks: &[String]) -> Markup {
+fn task_names(tasks: &[String]) -> Html {
     if tasks.is_empty() { ui::dash() } else { ui::name(&tasks.join(", ")) }
 }
 
-fn assignment(topics: &[AssignedPartitions]) -> Markup {
+fn assignment(topics: &[AssignedPartitions]) -> Html {
     html! {
         @for one in topics.iter().take(TOPICS_SHOWN) {
             div { (ui::link(&one.topic, links::topic(&one.topic))) " " span.muted { (ranges(&one.partitions)) } }
@@ -200,7 +200,7 @@ fn ranges(numbers: &[i32]) -> String {
 }
 
 /// Shows the subtopologies with their topics.
-pub fn topology_table(subtopologies: &[GroupSubtopology]) -> Markup {
+pub fn topology_table(subtopologies: &[GroupSubtopology]) -> Html {
     let topics = |names: &[String]| {
         html! {
             @for name in names { div { (ui::link(name, links::topic(name))) } }

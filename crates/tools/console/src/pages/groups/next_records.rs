@@ -2,7 +2,7 @@
 
 use admin::schemas::Side;
 use client::{FirstUnread, Offset, PartitionIndex, Timestamp, TopicPartition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -35,7 +35,7 @@ pub struct NextRecord {
     is_aborted: bool,
     /// The key and the value, for the page.
     #[serde(skip)]
-    content: Option<[Markup; 2]>,
+    content: Option<[Html; 2]>,
 }
 
 /// Returns the next records of `partitions`, the oldest first.
@@ -68,7 +68,7 @@ pub async fn add_contents(call: &Call, records: impl Iterator<Item = &mut NextRe
 }
 
 /// Shows `records`, each with the button that lets `group` skip it.
-pub fn table(group: &str, records: &[NextRecord]) -> Markup {
+pub fn table(group: &str, records: &[NextRecord]) -> Html {
     let row = |NextRecord { topic, partition, offset, time_ms, is_aborted, content }: &NextRecord| {
         let place = match offset {
             Some(offset) => {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use admin::dead_letters::TOPIC_KEY;
 use client::{Config, ConfigOrigin, ConfigResource, Operation, ResourceType};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -113,7 +113,7 @@ fn settings(configs: &[Config]) -> Vec<QueueSetting> {
     SETTINGS.iter().filter_map(setting).collect()
 }
 
-fn settings_table(call: &Call, queue: &str, settings: &[QueueSetting]) -> Markup {
+fn settings_table(call: &Call, queue: &str, settings: &[QueueSetting]) -> Html {
     let row = |setting: &QueueSetting| {
         let value = ui::optional(setting.value.as_deref(), |value| match value.parse::<u64>() {
             Ok(ms) if setting.key.ends_with(".ms") => ui::duration(Duration::from_millis(ms)),

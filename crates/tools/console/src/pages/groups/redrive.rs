@@ -7,7 +7,7 @@ use std::time::Duration;
 use admin::dead_letters::{HandledLetter, LetterId, Redrive, RedriveDecision, RedriveError};
 use admin::formatting::plural;
 use client::{Offset, Operation, PartitionIndex, TransactionError};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -99,7 +99,7 @@ impl Action for SendBack {
             .flag("--execute", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let gone =
             format!("The job or the partition of {} is gone. No later run tries again.", plural(self.gone, "letter"));
         html! {

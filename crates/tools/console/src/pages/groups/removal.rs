@@ -5,7 +5,7 @@ use std::time::Duration;
 use admin::formatting::plural;
 use admin::groups::{GroupChangeError, OffsetKind, StoredOffsets, check_readable, removal};
 use client::Operation;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -82,7 +82,7 @@ impl Action for DeleteGroup {
         progress_loss::command(call, &["group", "delete"]).arg(&self.group)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p {
                 "Group " (ui::name(&self.group)) " is deleted with " (plural(self.offsets.len() as u64, "offset"))
@@ -146,7 +146,7 @@ impl Action for DeleteGroupOffsets {
         progress_loss::command(call, &["group", "delete-offsets"]).arg(&self.group).option("--topic", &self.topic)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p { "The group forgets how far it has read topic " (ui::name(&self.topic)) "." }
             (offsets_preview(&self.offsets))
@@ -167,7 +167,7 @@ fn deleted((partition, offset): (client::TopicPartition, client::Offset)) -> Del
     DeletedGroupOffset { topic: partition.topic, partition: partition.partition.0, offset: offset.0 }
 }
 
-fn offsets_preview(offsets: &[DeletedGroupOffset]) -> Markup {
+fn offsets_preview(offsets: &[DeletedGroupOffset]) -> Html {
     let row =
         |one: &DeletedGroupOffset| vec![ui::name(&one.topic), ui::offset(one.partition.into()), ui::offset(one.offset)];
     let columns = [Column::text("Topic"), Column::number("Partition"), Column::number("Offset")];
@@ -225,7 +225,7 @@ impl Action for RemoveGroupMember {
         call.command(&["group", "remove-member"]).arg(&self.group).option("--instance-id", &self.instance_id)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p {
                 "Client " (ui::name(&self.client_id)) " at " (ui::name(&self.host)) " gives up "

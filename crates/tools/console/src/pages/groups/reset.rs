@@ -7,7 +7,7 @@ use admin::groups::reset_plan::{OffsetResetTarget, TopicPartitionSelection, from
 use admin::groups::{OffsetKind, StoredOffsets};
 use admin::invalid_input::InvalidInput;
 use client::{Offset, OffsetRange, PartitionIndex, RangeContent, Timestamp, TopicPartition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -81,7 +81,7 @@ pub struct ResetOffsets {
     changes: Vec<OffsetChange>,
     /// Some of the skipped records, and the records at some of the new offsets, for the page.
     #[serde(skip)]
-    shown_records: Part<[Vec<Markup>; 2]>,
+    shown_records: Part<[Vec<Html>; 2]>,
 }
 
 /// The change of a group's offset in one partition.
@@ -151,7 +151,7 @@ impl Action for ResetOffsets {
         command.flag("--all-topics", topics.is_empty()).flag("--execute", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let row = |(one, change): (&PartitionReset, &OffsetChange)| {
             vec![
                 ui::name(&one.topic),
@@ -205,7 +205,7 @@ impl ResetOffsets {
     }
 
     /// Shows the first skipped record of some partitions, and the next record in those with the largest lag.
-    async fn some_records(&self, call: &Call) -> Result<[Vec<Markup>; 2], Problem> {
+    async fn some_records(&self, call: &Call) -> Result<[Vec<Html>; 2], Problem> {
         let skipping = self.changes.iter().zip(&self.partitions).filter(|(change, _)| change.distance() > 0);
         let skipped = skipping.filter_map(|(change, one)| Some((&change.partition, one.crossed.first?.offset)));
         let mut behind = Vec::from_iter(self.changes.iter().filter(|change| change.lag() > 0));
@@ -267,7 +267,7 @@ fn records_in(content: &RangeContent) -> u64 {
     content.committed.saturating_add(content.uncounted)
 }
 
-fn crossed_cell(content: RangeContent) -> Markup {
+fn crossed_cell(content: RangeContent) -> Html {
     html! { @if content.uncounted > 0 { "≤ " } (ui::count(records_in(&content))) }
 }
 

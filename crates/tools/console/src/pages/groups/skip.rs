@@ -3,7 +3,7 @@
 use admin::groups::reset::{self, OffsetChange, ResetPlan};
 use admin::groups::{OffsetKind, StoredOffsets};
 use client::{Offset, PartitionIndex, TopicPartition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -40,7 +40,7 @@ pub struct SkipRecord {
     #[serde(skip)]
     changes: Vec<OffsetChange>,
     #[serde(skip)]
-    shown: Vec<Markup>,
+    shown: Vec<Html>,
 }
 
 /// Returns the address of the form that skips a record.
@@ -67,7 +67,7 @@ impl Action for SkipRecord {
         command.option("--to-offset", self.offset + 1).flag("--execute", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p { "Group " (ui::name(&self.group)) " never gets this record. It stays in the topic." }
             @for record in &self.shown { (record) }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::dead_letters::queue_of_progress;
 use client::{BrokerId, Offset, StandingGroup};
 use futures_util::future::join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -64,7 +64,7 @@ impl StandingGroups {
     }
 
     /// Names the first groups with links to their pages; shows nothing without any.
-    pub fn show(&self) -> Markup {
+    pub fn show(&self) -> Html {
         let names = html! {
             @for (index, one) in self.0.iter().take(NAMED_MAX).enumerate() {
                 @if index > 0 { ", " }

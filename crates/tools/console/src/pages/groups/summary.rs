@@ -2,7 +2,7 @@
 
 use admin::dead_letters::queue_of_progress;
 use client::{Survey, SurveyedGroup};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -109,7 +109,7 @@ impl GroupSummary {
     }
 
     /// Shows the state of the group.
-    pub fn state_badge(&self) -> Markup {
+    pub fn state_badge(&self) -> Html {
         let tone = match self.state.as_str() {
             "Stable" => Tone::Good,
             "NotReady" => Tone::Bad,
@@ -121,12 +121,12 @@ impl GroupSummary {
     }
 
     /// Shows the number of members.
-    pub fn members_cell(&self) -> Markup {
+    pub fn members_cell(&self) -> Html {
         self.member_count.map_or_else(ui::unknown, |count| ui::count(count as u64))
     }
 
     /// Shows the first topics as links.
-    pub fn topics_cell(&self) -> Markup {
+    pub fn topics_cell(&self) -> Html {
         html! {
             @for (index, topic) in self.topics.iter().take(TOPICS_SHOWN).enumerate() {
                 @if index > 0 { ", " }
@@ -138,7 +138,7 @@ impl GroupSummary {
     }
 
     /// Shows the lag in records.
-    pub fn lag_cell(&self) -> Markup {
+    pub fn lag_cell(&self) -> Html {
         match self.lag_records {
             None if !self.has_unknown_lag() => ui::dash(),
             _ if self.internal => ui::dash(),
@@ -147,7 +147,7 @@ impl GroupSummary {
     }
 
     /// Shows a part of the group's lag like [`lag_figure`], or as an upper bound if it is one.
-    pub fn figure(&self, lag: Option<i64>, known: i64) -> Markup {
+    pub fn figure(&self, lag: Option<i64>, known: i64) -> Html {
         lag_figure(lag, known, self.is_lag_upper_bound)
     }
 }
@@ -158,7 +158,7 @@ pub fn page_of(id: &str, is_queue: bool) -> Url {
 }
 
 /// Shows a lag, or its `known` part if the whole is unknown.
-pub fn lag_figure(lag: Option<i64>, known: i64, is_upper_bound: bool) -> Markup {
+pub fn lag_figure(lag: Option<i64>, known: i64, is_upper_bound: bool) -> Html {
     match lag {
         Some(lag @ 1..) if is_upper_bound => html! { "≤ " (ui::count(lag)) },
         Some(lag) => ui::count(lag),
@@ -168,18 +168,18 @@ pub fn lag_figure(lag: Option<i64>, known: i64, is_upper_bound: bool) -> Markup 
 }
 
 /// Says how many of `total` items don't fit if `shown` do; nothing if all fit.
-pub fn more(total: usize, shown: usize) -> Markup {
+pub fn more(total: usize, shown: usize) -> Html {
     html! { @if total > shown { span.muted { " and " (ui::count((total - shown) as u64)) " more" } } }
 }
 
 /// Says that a table has only the first `shown` of `total` rows; nothing if it has all.
-pub fn cut_off(total: usize, shown: usize) -> Markup {
+pub fn cut_off(total: usize, shown: usize) -> Html {
     let note = html! { "The first " (ui::count(shown as u64)) " of " (ui::count(total as u64)) ". The JSON has all." };
     html! { @if total > shown { (ui::note(note)) } }
 }
 
 /// Shows the nodes that did not answer.
-pub fn gaps(gaps: &[Problem]) -> Markup {
+pub fn gaps(gaps: &[Problem]) -> Html {
     html! {
         @for gap in gaps { (ui::callout(Tone::Unknown, ui::text(&gap.message), gap.advice.as_deref().map(ui::prose))) }
     }

@@ -2,7 +2,7 @@
 
 use admin::records::expression::{Expression, ExpressionValue};
 use client::RecordParts;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::params::{TOPIC, invalid};
 use super::shown_bytes::line;
@@ -42,12 +42,12 @@ impl Columns {
         self.0.is_empty()
     }
 
-    pub fn headings(&self) -> Markup {
+    pub fn headings(&self) -> Html {
         html! { span.record-columns { @for (heading, _) in &self.0 { span { (ui::text(heading)) } } } }
     }
 
     /// Shows the fields of `found`, and a dash for each that it lacks.
-    pub fn cells(&self, found: &FoundRecord) -> Markup {
+    pub fn cells(&self, found: &FoundRecord) -> Html {
         let record = RecordParts::of(&found.record, found.decoded.parts());
         let shown = |value: ExpressionValue| match value {
             ExpressionValue::Null => line(None, "null", 0),

@@ -8,7 +8,7 @@ use admin::records::hex;
 use admin::records::key_deletion::{KeyDeletion, KeyDeletionError, StoredKey, WantedKey};
 use admin::schemas::Registry;
 use client::Client;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -110,7 +110,7 @@ impl Action for DeleteKey {
         command(call, &self.topic, &self.key)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let row = |stored: &StoredKey| {
             let (partition, offset) = (stored.partition.0, stored.offset.0);
             let json = stored.decoded.as_ref().and_then(|decoded| decoded.json.as_deref().ok());
@@ -150,8 +150,8 @@ impl Action for DeleteKey {
 }
 
 /// Returns the button that leads to the deletion of the key of `found`. A key that doesn't fit a URL must be entered.
-pub(super) fn button(found: &FoundRecord) -> Markup {
-    let Some(bytes) = found.record.key.as_deref() else { return Markup::default() };
+pub(super) fn button(found: &FoundRecord) -> Html {
+    let Some(bytes) = found.record.key.as_deref() else { return Html::default() };
     let (url, json) = (form_url(&found.record.topic), found.decoded.parts().key.map(escaped_json));
     let text = json.as_deref().or(one_line(bytes)).filter(|text| (1..=LINKED_KEY_BYTES).contains(&text.len()));
     let url = match text {

@@ -2,7 +2,7 @@
 
 use admin::formatting::{count, plural};
 use admin::records::expression::hint_for_field;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -74,8 +74,8 @@ pub struct RecordList {
 
 /// The parts of a list that only its page has.
 struct ShownRecords {
-    heading: Markup,
-    rows: Markup,
+    heading: Html,
+    rows: Html,
     count: usize,
     partition_count: usize,
     end_cursor: String,
@@ -132,12 +132,12 @@ impl View for RecordList {
     }
 
     fn page_of_mistake(call: &Call) -> Option<Page> {
-        Some(frame(call, Markup::default()))
+        Some(frame(call, Html::default()))
     }
 }
 
 /// Returns the page with the form of the search, and with `results` below it.
-fn frame(call: &Call, results: Markup) -> Page {
+fn frame(call: &Call, results: Html) -> Page {
     let topic = call.required(&TOPIC);
     let buttons = html! {
         (ui::button("Delete key", super::delete_key::form_url(topic)))
@@ -175,7 +175,7 @@ impl RecordList {
         }
     }
 
-    fn list(&self, call: &Call) -> Markup {
+    fn list(&self, call: &Call) -> Html {
         let topic = call.required(&TOPIC);
         let is_at_end =
             self.order == ReadOrder::Newest && [FROM, UNTIL, CURSOR].iter().all(|param| call.text(param).is_none());
@@ -210,7 +210,7 @@ impl RecordList {
     }
 
     /// Says how far a search has come, or how large the topic is.
-    fn progress(&self, call: &Call) -> Markup {
+    fn progress(&self, call: &Call) -> Html {
         let (mut total, mut remaining) = (0_u64, 0_u64);
         for one in &self.partitions {
             let len = one.end_offset.abs_diff(one.start_offset);
@@ -246,7 +246,7 @@ impl RecordList {
     }
 
     /// Returns the part below the rows: the way to further records, or the reason why there are none.
-    fn end(&self, call: &Call) -> Markup {
+    fn end(&self, call: &Call) -> Html {
         let first = carry(
             call,
             &[FROM, UNTIL, ORDER, COLUMNS, STORE],
@@ -274,7 +274,7 @@ impl RecordList {
     }
 
     /// Asks whether the search is to continue in tiered storage. The script never follows this link by itself.
-    fn store_question(&self, call: &Call) -> Markup {
+    fn store_question(&self, call: &Call) -> Html {
         let agreed = self.next_url(call).with(STORE.name, "true");
         let question = html! {
             p {
@@ -286,7 +286,7 @@ impl RecordList {
         ui::empty("Continue in tiered storage?", question)
     }
 
-    fn emptiness(&self, call: &Call) -> Markup {
+    fn emptiness(&self, call: &Call) -> Html {
         let topic = call.required(&TOPIC);
         let has_offsets = self.partitions.iter().any(|one| one.end_offset > one.start_offset);
         let all = ui::button("Show all records", links::records(topic));
@@ -326,7 +326,7 @@ fn limit(call: &Call) -> Result<usize, Problem> {
     limit.filter(|limit| (1..=LIMIT_MAX).contains(limit)).ok_or_else(refused)
 }
 
-fn form(call: &Call) -> Markup {
+fn form(call: &Call) -> Html {
     const ORDERS: ParamKind =
         ParamKind::Choice(&[("", "Automatic"), ("newest", "Newest first"), ("oldest", "Oldest first")]);
     // Only a link from a record with a binary key sets the key in hex.

@@ -64,7 +64,7 @@ async fn watch(
         // A partition that still fails is reported again after each attempt.
         let (unread, failed) = (std::mem::take(&mut reading.unread), reading.failed_count());
         if !unread.is_empty() || reported_unread.is_none_or(|reported| reported > 0 && failed == 0) {
-            events.push(Event::new("notices", None, html! { div { (rows::notices(&unread, &[])) } }.0));
+            events.push(Event::new("notices", None, html! { div { (rows::notices(&unread, &[])) } }.into_string()));
             reported_unread = Some(failed);
         }
         if positions != reported {
@@ -79,7 +79,7 @@ async fn watch(
             events.push(Event::new(
                 "rows",
                 Some(reading.cursor(ReadOrder::Oldest, &positions)),
-                without_denied_links(&rows.0, &permissions),
+                without_denied_links(&rows.into_string(), &permissions),
             ));
             reported = positions;
         }

@@ -6,7 +6,7 @@ use admin::formatting::{plural, size};
 use client::{
     ErrorCode, Header, Offset, Operation, PartitionIndex, ProducerConfig, ProducerRecord, Refusal, partition_of,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -74,7 +74,7 @@ pub struct ProduceRecord {
     is_of_other_topic: bool,
     /// The warning about the topic.
     #[serde(skip)]
-    warning: Markup,
+    warning: Html,
 }
 
 /// A copy of a stored record that is to be produced.
@@ -156,7 +156,7 @@ impl Action for ProduceRecord {
         command.option_some("--partition", self.partition).stdin(&format!("{}\n", escaped_json(input)))
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p {
                 "One record of " (size(content_len(&self.content.record) as u64)) " goes to "
@@ -242,7 +242,7 @@ impl ProduceRecord {
             unencoded: None,
             is_of_other_topic: false,
             id: String::new(),
-            warning: Markup::default(),
+            warning: Html::default(),
         })
     }
 
@@ -299,7 +299,7 @@ impl Action for ProduceAgain {
         self.0.command(call)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         self.0.preview()
     }
 

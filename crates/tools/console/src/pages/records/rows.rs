@@ -4,7 +4,7 @@ use admin::dead_letters::origin_of;
 use admin::formatting::{self, plural};
 use admin::schemas::Side;
 use client::{ConsumerRecord, Timestamp};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::columns::Columns;
 use super::shown_bytes::{block, line};
@@ -24,7 +24,7 @@ const HEADERS_MAX: usize = 20;
 const NOTICES_MAX: usize = 3;
 
 /// Returns the labels above the rows. Screen readers get them within each row.
-pub(super) fn heading(columns: &Columns) -> Markup {
+pub(super) fn heading(columns: &Columns) -> Html {
     html! {
         div.record-heading aria-hidden="true" {
             span.record-time { "Time" } span.record-partition { "Partition" } span.record-offset { "Offset" }
@@ -35,12 +35,12 @@ pub(super) fn heading(columns: &Columns) -> Markup {
     }
 }
 
-pub(super) fn rows(records: &[FoundRecord], columns: &Columns) -> Markup {
+pub(super) fn rows(records: &[FoundRecord], columns: &Columns) -> Html {
     html! { @for found in records { (row(found, columns)) } }
 }
 
 /// Shows the key or the value of `found` on one line, behind the name of its format.
-pub fn on_one_line(found: &FoundRecord, side: Side) -> Markup {
+pub fn on_one_line(found: &FoundRecord, side: Side) -> Html {
     let (bytes, decoded, null) = match side {
         Side::Key => (found.readable().0, &found.decoded.key, "null"),
         Side::Value => (found.readable().1, &found.decoded.value, "tombstone"),
@@ -56,7 +56,7 @@ pub fn on_one_line(found: &FoundRecord, side: Side) -> Markup {
 }
 
 /// Shows a link to `found`, its time, and the beginnings of its key and value.
-pub fn in_brief(found: &FoundRecord) -> Markup {
+pub fn in_brief(found: &FoundRecord) -> Html {
     let ConsumerRecord { topic, partition, offset, timestamp, .. } = &found.record;
     let place = ui::link(&format!("{topic} / {partition} / {offset}"), links::record(topic, partition.0, offset.0));
     html! {
@@ -68,7 +68,7 @@ pub fn in_brief(found: &FoundRecord) -> Markup {
     }
 }
 
-fn row(found: &FoundRecord, columns: &Columns) -> Markup {
+fn row(found: &FoundRecord, columns: &Columns) -> Html {
     let record = &found.record;
     let label = |text: &str| html! { span.record-label { (text) " " } };
     html! {
@@ -99,7 +99,7 @@ fn row(found: &FoundRecord, columns: &Columns) -> Markup {
 }
 
 /// Shows the key, the value and the headers of `found`, each up to a limit.
-pub(super) fn content(found: &FoundRecord) -> Markup {
+pub(super) fn content(found: &FoundRecord) -> Html {
     let (record, (key, value)) = (&found.record, found.readable());
     html! {
         dl.record-content {
@@ -120,7 +120,7 @@ pub(super) fn content(found: &FoundRecord) -> Markup {
 }
 
 /// Shows up to `count_max` headers of `record`, and up to `len_max` bytes of each name and value.
-pub(super) fn headers(record: &ConsumerRecord, count_max: usize, len_max: usize) -> Markup {
+pub(super) fn headers(record: &ConsumerRecord, count_max: usize, len_max: usize) -> Html {
     html! {
         dl.record-headers {
             @for (name, value) in record.headers.iter().take(count_max) {
@@ -136,7 +136,7 @@ pub(super) fn headers(record: &ConsumerRecord, count_max: usize, len_max: usize)
 
 /// Returns the links to the actions that produce `record` again, as it is or with changes. The job in a dead letter
 /// goes back to its queue.
-pub(super) fn produce_buttons(record: &ConsumerRecord) -> Markup {
+pub(super) fn produce_buttons(record: &ConsumerRecord) -> Html {
     let (topic, partition, offset) = (&record.topic, record.partition, record.offset);
     let again = Url::action("produce-again").with("topic", topic).with("partition", partition).with("offset", offset);
     let edit =
@@ -152,7 +152,7 @@ pub(super) fn produce_buttons(record: &ConsumerRecord) -> Markup {
 }
 
 /// Shows the time of a record with its milliseconds, in UTC until the script changes it to the viewer's zone.
-pub fn time(timestamp: Timestamp) -> Markup {
+pub fn time(timestamp: Timestamp) -> Html {
     if timestamp == Timestamp::NONE {
         return ui::dash();
     }
@@ -162,7 +162,7 @@ pub fn time(timestamp: Timestamp) -> Markup {
 }
 
 /// Names the partitions whose records are missing from a list, with the reasons.
-pub(super) fn notices(unread: &[UnreadPartition], deleted: &[DeletedOffsets]) -> Markup {
+pub(super) fn notices(unread: &[UnreadPartition], deleted: &[DeletedOffsets]) -> Html {
     let (named, others) = unread.split_at(unread.len().min(NOTICES_MAX));
     let others: Vec<String> = others.iter().map(|one| one.partition.to_string()).collect();
     html! {

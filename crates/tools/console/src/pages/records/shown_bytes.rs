@@ -5,13 +5,13 @@ use std::fmt::Write;
 
 use admin::formatting::size;
 use admin::json_layout::indented;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The number of bytes in a line of a hex dump.
 const HEX_LINE_BYTES: usize = 16;
 
 /// Shows up to `len_max` bytes on one line. `null` is the word for missing bytes.
-pub(super) fn line(bytes: Option<&[u8]>, null: &str, len_max: usize) -> Markup {
+pub(super) fn line(bytes: Option<&[u8]>, null: &str, len_max: usize) -> Html {
     match bytes.map(|bytes| (bytes, std::str::from_utf8(bytes))) {
         None => mark(null),
         Some(([], _)) => mark("empty"),
@@ -27,7 +27,7 @@ pub(super) fn line(bytes: Option<&[u8]>, null: &str, len_max: usize) -> Markup {
 }
 
 /// Shows up to `len_max` bytes with their line ends: JSON with indentation, and bytes that aren't UTF-8 as a hex dump.
-pub(super) fn block(bytes: Option<&[u8]>, null: &str, len_max: usize) -> Markup {
+pub(super) fn block(bytes: Option<&[u8]>, null: &str, len_max: usize) -> Html {
     let Some(bytes) = bytes.filter(|bytes| !bytes.is_empty()) else { return html! { p { (line(bytes, null, 0)) } } };
     let Ok(text) = std::str::from_utf8(bytes) else { return hex_block(bytes, len_max / 4) };
     let shown = &text[..text.floor_char_boundary(len_max)];
@@ -39,7 +39,7 @@ pub(super) fn block(bytes: Option<&[u8]>, null: &str, len_max: usize) -> Markup 
 }
 
 /// Shows up to `len_max` bytes in lines with their position, their digits, and the characters of ASCII among them.
-pub(super) fn hex_block(bytes: &[u8], len_max: usize) -> Markup {
+pub(super) fn hex_block(bytes: &[u8], len_max: usize) -> Html {
     let (shown, mut dump) = (&bytes[..bytes.len().min(len_max)], String::new());
     for (index, line) in shown.chunks(HEX_LINE_BYTES).enumerate() {
         let ascii: String = line.iter().map(|&byte| if byte.is_ascii_graphic() { byte.into() } else { '.' }).collect();
@@ -64,16 +64,16 @@ pub(super) fn is_hidden(one: char) -> bool {
         || matches!(one, '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}')
 }
 
-fn mark(word: &str) -> Markup {
+fn mark(word: &str) -> Html {
     html! { span.record-mark { (word) } }
 }
 
-fn cut_note(shown: usize, len: usize) -> Markup {
+fn cut_note(shown: usize, len: usize) -> Html {
     html! { @if shown < len { p.note { "The first " (size(shown as u64)) " of " (size(len as u64)) " are shown." } } }
 }
 
 /// Shows `text` with a marked escape for each hidden character. With `keeps_layout`, line feeds and tabs stay.
-fn with_escapes(mut text: &str, keeps_layout: bool) -> Markup {
+fn with_escapes(mut text: &str, keeps_layout: bool) -> Html {
     let is_escaped = |one: char| is_hidden(one) && !(keeps_layout && matches!(one, '\n' | '\t'));
     let runs = std::iter::from_fn(|| {
         let (plain, rest) = text.split_at(text.find(is_escaped).unwrap_or(text.len()));

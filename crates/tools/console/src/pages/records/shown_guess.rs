@@ -2,7 +2,7 @@
 
 use admin::records::guess::{self, Guess};
 use admin::schemas::Side;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::shown_bytes::block;
 use crate::records::FoundRecord;
@@ -18,7 +18,7 @@ pub(super) fn text(found: &FoundRecord, side: Side) -> Option<(&'static str, Str
 }
 
 /// Returns the part that stands above the bytes of one side, with up to `len_max` bytes of text.
-pub(super) fn above_bytes(found: &FoundRecord, side: Side, len_max: usize) -> Markup {
+pub(super) fn above_bytes(found: &FoundRecord, side: Side, len_max: usize) -> Html {
     html! {
         @if let Some((format, text)) = text(found, side) {
             (block(Some(text.as_bytes()), "", len_max))

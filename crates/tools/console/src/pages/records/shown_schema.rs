@@ -1,7 +1,7 @@
 //! Shows which schema a key or a value names, and why its bytes were not decoded.
 
 use admin::schemas::Decoded;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schema::SchemaId;
 
 use crate::links;
@@ -10,7 +10,7 @@ use crate::web::sentence;
 
 /// Returns the mark before a key or value in a closed row: the format, or a warning for bytes that don't fit their
 /// schema. Other bytes get no mark, because binary data may only look as if it named a schema.
-pub(super) fn mark(decoded: Option<&Decoded>) -> Markup {
+pub(super) fn mark(decoded: Option<&Decoded>) -> Html {
     html! {
         @match decoded.map(|decoded| (decoded.format, &decoded.json)) {
             Some((Some(format), Ok(_))) => { span.record-format { (ui::format_name(format)) } " " }
@@ -21,10 +21,10 @@ pub(super) fn mark(decoded: Option<&Decoded>) -> Markup {
 }
 
 /// Returns the line below a key or value that links to its schema, with the reason if it is shown as bytes.
-pub(super) fn note(decoded: Option<&Decoded>) -> Markup {
+pub(super) fn note(decoded: Option<&Decoded>) -> Html {
     // Small numbers in eight bytes begin like the id 0, which registries don't give.
     let decoded = decoded.filter(|decoded| decoded.format.is_some() || decoded.id != SchemaId::Number(0));
-    let Some(Decoded { id, format, message, or_message, json }) = decoded else { return Markup::default() };
+    let Some(Decoded { id, format, message, or_message, json }) = decoded else { return Html::default() };
     let link = html! { a href=(links::schema(*id)) { "schema " (id.to_string()) } };
     let schema = html! { (link) @if let Some(format) = format { " (" (ui::format_name(*format)) ")" } };
     html! {

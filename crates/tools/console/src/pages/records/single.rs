@@ -2,7 +2,7 @@
 
 use admin::schemas::{Decoded, Side};
 use client::Isolation;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -42,7 +42,7 @@ pub struct SingleRecord {
     size_bytes: usize,
     /// The body of the page and its buttons.
     #[serde(skip)]
-    shown: (Markup, Markup),
+    shown: (Html, Html),
 }
 
 impl View for SingleRecord {
@@ -81,7 +81,7 @@ impl View for SingleRecord {
     }
 }
 
-fn body(found: &FoundRecord, is_committed: bool) -> Markup {
+fn body(found: &FoundRecord, is_committed: bool) -> Html {
     let (record, decoded, (key, value)) = (&found.record, &found.decoded, found.readable());
     let key = part(key, record.key.as_deref(), decoded.key.as_ref(), "null");
     let value = part(value, record.value.as_deref(), decoded.value.as_ref(), "tombstone");
@@ -113,7 +113,7 @@ fn body(found: &FoundRecord, is_committed: bool) -> Markup {
 
 /// Shows a key or value in its `readable` form. The `stored` bytes of a text can be opened as a hex dump too, because
 /// binary formats are often valid UTF-8.
-fn part(readable: Option<&[u8]>, stored: Option<&[u8]>, decoded: Option<&Decoded>, null: &str) -> Markup {
+fn part(readable: Option<&[u8]>, stored: Option<&[u8]>, decoded: Option<&Decoded>, null: &str) -> Html {
     let is_text = readable.is_some_and(|bytes| std::str::from_utf8(bytes).is_ok());
     html! {
         (block(readable, null, SHOWN_BYTES))

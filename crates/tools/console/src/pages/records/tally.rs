@@ -1,7 +1,7 @@
 //! [`SearchTally`]: the counts of a search on a page, which its links carry from step to step.
 
 use admin::formatting::plural;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::ui;
 use crate::web::{Call, Url};
@@ -34,7 +34,7 @@ impl SearchTally {
     }
 
     /// Shows the counts, with the `reason` of a failure in the last step.
-    pub fn show(self, reason: Option<&str>) -> Markup {
+    pub fn show(self, reason: Option<&str>) -> Html {
         html! {
             span { (plural(self.matched, "record")) " matched" }
             @if self.failed > 0 {

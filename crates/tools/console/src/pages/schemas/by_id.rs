@@ -1,6 +1,6 @@
 //! A schema by the id that records carry.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use schema::SchemaId;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -76,7 +76,7 @@ impl View for SchemaById {
     }
 }
 
-fn table(versions: &[SubjectVersion]) -> Markup {
+fn table(versions: &[SubjectVersion]) -> Html {
     let rows = versions.iter().take(NAMED_VERSIONS_MAX).map(|SubjectVersion { subject, version }| {
         vec![ui::link(subject, links::subject_version(subject, *version)), ui::offset((*version).into())]
     });

@@ -3,7 +3,7 @@
 use admin::formatting::plural;
 use admin::schemas::{Registry, RegistryError};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -74,7 +74,7 @@ impl Action for DeleteSchema {
         command.option_some("--version", self.version).flag("--permanent", self.permanent).flag("--yes", true)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let what = match self.version {
             Some(version) => format!("Version {version} will be"),
             None => format!("The subject with {} will be", plural(self.versions.len() as u64, "version")),

@@ -2,7 +2,7 @@
 
 use admin::formatting::plural;
 use admin::schemas::{Change, DiffLine, SchemaText, differences, near_changes, pretty};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -71,7 +71,7 @@ impl SchemaDifferences {
     }
 
     /// Shows the lines under a heading such as "Version 1 to version 2". A sign marks each change, beside its colour.
-    pub(super) fn show(&self, heading: &str) -> Markup {
+    pub(super) fn show(&self, heading: &str) -> Html {
         if self.lines.is_empty() && self.is_complete {
             return ui::callout(Tone::Neutral, format!("{heading}: the schemas don't differ."), None);
         }
@@ -91,7 +91,7 @@ impl SchemaDifferences {
 }
 
 impl ComparedLine {
-    fn show(&self) -> Markup {
+    fn show(&self) -> Html {
         let number = |number: Option<usize>| html! { span.diff-number { @if let Some(number) = number { (number) } } };
         let (class, sign, word) = match (self.old_number, self.new_number) {
             (None, _) => ("diff-line diff-added", "+", Some("Added")),

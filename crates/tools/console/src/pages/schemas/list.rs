@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use admin::formatting::plural;
 use admin::schemas::Registry;
 use futures_util::{StreamExt, stream};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
@@ -126,7 +126,7 @@ impl View for SubjectList {
 }
 
 impl SubjectList {
-    fn how_to_begin(&self, call: &Call) -> Markup {
+    fn how_to_begin(&self, call: &Call) -> Html {
         let register = call.schema_command(&["schema", "register"]).arg("orders-value").arg("order.avsc");
         let example = action_url("register-schema", Some("orders-value")).with("schema", FIRST_SCHEMA);
         let begin = html! {
@@ -148,7 +148,7 @@ impl SubjectList {
         ui::empty("No schemas yet", begin)
     }
 
-    fn address(&self) -> Markup {
+    fn address(&self) -> Html {
         html! {
             @match &self.registry_url {
                 Some(url) => {
@@ -178,7 +178,7 @@ async fn describe(registry: &Registry, name: &str, is_deleted: bool, deadline: I
 }
 
 impl ListedSubject {
-    fn row(&self) -> Vec<Markup> {
+    fn row(&self) -> Vec<Html> {
         let name = ui::link(&self.subject, links::subject(&self.subject));
         match &self.latest {
             Some(latest) => {

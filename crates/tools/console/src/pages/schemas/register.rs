@@ -2,7 +2,7 @@
 //! version.
 
 use admin::schemas::{Reference, Registry, RegistryError, SchemaText};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schema::Format;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -70,7 +70,7 @@ pub struct RegisterSchema {
     schema: SchemaText,
     /// The laid-out text of the first version of a subject.
     #[serde(skip)]
-    listing: Markup,
+    listing: Html,
 }
 
 impl Action for RegisterSchema {
@@ -117,7 +117,7 @@ impl Action for RegisterSchema {
         self.schema.references.iter().fold(command, |command, reference| command.option("--reference", reference))
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let mode = self.settings.mode.known().map(|mode| mode.value.as_str()).filter(|&mode| mode != "READWRITE");
         html! {
             (self.verdict())
@@ -175,7 +175,7 @@ async fn judge(
         incompatibilities,
         differences: latest.as_ref().map(|latest| SchemaDifferences::between(&latest.schema, &stored)),
         settings: SchemaSettings::load(&registry, Some(&subject)).await,
-        listing: if latest.is_none() { listing(&stored) } else { Markup::default() },
+        listing: if latest.is_none() { listing(&stored) } else { Html::default() },
         subject,
         schema,
     })
@@ -191,7 +191,7 @@ fn at_field(error: RegistryError) -> Problem {
 }
 
 impl RegisterSchema {
-    fn verdict(&self) -> Markup {
+    fn verdict(&self) -> Html {
         let level = self.settings.compatibility.known().map_or("the subject's", |level| level.value.as_str());
         if let Some((version, id)) = self.existing_version.zip(self.existing_id) {
             let advice = html! { "Its id is " (id_link(id)) ". Change the schema to make a new version." };

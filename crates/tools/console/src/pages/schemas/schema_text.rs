@@ -3,7 +3,7 @@
 use admin::escape::{KeptControlChars, escaped};
 use admin::formatting::size;
 use admin::schemas::{Reference, SchemaText, pretty};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -24,7 +24,7 @@ pub(super) struct ShownSchema {
     references: Vec<Reference>,
     /// The schema, and its references if it has some, as cards of a page.
     #[serde(skip)]
-    pub(super) cards: Markup,
+    pub(super) cards: Html,
     #[serde(skip)]
     pub(super) format_name: &'static str,
 }
@@ -32,7 +32,7 @@ pub(super) struct ShownSchema {
 impl ShownSchema {
     /// Returns `schema` for JSON, and if `is_page` for a page too.
     pub(super) fn new(schema: SchemaText, is_page: bool) -> ShownSchema {
-        let cards = if is_page { cards(&schema) } else { Markup::default() };
+        let cards = if is_page { cards(&schema) } else { Html::default() };
         ShownSchema {
             format: schema.format.name(),
             text: schema.text,
@@ -43,7 +43,7 @@ impl ShownSchema {
     }
 }
 
-fn cards(schema: &SchemaText) -> Markup {
+fn cards(schema: &SchemaText) -> Html {
     let columns = [Column::text("Name"), Column::text("Subject"), Column::number("Version")];
     let rows = schema.references.iter().map(|one| {
         let link = ui::link(&one.subject, links::subject_version(&one.subject, one.version));
@@ -63,7 +63,7 @@ pub(super) fn laid_out(schema: &SchemaText) -> Option<String> {
 }
 
 /// Shows the text of `schema` up to a limit, with a button that copies a whole one.
-pub(super) fn listing(schema: &SchemaText) -> Markup {
+pub(super) fn listing(schema: &SchemaText) -> Html {
     let laid_out = laid_out(schema);
     let text = laid_out.as_deref().unwrap_or(&schema.text);
     let shown = &text[..text.floor_char_boundary(SHOWN_BYTES)];

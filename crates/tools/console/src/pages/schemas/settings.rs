@@ -2,7 +2,7 @@
 
 use admin::access::names;
 use admin::schemas::{Registry, RegistryError, Setting};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -80,7 +80,7 @@ impl SchemaSettings {
     }
 
     /// Returns the cards with both settings of `subject`, or with the defaults.
-    pub(super) fn cards(&self, subject: Option<&str>) -> Markup {
+    pub(super) fn cards(&self, subject: Option<&str>) -> Html {
         let card = |title: &str, action: &str, setting: &Part<SchemaSetting>| {
             let button = html! {
                 a.button href=(action_url(action, subject)) { "Change" span.unseen { " " (title.to_lowercase()) } }
@@ -147,7 +147,7 @@ impl SettingChange {
         command.option_some("--set", self.new.as_deref()).flag("--unset", self.new.is_none())
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let scope =
             self.subject.as_deref().map_or_else(|| ui::text("Each subject without a setting of its own"), ui::name);
         let new = self.new.as_deref().map_or_else(|| ui::text("The default"), ui::code);
@@ -194,7 +194,7 @@ impl Action for SetCompatibility {
         self.0.command(call, "compatibility")
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         self.0.preview()
     }
 
@@ -228,7 +228,7 @@ impl Action for SetSchemaMode {
         self.0.command(call, "mode")
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         self.0.preview()
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use admin::schemas::Registry;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -83,19 +83,19 @@ pub(super) fn action_url(name: &str, subject: Option<&str>) -> Url {
 }
 
 /// Returns the page for the tab `current` of `subject`.
-pub(super) fn subject_page(subject: &str, current: &str, body: Markup) -> Page {
+pub(super) fn subject_page(subject: &str, current: &str, body: Html) -> Page {
     let tab = |label: &'static str, url: Url| Tab { label, url, is_current: label == current };
     let tabs = vec![tab("Schema", links::subject(subject)), tab("Differences", links::subject_differences(subject))];
     Page::new(subject, body).parent("Schemas", links::schemas()).tabs(tabs)
 }
 
 /// Returns a link to the schema with the number `id`.
-pub(super) fn id_link(id: i32) -> Markup {
+pub(super) fn id_link(id: i32) -> Html {
     ui::link(&id.to_string(), links::schema(schema::SchemaId::Number(id)))
 }
 
 /// Returns links to the schemas `ids`, up to a limit.
-pub(super) fn id_links(ids: &[i32]) -> Markup {
+pub(super) fn id_links(ids: &[i32]) -> Html {
     html! {
         @for (index, &id) in ids.iter().take(NAMED_VERSIONS_MAX).enumerate() { @if index > 0 { ", " } (id_link(id)) }
         @if ids.len() > NAMED_VERSIONS_MAX { " and " (ids.len() - NAMED_VERSIONS_MAX) " more" }

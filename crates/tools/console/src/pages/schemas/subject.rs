@@ -1,7 +1,7 @@
 //! One version of a subject, with the subject's other versions and its settings.
 
 use admin::formatting::plural;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -105,7 +105,7 @@ impl View for SubjectOverview {
 }
 
 impl SubjectOverview {
-    fn facts(&self) -> Markup {
+    fn facts(&self) -> Html {
         let mut facts = vec![("Schema id", id_link(self.id))];
         if let Some(topic) = &self.topic {
             facts.push(("Topic", ui::link(topic, links::records(topic))));
@@ -121,7 +121,7 @@ impl SubjectOverview {
     }
 
     /// Returns links to the versions around the one that is shown, the newest first.
-    fn version_links(&self) -> Markup {
+    fn version_links(&self) -> Html {
         let all = self.versions.all();
         let shown = all.partition_point(|&version| version < self.version);
         let end = (shown + NAMED_VERSIONS_MAX / 2).max(NAMED_VERSIONS_MAX).min(all.len());

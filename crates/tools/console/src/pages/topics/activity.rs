@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use admin::dead_letters::queue_of_progress;
 use client::{BrokerId, GroupScope, Topic, TopicThroughput};
 use futures_util::future::join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -85,7 +85,7 @@ async fn lags(call: &Call, topics: &[&Topic]) -> Vec<TopicActivity> {
 
 impl TopicActivity {
     /// Returns the cells for the columns In, Out and Lag.
-    pub fn cells(&self) -> [Markup; 3] {
+    pub fn cells(&self) -> [Html; 3] {
         let records = self.records_in_per_second.map(|rate| format!("{rate:.1} records/s"));
         let lag = match self.lag_records.zip(self.lag_group.as_deref()) {
             Some((lag, group)) => html! {

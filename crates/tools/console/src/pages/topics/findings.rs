@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -43,7 +43,7 @@ impl TopicFinding {
 }
 
 /// Shows each finding as a callout.
-pub fn callouts(findings: &[TopicFinding]) -> Markup {
+pub fn callouts(findings: &[TopicFinding]) -> Html {
     html! {
         @for finding in findings {
             (ui::callout(finding.tone, ui::text(&finding.message), finding.advice.as_deref().map(ui::prose)))
@@ -88,7 +88,7 @@ impl UnknownFigures {
     }
 
     /// Shows each reason.
-    pub fn callouts(&self) -> Markup {
+    pub fn callouts(&self) -> Html {
         html! {
             @for problem in &self.0 { (ui::unknown_because(problem)) }
         }
@@ -96,11 +96,11 @@ impl UnknownFigures {
 }
 
 /// Shows a number of records or partitions, or that the number is unknown.
-pub fn count(number: Option<u64>) -> Markup {
+pub fn count(number: Option<u64>) -> Html {
     number.map_or_else(ui::unknown, ui::count)
 }
 
 /// Shows a size, or that the size is unknown.
-pub fn size(bytes: Option<u64>) -> Markup {
+pub fn size(bytes: Option<u64>) -> Html {
     bytes.map_or_else(ui::unknown, ui::size)
 }

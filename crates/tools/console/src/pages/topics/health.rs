@@ -8,7 +8,7 @@ use admin::moves::Moves;
 use admin::topics::configs::TopicConfigs;
 use admin::topics::replication::outdated_metadata_warning;
 use client::{Admin, BrokerId, Topic};
-use maud::Markup;
+use maud::Html;
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::time::timeout;
@@ -54,7 +54,7 @@ impl TopicHealth {
     }
 
     /// Shows the state in a word or two.
-    pub fn badge(self) -> Markup {
+    pub fn badge(self) -> Html {
         let words = match self {
             TopicHealth::Healthy => "Healthy",
             TopicHealth::Moving => "Moving",

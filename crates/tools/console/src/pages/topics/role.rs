@@ -3,7 +3,7 @@
 use admin::topics::configs::TopicConfigs;
 use admin::topics::registry_topic;
 use client::Topic;
-use maud::Markup;
+use maud::Html;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -35,7 +35,7 @@ impl TopicRole {
     }
 
     /// Shows the role in a word or two.
-    pub fn badge(self) -> Markup {
+    pub fn badge(self) -> Html {
         let words = match self {
             TopicRole::Internal => "Internal",
             TopicRole::Registry => "Schema registry",

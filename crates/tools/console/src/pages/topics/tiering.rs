@@ -4,7 +4,7 @@ use admin::formatting::plural;
 use admin::topics::configs::TopicConfigs;
 use admin::topics::tiering_survey::TieringSurvey;
 use client::{Admin, Partition, TieredReplica, Topic};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -99,7 +99,7 @@ impl TopicTiering {
     }
 
     /// Shows the sums and the first partitions. `now_ms` is the present time.
-    pub fn show(&self, now_ms: i64) -> Markup {
+    pub fn show(&self, now_ms: i64) -> Html {
         let labels = ["On disk", "In the store", "Not uploaded", "Oldest not uploaded"];
         let columns = Vec::from_iter(["Partition", "Local start"].into_iter().chain(labels).map(Column::number));
         let row = |one: &TieredPartition| {
@@ -132,7 +132,7 @@ impl TierFigures {
     }
 }
 
-fn cells(figures: Option<TierFigures>, now_ms: i64) -> [Markup; 4] {
+fn cells(figures: Option<TierFigures>, now_ms: i64) -> [Html; 4] {
     let size = |bytes: fn(TierFigures) -> u64| findings::size(figures.map(bytes));
     let age = match figures {
         Some(TierFigures { pending_bytes: 0, .. }) => ui::dash(),

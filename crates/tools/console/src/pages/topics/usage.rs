@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use admin::dead_letters::queue_of_progress;
 use client::{ClientConnection, ClientFilter, GroupScope, Operation, SurveyedGroup};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -46,13 +46,13 @@ impl TopicGroup {
     }
 
     /// Shows the id of the group as a link to its page.
-    fn link(&self) -> Markup {
+    fn link(&self) -> Html {
         ui::link(&self.id, if self.group_type == "share" { links::queue(&self.id) } else { links::group(&self.id) })
     }
 }
 
 /// Shows `groups` as a table.
-pub fn groups_table(groups: &[TopicGroup]) -> Markup {
+pub fn groups_table(groups: &[TopicGroup]) -> Html {
     let columns = [
         Column::text("Group"),
         Column::text("Type"),
@@ -72,7 +72,7 @@ pub fn groups_table(groups: &[TopicGroup]) -> Markup {
 }
 
 /// Shows the first few of `groups` for a preview, and nothing if there are none.
-pub fn first_groups(groups: &[TopicGroup]) -> Markup {
+pub fn first_groups(groups: &[TopicGroup]) -> Html {
     html! { @if !groups.is_empty() { (groups_table(&groups[..groups.len().min(PREVIEWED_GROUPS_MAX)])) } }
 }
 

@@ -3,7 +3,7 @@
 use admin::topics::configs::TopicConfigs;
 use admin::topics::registry_topic::SchemaLoss;
 use client::Topic;
-use maud::Markup;
+use maud::Html;
 
 use super::actions::schema_loss;
 use super::role::{self, TopicRole};
@@ -11,7 +11,7 @@ use super::{findings, lookup};
 use crate::web::{Call, Problem};
 
 /// Checks that `topic` takes a record. Returns a warning for the preview, which may be empty.
-pub async fn check_writable(call: &Call, topic: &Topic, is_tombstone: bool) -> Result<Markup, Problem> {
+pub async fn check_writable(call: &Call, topic: &Topic, is_tombstone: bool) -> Result<Html, Problem> {
     lookup::refuse_internal(topic)?;
     let names = [topic.name.as_str()];
     let (configs, of_registry) = tokio::join!(lookup::configs(call, &topic.name), role::registry_among(call, &names));
@@ -29,6 +29,6 @@ pub async fn check_writable(call: &Call, topic: &Topic, is_tombstone: bool) -> R
             schema_loss::check(call, is_tombstone.then_some(SchemaLoss::Tombstone), &topic.name).await?;
             Ok(findings::callouts(&[role.finding()]))
         }
-        None => Ok(Markup::default()),
+        None => Ok(Html::default()),
     }
 }

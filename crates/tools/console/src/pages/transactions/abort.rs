@@ -3,7 +3,7 @@
 use admin::formatting::plural;
 use admin::transactions::{NotHanging, hanging_at};
 use client::{Offset, OpenTransaction, PartitionIndex, TopicPartition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -73,7 +73,7 @@ impl Action for AbortTransaction {
         call.command(&["txn", "abort"]).arg(&self.transactional_id)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let advice = ui::text("If the producer begins another transaction before you confirm, that one is aborted.");
         html! {
             p {
@@ -139,7 +139,7 @@ impl Action for AbortHangingTransaction {
         command.option("--start-offset", self.start_offset)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             p { "The transaction's records here are discarded. Consumers of committed records continue after them." }
             (ui::facts(vec![

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use admin::formatting::plural;
 use client::SurveyGap;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -96,7 +96,7 @@ impl View for TransactionList {
 }
 
 impl TransactionList {
-    fn findings(&self) -> Markup {
+    fn findings(&self) -> Html {
         let hanging = format!("No coordinator will ever end {}.", plural(self.hanging as u64, "hanging transaction"));
         let abort = "Consumers of committed records and compaction stop there until you abort it. Its records are \
                      then discarded.";
@@ -114,7 +114,7 @@ fn is_long(row: &TransactionRow, now_ms: i64) -> bool {
     row.transactional_id.is_some() && row.since_ms.is_some_and(|since| now_ms - since > LONG_MS)
 }
 
-fn table(transactions: &[TransactionRow], now_ms: i64) -> Markup {
+fn table(transactions: &[TransactionRow], now_ms: i64) -> Html {
     let columns = [
         Column::text("Transactional id"),
         Column::text("Status"),
@@ -144,7 +144,7 @@ fn table(transactions: &[TransactionRow], now_ms: i64) -> Markup {
     ui::table("Transactions", &columns, transactions.iter().map(row).collect())
 }
 
-fn status(row: &TransactionRow, now_ms: i64) -> Markup {
+fn status(row: &TransactionRow, now_ms: i64) -> Html {
     let running = if is_long(row, now_ms) { Tone::Warning } else { Tone::Neutral };
     let (tone, word) = match row.status {
         TransactionStatus::Open => (running, "Open"),
@@ -155,7 +155,7 @@ fn status(row: &TransactionRow, now_ms: i64) -> Markup {
     html! { (ui::badge(tone, word)) @if let Some(problem) = &row.problem { (ui::note(ui::text(&problem.message))) } }
 }
 
-fn partitions(all: &[TransactionPartition]) -> Markup {
+fn partitions(all: &[TransactionPartition]) -> Html {
     html! {
         @for one in all.iter().take(PARTITIONS_SHOWN) {
             div {

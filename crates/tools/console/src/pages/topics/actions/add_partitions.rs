@@ -3,7 +3,7 @@
 use admin::formatting::plural;
 use admin::topics::configs::TopicConfigs;
 use client::ErrorCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -77,7 +77,7 @@ impl Action for AddPartitions {
         call.command(&["topic", "alter"]).arg(&self.topic).option("--partitions", self.partitions)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             (ui::facts(vec![("Now", ui::count(self.partitions_before)), ("Then", ui::count(self.partitions))]))
             (findings::callouts(&self.warnings))

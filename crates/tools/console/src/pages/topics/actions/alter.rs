@@ -7,7 +7,7 @@ use admin::topics::registry_topic::SchemaLoss;
 use client::{
     Admin, ConfigResource, ConfigSource, ErrorCode, OffsetSpec, Timestamp, Topic, TopicConfig, UNFINISHED_RESTORE,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -119,7 +119,7 @@ impl Action for AlterTopic {
         requests(&self.changes).into_iter().fold(schema_loss::command(call, &["topic", "alter"]).arg(&self.topic), add)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let row = |TopicSettingChange { key, before, after, reset }: &TopicSettingChange| {
             let after = html! {
                 @if let Some(value) = after { (settings_field::value(key, value)) " " }

@@ -7,7 +7,7 @@ use admin::topics::copy::{
 };
 use admin::topics::registry_topic::SchemaLoss;
 use client::{CopiedPartition, ErrorCode, RequestError, Timestamp, TopicCopy};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -121,7 +121,7 @@ impl Action for ForkTopic {
         settings_field::with_options(command, "--config", settings)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         self.0.preview()
     }
 
@@ -161,7 +161,7 @@ impl Action for UndeleteTopic {
         settings_field::with_options(command.option("--id", id), "--config", settings)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         self.0.preview()
     }
 
@@ -208,7 +208,7 @@ impl TopicCopyPlan {
         })
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let records =
             self.partitions.iter().map(|one| length(&(one.earliest..one.latest))).fold(0, u64::saturating_add);
         let mut facts = vec![

@@ -6,7 +6,7 @@ use admin::datetime::parse_duration;
 use admin::topics::configs::span;
 use admin::topics::registry_topic::SchemaLoss;
 use client::{CreatedTopic, ErrorCode, NewTopic, Outcomes};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -115,7 +115,7 @@ impl Action for CreateTopic {
         settings_field::with_options(command, "--config", &self.settings)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         let chosen = |number: Option<u32>| number.map_or_else(|| ui::text("the cluster's default"), ui::count);
         let mut facts = vec![
             ("Topic", ui::name(&self.topic)),

@@ -7,7 +7,7 @@ use admin::topics::configs::{TopicConfigs, span};
 use admin::topics::deletion::{kept_topics, undelete_notice};
 use admin::topics::registry_topic::SchemaLoss;
 use client::{ClientConnection, Operation, Topic};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -116,7 +116,7 @@ impl Action for DeleteTopic {
         schema_loss::command(call, &["topic", "delete"]).arg(&self.topic).flag("--now", self.keep_nothing)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             (ui::facts(vec![
                 ("Partitions", ui::count(self.partitions)),

@@ -5,7 +5,7 @@ use admin::topics::configs::TopicConfigs;
 use admin::topics::deletion::parse_before;
 use admin::topics::registry_topic::SchemaLoss;
 use client::{DeleteBefore, Offset, Operation, PartitionIndex, SurveyedGroup, Topic, TopicPartition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -117,7 +117,7 @@ impl Action for DeleteRecords {
         command.option("--partition", self.partition).option("--before", self.before)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             (ui::facts(vec![
                 ("First offset now", ui::offset(self.earliest)),

@@ -2,7 +2,7 @@
 
 use admin::topics::registry_topic::SchemaLoss;
 use client::TopicId;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -60,7 +60,7 @@ impl Action for DiscardTopic {
         schema_loss::command(call, &["topic", "discard"]).arg(&self.topic).option("--id", &self.id)
     }
 
-    fn preview(&self) -> Markup {
+    fn preview(&self) -> Html {
         html! {
             (ui::facts(vec![
                 ("Partitions", ui::count(self.partitions)),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use admin::key_value::key_value;
 use admin::topics::configs::in_units;
 use client::ErrorCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::ui;
 use crate::web::{Call, Command, Param, Problem};
@@ -45,7 +45,7 @@ pub fn with_options(command: Command, name: &str, settings: &Settings) -> Comman
 }
 
 /// Shows the `value` of the setting `key` exactly, and in units for people.
-pub fn value(key: &str, value: &str) -> Markup {
+pub fn value(key: &str, value: &str) -> Html {
     html! {
         @if value.is_empty() { (ui::name(value)) } @else { (ui::code(value)) }
         @if let Some(words) = in_units(key, value) { " " span.muted { (words) } }
@@ -53,7 +53,7 @@ pub fn value(key: &str, value: &str) -> Markup {
 }
 
 /// Returns each of `settings` as an entry for a list of facts.
-pub fn facts(settings: &Settings) -> impl Iterator<Item = (&str, Markup)> {
+pub fn facts(settings: &Settings) -> impl Iterator<Item = (&str, Html)> {
     settings.iter().map(|(key, text)| (key.as_str(), value(key, text)))
 }
 

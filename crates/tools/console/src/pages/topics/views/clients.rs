@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use admin::formatting::plural;
 use client::{ClientConnection, TopicUse};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -152,7 +152,7 @@ impl TopicConnections {
         });
     }
 
-    fn table(&self, caption: &str, bytes_label: &'static str, now_ms: i64) -> Markup {
+    fn table(&self, caption: &str, bytes_label: &'static str, now_ms: i64) -> Html {
         let columns = [
             Column::text("Client id"),
             Column::text("User"),
@@ -173,7 +173,7 @@ impl TopicConnections {
 }
 
 impl TopicConnection {
-    fn row(&self, now_ms: i64) -> Vec<Markup> {
+    fn row(&self, now_ms: i64) -> Vec<Html> {
         let client = html! {
             (ui::link(&self.client_id, links::clients().with("client_id", &self.client_id)))
             @if self.closed { " " (ui::badge(Tone::Neutral, "Closed")) }

@@ -2,7 +2,7 @@
 
 use admin::formatting::plural;
 use admin::topics::configs::{TopicConfigs, in_units};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -71,7 +71,7 @@ impl TopicCompaction {
     }
 
     /// Shows the figures and the explanation. `now_ms` is the present time.
-    pub fn show(&self, now_ms: i64) -> Markup {
+    pub fn show(&self, now_ms: i64) -> Html {
         let last = self.compacted_at_ms.map_or_else(|| ui::text("not since the start"), |at| ui::ago(now_ms, at));
         html! {
             (ui::facts(vec![("Not yet compacted", ui::size(self.dirty_bytes)), ("Last compaction", last)]))

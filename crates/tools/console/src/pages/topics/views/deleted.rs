@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use admin::formatting::plural;
 use client::{DeletedTopic, PartitionIndex, TopicId};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -111,7 +111,7 @@ impl View for DeletedTopics {
 }
 
 impl KeptTopic {
-    fn row(&self, now_ms: i64) -> Vec<Markup> {
+    fn row(&self, now_ms: i64) -> Vec<Html> {
         let logs = match self.incomplete_partitions.as_ref().map(Vec::len) {
             None => ui::badge(Tone::Unknown, "Unknown"),
             Some(0) => ui::badge(Tone::Good, "Complete"),

@@ -7,7 +7,7 @@ use admin::formatting::plural;
 use admin::topics::configs::TopicConfigs;
 use admin::topics::replication::replication_factor;
 use client::{Operation, Refusal, ResourceType, Topic, TopicConfig};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -157,7 +157,7 @@ impl View for TopicList {
 }
 
 impl TopicList {
-    fn problems_callout(&self, call: &Call) -> Markup {
+    fn problems_callout(&self, call: &Call) -> Html {
         let topics = plural(self.topics_with_problems, "topic");
         let message =
             format!("Partitions of {topics} have no leader that responds, a replica out of sync, or an unknown state.");
@@ -266,7 +266,7 @@ fn columns(call: &Call) -> [Column; 10] {
 }
 
 impl ListedTopic {
-    fn row(&self) -> Vec<Markup> {
+    fn row(&self) -> Vec<Html> {
         let name = html! {
             (ui::link(&self.name, links::topic(&self.name)))
             @if let Some(role) = self.role { " " (role.badge()) }

@@ -5,7 +5,7 @@ use std::slice;
 use admin::topics::configs::TopicConfigs;
 use admin::topics::replication::{outdated_metadata_warning, replication_factor};
 use client::{NodeDescription, Operation, ResourceType};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -185,7 +185,7 @@ impl View for TopicOverview {
 }
 
 impl TopicOverview {
-    fn how_to_begin(&self, call: &Call) -> Markup {
+    fn how_to_begin(&self, call: &Call) -> Html {
         // A compacted topic refuses a record without a key.
         let command = call.command(&["produce"]).arg(&self.name).flag("--keys", true).stdin("greeting:hello\n");
         let begin =
@@ -193,7 +193,7 @@ impl TopicOverview {
         ui::empty("No records", begin)
     }
 
-    fn buttons(&self) -> Markup {
+    fn buttons(&self) -> Html {
         html! {
             @if !self.internal {
                 (ui::danger_button("Delete", action_url("delete-topic", &self.name, &self.id)))

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use admin::formatting::plural;
 use client::{BrokerId, LogDescription, Topic};
 use futures_util::future::join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -68,7 +68,7 @@ impl TopicPageCache {
     }
 
     /// Shows the figures. `partitions` is the number of the topic's partitions.
-    pub fn show(&self, partitions: u64) -> Markup {
+    pub fn show(&self, partitions: u64) -> Html {
         // A fraction of nothing is not finite, and the meter shows a dash for it.
         let share = |part: u64, all: u64| ui::meter(part as f64 / all as f64, Tone::Neutral);
         html! {

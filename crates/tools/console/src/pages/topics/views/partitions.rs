@@ -8,7 +8,7 @@ use admin::follower_lag::FollowerLag;
 use admin::topics::configs::TopicConfigs;
 use admin::topics::replication::lag_text;
 use client::{BrokerId, Follower, Partition};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -160,7 +160,7 @@ impl View for TopicPartitions {
 }
 
 impl TopicPartitions {
-    fn cells(&self, row: &TopicPartitionRow) -> Vec<Markup> {
+    fn cells(&self, row: &TopicPartitionRow) -> Vec<Html> {
         let records = row.earliest.zip(row.latest).map(|(earliest, latest)| length(&(earliest..latest)));
         let delete = action_url("delete-records", &self.name, &self.id).with("partition", row.partition);
         let can_delete = self.allows_delete_records && records.is_some_and(|records| records > 0);
@@ -208,7 +208,7 @@ impl TopicPartitionRow {
     }
 
     /// Shows the lag of the followers that are out of sync, or behind for a while.
-    fn behind(&self) -> Markup {
+    fn behind(&self) -> Html {
         if self.followers.is_empty() && self.replicas.len() > 1 {
             return ui::unknown();
         }

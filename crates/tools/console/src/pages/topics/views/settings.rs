@@ -2,7 +2,7 @@
 
 use admin::topics::configs::{description, in_units};
 use client::{ConfigSource, TopicConfig};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -80,7 +80,7 @@ impl TopicSetting {
     }
 
     /// Returns the cells of the setting's row. `alter` is the address of the form that changes the topic.
-    fn row(&self, alter: &Url) -> Vec<Markup> {
+    fn row(&self, alter: &Url) -> Vec<Html> {
         let value = self.value.as_deref().unwrap_or_default();
         let buttons = html! {
             @if self.source == TopicSettingSource::Topic {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use admin::schemas::{RegistryError, Side};
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::time::timeout;
@@ -54,7 +54,7 @@ impl TopicSubjects {
     }
 
     /// Returns a labelled link to each subject of `topic`, or to the form that registers it.
-    pub fn facts(&self, topic: &str) -> Markup {
+    pub fn facts(&self, topic: &str) -> Html {
         let show = |side: Side, found: &Option<TopicSubject>| match found {
             Some(TopicSubject { subject, version, format_name }) => {
                 let link = ui::link(subject, links::subject(subject));
