@@ -191,7 +191,7 @@ fn transactions_deleted_records_and_damage_are_told_apart() {
     assert_eq!((values(step["records"].as_array().unwrap()), &step["is_complete"]), (vec!["open"], &json!(false)));
     assert_eq!(step["unread"][0]["problem"]["code"], "CORRUPT_MESSAGE");
     assert_eq!(http.get(&format!("/api/v1/topics/{topic}/records?from=4")).status, 502);
-    assert!(http.get(&format!("/ui/topics/{topic}/records?contains=x")).text.contains("CORRUPT_MESSAGE"));
+    assert!(http.get(&format!("/ui/topics/{topic}/records?contains=x")).text.contains("wrong checksum"));
 
     let address = site.url().replace("http://", "");
     let mut socket = TcpStream::connect(&address).unwrap();
