@@ -280,34 +280,6 @@ fn static_member_returns(kind: MemberKind) {
     scene.check(false);
 }
 
-/// A new franz-go client that replaces a static member of a consumer group gets its partitions only when the old
-/// session has expired. franz-go leaves out the instance id when it announces the return of a static member, and the
-/// broker refuses that request, as Kafka does. The coordinator therefore reserves the partitions, and the new member
-/// retries until then.
-#[test(needs_tools)]
-fn a_static_franz_go_returns_to_a_consumer_group_after_its_session_has_expired() {
-    let kind = MemberKind::consumer(Client::FranzGo, "sticky");
-    kind.require();
-    let mut scene = GroupFixture::open(6);
-    scene.write(1);
-    let [a, b] = [("a", "one"), ("b", "two")].map(|(name, i)| Member::start(kind, &scene.group, name, i, 0));
-    scene.await_shares(&["a", "b"]);
-    scene.await_all_read();
-    a.close();
-    let again = Member::start(kind, &scene.group, "a again", "one", 0);
-    scene.log().wait("the new member gets UNRELEASED_INSTANCE_ID", |said| {
-        let refused =
-            |what: &EventKind| matches!(what, EventKind::Error(why) if why.contains("UNRELEASED_INSTANCE_ID"));
-        said.iter().any(|said| said.member == again.name && refused(&said.what)).then_some(())
-    });
-    scene.await_shares(&["a again", "b"]);
-    scene.write(1);
-    scene.await_all_read();
-    again.close();
-    b.close();
-    scene.check(false);
-}
-
 fn assignments(said: &[MemberEvent], member: &str) -> Vec<(Vec<TopicPartition>, Option<i64>)> {
     let assigned = |said: &MemberEvent| match &said.what {
         EventKind::Assigned { places, generation } => Some((places.clone(), *generation)),
@@ -339,6 +311,7 @@ groups! {
     a_static_librdkafka_returns: static_member_returns(MemberKind::classic(Client::Confluent, "range"));
     a_static_librdkafka_returns_to_a_consumer_group: static_member_returns(MemberKind::consumer(Client::Confluent, "uniform"));
     a_static_franz_go_returns: static_member_returns(MemberKind::classic(Client::FranzGo, "range"));
+    a_static_franz_go_returns_to_a_consumer_group: static_member_returns(MemberKind::consumer(Client::FranzGo, "sticky"));
     a_static_kafka_python_returns: static_member_returns(MemberKind::classic(Client::KafkaPython, "range"));
     a_static_aiokafka_returns: static_member_returns(MemberKind::classic(Client::Aiokafka, "range"));
 }

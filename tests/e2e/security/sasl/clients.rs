@@ -65,8 +65,7 @@ fn start(certificates: &Certificates, provider: &IdentityProvider, dir: &Path) -
 /// Returns words of the errors that a client may show its user after a refused login.
 fn reasons(client: &str, mechanism: &str) -> &'static [&'static str] {
     match (client, mechanism) {
-        // These two don't expect the broker's explanation of a refused token (RFC 7628).
-        ("franz-go", "OAUTHBEARER") => &["unexpected data in oauth response"],
+        // kafkajs doesn't expect the broker's explanation of a refused token (RFC 7628).
         ("kafkajs", "OAUTHBEARER") => &["Closed connection"],
         _ => &["uthentication", "SASL", "invalid"],
     }

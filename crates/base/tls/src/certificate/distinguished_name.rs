@@ -63,10 +63,12 @@ fn is_string(tag: u8) -> bool {
     matches!(tag, 0x0c | 0x13 | 0x14 | 0x16 | 0x1b | 0x1c | 0x1e)
 }
 
-/// Returns the characters of a string. Java reads all kinds of strings as UTF-8, also those in two or four bytes for
-/// each character.
+/// Returns the characters of a string. Java 25 reads a BMP string as UTF-16, and all other kinds as UTF-8.
 fn decode(value: Asn1Element<'_>) -> String {
-    String::from_utf8_lossy(value.content).into_owned()
+    match value.tag {
+        0x1e => String::from_utf16be_lossy(value.content),
+        _ => String::from_utf8_lossy(value.content).into_owned(),
+    }
 }
 
 fn escape(value: &str) -> String {

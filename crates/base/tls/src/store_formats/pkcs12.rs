@@ -171,8 +171,7 @@ impl Pkcs12BagAttributes {
             match der::dotted(attribute.oid()?).as_str() {
                 FRIENDLY_NAME => {
                     let name = attribute.expect(der::SET)?.inside().next()?.content;
-                    let units = name.as_chunks().0.iter().map(|unit| u16::from_be_bytes(*unit));
-                    found.alias = char::decode_utf16(units).map(|c| c.unwrap_or(char::REPLACEMENT_CHARACTER)).collect();
+                    found.alias = String::from_utf16be_lossy(name);
                 }
                 TRUSTED_KEY_USAGE => found.is_trusted = true,
                 _ => {}
