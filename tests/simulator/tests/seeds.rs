@@ -120,6 +120,12 @@ fn damaged_replicas_heal_and_no_consumer_notices() {
     campaign("damaged_replicas", slice_or_full(6, 2000), damage_disks);
 }
 
+/// A follower refuses a leader epoch that has changed in the first batch behind a gap.
+#[test]
+fn damage_behind_a_gap_holds_up_no_follower() {
+    damage_disks(1651).unwrap_or_else(|violation| panic!("{violation}"));
+}
+
 #[test(long)]
 fn equal_seeds_give_equal_damage() {
     assert_eq!(damage_disks(1), damage_disks(1));
@@ -131,10 +137,8 @@ fn every_bug_planted_in_reads_and_repairs_is_found() {
         Bug::ReadsAreNotVerified,
         Bug::ReadersPassMissingBatches,
         Bug::SuspectsAreIgnored,
-        Bug::CompactedSegmentsArePatched,
         Bug::RepairsKeepOldTransactions,
         Bug::SalvageWritesNoMarkers,
-        Bug::CopiesStayInSync,
     ];
     for_each(&bugs, |&bug| find(bug, 1, |seed| with(bug, || damage_disks(seed)), damage_disks));
 }

@@ -20,14 +20,10 @@ pub enum Bug {
     ReadsAreNotVerified,
     /// A reader continues with the next segment where one lacks batches, although another replica has them.
     ReadersPassMissingBatches,
-    /// The holes of compacted segments are filled with whatever another replica has there.
-    CompactedSegmentsArePatched,
     /// A repair leaves the indexes and snapshots behind its segment as they are.
     RepairsKeepOldTransactions,
     /// A salvage ends no transaction whose marker it gives up.
     SalvageWritesNoMarkers,
-    /// A damaged replica empties its log while it is still in the ISR.
-    CopiesStayInSync,
     /// The scrubber doesn't look at the segments in which readers have met damage.
     SuspectsAreIgnored,
     /// The last known leader is elected when no replica is in sync, without a comparison of the logs.

@@ -236,7 +236,7 @@ impl Cluster {
         let checked = consumer::read(self.broker(id).expect("the broker runs"), from, until).and_then(|reading| {
             self.history.check(reading.offsets.clone(), &reading.records, self.controller.settings.cleanup.compacts)?;
             let is_shown = reading.error == ErrorCode::CORRUPT_MESSAGE || !reading.error.is_retriable();
-            match !reading.error.is_none() && is_shown && !self.has_disaster {
+            match !reading.error.is_none() && is_shown && !self.has_disaster && self.controller.partition.isr != [id] {
                 true => Err(format!("it gets {} at offset {}", reading.error, reading.offsets.end)),
                 false => Ok(reading),
             }

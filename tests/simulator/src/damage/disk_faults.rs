@@ -86,7 +86,28 @@ pub(super) fn strike(disk: &Disk, committed: Offset, rng: &Rng) -> io::Result<Op
         4..6 => segment.flip(disk, bytes.start + rng.below(UNCHECKED_BYTES) as usize, rng).map(|()| "header changed"),
         _ => segment.flip(disk, position, rng).map(|()| "bit flipped"),
     }?;
+    // The model of faults has only changes that something can show.
+    if has_moved_into_gap(&all, segment, &bytes, disk)? {
+        segment.damage_batch(disk, offsets.start)?;
+    }
     Ok(Some((name, format!("{}, batch at {bytes:?} with the offsets {offsets:?}", segment.path.display()))))
+}
+
+/// Returns whether the batch at `bytes` of `segment` now has another offset, and has passed no batch of `all`.
+/// Beside a gap, nothing in Kafka's format shows that.
+fn has_moved_into_gap(
+    all: &[SegmentFile],
+    segment: &SegmentFile,
+    bytes: &Range<usize>,
+    disk: &Disk,
+) -> io::Result<bool> {
+    let changed = if disk.exists(&segment.path)? { disk.read(&segment.path)? } else { Vec::new() };
+    let base_in = |file: &[u8]| Some(i64::from_be_bytes(*file.get(bytes.start..bytes.end)?.first_chunk()?));
+    let (before, Some(after)) = (base_in(&segment.bytes), base_in(&changed)) else { return Ok(false) };
+    let others = all.iter().flat_map(SegmentFile::batches).filter(|(_, offsets)| Some(offsets.start.0) != before);
+    let starts = Vec::from_iter(others.map(|(_, offsets)| offsets.start.0));
+    let passes_none = |before: i64| !starts.iter().any(|other| (before.min(after)..=before.max(after)).contains(other));
+    Ok(before.is_some_and(|before| before != after && passes_none(before)))
 }
 
 fn remove(disk: &Disk, path: &Path) -> io::Result<()> {

@@ -4,7 +4,6 @@ use std::io;
 use std::path::PathBuf;
 
 use record::Offset;
-use record::planted::{self, Bug};
 
 use super::salvage::SalvagePlan;
 use super::{RepairError, RepairOptions};
@@ -35,6 +34,6 @@ impl LogScrub {
         let finished = self.dir.checkpoints().compacted_to(&self.reader.log_name())?.unwrap_or_default();
         // The file also knows of a compaction that has not ended. In other topics it only notes gaps.
         let begun = if self.config.is_compacted { offset_gaps::compacted_below(disk, &log)? } else { Offset(0) };
-        Ok(if planted::is(Bug::CompactedSegmentsArePatched) { Offset(0) } else { finished.max(begun) })
+        Ok(finished.max(begun))
     }
 }

@@ -3,7 +3,6 @@
 use std::io;
 use std::ops::Range;
 
-use record::planted::{self, Bug};
 use record::{Batch, LeaderEpoch, Offset, ReplicatedBatches, invariant};
 
 use super::RepairError;
@@ -101,7 +100,7 @@ impl ExpectedBatches<'_> {
         let (header, given_up) = (batch.header(), record::given_up_offsets(batch));
         let follows_gap = header.base_offset > wanted.start;
         let is_whole = header.record_count > header.last_offset_delta && !header.attributes.has_delete_horizon();
-        if self.is_compacted && !planted::is(Bug::CompactedSegmentsArePatched) {
+        if self.is_compacted {
             // After a salvage the source may lack more than this hole, and only a copy makes the two equal.
             if follows_gap || !is_whole || given_up.is_some() {
                 return Err("it has compacted the records, or given them up");

@@ -13,7 +13,7 @@ use record::{Batch, BrokerId, LeaderEpoch, Offset, ReplicatedBatches};
 use replica::{
     FetchError, FollowerFetch, FollowerProgress, IsrAlteration, IsrAlterationOutcome, Leader, PartitionState,
 };
-use storage::{Log, LogPosition};
+use storage::{Log, LogPosition, ReadOptions};
 use wire::ErrorCode;
 
 use super::Waiters;
@@ -163,7 +163,9 @@ impl<'a> Leading<'a> {
         // The reader suspects a segment that it can't read.
         let Ok(bytes) = self.0.reader.read_bytes(offset, max_bytes) else { return };
         if !ReplicatedBatches::check(&bytes).is_ok_and(|all| all.iter().all(|batch| self.has_epoch_of(&batch))) {
-            self.0.reader.suspect(offset);
+            // Behind a gap, the batches may lie in a later segment than `offset`.
+            let found = self.0.reader.read_at(offset, ReadOptions::up_to(self.0.reader.end()));
+            self.0.reader.suspect(found.ok().flatten().map_or(offset, |(start, _)| start.segment));
         }
     }
 

@@ -13,7 +13,6 @@ use std::path::PathBuf;
 
 use metadata::reserved_directory_ids;
 use record::BrokerId;
-use record::planted::{self, Bug};
 
 use super::{FollowerAppendError, truncated_records};
 use crate::partition::Following;
@@ -51,11 +50,10 @@ impl Following<'_> {
         assignment: &metadata::Partition,
         this: BrokerId,
     ) -> Result<Option<Vec<PathBuf>>, FollowerAppendError> {
-        let is_reported = assignment.directory(this) == Some(reserved_directory_ids::LOST);
-        if !is_reported && !planted::is(Bug::CopiesStayInSync) {
+        if assignment.directory(this) != Some(reserved_directory_ids::LOST) {
             return Ok(None);
         }
-        if is_reported && (assignment.isr.contains(&this) || assignment.leader.is_none()) {
+        if assignment.isr.contains(&this) || assignment.leader.is_none() {
             // The intact replica has gone meanwhile.
             self.set_withdrawal(Withdrawal::None);
             return Ok(None);
