@@ -22,7 +22,7 @@ pub fn strike(site: &mut Site<'_>, random: &mut Random) {
     let logs = TOPICS.map(|topic| site.machine(id).node.find_partition_dir(topic, 0));
     // The node may remove any file meanwhile.
     let struck = Vec::from_iter(logs.iter().flatten().filter_map(|log| damage(log, random).ok().flatten()));
-    life.note(format!("bad sectors have struck node {id}: {struck:?}"));
+    life.note(format!("bad sectors have struck node {id}: {:?}", Vec::from_iter(struck.iter().map(|(path, _)| path))));
     life.await_progress(format!("bad sectors on node {id}"));
     for (path, sector) in struck {
         let is_damaged = || fs::read(&path).is_ok_and(|bytes| bytes.windows(sector.len()).any(|one| one == sector));

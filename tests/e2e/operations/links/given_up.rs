@@ -6,7 +6,7 @@ use harness::Broker;
 use harness::batch::Record;
 
 use super::gaps::{assert_promotes_only_with_consent, fall_behind};
-use super::{CREATE, PROMOTE, Profiles, bounds, catch_up, on, records, salvage, status, until_shown, write};
+use super::{CREATE, PROMOTE, Profiles, catch_up, on, records, salvage, status, until_shown, write};
 use crate::transactions::writer::Writer;
 
 const QUICK_REPAIRS: [&str; 6] = [
@@ -47,7 +47,7 @@ fn write_around_marker(source: &Broker, between: impl FnOnce()) {
 }
 
 #[test(slow)]
-fn copies_reach_an_open_transaction_that_begins_among_given_up_offsets() {
+fn copies_pass_an_open_transaction_that_begins_among_given_up_offsets() {
     let (mut source, target, profiles) = pair();
     write_around_marker(&source, || {
         _ = Writer::start(&source, "open", 600_000).write("holed", 0, &[Record::of("open")])
@@ -55,7 +55,10 @@ fn copies_reach_an_open_transaction_that_begins_among_given_up_offsets() {
     give_up(&mut source, &[1]);
     on(&target, CREATE);
     until_shown(&target, "holed");
-    testkit::wait_until("the mirror has the marker", || bounds(&target, "holed", 0)[1] == 2);
+    // The open transaction has no record left, and so holds nothing back.
+    assert_eq!(records(&source, "holed").len(), 3);
+    catch_up(&target);
+    assert_eq!(records(&target, "holed"), records(&source, "holed"));
     let backup = format!("backup {} --topic holed", profiles.path("holed").display());
     (0..2).for_each(|_| drop(on(&source, &backup)));
 }
