@@ -147,12 +147,11 @@ impl Cluster {
         let Some(Process { broker, .. }) = self.nodes.get_mut(&id).and_then(|node| node.process.as_mut()) else {
             return Ok(());
         };
-        if broker.partition().is_some_and(|replica| replica.following().is_withdrawn()) {
+        let is_withdrawn = broker.partition().is_some_and(|replica| replica.following().is_withdrawn());
+        if is_withdrawn {
             self.report.count("tick with a withdrawn replica");
-            self.controller.report_lost(id, true);
-        } else {
-            self.controller.report_lost(id, false);
         }
+        self.controller.report_lost(id, is_withdrawn);
         broker.follow(&self.controller).map_err(Violation::unexpected)?;
         // Renews the lease.
         broker.led();

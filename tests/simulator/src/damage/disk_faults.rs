@@ -57,8 +57,8 @@ impl SegmentFile {
     }
 }
 
-/// Lets one fault strike records below the offset `committed`. Returns its name and its place; `None` if there are no
-/// such records.
+/// Damages or removes one batch or segment below the offset `committed`.
+/// Returns the name of the fault and the damaged place; `None` if the log has no batch below `committed`.
 pub(super) fn strike(disk: &Disk, committed: Offset, rng: &Rng) -> io::Result<Option<(&'static str, String)>> {
     let all = segments(disk)?;
     let batches = all.iter().flat_map(|segment| segment.batches().into_iter().map(move |batch| (segment, batch)));

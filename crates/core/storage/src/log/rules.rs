@@ -1,4 +1,5 @@
-//! The rules that hold for a log between any two of its steps. Each step that changes the log ends with their check.
+//! The rules that hold for a log between any two of its steps.
+//! They are checked after an opening, an append, a flush, and a truncation within the log.
 
 use record::invariant;
 

@@ -45,20 +45,17 @@ impl Checkpoints<'_> {
         self.0.log_start_offsets.raise(&self.0.disk, &self.0.path, name, offset)
     }
 
-    /// Stores the log start offset of the log `name` in memory. The next [`Checkpoints::write_checkpoints`] writes it
-    /// to disk.
+    /// Notes the log start offset of the log `name` for the next [`Checkpoints::write_checkpoints`].
     pub fn note_log_start_offset(self, name: &str, offset: Offset) -> io::Result<()> {
         self.0.log_start_offsets.note(&self.0.disk, &self.0.path, name, offset)
     }
 
-    /// Returns the high watermark that this process or an earlier one has stored last for the log `name`, if there is
-    /// one.
+    /// Returns the last noted high watermark of the log `name`; `None` if no process has noted any.
     pub fn high_watermark(self, name: &str) -> io::Result<Option<Offset>> {
         self.0.high_watermarks.find(&self.0.disk, &self.0.path, name)
     }
 
-    /// Stores the high watermark of the log `name` in memory. The next [`Checkpoints::write_checkpoints`] writes it to
-    /// disk.
+    /// Notes the high watermark of the log `name` for the next [`Checkpoints::write_checkpoints`].
     pub fn note_high_watermark(self, name: &str, offset: Offset) -> io::Result<()> {
         self.0.high_watermarks.note(&self.0.disk, &self.0.path, name, offset)
     }
@@ -92,8 +89,8 @@ impl Checkpoints<'_> {
         self.0.compacted.lower(&self.0.disk, &self.0.path, name, end)
     }
 
-    /// Removes logs from all checkpoints, on disk too, before they are created or deleted: a later log of that name has
-    /// other records.
+    /// Removes the logs `names` from all checkpoints, in memory and on disk.
+    /// Must precede the creation or deletion of a log, because a later log of the same name has other records.
     pub(crate) fn forget<'a>(self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
         for file in [&self.0.recovery_points, &self.0.log_start_offsets, &self.0.high_watermarks, &self.0.compacted] {
             self.0.watch(file.forget(&self.0.disk, &self.0.path, names.clone()))?;

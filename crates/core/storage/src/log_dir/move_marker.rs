@@ -38,9 +38,8 @@ impl Arrivals<'_> {
         self.0.claims_logs.load(Ordering::Acquire)
     }
 
-    /// Returns whether the log `name` in this log directory is marked as the one that counts, because it was moved here
-    /// or opened after [`Arrivals::claim_logs`]. It then counts even if another log directory has a log of the same
-    /// name.
+    /// Returns whether the log `name` has the marker of a move, or of [`Arrivals::claim_logs`].
+    /// A marked log wins over a log of the same name in another log directory.
     pub fn was_moved_here(self, name: &str) -> io::Result<bool> {
         self.0.disk().exists(&self.0.path().join(name).join(MOVED))
     }

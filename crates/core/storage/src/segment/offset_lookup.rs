@@ -44,8 +44,8 @@ impl Segment {
         self.scan_for_after(offset, end, mode, |_| Ok(()))
     }
 
-    /// Returns the same as [`Segment::scan_for`]. Calls `prepare` with the position of the first header before it reads
-    /// that.
+    /// Returns a scan of batch headers for `offset`, like [`Segment::scan_for`].
+    /// Calls `prepare` with the position of the first header before any header is read.
     pub(crate) fn scan_for_after(
         &self,
         offset: Offset,

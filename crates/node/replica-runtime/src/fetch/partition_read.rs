@@ -366,8 +366,8 @@ impl PartitionFetchRequest {
         })
     }
 
-    /// Reads the requested batches of `partition` up to `upper`, with the aborted transactions if the client wants
-    /// them.
+    /// Reads the requested batches of `partition` up to `upper`.
+    /// Adds the aborted transactions for a `read_committed` client.
     #[inline]
     fn read(
         &self,

@@ -154,6 +154,14 @@ impl Scrubber {
         }
     }
 
+    /// Calls `work` without the limit on the bytes that repairs read and write.
+    fn at_full_rate<T>(&self, work: impl FnOnce() -> T) -> T {
+        self.repairs.set_rate(u64::MAX);
+        let result = work();
+        self.repairs.set_rate(REPAIR_RATE);
+        result
+    }
+
     fn effective_interval(&self) -> Duration {
         effective_settings::scrub_interval(self.interval, self.published.load().image().as_ref(), self.broker)
     }

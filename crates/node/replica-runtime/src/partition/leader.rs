@@ -37,8 +37,7 @@ impl<'a> Leading<'a> {
     /// log was read for the response. `epoch` is the leader epoch in which the fetch was checked.
     ///
     /// # Errors
-    /// The error code for the follower. UNKNOWN_LEADER_EPOCH says that its broker has no replica, as far as this node
-    /// knows.
+    /// The error code for the follower: UNKNOWN_LEADER_EPOCH if this node knows no replica on the follower's broker.
     pub fn fetched_by(self, fetch: &FollowerFetch, epoch: LeaderEpoch, now: Duration) -> Result<(), ErrorCode> {
         // This node may learn of new replicas later than they do.
         let replication = self.0.replication.get().ok_or(ErrorCode::UNKNOWN_LEADER_EPOCH)?;
@@ -112,8 +111,7 @@ impl<'a> Leading<'a> {
         }
     }
 
-    /// Returns whether the replica of `broker` must fetch again before it may become in sync, even if it has all
-    /// records.
+    /// Returns whether the follower on `broker` must send another fetch before it may join the ISR.
     pub fn awaits_fetch(self, broker: BrokerId) -> bool {
         self.0.replication.get().and_then(|of| of.with_leader(|leader| leader.awaits_fetch(broker))).unwrap_or(false)
     }
@@ -191,8 +189,7 @@ impl<'a> Leading<'a> {
         self.0.confirmed_until_ms.store(until.as_millis() as u64, Ordering::Relaxed);
     }
 
-    /// Returns the registrations of requests that wait until followers have a higher log start offset; `None` without
-    /// followers.
+    /// Returns the requests that wait for the followers' log start offsets to rise; `None` without followers.
     pub fn start_waiters(self) -> Option<&'a Waiters> {
         self.0.replication.get().map(|replication| &replication.start_waiters)
     }

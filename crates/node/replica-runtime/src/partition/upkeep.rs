@@ -39,8 +39,7 @@ impl<'a> Upkeep<'a> {
         }
     }
 
-    /// Returns the part of the log that may be compacted at the time `now`. Nothing is compacted that is not committed
-    /// and stable.
+    /// Returns the part of the log that may be compacted at the time `now`: only records below the last stable offset.
     pub fn dirty_part(self, now: Timestamp) -> Result<DirtyLogRange, ReadError> {
         let compacted_to = self.0.dir.checkpoints().compacted_to(&self.0.reader.log_name())?;
         // Up to the last stable offset: a record that may still be aborted or truncated must not replace an older one.
@@ -82,8 +81,7 @@ impl<'a> Upkeep<'a> {
             || self.0.reader.suspects().iter().any(|one| !self.0.reader.has_known_damage(*one))
     }
 
-    /// Returns the base offsets of the segments that need a repair, and seals the active one if it is among them.
-    /// Blocks.
+    /// Seals the active segment if it is damaged, and returns the base offsets of all damaged segments. Blocks.
     pub fn seal_damaged(self) -> Vec<Offset> {
         self.0.reader.look_for_files();
         if self.0.reader.has_known_damage(self.0.reader.end().segment) {

@@ -188,8 +188,8 @@ impl BatchReader {
         })
     }
 
-    /// Tells the leader that the result of `request` was damaged. A broker of Ottla verifies those batches, and begins
-    /// their repair.
+    /// Tells the leader that it has sent damaged batches for `request`.
+    /// A broker of Ottla then verifies the batches, and starts a repair.
     pub fn report_damage(&mut self, request: BatchRequest) -> BoxedFuture<'_, ()> {
         let doubt = |leader, wanted| fetch(leader, wanted, true);
         Box::pin(async move { drop(self.ask(vec![(request.partition, request)], doubt).await) })

@@ -391,10 +391,10 @@ impl Reading {
         Ok(())
     }
 
-    /// Leaves out the records after `until`, and ends each partition a little behind the first of them.
+    /// Leaves out the records that are newer than `until`, and ends each partition a little behind the first newer one.
     ///
-    /// That one may be a transaction marker, which has the time of its commit, or come from a wrong clock, while older
-    /// records follow. So a partition ends only if a small fetch further on finds later records, too.
+    /// Older records may follow a newer timestamp, such as that of a transaction marker or of a wrong clock. So a
+    /// partition ends only if a small fetch further on also finds newer records.
     async fn end_after(&mut self, until: Timestamp) -> Result<(), Problem> {
         self.query.filter = std::mem::take(&mut self.query.filter).until(until);
         let found = self.offsets(OffsetSpec::At(Timestamp(until.0.saturating_add(1))), |_| true).await?;

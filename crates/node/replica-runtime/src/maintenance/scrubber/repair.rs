@@ -158,11 +158,7 @@ impl Scrubber {
     /// can patch its own damage from that log.
     fn verify_source(&self, partition: &Partition, assignment: &metadata::Partition) -> std::io::Result<()> {
         let Some(leader) = assignment.leader.filter(|_| !assignment.isr.contains(&self.broker)) else { return Ok(()) };
-        self.repairs.set_rate(u64::MAX);
-        let others = OtherReplicas::new(self, partition, assignment.clone());
-        let verified = others.and_then(|others| others.verify_log_of(leader));
-        self.repairs.set_rate(super::REPAIR_RATE);
-        verified
+        self.at_full_rate(|| OtherReplicas::new(self, partition, assignment.clone())?.verify_log_of(leader))
     }
 
     /// Has the replicas copy their logs that have withdrawn, and that the controller has taken out of the ISR.

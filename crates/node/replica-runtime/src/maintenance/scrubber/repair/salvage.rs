@@ -12,7 +12,7 @@ use storage::{DamagedSegment, RepairError, SalvagePlan};
 
 use super::other_replicas::{DamageReport, OtherReplicas};
 use super::{FailedRepairs, RepairFailure};
-use crate::maintenance::scrubber::{REPAIR_RATE, Scrubber, listed};
+use crate::maintenance::scrubber::{Scrubber, listed};
 use crate::partition::{Partition, SalvageOrder, SalvageOutcome};
 
 impl From<RepairError> for SalvageOutcome {
@@ -34,11 +34,8 @@ impl Scrubber {
     pub(in crate::maintenance::scrubber) fn salvage_as_ordered(&self, failures: &mut FailedRepairs) {
         for partition in self.all_partitions() {
             let Some(job) = partition.upkeep().take_salvage() else { continue };
-            self.repairs.set_rate(u64::MAX);
-            let outcome =
-                self.salvage(&partition, &job.order, failures).map_or_else(|other| other, SalvageOutcome::Salvaged);
-            self.repairs.set_rate(REPAIR_RATE);
-            let _ = job.outcome.send(outcome);
+            let salvaged = self.at_full_rate(|| self.salvage(&partition, &job.order, failures));
+            let _ = job.outcome.send(salvaged.map_or_else(|other| other, SalvageOutcome::Salvaged));
         }
     }
 
