@@ -2,16 +2,16 @@
 //!
 //! Such metadata may have a shorter retention than the users have set, or lack topics and moves. Each broker notes in
 //! its log directories how much metadata it has applied, and names that position when it registers. If the active
-//! controller lacks the position, it sets the config [`NOTICED_MS`] for all brokers. Until an operator removes that
-//! config, no node takes a step by the metadata that can't be undone.
+//! controller lacks the position, it sets the config [`NOTICED_MS`] for all brokers. That config is a gate: until an
+//! operator removes it, the cluster creates no partition, lets nothing expire, and ends no earlier transaction.
 
 use std::fmt;
 
-use record::{LeaderEpoch, Offset};
+use record::{LeaderEpoch, Offset, Timestamp};
 
 use crate::balance::marks::OWNER;
 use crate::records::ConfigRecord;
-use crate::{ConfigResource, Image, LogEnd, Record};
+use crate::{ConfigResource, Image, LogEnd, Record, Refusal};
 
 /// The config of all brokers with the time at which the rollback was noticed, in milliseconds since the Unix epoch.
 pub const NOTICED_MS: &str = config_types::keys::ROLLBACK_NOTICED_MS;
@@ -62,13 +62,27 @@ impl fmt::Display for AppliedPosition {
 }
 
 /// Returns the value of [`NOTICED_MS`]; `None` without a rollback, or if an operator has accepted it.
-pub fn noticed_ms(image: &Image) -> Option<i64> {
+fn noticed_ms(image: &Image) -> Option<i64> {
     image.default_broker_configs().value(NOTICED_MS)?.trim().parse().ok()
 }
 
 /// Returns whether `image` has lost changes, and no operator has accepted that yet.
 pub fn is_pending(image: &Image) -> bool {
     noticed_ms(image).is_some()
+}
+
+/// Returns whether a transaction that began at `started_at` must wait for the acceptance before it gets its markers.
+/// The logs that have its records may still be strays.
+pub fn holds_transaction(image: &Image, started_at: Timestamp) -> bool {
+    noticed_ms(image).is_some_and(|noticed_ms| started_at.0 < noticed_ms)
+}
+
+/// Refuses new partitions until the acceptance. An empty log would hide a stray: groups would start over, and
+/// transactions would never end.
+pub(crate) fn check_creation(image: &Image) -> Result<(), Refusal> {
+    let text = "the cluster's metadata has lost changes, and maybe these partitions: adopt any strays with `ottla topic \
+                adopt`, and accept the metadata first";
+    if is_pending(image) { Err(Refusal::PolicyViolation(text.into())) } else { Ok(()) }
 }
 
 /// Returns the record that marks the metadata as rolled back.

@@ -157,7 +157,7 @@ fn obstacle(view: &View, topic: &Topic, mirrors: usize) -> Option<String> {
     Some(match view.image().topic(&topic.name).map(|own| view.image().links().filling(own.id)) {
         Some(Some(other)) => format!("the link `{}` has a mirror of this name", other.name),
         Some(None) => NAME_TAKEN.to_owned(),
-        None if view.is_rolled_back() || view.has_stray(&topic.name) => {
+        None if view.has_stray(&topic.name) => {
             "this cluster's metadata has lost changes, and maybe a topic of this name".to_owned()
         }
         None if topic.id == TopicId::ZERO => {

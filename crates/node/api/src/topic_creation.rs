@@ -75,7 +75,7 @@ pub async fn create(node: &Node, topics: Vec<NewTopic>) -> Vec<TopicCreationFail
 async fn submit(node: &Node, creation: CreateTopics) -> Vec<TopicCreationFailure> {
     let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
     // An empty topic would hide a stray: groups would start over, and transactions would never end.
-    if node.view().is_rolled_back() || names.iter().any(|name| node.view().has_stray(name)) {
+    if names.iter().any(|name| node.view().has_stray(name)) {
         let reason = "the cluster's metadata has lost changes, and maybe this topic; `ottla cluster` shows what to do";
         let error = KafkaError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE, reason.to_owned());
         return names.into_iter().map(|name| TopicCreationFailure { name, error: error.clone() }).collect();

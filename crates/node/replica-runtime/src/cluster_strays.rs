@@ -66,16 +66,6 @@ impl ClusterStrays {
         live.any(|((of, _), stray)| id.map_or_else(|| is_name_of(&stray.topic, topic), |id| id == *of))
     }
 
-    /// Returns whether a stray belongs to the topic with this id.
-    pub fn has_topic_id(&self, topic: TopicId) -> bool {
-        self.named.values().flatten().any(|((id, _), _)| *id == topic)
-    }
-
-    /// Returns whether all brokers in `view` have answered.
-    pub fn is_complete(&self, view: &View) -> bool {
-        view.image().brokers().all(|broker| self.named.keys().any(|(id, _)| *id == broker.id))
-    }
-
     /// Returns whether a stray belongs to a partition of `topic` that the metadata lacks.
     pub fn has_further_partition(&self, topic: &Topic) -> bool {
         self.named.values().flatten().any(|((id, index), _)| *id == topic.id && topic.partition(*index).is_none())

@@ -401,8 +401,11 @@ fn a_commit_reaches_the_topic_that_was_recreated_during_its_transaction() {
     restore(&node);
     node.start_again();
     writer.reconnect(Connection::open(&node), Connection::open(&node));
-    writer.commit();
-    assert_eq!(Connection::open(&node).last_stable_offset("t", 0), 2);
+    assert_eq!(writer.end(true), "None");
+    assert!(said(&node, "txn list").contains("PrepareCommit"));
+    assert_eq!(Connection::open(&node).last_stable_offset("t", 0), 0, "the marker doesn't wait");
+    succeed(&node, ACCEPT);
+    assert_eventually!(Connection::open(&node).last_stable_offset("t", 0) == 2, "the transaction hangs");
 }
 
 /// Asks for a second partition of the topic `t` on node 2, and returns the name of the error.
@@ -494,9 +497,9 @@ fn a_kept_result_reaches_adopted_partitions_and_waits_for_no_stray_of_another_to
     node.start_again();
     // The kept commit goes to all partitions, and would end a later transaction there.
     writer.reconnect(Connection::open(&node), Connection::open(&node));
-    writer.add("renewed", 0);
     assert_eq!(error_name(writer.try_to_add(&[("grown", &[0])])), "ConcurrentTransactions");
-    succeed(&node, "topic adopt grown");
+    // The stray of the second topic `renewed` stays.
+    ["topic adopt grown", ACCEPT_EARLY].into_iter().for_each(|command| succeed(&node, command));
     for (topic, index) in partitions {
         assert_eventually!(Connection::open(&node).last_stable_offset(topic, index) == 2, "it hangs in {topic}");
         assert!(said(&node, &format!("consume {topic} --read-committed")).contains("committed\n"));
@@ -555,14 +558,14 @@ fn the_check_names_a_transaction_whose_state_is_gone() {
     let (mut node, _) = without_transaction_state();
     shell(&node, "rm -r __transaction_state-0");
     node.start_again();
-    assert!(said(&node, ACCEPT).contains("txn abort"));
+    assert!(said(&node, "cluster").contains("their results wait until you accept the metadata"));
+    succeed(&node, ACCEPT);
     let (code, said) = ended(&node, &["cluster", "--check"]);
     let abort = "txn abort --topic t --partition 0 --start-offset 0";
     assert!(code == Some(1) && said.contains(abort), "{said}");
     succeed(&node, "topic delete-records t -p 0 --before 1");
     assert!(ended(&node, &["cluster", "--check"]).1.contains(abort));
     succeed(&node, abort);
-    succeed(&node, ACCEPT);
     succeed(&node, "cluster --check");
 }
 
@@ -585,24 +588,19 @@ fn a_broker_returns_to_a_restored_controller_that_has_gone_on() {
 }
 
 #[test]
-fn a_commit_reaches_a_stray_that_was_put_back_by_hand() {
-    let mut node = Broker::own(&["--set", "transaction.state.log.num.partitions=1"]);
-    let mut writer = Writer::start(&node, "writer", 600_000);
+fn no_topic_is_created_before_the_acceptance_and_existing_ones_take_records() {
+    let mut node = Broker::own(&[]);
+    Connection::open(&node).create_topic("old", 1);
     back_up(&node);
     Connection::open(&node).create_topic("late", 1);
-    writer.write("late", 0, &[Record::of("committed")]);
     assert!(node.stop().success());
     restore(&node);
     node.start_again();
-    Connection::open(&node).create_topic("late", 1);
-    writer.reconnect(Connection::open(&node), Connection::open(&node));
-    assert_eq!(writer.end(true), "None");
-    assert!(node.stop().success());
-    shell(&node, "rm -r late-0 .kafka_cleanshutdown; mv late-0.*-stray late-0; rm late-0/partition.metadata*");
-    node.start_again();
-    succeed(&node, ACCEPT);
-    assert_eventually!(Connection::open(&node).last_stable_offset("late", 0) == 2, "the transaction hangs");
-    assert!(said(&node, "consume late --read-committed").contains("committed\n"));
+    for command in ["topic create late", "topic create new", "topic alter old -p 2"] {
+        assert!(said(&node, command).contains(FINDING), "{command}");
+    }
+    assert_eq!(Connection::open(&node).produce("old", 0, batch::encode(Identity::NONE, &[Record::of("a")])), Ok(0));
+    ["topic adopt late", ACCEPT, "topic create new"].into_iter().for_each(|command| succeed(&node, command));
 }
 
 #[test]

@@ -90,6 +90,8 @@ fn an_older_metadata_log_deletes_nothing_and_every_log_can_be_restored() {
         let (code, said) = ended(&broker, &["topic", "adopt", &late]);
         assert!(code == Some(1) && said.contains(reason), "{said}");
     };
+    let accept = ["config", "alter", "--broker-defaults", "--unset", "ottla.metadata.rolled.back.ms", "--force"];
+    assert_eq!(ended(&broker, &accept).0, Some(0));
     Connection::open(&broker).create_topic(&late, 4);
     assert_eq!(Connection::open(&broker).produce(&late, 1, batch_of("new")), Ok(0));
     is_refused("another topic has the name");

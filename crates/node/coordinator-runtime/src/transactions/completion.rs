@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use coordinator::transactions::{DecidedTransaction, TransactionPartitions};
-use metadata::decide::has_outlived_a_quorum;
 use metadata::{Image, Topic, rollback};
 use record::{BrokerId, PartitionIndex, Timestamp, TransactionMarker, TransactionResult, Uuid};
 use replica_runtime::cluster_strays::ClusterStrays;
@@ -24,6 +23,8 @@ use super::{TransactionCoordinators, TransactionShard};
 /// The pause before partitions without a marker are tried again. It doubles up to [`PAUSE_MAX`].
 const PAUSE: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The interval at which a transaction from before a rollback of the metadata checks for the acceptance.
+const ACCEPTANCE_POLL: Duration = Duration::from_millis(250);
 
 /// Ends all decided transactions of the shards on this node, until the node stops.
 pub async fn complete_all(coordinators: Arc<TransactionCoordinators>, published: Arc<ArcSwap<View>>) {
@@ -48,12 +49,6 @@ pub async fn complete_all(coordinators: Arc<TransactionCoordinators>, published:
             }
         }
     }
-}
-
-/// Returns whether a stray may replace the log of `partition` after a rollback of the metadata: the partition was
-/// re-created, or may have moved to another broker.
-fn may_get_another_log(image: &Image, partition: &metadata::Partition) -> bool {
-    !has_outlived_a_quorum(partition) || image.brokers().any(|broker| !partition.replicas.contains(&broker.id))
 }
 
 /// A decided transaction on its way to its end.
@@ -87,8 +82,11 @@ impl TransactionCompletion {
             has_own_epoch,
             base_timestamp: if needs_base { Timestamp(started_at.0 - 1) } else { Timestamp::NONE },
         };
+        while rollback::holds_transaction(self.published.load().image(), started_at) {
+            sleep(ACCEPTANCE_POLL).await;
+        }
         let mut left = match self.revived {
-            Some(topic) => self.revived_partitions(topic).await,
+            Some(topic) => self.revived_partitions(topic),
             None => self.ending.partitions.clone(),
         };
         let (mut strays, mut pause) = (ClusterStrays::default(), PAUSE);
@@ -130,17 +128,8 @@ impl TransactionCompletion {
         }
     }
 
-    /// Returns the partitions of the revived topic `id`, once it has all its logs or the metadata is accepted.
-    async fn revived_partitions(&self, id: Uuid) -> TransactionPartitions {
-        let connections = self.coordinators.marker_connections.of(self.ending.producer.id);
-        let mut may_lack_logs = self.published.load().is_rolled_back();
-        while may_lack_logs {
-            let (view, mut strays) = (self.published.load_full(), ClusterStrays::default());
-            strays.update(&view, self.coordinators.broker, connections).await;
-            may_lack_logs = view.is_rolled_back() && (strays.has_topic_id(id) || !strays.is_complete(&view));
-            // Also after the last question, because another broker may have learned of an adoption first.
-            sleep(PAUSE_MAX / 4).await;
-        }
+    /// Returns all partitions of the revived topic `id`.
+    fn revived_partitions(&self, id: Uuid) -> TransactionPartitions {
         let all =
             |topic: &Arc<Topic>| (Arc::clone(&topic.name), topic.partitions().map(|(index, _)| index.0).collect());
         self.published.load().image().topic_by_id(id).map(all).into_iter().collect()
@@ -179,20 +168,16 @@ impl TransactionCompletion {
         let now = Timestamp(self.coordinators.shards.context().clock.stamp_ms());
         let mut done = TransactionPartitions::new();
         let (mut here, mut elsewhere) = (Vec::new(), BTreeMap::<BrokerId, TransactionPartitions>::new());
-        // The metadata may have lost topics of such a transaction, whose logs other nodes keep as strays.
-        let precedes_rollback = self.revived.is_none()
-            && rollback::noticed_ms(view.image()).is_some_and(|ms| self.ending.started_at.0 < ms);
         for (topic, index) in each(partitions) {
             let Some(found) = self.find(view.image(), topic, index) else {
                 // The shard stores the marker of a deleted topic for an undelete. A stray may come back too, and its
                 // part of this transaction would then hang.
-                if !precedes_rollback && !strays.has_topic(topic, self.ending.topic_ids.of(topic)) {
+                if !strays.has_topic(topic, self.ending.topic_ids.of(topic)) {
                     done.entry(Arc::clone(topic)).or_default().insert(index);
                 }
                 continue;
             };
             match found.leader {
-                _ if precedes_rollback && (view.has_stray(topic) || may_get_another_log(view.image(), found)) => {}
                 Some(leader) if leader == self.coordinators.broker => {
                     let marked = mark(&self.coordinators.groups, &view, (topic, PartitionIndex(index)), end, now);
                     here.push((Arc::clone(topic), index, marked));

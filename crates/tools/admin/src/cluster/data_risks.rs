@@ -42,9 +42,8 @@ pub fn clear_waiting_leaders(status: &NodeStatus, topics: &mut [Topic]) {
 
 /// Returns a finding if a node reports that the cluster metadata has lost changes.
 pub fn of_rollback(status: &NodeStatus) -> Option<Finding> {
-    let text = "the cluster's metadata has lost changes, as after a restore from a backup. So nothing is deleted by \
-                retention or compaction, no topic is created automatically, and moved partitions and earlier \
-                transactions wait";
+    let text = "the cluster's metadata has lost changes, as after a restore from a backup. So nothing expires, no \
+                topic is created, and moved partitions and earlier transactions wait";
     let remedy = "repeat the lost changes of configs, users and ACLs, which `ottla events` lists, and adopt the logs \
                   that `ottla topic list --strays` shows. Then run `ottla config alter --broker-defaults --unset \
                   ottla.metadata.rolled.back.ms`. Partitions that wait only for a replica without a log get their \

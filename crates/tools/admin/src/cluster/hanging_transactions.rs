@@ -26,8 +26,8 @@ pub async fn search(survey: &ClusterStatus, topics: &[Topic]) -> (Vec<Finding>, 
     if !topics.is_empty() && survey.answers.statuses().any(has_stray_state) {
         return (Vec::new(), unknown("their state may be in the strays of __transaction_state"));
     }
-    if !topics.is_empty() && results_may_wait(survey, &topics) {
-        return (Vec::new(), unknown("their results may wait for strays, or for nodes that are down"));
+    if !topics.is_empty() && survey.answers.statuses().any(|status| status.is_metadata_rolled_back) {
+        return (Vec::new(), unknown("their results wait until you accept the metadata"));
     }
     let has_hidden = survey.answers.statuses().any(|status| status.has_hidden_transactions);
     let has_damage = survey.answers.statuses().any(|status| status.damaged_segments > 0);
@@ -39,14 +39,6 @@ pub async fn search(survey: &ClusterStatus, topics: &[Topic]) -> (Vec<Finding>, 
         Ok(Err(error)) => (Vec::new(), unknown(&error.to_string())),
         Err(_) => (Vec::new(), unknown("a node doesn't answer")),
     }
-}
-
-/// Returns whether coordinators may hold back the results that they have kept for `topics`, whose deletion is lost.
-fn results_may_wait(survey: &ClusterStatus, topics: &[&Topic]) -> bool {
-    let mut strays = survey.answers.statuses().flat_map(|status| &status.strays);
-    survey.answers.statuses().any(|status| status.is_metadata_rolled_back)
-        && (survey.description.brokers.iter().any(|broker| broker.is_fenced)
-            || strays.any(|stray| topics.iter().any(|topic| topic.id == stray.topic_id)))
 }
 
 /// Returns the transactions in `topics` that no coordinator has; `None` if coordinators may hide them from the user.

@@ -92,7 +92,7 @@ pub struct ConfigAlterArgs {
     /// Remove the value of a config, so that its default holds
     #[arg(short, long, value_name = "KEY")]
     unset: Vec<String>,
-    /// Accept metadata that has lost changes although strays are not adopted, transactions hang, or nodes are down
+    /// Accept metadata that has lost changes although strays are not adopted, or nodes are down
     #[arg(long)]
     force: bool,
     /// Take a group's name that looks mistyped as it is, such as one with a comma or `*`

@@ -1,20 +1,12 @@
 //! Refuses the steps after a loss of metadata that would give up records, or show aborted ones.
 
-use std::time::Duration;
-
-use admin::cluster::hanging_transactions;
 use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::plural;
 use admin::topics::adoption::StrayTopic;
 use admin::topics::stray_survey::stray_topics;
 use client::{Client, RequestError, Topic};
-use tokio::time::{Instant, sleep};
 
 use crate::command_error::CommandError;
-
-/// The time in which the coordinators must have written the results that they have kept.
-const TIMEOUT: Duration = Duration::from_secs(10);
-const PAUSE: Duration = Duration::from_millis(200);
 
 /// Refuses the acceptance of rolled-back metadata unless all strays are known to be adopted. Afterwards clients create
 /// topics in their place, and transactions end without them.
@@ -30,25 +22,7 @@ pub async fn check_acceptance(client: &Client) -> Result<(), CommandError> {
     if count > 0 {
         return Err(CommandError::failed(text).with_hint(hint));
     }
-    check_no_transaction_hangs(&survey).await
-}
-
-/// Fails for a transaction whose result is lost. It holds up its producer, and consumers of committed records.
-async fn check_no_transaction_hangs(survey: &ClusterStatus) -> Result<(), CommandError> {
-    let (topics, deadline) = (survey.admin.list_topics().await?, Instant::now() + TIMEOUT);
-    loop {
-        let (hanging, unknown) = hanging_transactions::search(survey, &topics).await;
-        let obstacles =
-            Vec::from_iter(hanging.iter().map(|one| format!("{}: {}", one.text, one.remedy)).chain(unknown));
-        if obstacles.is_empty() {
-            return Ok(());
-        }
-        if Instant::now() >= deadline {
-            let hint = "their producers wait until such transactions have ended. --force accepts the metadata as it is";
-            return Err(CommandError::failed(obstacles.join(";\n")).with_hint(Some(hint)));
-        }
-        sleep(PAUSE).await;
-    }
+    Ok(())
 }
 
 /// Refuses the deletion of a topic that has strays, because an undelete would lack them.

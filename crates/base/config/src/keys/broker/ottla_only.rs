@@ -191,7 +191,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .obeyed(|c: &mut Config, v| put(&mut c.reports_rollback, Ok(!v.trim().is_empty())))
         .doc(
             "The time at which the controller noticed that the cluster's metadata has lost changes. Retention, \
-             compaction and the automatic creation of topics wait until an operator removes it from the defaults of \
+             compaction and the creation of topics wait until an operator removes it from the defaults of \
              all brokers. A broker that starts with any value for this key makes the controller set it.",
         ),
     long("ottla.metrics.lag.max.series")

@@ -9,7 +9,6 @@ use super::create_topics::MAX_PARTITIONS_PER_BATCH;
 use super::replica_placement;
 use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assignment};
 use crate::decide::decision::ControllerDecision;
-use crate::decide::leadership::quorum_loss_recovery::may_have_moved;
 use crate::{Image, Record, Refusal, Topic, mirror_rules};
 
 /// A request to add partitions to topics.
@@ -99,11 +98,7 @@ pub(crate) fn enlarge(
     let topic = image.topic(&wanted.name).ok_or_else(|| Refusal::UnknownTopic(wanted.name.clone()))?;
     let there = topic.partitions.len();
     let count = check_count(wanted, there)?;
-    if topic.partitions.iter().any(|partition| may_have_moved(image, partition)) {
-        let text = "the cluster's metadata has lost changes, and maybe these partitions: adopt any strays with `ottla \
-                    topic adopt`, and accept the metadata first";
-        return Err(Refusal::PolicyViolation(text.into()));
-    }
+    crate::rollback::check_creation(image)?;
     let replicas = match &wanted.assignments {
         Some(assignments) => assigned_by_hand(image, topic, count - there, assignments)?,
         None => {

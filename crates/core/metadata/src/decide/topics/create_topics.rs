@@ -14,7 +14,7 @@ use crate::decide::decision::ControllerDecision;
 use crate::decide::tiering;
 use crate::records::{ConfigRecord, ConfigResource, TopicRecord};
 use crate::topic_growth::{self, Growth, SAFE_REPLICAS};
-use crate::{Image, Record, Refusal, check_topic_name, mirror_rules};
+use crate::{Image, Record, Refusal, check_topic_name, mirror_rules, rollback};
 
 /// The maximum number of partitions that one request may create, which limits the size of its batch in the metadata
 /// log.
@@ -171,6 +171,7 @@ impl<'a> TopicCreator<'a> {
 
     fn create_one(&mut self, topic: &NewTopic) -> Result<CreatedTopic, Refusal> {
         self.names.check(&topic.name)?;
+        rollback::check_creation(self.image)?;
         check_configs(topic, self.intent.check_configs)?;
         let own = configs(topic);
         let remote_log = tiering::of_new_topic(self.image, (topic.id, &topic.name), |key| *own.get(key)?)?;

@@ -15,7 +15,7 @@ use super::response::{AutoTopicCreationFailure, MetadataQuery};
 /// Returns the topic names in the request that are valid and belong to no topic; none if the broker creates no topics
 /// by itself. The name of the schema registry's topic stays free while a deleted one can be undeleted.
 pub fn missing_topics(call: &Call<'_>, query: &MetadataQuery) -> Vec<String> {
-    if !call.node.config.auto_create_topics || call.view.is_rolled_back() {
+    if !call.node.config.auto_create_topics {
         return Vec::new();
     }
     let valid = query.topic_names().filter(|name| metadata::check_topic_name(name).is_ok());
@@ -79,7 +79,9 @@ fn client_error(error: KafkaError) -> Option<KafkaError> {
         // Apache Kafka.
         ErrorCode::INVALID_TOPIC_EXCEPTION => Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
         // Apache Kafka doesn't wait for the controller, so clients know only this error for a topic on its way.
-        ErrorCode::REQUEST_TIMED_OUT | ErrorCode::NOT_CONTROLLER => Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
+        ErrorCode::REQUEST_TIMED_OUT | ErrorCode::NOT_CONTROLLER | ErrorCode::POLICY_VIOLATION => {
+            Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into())
+        }
         _ => Some(error),
     }
 }
