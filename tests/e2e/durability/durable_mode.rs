@@ -1,6 +1,6 @@
 //! Tests of durable mode: the broker acknowledges a batch after it is on disk, and one `fdatasync` serves many batches.
 
-use std::thread;
+use std::{fs, thread};
 
 use harness::batch::{self, Identity, Record};
 use harness::calls::{PRODUCE, base_offset, produce_request};
@@ -78,6 +78,105 @@ fn one_sync_serves_the_batches_of_many_producers() {
         syncs >= 1 && syncs < batches / 2,
         "expected fewer than one sync for two batches, got {syncs} syncs for {batches} batches"
     );
+}
+
+/// Sends one request with a batch for each partition of `topic`, and checks that all get `offset`.
+fn produce_to_all(connection: &mut Connection, topic: &str, partitions: i32, offset: i64) {
+    let mut request = produce_request(topic, 0, small_batch());
+    let first = request.topic_data[0].partition_data[0].clone();
+    request.topic_data[0].partition_data = (0..partitions).map(|index| first.clone().with_index(index)).collect();
+    let response = connection.call(PRODUCE, &request);
+    let stored = response.responses[0].partition_responses.iter().map(|one| (one.error_code, one.base_offset));
+    assert_eq!(Vec::from_iter(stored), vec![(0, offset); partitions as usize]);
+}
+
+fn has_flush_journal(broker: &Broker) -> bool {
+    let mut names = fs::read_dir(broker.data_dir()).unwrap().map(|entry| entry.unwrap().file_name());
+    names.any(|name| name.to_string_lossy().starts_with(".ottla-flushes-"))
+}
+
+#[test(needs_tools)]
+fn one_sync_serves_all_partitions_of_a_request() {
+    let (broker, _, mut connection) = warm_broker(&["--durable"]);
+    connection.create_topic("wide", 100);
+    produce_to_all(&mut connection, "wide", 100, 0);
+    let tracer = Tracer::attach(&broker);
+    (1..=10).for_each(|offset| produce_to_all(&mut connection, "wide", 100, offset));
+    let trace = tracer.finish_behind(&mut connection);
+    let is_sync_of_journal = |call: &Call| call.name == "fdatasync" && call.arguments.contains(".ottla-flushes-");
+    let counts =
+        [is_sync_of_journal, is_sync_of_log].map(|is_it| trace.calls.iter().filter(|call| is_it(call)).count());
+    assert_eq!(counts, [10, 0], "{trace}");
+    let mut at = 0;
+    for _ in 0..10 {
+        let written = position_of(&trace, at, |call| call.is_write_to(".log"));
+        at = position_of(&trace, written, Call::is_send);
+        assert!(trace.calls[written..at].iter().any(is_sync_of_journal), "the response doesn't wait\n{trace}");
+    }
+}
+
+#[test]
+fn a_start_after_a_power_failure_takes_the_records_of_many_partitions_from_the_flush_journal() {
+    let mut broker = Broker::own(&["--durable"]);
+    let mut connection = Connection::open(&broker);
+    connection.create_topic("wide", 10);
+    (0..3).for_each(|offset| produce_to_all(&mut connection, "wide", 10, offset));
+    let read_all =
+        |broker: &Broker| Vec::from_iter((0..10).map(|index| Connection::open(broker).fetch_all("wide", index)));
+    let written = read_all(&broker);
+    broker.kill();
+    for index in 0..10 {
+        fs::write(broker.data_dir().join(format!("wide-{index}/00000000000000000000.log")), "").unwrap();
+    }
+    // The session no longer names this boot of the machine.
+    fs::write(broker.data_dir().join(".ottla-session"), "0\nnone\n").unwrap();
+    broker.start_again();
+    assert_eq!(read_all(&broker), written);
+    produce_to_all(&mut Connection::open(&broker), "wide", 10, 3);
+    assert!(has_flush_journal(&broker));
+    assert!(broker.stop().success());
+    assert!(!has_flush_journal(&broker));
+}
+
+#[test]
+fn a_graceful_shutdown_removes_the_flush_journal_although_a_partition_is_offline() {
+    let mut broker = Broker::own(&["--durable"]);
+    Connection::open(&broker).create_topic("wide", 10);
+    Connection::open(&broker).create_topic("offline", 1);
+    broker.kill();
+    let segment = broker.data_dir().join("offline-0/00000000000000000000.log");
+    fs::remove_file(&segment).unwrap();
+    std::os::unix::fs::symlink("nowhere/at-all", &segment).unwrap();
+    broker.start_again();
+    produce_to_all(&mut Connection::open(&broker), "wide", 10, 0);
+    assert!(has_flush_journal(&broker));
+    assert!(broker.stop().success());
+    assert!(!broker.data_dir().join(".kafka_cleanshutdown").exists() && !has_flush_journal(&broker));
+}
+
+#[test(needs_tools)]
+fn without_flushes_another_thread_starts_the_write_back_and_nobody_waits_for_it() {
+    let (broker, topic, mut connection) = warm_broker(&[]);
+    let tracer = Tracer::attach(&broker);
+    let large = batch::encode(Identity::NONE, &[Record::of("x".repeat(500_000))]);
+    (10..30).for_each(|offset| assert_eq!(connection.produce(&topic, 0, large.clone()), Ok(offset)));
+    let trace = tracer.finish_behind(&mut connection);
+    let writer = trace.calls[position_of(&trace, 0, |call| call.is_write_to(".log"))].thread;
+    let started = Vec::from_iter(trace.calls.iter().filter(|call| call.name == "sync_file_range"));
+    assert!((1..=5).contains(&started.len()), "{trace}");
+    let only_starts = |call: &&Call| call.thread != writer && !call.arguments.contains("WAIT");
+    assert!(started.iter().all(only_starts) && !trace.calls.iter().any(is_sync_of_log), "{trace}");
+    assert!(!has_flush_journal(&broker));
+}
+
+#[test(needs_tools)]
+fn an_error_of_the_write_back_fails_the_log_directory() {
+    let (broker, topic, mut connection) = warm_broker(&[]);
+    let _tracer = Tracer::attach_with(&broker, &["-e", "inject=sync_file_range:error=EIO"]);
+    let large = batch::encode(Identity::NONE, &[Record::of("x".repeat(500_000))]);
+    // A piece has at most 2 MiB.
+    (0..5).for_each(|_| _ = connection.try_call(PRODUCE, &produce_request(&topic, 0, large.clone())));
+    assert_eventually!(broker.stderr().contains("the log directory failed after an I/O error"), "nobody notices");
 }
 
 #[test]

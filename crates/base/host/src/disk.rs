@@ -4,6 +4,7 @@
 //! [`Disk::write_atomic`] makes several calls, so that the simulator can crash between any two of them.
 
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::os::fd::{AsFd as _, BorrowedFd};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -485,6 +486,21 @@ impl File {
     pub fn forget_cached(&self, position: u64, len: u64) {
         if let FileBackend::Real(file) = &self.kind {
             page_cache::forget(file.as_fd(), position, len);
+        }
+    }
+
+    /// Begins to write the bytes at `positions` to the disk, and leaves them in the page cache. Makes nothing durable.
+    /// Blocks only while the queue of the disk is full. Has no effect on a simulated disk.
+    ///
+    /// # Errors
+    /// The disk has refused a write. The next sync reports that too.
+    pub fn start_write_back(&self, positions: Range<u32>) -> io::Result<()> {
+        let FileBackend::Real(file) = &self.kind else { return Ok(()) };
+        assert!(!positions.is_empty(), "a length of 0 would mean everything up to the end of the file");
+        match page_cache::start_write_back(file.as_fd(), positions.start, positions.end - positions.start) {
+            // A sandbox may lack or forbid the call. The kernel then writes the pages when it chooses.
+            Err(error) if matches!(error.raw_os_error(), Some(libc::ENOSYS | libc::EPERM | libc::EINVAL)) => Ok(()),
+            started => started,
         }
     }
 

@@ -1,6 +1,6 @@
-//! Asks the kernel which parts of a file are in the page cache, and reads without waiting for the disk.
+//! Asks the kernel which parts of a file are in the page cache, and reads and writes back without waiting for the disk.
 
-use std::io::IoSliceMut;
+use std::io::{self, IoSliceMut};
 use std::num::NonZeroU64;
 use std::os::fd::{AsRawFd as _, BorrowedFd};
 
@@ -28,6 +28,17 @@ pub(crate) fn forget(file: BorrowedFd<'_>, position: u64, len: u64) {
     // A length of 0 would mean everything up to the end of the file.
     if let Some(len) = NonZeroU64::new(len) {
         let _ = rustix::fs::fadvise(file, position, Some(len), Advice::DontNeed);
+    }
+}
+
+/// Has the kernel begin to write the dirty pages among `len` bytes from `position` to the disk (`sync_file_range`).
+#[allow(unsafe_code)]
+pub(crate) fn start_write_back(file: BorrowedFd<'_>, position: u32, len: u32) -> io::Result<()> {
+    // Without the flags that wait, which would also take a write error away from the next sync.
+    // SAFETY: the call takes only numbers.
+    match unsafe { libc::sync_file_range(file.as_raw_fd(), position.into(), len.into(), libc::SYNC_FILE_RANGE_WRITE) } {
+        0 => Ok(()),
+        _ => Err(io::Error::last_os_error()),
     }
 }
 

@@ -8,6 +8,7 @@ pub(crate) mod bad_sectors;
 pub(crate) mod checkpoint;
 pub(crate) mod inventory;
 pub(crate) mod io_errors;
+pub(crate) mod journal_commit;
 pub(crate) mod last_abort;
 pub(crate) mod offset_gaps;
 pub(crate) mod open_files;

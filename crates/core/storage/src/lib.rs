@@ -19,7 +19,7 @@
 //! | `reader/` | reads by offset and by timestamp, their verification, aborted transactions, the page cache |
 //! | `shared_log` | what the writer publishes and readers load without a lock: segments, end, durable end, start |
 //! | `segment/` | one segment: its indexes, scans of batch headers, when it is full, how it leaves the log |
-//! | `log_dir/` | one entry of `log.dirs`: failed or full, the last shutdown, checkpoints, leftover directories |
+//! | `log_dir/` | one entry of `log.dirs`: failed or full, the last shutdown, checkpoints, the flush journal |
 //! | `log_dir_move` | moving a log to another log directory while it is written |
 //! | `log_source/` | the beginning of a live or kept log as the log of a new topic: forks and undeleted topics |
 //! | `recovery/` | opening a log: leftovers of a crash, verification, damage, lost writes, producers and epochs |
@@ -36,10 +36,10 @@
 //! All files are in Apache Kafka's formats, byte for byte. What Ottla stores in addition lies in separate files:
 //! `.windows` beside each producer snapshot, `.damage` beside a damaged segment, `.aborted` beside an index of aborted
 //! transactions, `.txnjournal`, `append-times` and `partition.metadata.copy` in the directory of a log; `quarantine/`,
-//! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets`, `.ottla-kept-*` and `.ottla-scrubbed` in the log
-//! directory. A batch is stored as the producer sent it, except for the base offset and leader epoch that
-//! [`record::stamp`] puts in front. Reads look at headers and checksums. Only lookups by timestamp and compactions
-//! decode the records of producers.
+//! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets`, `.ottla-kept-*`, `.ottla-flushes-*` and
+//! `.ottla-scrubbed` in the log directory. A batch is stored as the producer sent it, except for the base offset and
+//! leader epoch that [`record::stamp`] puts in front. Reads look at headers and checksums. Only lookups by timestamp
+//! and compactions decode the records of producers.
 //!
 //! A log is what lies on the disk. With tiered storage, its start is the *local* start of the partition.
 //!

@@ -4,6 +4,7 @@
 //! - State: `last_shutdown` tells how the last process stopped, `closed_logs` describes the logs that it closed, and
 //!   `replica_durability` says which replicas have lost nothing. `free_space` handles a full disk, and `stalls` notices
 //!   a slow one.
+//! - Flushes: `flush_journal` makes small appends to many logs durable with one sync.
 //! - Losses: `missing_logs` tells a lost log from one that was never created, and `loss_notes` remembers lost records
 //!   for the operator. `clock_note` keeps a restart from hiding a jump of the clock.
 //! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log. `moved_by_hand` finds the
@@ -17,6 +18,8 @@ mod applied_metadata;
 mod checkpoints;
 mod clock_note;
 pub(crate) mod closed_logs;
+mod flush_journal;
+mod flush_journal_state;
 mod free_space;
 mod kept_logs;
 mod kept_topic_file;
@@ -44,7 +47,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use host::{Disk, Filesystem, coarse_monotonic_ms};
+use host::{Disk, Filesystem, Pool, coarse_monotonic_ms};
 use parking_lot::Mutex;
 use record::Uuid;
 
@@ -53,6 +56,7 @@ use crate::files::open_files::{OPEN_FILES_MAX, OpenFiles};
 use crate::files::{self, checkpoint, partition_metadata};
 use crate::producers::producer_id_limit::DirProducerIdCount;
 use closed_logs::{ClosedLogSummaries, ClosedLogSummary};
+use flush_journal_state::FlushJournalState;
 use free_space::FreeSpaceReserve;
 use kept_topic_table::KeptLogs;
 use last_shutdown::NO_EPOCH;
@@ -71,6 +75,7 @@ pub(crate) use leftover_names::leftover as leftover_name;
 pub use loss_notes::{LossKind, LossNote};
 pub use old_message_format::find_old_format;
 pub use replica_durability::{FlushEveryMessageTopics, ReplicaDurabilityMarker};
+pub(crate) use roles::FlushJournal;
 pub use roles::{Arrivals, Checkpoints, DeletedTopics, Listing, Losses, Session};
 pub use staged_logs::StagedLog;
 
@@ -114,6 +119,9 @@ pub struct LogDir {
     high_watermarks: OffsetCheckpointFile,
     /// The offsets up to which the logs are compacted.
     compacted: OffsetCheckpointFile,
+    journal: FlushJournalState,
+    /// The thread that starts the write-back of segments, and removes full files of the flush journal.
+    background: Pool,
     space: FreeSpaceReserve,
     kept: KeptLogs,
     /// The logs that wait for the creation of their topics.
@@ -163,6 +171,8 @@ impl LogDir {
             log_start_offsets: OffsetCheckpointFile::new(LOG_START_OFFSETS).with_copy(LOG_START_OFFSETS_COPY),
             high_watermarks: OffsetCheckpointFile::new(HIGH_WATERMARKS),
             compacted: OffsetCheckpointFile::new(COMPACTED).with_copy(COMPACTED_COPY),
+            journal: FlushJournalState::default(),
+            background: Pool::inline(),
             space: FreeSpaceReserve::default(),
             kept: KeptLogs::default(),
             staged: Mutex::default(),
@@ -191,6 +201,18 @@ impl LogDir {
     #[must_use]
     pub fn with_open_files_max(self, max: usize) -> LogDir {
         LogDir { open_files: Arc::new(OpenFiles::new(self.disk.clone(), max)), ..self }
+    }
+
+    /// Sets the pool for writes that no client waits for. By default the calling thread makes them.
+    #[must_use]
+    pub fn with_background(self, background: Pool) -> LogDir {
+        LogDir { background, ..self }
+    }
+
+    /// Sets the size at which a file of the flush journal is full.
+    #[cfg(test)]
+    pub(crate) fn with_journal_file_bytes(self, bytes: u64) -> LogDir {
+        LogDir { journal: FlushJournalState::with_file_bytes(bytes), ..self }
     }
 
     /// Sets how many producer ids the logs of the directory may remember together, besides 1,000 for each.
@@ -233,6 +255,17 @@ impl LogDir {
     pub fn background_write<R>(&self, write: impl FnOnce() -> R) -> R {
         let _running = self.background_writes.begin(coarse_monotonic_ms());
         write()
+    }
+
+    /// Has the background pool run `write`, without waiting. Drops `write` if thousands wait already, so later work
+    /// must be able to take its place.
+    pub(crate) fn in_background(self: &Arc<Self>, write: impl FnOnce(&LogDir) + Send + 'static) {
+        let dir = Arc::downgrade(self);
+        let _ = self.background.try_run(Box::new(move || {
+            if let Some(dir) = dir.upgrade().filter(|dir| !dir.failed()) {
+                write(&dir);
+            }
+        }));
     }
 
     /// Returns whether the [`LogDir::present_wait`] has lasted for 5 seconds. Does no I/O.

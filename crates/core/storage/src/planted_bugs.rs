@@ -15,6 +15,8 @@ pub(crate) enum PlantedBug {
     /// A bug that tests plant on purpose: only the last four batches of a producer, not five, are recognised when they
     /// are sent again.
     DedupWindowOffByOne,
+    /// A bug that tests plant on purpose: a truncation leaves the removed batches in the flush journal.
+    TruncationStaysInJournal,
 }
 
 type DelayedWrite = (Arc<File>, Vec<u8>, u64);

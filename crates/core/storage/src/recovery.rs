@@ -115,6 +115,8 @@ fn try_open(
     stop: LastShutdown,
     syncs: RecoverySyncMode,
 ) -> Result<RecoveredLog, OpenError> {
+    // This process may have had the log open before, and recovery may shorten it.
+    dir.flush_journal().release([name])?;
     let path = dir.path().join(name);
     let stop = if dir.arrivals().came_after(stop, name)? { LastShutdown::Unknown } else { stop };
     let start = dir.checkpoints().log_start_offset(name)?;

@@ -25,6 +25,7 @@ pub(crate) mod suspicion;
 mod trusted_bytes;
 mod unwritten_entries;
 pub(crate) mod verified_parts;
+mod write_back;
 
 use std::io;
 use std::ops::Range;

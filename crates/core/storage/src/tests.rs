@@ -7,6 +7,7 @@ mod disk_call_counts;
 mod faults;
 mod file_descriptors;
 mod flush;
+mod flush_journal;
 mod forks;
 mod kept_logs;
 mod log_dir_move;

@@ -108,7 +108,7 @@ impl HostedLogs {
         trash: Trash,
         replication: ReplicationContext,
     ) -> HostedLogs {
-        let queue = |pool| FlushQueue::new(pool, Arc::clone(&opener.metrics), Partition::flush);
+        let queue = |pool| FlushQueue::new(pool, Arc::clone(&opener.metrics), Partition::FLUSH_STEPS);
         let flush_queues = flush_pools.iter().map(queue).collect();
         HostedLogs {
             opener,

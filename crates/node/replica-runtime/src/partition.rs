@@ -17,13 +17,13 @@ mod changed_partitions;
 mod conditional_append;
 mod errors;
 mod flush_queue;
+mod flushing;
 mod follower;
 mod hosting;
 mod isr_change_queue;
 mod leader;
 mod leadership;
 mod log_bounds;
-mod log_info_for_election;
 mod log_lock;
 mod mirror;
 mod offset_waiters;
@@ -48,7 +48,7 @@ use metrics::page_cache::PageCacheBytesGauge;
 use metrics::partition_traffic::PartitionTraffic;
 use record::sync::{AtomicBool, AtomicI64, AtomicU64, Mutex};
 use record::{LeaderEpoch, Offset, PartitionIndex, ProduceRules, ProducedBatch, Timestamp, TopicId, invariant};
-use storage::{ActiveProducer, AppendOutcomes, CloseError, Flush, Log, LogConfig, LogDir, LogPosition, LogReader};
+use storage::{ActiveProducer, AppendOutcomes, Log, LogConfig, LogDir, LogPosition, LogReader};
 use wire::ErrorCode;
 
 use crate::wake_signal::WakeSignal;
@@ -58,6 +58,7 @@ pub use changed_partitions::{ChangedPartitions, PartitionChangeKind};
 pub use errors::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, RetentionError};
 use flush_queue::FlushState;
 pub use flush_queue::{FLUSHES_MAX, FlushQueue};
+pub use flushing::FlushHold;
 pub use follower::{FollowerAppendError, FollowerFetchPosition, LeaderOffsets, RemovedSegmentFiles, Truncation};
 pub use isr_change_queue::IsrChangeQueue;
 pub use leadership::LeadershipTenure;
@@ -351,71 +352,9 @@ impl Partition {
         AckCondition { durable, committed: (needs_flush || self.replication.get().is_some()).then_some(end), tenure }
     }
 
-    /// Syncs all records of the log to the disk, and wakes the requests that wait for that. Blocks. The threads of the
-    /// [`FlushQueue`] call it, and the log cleaner.
-    pub fn flush(&self) {
-        // Loaded before the sync, so that a failure doesn't condemn records that were appended during it.
-        let end = self.reader.end().offset;
-        match self.sync() {
-            Ok(()) => self.flush_waiters.notify(self.reader.durable_end().offset),
-            Err(error) => {
-                tracing::error!(
-                    partition = self.index.0,
-                    %error,
-                    "the disk failed to sync records; they are not acknowledged"
-                );
-                // Stored before the waiters are woken, which then read it.
-                self.flush_failed_below.fetch_max(end.0, Ordering::AcqRel);
-                self.flush_waiters.notify_all();
-            }
-        }
-        // With `flush.messages=1` this replica counts only up to its durable end, which may have risen.
-        self.advance_high_watermark();
-    }
-
-    /// Syncs all records of the log to the disk, without waking any request. Blocks.
-    pub fn sync(&self) -> Result<(), CloseError> {
-        let _syncing = self.syncing.lock();
-        self.sync_locked()
-    }
-
-    /// Syncs the log to the disk. The caller holds the lock `syncing`.
-    fn sync_locked(&self) -> Result<(), CloseError> {
-        let begun = self.log.with(|log| log.is_unflushed().then(|| log.begin_flush()).transpose());
-        // Without a log there is nothing to sync.
-        let Some(flush) = begun.unwrap_or(Ok(None))? else { return Ok(()) };
-        // Without the lock of the log, so that appends continue while the disk works.
-        flush.run()?;
-        self.end_flush(flush);
-        Ok(())
-    }
-
     /// Returns the time for a batch that the partition writes by itself.
     fn now(&self) -> Timestamp {
         Timestamp(self.flush_queue.clock().stamp_ms())
-    }
-
-    /// Records that the files of `flush` were synced, so that the records count as durable.
-    pub fn end_flush(&self, flush: Flush) {
-        // A log that was taken away meanwhile needs no durable end here.
-        let _ = self.log.with(|log| log.end_flush(flush));
-    }
-
-    /// Requests a flush if the log has begun a new segment since the last one, so that recovery after a crash can skip
-    /// the older segments: it skips only segments that are on disk.
-    pub fn flush_rolled(self: &Arc<Self>) {
-        self.flush_if(Log::has_unflushed_roll);
-    }
-
-    /// Requests a flush of the log if `flush.messages` or `flush.ms` demand one at `now`.
-    pub fn flush_if_due(self: &Arc<Self>, now: Timestamp) {
-        self.flush_if(|log| log.flush_due(now));
-    }
-
-    fn flush_if(self: &Arc<Self>, is_due: impl FnOnce(&Log) -> bool) {
-        if let Ok(true) = self.log.with(|log| is_due(log)) {
-            self.flush_queue.add(self);
-        }
     }
 
     /// Returns the high watermark, the first offset that consumers may not read yet. A single replica decides alone:

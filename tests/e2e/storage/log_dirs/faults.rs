@@ -169,8 +169,9 @@ fn a_slow_disk_does_not_delay_partitions_of_another_disk() {
     let slow = partitions_in(&other(&broker), &topic);
     let fast = partitions_in(&broker.data_dir(), &topic);
     assert_eq!((slow.len(), fast.len()), (SLOW, SLOW));
-    let paths: Vec<String> =
-        slow.iter().map(|index| segment(&other(&broker), &topic, *index).display().to_string()).collect();
+    let segments = slow.iter().map(|index| segment(&other(&broker), &topic, *index));
+    let files = segments.chain([other(&broker).join(".ottla-flushes-0")]);
+    let paths: Vec<String> = files.map(|path| path.display().to_string()).collect();
     let mut options: Vec<&str> = paths.iter().flat_map(|path| ["-P", path.as_str()]).collect();
     // Each flush lasts until the tracer finishes, however long a busy machine needs for the writes to the other disk.
     options.extend(["-e", "inject=fdatasync:delay_enter=600s"]);

@@ -94,7 +94,7 @@ impl Default for ReplicationConfig {
             response_timeout: Duration::from_secs(30),
             max_lag: Duration::from_secs(30),
             drops_stuck_followers: true,
-            reads_from_closest: false,
+            reads_from_closest: true,
             balances_leaders: true,
             balance_interval: Duration::from_secs(300),
             returns_leaders: true,
@@ -159,13 +159,14 @@ impl ThrottledReplicas {
 }
 
 /// Parses the name of the Java class that chooses the replica from which a consumer reads. Returns `true` for the one
-/// that prefers the consumer's rack. Without a class, consumers read from the leader.
+/// that prefers the consumer's rack. With an empty name, consumers read from the leader.
 pub(crate) fn selector(class: &str) -> Result<bool, InvalidConfigValue> {
     match class.trim() {
         "" => Ok(false),
         "org.apache.kafka.common.replica.RackAwareReplicaSelector" => Ok(true),
         _ => Err(InvalidConfigValue::new(
-            "Ottla loads no Java classes. It has org.apache.kafka.common.replica.RackAwareReplicaSelector",
+            "Ottla loads no Java classes. It has org.apache.kafka.common.replica.RackAwareReplicaSelector, and with an \
+             empty value all consumers read from the leader",
         )),
     }
 }

@@ -118,6 +118,7 @@ impl Log {
         self.shared.end.store(self.active.end(self.next_offset));
         if self.next_offset > before {
             self.unflushed.appended(now);
+            self.start_write_back();
             self.limit_producers(now);
             if let Some(journal) = &mut self.journal {
                 journal.write();
@@ -127,6 +128,17 @@ impl Log {
             }
         }
         self.check_rules();
+    }
+
+    /// Has the background thread of the log directory begin to write what is due of the active segment to the disk.
+    fn start_write_back(&mut self) {
+        let Some(positions) = self.active.take_write_back() else { return };
+        let segment = Arc::downgrade(self.active.segment());
+        self.dir.in_background(move |dir| {
+            // A segment that has left its log needs no write-back, and the kernel covers one that can't be opened.
+            let Some(Ok(file)) = segment.upgrade().map(|segment| segment.log()) else { return };
+            let _ = dir.watch(file.start_write_back(positions));
+        });
     }
 
     /// Reserves disk space in the log for batches of `needed` bytes. The first of them has the header `first` and gets
@@ -280,7 +292,8 @@ impl Log {
         self.sync_names()?;
         self.active.finish()?;
         // Records in the next segment may be acknowledged as durable, so no power failure may leave a gap before them.
-        if self.config.syncs_before_roll() {
+        let is_synced = self.dir.flush_journal().release([self.name()])?;
+        if self.config.syncs_before_roll() && !is_synced {
             self.dir.watch_sync(self.active.segment().log()?.sync_data())?;
         }
         let (disk, path) = (self.dir.disk(), self.path());
@@ -301,6 +314,7 @@ impl Log {
         };
         // Before the next segment is published: readers take the size of every earlier segment from the seal.
         self.active.seal();
+        self.start_write_back();
         self.unflushed.names = true;
         // A compaction may replace earlier segments at the same time.
         self.shared.segments.rcu(|list| list.with(Arc::clone(&segment)));

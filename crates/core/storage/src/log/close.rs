@@ -28,6 +28,7 @@ impl Log {
         self.dir.check()?;
         let finished = self.finish();
         self.dir.watch(finished)?;
+        self.dir.flush_journal().release([self.name()])?;
         self.flush()?;
         // An unchanged log has nothing to sync. And a log of Apache Kafka lacks the file with the last batches of each
         // producer.

@@ -29,6 +29,8 @@ pub struct Flush {
     files: Vec<Arc<File>>,
     /// The directory of the log, which must be synced if the name of a new file is not durable yet.
     names: Option<Arc<LogFiles>>,
+    /// `true` if the new batches are in the flush journal, which is synced instead of files of the log.
+    is_journaled: bool,
     end: LogPosition,
     truncations: u64,
     last_append: Timestamp,
@@ -38,6 +40,9 @@ impl Flush {
     /// Syncs the files of the flush. After an error the log directory has failed, and no flush is tried again.
     pub fn run(&self) -> Result<(), CloseError> {
         self.dir.check()?;
+        if self.is_journaled {
+            return Ok(self.dir.commit_flush_journal()?);
+        }
         // A failed sync may have dropped the pages, and a second one would report success. So it fails the directory.
         self.files.iter().try_for_each(|file| self.dir.watch_sync(file.sync_data()))?;
         #[cfg(test)]
@@ -98,6 +103,23 @@ impl Log {
         Ok(Flush { files, names: has_new_name.then(|| Arc::clone(self.files())), ..self.begin_common_flush() })
     }
 
+    /// Begins a flush through the flush journal of the log directory, like [`Log::begin_flush`]. The first of several
+    /// such flushes that runs makes all of them durable, with one sync.
+    ///
+    /// Returns `None` unless a few new batches in the active segment are all that the log has to make durable. Also
+    /// returns `None` without `flush.messages=1`, because the next roll would have to sync while appends wait.
+    pub fn begin_journaled_flush(&self) -> Option<Flush> {
+        let (durable, end) = (self.shared.durable_end.load(), self.active.end(self.next_offset));
+        let has_only_batches = durable.segment == end.segment
+            && durable.position < end.position
+            && !self.unflushed.names
+            && durable.offset >= self.unflushed.aborts_below.max(self.unflushed.index_name_below);
+        let file = (has_only_batches && self.config.syncs_before_roll()).then(|| self.active.segment().log())?.ok()?;
+        let is_journaled =
+            self.dir.flush_journal().add(self.name(), end.segment, &file, durable.position..end.position);
+        is_journaled.then(|| Flush { is_journaled, ..self.begin_common_flush() })
+    }
+
     /// Begins a flush that has no files to sync, because the caller syncs the whole filesystem with
     /// [`LogDir::sync_all`]. The caller then calls [`Log::end_flush`].
     pub fn begin_common_flush(&self) -> Flush {
@@ -105,6 +127,7 @@ impl Log {
             dir: Arc::clone(&self.dir),
             files: Vec::new(),
             names: None,
+            is_journaled: false,
             end: self.active.end(self.next_offset),
             truncations: self.unflushed.truncations,
             last_append: self.unflushed.last_append,

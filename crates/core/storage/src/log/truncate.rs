@@ -122,6 +122,7 @@ impl Log {
         let end = cut.end.offset;
         assert!(end <= self.next_offset && cut.end.segment <= end, "a log is cut within one of its segments");
         self.refusable(self.dir.check_space_for_change())?;
+        self.leave_flush_journal()?;
         self.unshare(cut.index)?;
         // The copy is durable before anything is removed, so a crash loses no batch.
         if let Some(keep) = keep {
@@ -149,6 +150,15 @@ impl Log {
             Ok(retired)
         });
         Ok(retired?)
+    }
+
+    /// Voids the log's entries in the flush journal, whose replay would bring removed batches back.
+    fn leave_flush_journal(&self) -> io::Result<()> {
+        #[cfg(test)]
+        if crate::planted_bugs::is(crate::planted_bugs::PlantedBug::TruncationStaysInJournal) {
+            return Ok(());
+        }
+        self.dir.flush_journal().release([self.name()]).map(drop)
     }
 
     /// Gives the segment with the number `index` files of its own, while a full disk can still refuse the truncation.
@@ -404,6 +414,7 @@ impl Log {
         keep: Option<&TruncatedBatchesDir>,
         mut producers: ProducerStates,
     ) -> io::Result<Vec<PathBuf>> {
+        self.leave_flush_journal()?;
         self.remove_journal()?;
         let (disk, path, shared) = (self.dir.disk(), self.path(), Arc::clone(&self.shared));
         let end = LogPosition { offset, segment: offset, position: 0 };

@@ -89,9 +89,10 @@ impl Checkpoints<'_> {
         self.0.compacted.lower(&self.0.disk, &self.0.path, name, end)
     }
 
-    /// Removes the logs `names` from all checkpoints, in memory and on disk.
+    /// Removes the logs `names` from all checkpoints, in memory and on disk, and releases them from the flush journal.
     /// Must precede the creation or deletion of a log, because a later log of the same name has other records.
     pub(crate) fn forget<'a>(self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
+        self.0.flush_journal().release(names.clone())?;
         for file in [&self.0.recovery_points, &self.0.log_start_offsets, &self.0.high_watermarks, &self.0.compacted] {
             self.0.watch(file.forget(&self.0.disk, &self.0.path, names.clone()))?;
         }

@@ -27,6 +27,10 @@ pub struct DeletedTopics<'a>(pub(crate) &'a LogDir);
 #[derive(Clone, Copy)]
 pub struct Losses<'a>(pub(crate) &'a LogDir);
 
+/// The journal with which one sync makes appends to many logs of a log directory durable.
+#[derive(Clone, Copy)]
+pub(crate) struct FlushJournal<'a>(pub(crate) &'a LogDir);
+
 impl LogDir {
     /// Returns the directory in the role [`Session`].
     pub fn session(&self) -> Session<'_> {
@@ -56,5 +60,10 @@ impl LogDir {
     /// Returns the directory in the role [`Losses`].
     pub fn losses(&self) -> Losses<'_> {
         Losses(self)
+    }
+
+    /// Returns the directory in the role [`FlushJournal`].
+    pub(crate) fn flush_journal(&self) -> FlushJournal<'_> {
+        FlushJournal(self)
     }
 }

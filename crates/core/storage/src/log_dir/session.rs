@@ -28,6 +28,8 @@ impl Session<'_> {
     /// of them that Ottla has left are removed.
     pub fn begin_session(self) -> io::Result<LastShutdown> {
         let last = self.last_use()?;
+        // Before the session file changes, which tells the next start whether to replay.
+        self.0.change_whole(|| self.0.flush_journal().recover(last.stop))?;
         // Before `last_shutdown::begin`, whose sync of the directory makes the removal durable.
         self.0.watch(self.0.closed.read_and_remove(&self.0.disk, &self.0.path))?;
         // Only a clean shutdown of Ottla leaves the logs as the descriptions say.
@@ -114,6 +116,12 @@ impl Session<'_> {
         Ok(())
     }
 
+    /// Makes the segments independent of the flush journal, and removes it. No log may flush any more. Another program
+    /// may use the directory next, and a later replay would overwrite its records.
+    pub fn end_flushes(self) -> io::Result<()> {
+        self.0.flush_journal().clear()
+    }
+
     /// Writes the checkpoints, and then the mark of a clean shutdown: that every log was closed.
     ///
     /// # Errors
@@ -124,6 +132,7 @@ impl Session<'_> {
                 "the log {name} could not be opened, so this is not a clean shutdown"
             )));
         }
+        self.end_flushes()?;
         // The mark comes last: a start that finds it trusts everything that was written before.
         self.0.checkpoints().write_checkpoints()?;
         self.write_closed_logs();

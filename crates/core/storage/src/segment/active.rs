@@ -1,6 +1,7 @@
 //! The active segment: the one that takes new batches.
 
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::sync::Arc;
 
 use config_types::log::LogConfig;
@@ -12,6 +13,7 @@ use super::index::TimeIndexEntry;
 use super::indexer::SegmentIndexer;
 use super::roll::{self, SegmentStartTime};
 use super::unwritten_entries::UnwrittenIndexEntries;
+use super::write_back::WriteBackProgress;
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::log_position::LogPosition;
 
@@ -25,6 +27,7 @@ pub(crate) struct ActiveSegment {
     reserved: u32,
     indexer: SegmentIndexer,
     unwritten: UnwrittenIndexEntries,
+    write_back: WriteBackProgress,
     birth: SegmentStartTime,
     /// The seed of the jitter that shortens `segment.ms` for this segment, derived from the log's name and the base
     /// offset.
@@ -46,8 +49,8 @@ impl ActiveSegment {
         segment.trusted.begin_appends(position);
         let birth = SegmentStartTime { first_timestamp, first_append: None };
         let seed = roll::seed(segment.files().dir(), segment.base_offset);
-        let unwritten = UnwrittenIndexEntries::default();
-        ActiveSegment { segment, position, reserved: position, indexer, unwritten, birth, seed, held: None }
+        let (unwritten, write_back) = (UnwrittenIndexEntries::default(), WriteBackProgress::new(position, seed));
+        ActiveSegment { segment, position, reserved: position, indexer, unwritten, write_back, birth, seed, held: None }
     }
 
     /// Returns `segment`, which has no batches yet, as the active one.
@@ -219,6 +222,14 @@ impl ActiveSegment {
         self.segment.log()?.set_len(u64::from(self.position))?;
         self.reserved = self.position;
         Ok(())
+    }
+
+    /// Returns the positions whose write-back is due, each once.
+    pub(crate) fn take_write_back(&mut self) -> Option<Range<u32>> {
+        match self.segment.sealed_size() {
+            Some(size) => self.write_back.take_rest(size),
+            None => self.write_back.take_pieces(self.position),
+        }
     }
 
     /// Seals the segment, so that it takes no more batches. [`ActiveSegment::finish`] must have been called before.

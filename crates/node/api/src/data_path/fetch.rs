@@ -121,7 +121,7 @@ fn leader_side(node: &Node) -> LeaderFetchContext {
 }
 
 /// Returns the brokers in the consumer's `rack`, whose replicas are closer to it than this node's (KIP-392). Empty if
-/// this node is in that rack, or if `replica.selector.class` is not set.
+/// this node is in that rack, or if `replica.selector.class` is empty.
 fn nearer(call: &Call<'_>, rack: &str) -> Box<[BrokerId]> {
     if !call.node.config.replication.reads_from_closest {
         return Box::default();

@@ -78,7 +78,7 @@ impl SimulatedReplicas {
     pub fn new(this: BrokerId, dir: (Arc<LogDir>, LastShutdown), clock: Clock, max_lag: Duration) -> SimulatedReplicas {
         let node = node::assemble(this, Arc::clone(&dir.0), clock);
         let (metrics, settings) = (Arc::clone(&node.metrics), ReplicationConfig { max_lag, ..Default::default() });
-        let flush_queue = FlushQueue::new(&node.pools.general, Arc::clone(&metrics), Partition::flush);
+        let flush_queue = FlushQueue::new(&node.pools.general, Arc::clone(&metrics), Partition::FLUSH_STEPS);
         let (trash, throttles) = (node.partitions.trash.clone(), Arc::clone(&node.partitions.throttles));
         SimulatedReplicas {
             node,

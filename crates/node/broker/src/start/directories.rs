@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use api::node::random_id;
 use config::Config;
-use host::{DirLock, Disk, Rng, system};
+use host::{DirLock, Disk, Pool, Rng, system};
 use record::{BrokerId, Uuid};
 use replica_runtime::log_dirs::{LogDirs, in_parallel};
 use storage::{LastShutdown, LogDir};
@@ -226,8 +226,8 @@ impl DataDirectories {
         let max = (open_files_max / self.dirs.len()).max(1);
         let opened = in_parallel(self.dirs, |DataDirectory { path, fault }| {
             let dir = LogDir::new(disk.clone(), path.clone()).with_open_files_max(max).with_stall_limit(stall_limit);
-            match fault.map_or_else(|| dir.session().last_use(), Err) {
-                Ok(last) => Ok((Arc::new(dir), last)),
+            match fault.map_or_else(|| Ok((dir.session().last_use()?, Pool::new("write-back", 1)?)), Err) {
+                Ok((last, background)) => Ok((Arc::new(dir.with_background(background)), last)),
                 Err(error) => Err((path, error)),
             }
         });

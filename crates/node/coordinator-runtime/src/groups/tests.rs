@@ -61,7 +61,7 @@ impl ShardFixture {
         let dir = Arc::new(LogDir::new(disk, PathBuf::from("/data")));
         let log = Log::create(&dir, "__consumer_offsets-0", Uuid([7; 16]), topic.log_config()).unwrap();
         let (flush_pool, metrics) = (Arc::new(flush_pool), Metrics::new(Clock::sim(sim_clock.clone())));
-        let flush_queue = FlushQueue::new(&flush_pool, Arc::clone(&metrics), Partition::flush);
+        let flush_queue = FlushQueue::new(&flush_pool, Arc::clone(&metrics), Partition::FLUSH_STEPS);
         let partition = led_alone(0, topic, log, flush_queue);
         let load_pool = Arc::new(Pool::inline());
         let dependencies = CoordinatorDependencies {

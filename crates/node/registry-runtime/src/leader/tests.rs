@@ -33,7 +33,7 @@ impl Fixture {
         let dir = Arc::new(LogDir::new(disk, PathBuf::from("/data")));
         let log = Log::create(&dir, "_schemas-0", Uuid([7; 16]), topic.log_config()).unwrap();
         let flushes = Arc::new(Pool::inline());
-        let queue = FlushQueue::new(&flushes, Metrics::new(Clock::real()), Partition::flush);
+        let queue = FlushQueue::new(&flushes, Metrics::new(Clock::real()), Partition::FLUSH_STEPS);
         Fixture { partition: led_alone(0, topic, log, queue), threads: LazyThreads::default(), _flushes: flushes }
     }
 

@@ -105,8 +105,7 @@ pub struct PartitionRead {
     /// The end of the last leader epoch that the client's log shares with the partition's log; `None` unless the logs
     /// diverge before `fetch_offset` (KIP-595).
     pub divergence: Option<EpochEndOffset>,
-    /// The broker from which the consumer should read the partition, because it is closer (KIP-392); `None` for this
-    /// node.
+    /// The broker from which the consumer should read the partition (KIP-392); `None` for this node.
     preferred_read_replica: Option<BrokerId>,
     /// `true` when the follower waits for a higher high watermark or log start offset, and there is one.
     has_offsets: bool,
@@ -431,7 +430,7 @@ impl PartitionRead {
             Ok(divergence) => divergence,
             Err(error_code) => return PartitionRead::failed(error_code),
         };
-        let preferred_read_replica = options.sender.closer_replica(partition, request.fetch_offset);
+        let preferred_read_replica = options.sender.preferred_replica(partition, request.fetch_offset);
         let reads_committed = options.sender.reads_committed();
         // Loaded once, so that the records and the follower's progress refer to the same end.
         let end = partition.read_end(if reads_committed { ReadUpperBound::LastStable } else { request.end });

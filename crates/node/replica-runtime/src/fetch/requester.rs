@@ -23,6 +23,8 @@ pub enum FetchRequester {
         /// The brokers that are in the consumer's rack, if this node is in another one and consumers should read from
         /// the closest replica (KIP-392); empty otherwise.
         nearer: Box<[BrokerId]>,
+        /// `true` if the consumer names its rack, so that a leader may have sent it here.
+        has_rack: bool,
         /// `true` when the consumer reads only records of committed transactions (`isolation.level=read_committed`).
         read_committed: bool,
         /// `true` for a backup or a link, which must not pass missing records.
@@ -90,6 +92,7 @@ impl FetchRequester {
         let is_node = request.is_repair && authorization.may(Operation::ClusterAction, Resource::CLUSTER);
         FetchRequester::Consumer {
             nearer,
+            has_rack: !rack.is_empty(),
             read_committed,
             is_copy: request.is_copy,
             is_node,
@@ -151,10 +154,14 @@ impl FetchRequester {
         }
     }
 
-    /// Returns the broker from which the sender should read the record at `offset` in `partition`, because it is closer
-    /// than this node (KIP-392).
-    pub fn closer_replica(&self, partition: &Arc<Partition>, offset: Offset) -> Option<BrokerId> {
+    /// Returns the broker from which the sender should read the record at `offset` in `partition` (KIP-392): a closer
+    /// one than this leader, or the leader if this follower is out of sync.
+    pub fn preferred_replica(&self, partition: &Arc<Partition>, offset: Offset) -> Option<BrokerId> {
         match self {
+            // Clients stay with a follower for five minutes, even if it gets no records.
+            FetchRequester::Consumer { has_rack: true, .. } if !partition.is_led_here() => {
+                partition.following().leader_while_out_of_sync()
+            }
             FetchRequester::Consumer { nearer, .. } if !nearer.is_empty() => {
                 partition.leading().closest_of(nearer, offset)
             }

@@ -472,7 +472,11 @@ impl SessionPartition {
             log_start_offset: partition.log_start_offset(),
         };
         let is_known = self.has_all_up_to(partition.read_end(self.request.end)) && now == self.known;
-        self.registration.is_some() && is_known && self.request.check_served(&partition).is_ok()
+        let is_served = self.request.check_served(&partition).is_ok();
+        self.registration.is_some()
+            && is_known
+            && is_served
+            && partition.following().leader_while_out_of_sync().is_none()
     }
 
     fn count_sent(&self, sender: &FetchRequester, bytes: u64) {

@@ -21,6 +21,9 @@ impl LogDirShutdown<'_> {
             tracing::error!(%error, "a log could not be closed; the next start recovers it");
             is_clean = false;
         }
+        if let Err(error) = self.dir.session().end_flushes() {
+            tracing::error!(%error, "the flush journal could not be removed; only this version may start next");
+        }
         // The mark comes last, and only if all logs are on disk: with it, the next start skips their recovery.
         if is_clean && let Err(error) = self.dir.session().mark_clean_shutdown() {
             tracing::error!(

@@ -1,39 +1,66 @@
-//! Flushes partitions whose logs must become durable: a queue, and the threads that take partitions from it (group
-//! commit).
+//! Flushes the partitions of one log directory whose logs must become durable (group commit).
 //!
-//! One thread at a time flushes a partition. The next flush covers all batches that are appended while one is running,
-//! so one `fdatasync` serves many of them.
+//! ```text
+//! add --> waiting --round--> one sync of the flush journal for all with a few new batches
+//!                     +----> alone --> a sync of the log's own files, several side by side
+//! ```
+//!
+//! One round runs at a time, and takes all partitions that have come during the one before. One thread at a time
+//! flushes a partition, and its next flush covers all batches that were appended meanwhile.
 
 use std::collections::VecDeque;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
+use std::thread::{self, ThreadId};
 
 use host::{Clock, Pool};
 use metrics::Metrics;
-use parking_lot::MutexGuard;
 use record::sync::{AtomicU8, Mutex};
+use storage::Flush;
 
-/// The largest number of partitions that are flushed at the same time in one log directory.
+/// The largest number of threads that flush at the same time in one log directory.
 pub const FLUSHES_MAX: usize = 8;
 
 /// A queue of partitions (`P`) to flush, which the threads of a pool take first come, first served. A clone is another
 /// handle to the same queue.
 pub struct FlushQueue<P>(Arc<SharedFlushQueue<P>>);
 
+/// The functions with which a [`FlushQueue`] flushes a partition.
+pub struct FlushSteps<P> {
+    /// Syncs the files of the partition, and wakes the requests that wait for that.
+    pub(super) flush_alone: fn(&P),
+    /// Adds the new batches of the partition to the flush journal; `None` if it must be flushed alone.
+    pub(super) begin_journaled: fn(&P) -> Option<Flush>,
+    /// Runs the result of `begin_journaled`, and wakes the requests that wait for it.
+    pub(super) run_journaled: fn(&P, Flush),
+}
+
 struct SharedFlushQueue<P> {
     /// The pool of threads that flush partitions. The reference is weak, because the last partition may be dropped on a
     /// thread of the pool, and a pool cannot wait for its own thread.
     pool: Weak<Pool>,
     metrics: Arc<Metrics>,
-    flush: fn(&P),
+    steps: FlushSteps<P>,
     queue: Mutex<PendingFlushes<P>>,
 }
 
-/// The partitions that wait for a flush, with the number of threads that flush. Each partition is queued at most once,
-/// which bounds the length.
+/// The partitions that wait for a flush, and what the threads do. Each partition is queued at most once, which bounds
+/// the length.
 struct PendingFlushes<P> {
-    partitions: VecDeque<Arc<P>>,
-    workers: usize,
+    waiting: Vec<Arc<P>>,
+    alone: VecDeque<Arc<P>>,
+    /// The threads that are about to add further partitions.
+    holders: Vec<ThreadId>,
+    has_round: bool,
+    /// The number of threads that flush a partition alone.
+    flushing_alone: usize,
+}
+
+/// The next work of a thread.
+enum FlushJob<P> {
+    Round(Vec<Arc<P>>),
+    Alone(Arc<P>),
 }
 
 /// The state of one partition's flush: none requested, queued, or running.
@@ -55,13 +82,19 @@ impl<P> Clone for FlushQueue<P> {
     }
 }
 
+impl<P> PartialEq for FlushQueue<P> {
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
 impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
-    /// Creates an empty queue. The threads of `pool` take partitions from it and call `flush` with each. Nothing else
-    /// may use `pool`, because [`FlushQueue::add`] must not block. Once the caller drops the pool, the queue flushes
-    /// nothing more.
-    pub fn new(pool: &Arc<Pool>, metrics: Arc<Metrics>, flush: fn(&P)) -> FlushQueue<P> {
-        let queue = Mutex::new(PendingFlushes { partitions: VecDeque::new(), workers: 0 });
-        FlushQueue(Arc::new(SharedFlushQueue { pool: Arc::downgrade(pool), metrics, flush, queue }))
+    /// Creates an empty queue, whose partitions the threads of `pool` flush by `steps`. Nothing else may fill `pool`,
+    /// because [`FlushQueue::add`] must not block. Once the caller drops the pool, the queue flushes nothing more.
+    pub fn new(pool: &Arc<Pool>, metrics: Arc<Metrics>, steps: FlushSteps<P>) -> FlushQueue<P> {
+        let (waiting, alone, holders) = Default::default();
+        let queue = Mutex::new(PendingFlushes { waiting, alone, holders, has_round: false, flushing_alone: 0 });
+        FlushQueue(Arc::new(SharedFlushQueue { pool: Arc::downgrade(pool), metrics, steps, queue }))
     }
 
     /// Returns the clock of the node.
@@ -71,70 +104,120 @@ impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
 
     /// Requests a flush of everything that the partition's log holds now.
     pub fn add(&self, partition: &Arc<P>) {
-        let state: &FlushState = (**partition).as_ref();
-        if state.request() {
-            self.enqueue(Arc::clone(partition));
-        }
+        let is_new = state_of(partition).request();
+        self.change(|queue| {
+            queue.waiting.extend(is_new.then(|| Arc::clone(partition)));
+            !queue.holders.contains(&thread::current().id())
+        });
     }
 
-    fn enqueue(&self, partition: Arc<P>) {
-        let Some(pool) = self.0.pool.upgrade() else { return };
-        let mut queue = self.0.lock();
-        queue.partitions.push_back(partition);
-        // Workers end under this lock and only with an empty queue, so one of them will take the partition.
-        if queue.workers >= FLUSHES_MAX {
+    /// Keeps the calling thread's [`FlushQueue::add`] from starting a flush, so that the partitions of a request get
+    /// into one round. Other threads still start flushes: this one may hang in an append to another disk.
+    pub(super) fn hold(&self) {
+        self.0.queue.lock().holders.push(thread::current().id());
+    }
+
+    /// Ends the calling thread's [`FlushQueue::hold`], and starts the flushes.
+    pub(super) fn end_hold(&self) {
+        self.change(|queue| {
+            queue.holders.retain(|holder| *holder != thread::current().id());
+            true
+        });
+    }
+
+    /// Applies `change` to the queue. If it returns `true`, starts a thread for each job that may begin.
+    fn change(&self, change: impl FnOnce(&mut PendingFlushes<P>) -> bool) {
+        let mut queue = self.0.queue.lock();
+        if !change(&mut queue) {
             return;
         }
-        queue.workers += 1;
+        let jobs: Vec<_> = std::iter::from_fn(|| queue.next_job()).collect();
         drop(queue);
-        let worker = self.clone();
-        pool.run(Box::new(move || worker.work()));
+        let Some(pool) = self.0.pool.upgrade() else { return };
+        for job in jobs {
+            let worker = self.clone();
+            pool.run(Box::new(move || worker.work(job)));
+        }
     }
 
-    /// Flushes partitions on the calling thread until the queue is empty.
-    fn work(&self) {
-        let worker = FlushWorkerGuard(&self.0);
-        while let Some(partition) = worker.0.next() {
-            let state: &FlushState = (*partition).as_ref();
+    /// Does `first` on the calling thread, and then further jobs until none may begin.
+    fn work(&self, first: FlushJob<P>) {
+        let mut next = Some(first);
+        while let Some(job) = next.take() {
+            let is_round = matches!(job, FlushJob::Round(_));
+            let mut flushed = match job {
+                FlushJob::Round(partitions) => self.round(partitions),
+                FlushJob::Alone(partition) => {
+                    state_of(&partition).begin();
+                    self.0.metrics.time_flush(|| _ = contained(|| (self.0.steps.flush_alone)(&partition)));
+                    vec![partition]
+                }
+            };
+            flushed.retain(|partition| state_of(partition).end());
+            self.change(|queue| {
+                queue.waiting.extend(flushed);
+                if is_round {
+                    queue.has_round = false
+                } else {
+                    queue.flushing_alone -= 1
+                }
+                next = queue.next_job();
+                true
+            });
+        }
+    }
+
+    /// Flushes those of `partitions` together that the flush journal takes, and returns them.
+    fn round(&self, partitions: Vec<Arc<P>>) -> Vec<Arc<P>> {
+        let (mut journaled, mut alone) = (Vec::new(), Vec::new());
+        for partition in partitions {
             // Before the flush reads the log end: a request from now on may concern later records, and causes another
             // flush.
-            state.begin();
-            worker.0.metrics.time_flush(|| (worker.0.flush)(&partition));
-            // A busy partition goes to the end of the queue, so that the others get their turn.
-            if state.end() {
-                self.0.lock().partitions.push_back(partition);
+            state_of(&partition).begin();
+            match contained(|| (self.0.steps.begin_journaled)(&partition)).flatten() {
+                Some(flush) => journaled.push((partition, flush)),
+                None => alone.push(partition),
             }
         }
-    }
-}
-
-/// A thread that flushes partitions. When it panics, another may take its place; the log that it flushed is out of
-/// service then.
-struct FlushWorkerGuard<'s, P>(&'s SharedFlushQueue<P>);
-
-impl<P> Drop for FlushWorkerGuard<'_, P> {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            self.0.lock().workers -= 1;
+        self.change(|queue| {
+            queue.alone.extend(alone);
+            true
+        });
+        let (journaled, flushes): (Vec<_>, Vec<_>) = journaled.into_iter().unzip();
+        if !journaled.is_empty() {
+            let run =
+                |(partition, flush): (&Arc<P>, _)| _ = contained(|| (self.0.steps.run_journaled)(partition, flush));
+            self.0.metrics.time_flush(|| journaled.iter().zip(flushes).for_each(run));
         }
+        journaled
     }
 }
 
-impl<P> SharedFlushQueue<P> {
-    /// Returns the next partition to flush. Returns `None` when the queue is empty: the calling thread no longer counts
-    /// as a worker and must end.
-    fn next(&self) -> Option<Arc<P>> {
-        let mut queue = self.lock();
-        let next = queue.partitions.pop_front();
-        // Under the same lock as the empty queue, so that `enqueue` never counts on a worker that is ending.
-        queue.workers -= usize::from(next.is_none());
-        next
+impl<P> PendingFlushes<P> {
+    /// Takes a job that may begin now. One thread is reserved for rounds, so that small flushes never wait for large
+    /// ones.
+    fn next_job(&mut self) -> Option<FlushJob<P>> {
+        if !self.has_round && !self.waiting.is_empty() {
+            // The only busy partition needs one sync anyway, and so its batches are not written twice.
+            if self.waiting.len() > 1 || self.flushing_alone > 0 {
+                self.has_round = true;
+                return Some(FlushJob::Round(std::mem::take(&mut self.waiting)));
+            }
+            self.alone.extend(self.waiting.pop());
+        }
+        let partition = self.alone.pop_front_if(|_| self.flushing_alone < FLUSHES_MAX - 1)?;
+        self.flushing_alone += 1;
+        Some(FlushJob::Alone(partition))
     }
+}
 
-    fn lock(&self) -> MutexGuard<'_, PendingFlushes<P>> {
-        // No flush runs under this lock, so a panic leaves the queue in order.
-        self.queue.lock()
-    }
+fn state_of<P: AsRef<FlushState>>(partition: &Arc<P>) -> &FlushState {
+    (**partition).as_ref()
+}
+
+/// Runs one step for one partition. A panic takes only the log of that partition out of service.
+fn contained<R>(step: impl FnOnce() -> R) -> Option<R> {
+    catch_unwind(AssertUnwindSafe(step)).ok()
 }
 
 impl FlushState {

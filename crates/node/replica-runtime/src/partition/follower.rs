@@ -363,6 +363,12 @@ impl Following<'_> {
         FollowerFlushFuture { partition: self.0, waiter: None }.await;
     }
 
+    /// Returns the leader of the partition if that is another broker, and this replica is not in the ISR.
+    pub fn leader_while_out_of_sync(self) -> Option<BrokerId> {
+        let copy = self.0.replication.get().filter(|_| !self.0.is_led_here())?.follower_state();
+        (!copy.is_in_sync && copy.leader != BrokerId::NONE).then_some(copy.leader)
+    }
+
     /// Returns whether the configs of the topic limit the rate at which this replica, on the broker `this`, is copied
     /// from its leader.
     pub fn is_throttled_follower(self, this: BrokerId) -> bool {

@@ -1,6 +1,8 @@
 //! Applies the role that the cluster metadata gives to this node's replica, and keeps the leader's side of replication:
 //! the fetches of followers, the high watermark and the ISR.
 
+mod log_info_for_election;
+
 use crate::partition::Hosting;
 use crate::partition::Leading;
 use std::sync::Arc;
@@ -275,6 +277,9 @@ impl Partition {
         if before != next {
             // After the change, so that the woken requests see it.
             self.wake_all();
+        } else if !assignment.isr.contains(&this) {
+            // The consumers of this follower go back to the leader.
+            self.wake_fetches();
         }
     }
 

@@ -38,7 +38,7 @@ fn partition(sim: &SimDisk, topic: TopicConfig, pool: Pool) -> PartitionFixture 
     let dir = Arc::new(LogDir::new(disk, PathBuf::from("/data")));
     let log = Log::create(&dir, "t-0", Uuid([7; 16]), topic.log_config()).unwrap();
     let pool = Arc::new(pool);
-    let flush_queue = FlushQueue::new(&pool, Metrics::new(host::Clock::real()), Partition::flush);
+    let flush_queue = FlushQueue::new(&pool, Metrics::new(host::Clock::real()), Partition::FLUSH_STEPS);
     PartitionFixture { held: None, partition: led_alone(0, topic, log, flush_queue), _pool: pool }
 }
 
@@ -62,6 +62,21 @@ fn held_partition(sim: &SimDisk, topic: TopicConfig) -> PartitionFixture {
     let (release, held) = mpsc::sync_channel::<()>(1);
     pool.run(Box::new(move || _ = held.recv()));
     PartitionFixture { held: Some(release), ..partition(sim, topic, pool) }
+}
+
+#[test]
+fn a_hold_delays_only_the_flushes_that_its_own_thread_requests() {
+    let partition = partition(&SimDisk::new(), flush_messages(1), Pool::inline());
+    let mut hold = FlushHold::default();
+    hold.include(&partition);
+    let held = append(&partition, 1);
+    assert!(partition.acknowledgement(&held).is_none());
+    // The holder may hang in an append to another disk.
+    let other = std::thread::scope(|scope| scope.spawn(|| append(&partition, 1)).join().unwrap());
+    assert!(matches!(partition.acknowledgement(&other), Some(Ok(()))));
+    let last = append(&partition, 1);
+    drop(hold);
+    assert!(matches!(partition.acknowledgement(&last), Some(Ok(()))));
 }
 
 /// A waker that counts its wake-ups and sends a message for each.

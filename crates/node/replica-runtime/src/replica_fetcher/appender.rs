@@ -16,8 +16,8 @@ use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::followed_partition::FollowedPartition;
 use crate::log_dirs::Trash;
 use crate::partition::{
-    FollowerAppendError, FollowerFetchPosition, LeaderOffsets, Partition, RemovedSegmentFiles, TieredReplica,
-    Truncation,
+    FlushHold, FollowerAppendError, FollowerFetchPosition, LeaderOffsets, Partition, RemovedSegmentFiles,
+    TieredReplica, Truncation,
 };
 use crate::replication_throttle::ReplicationThrottles;
 
@@ -56,12 +56,13 @@ impl FollowerAppender {
     }
 
     /// Applies `response`, the leader's response to a fetch from `fetched`. After a panic only this partition is out of
-    /// service.
+    /// service. A flush of the new records waits for the end of `hold`.
     pub fn apply(
         &self,
         followed: &FollowedPartition,
         fetched: &FollowerFetchPosition,
         response: LeaderResponse<'_>,
+        hold: &mut FlushHold,
     ) -> FetchOutcome {
         let Some(partition) = followed.partition() else { return FetchOutcome::Gone };
         let apply = || match response {
@@ -69,6 +70,7 @@ impl FollowerAppender {
                 Ok(FetchOutcome::SamePosition)
             }
             LeaderResponse::Records(records, bounds) => {
+                hold.include(&partition);
                 self.append(followed, &partition, fetched, (records, bounds))?;
                 Ok(FetchOutcome::Continue)
             }

@@ -19,6 +19,7 @@ use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::fetch_states::{FetchStates, NextFetch};
 use super::followed_partition::{FollowedPartition, PartitionKey};
 use super::requests::{FetchSizeLimits, LOG_END, LOG_START, fetch_request, offsets_in, offsets_request};
+use crate::partition::FlushHold;
 use crate::view::View;
 
 /// A connection to one leader, and the partitions that are copied over it.
@@ -199,6 +200,7 @@ pub fn apply(
         return Err(FetchFailure::new(FetchFailureSource::Leader, format_args!("it responds {code}")));
     }
     let (mut out_of_range, now) = (Vec::new(), appender.clock().monotonic());
+    let mut hold = FlushHold::default();
     for topic in &response.responses {
         for data in &topic.partitions {
             let key = (topic.topic_id, PartitionIndex(data.partition_index));
@@ -207,7 +209,7 @@ pub fn apply(
                 continue;
             };
             let content = LeaderResponse::of(&data);
-            let outcome = appender.apply(followed, &fetched, content);
+            let outcome = appender.apply(followed, &fetched, content, &mut hold);
             if outcome == FetchOutcome::OutOfRange {
                 out_of_range.push(followed.clone());
             }

@@ -73,7 +73,7 @@ impl TestReplica {
         let topic = TopicConfig::default();
         let log = Log::open(&log_dir(sim), "t-0", topic.log_config(), stop).expect("the disk works");
         let pool = Arc::new(Pool::inline());
-        let flush_queue = FlushQueue::new(&pool, Metrics::new(Clock::real()), Partition::flush);
+        let flush_queue = FlushQueue::new(&pool, Metrics::new(Clock::real()), Partition::FLUSH_STEPS);
         let replica = TestReplica { partition: without_role(topic, log, flush_queue), _pool: pool };
         replica.follow(epoch);
         replica
@@ -81,7 +81,7 @@ impl TestReplica {
 
     fn with(log: Log, index: PartitionIndex, topic: TopicConfig, pool: Pool) -> TestReplica {
         let pool = Arc::new(pool);
-        let flush_queue = FlushQueue::new(&pool, Metrics::new(Clock::real()), Partition::flush);
+        let flush_queue = FlushQueue::new(&pool, Metrics::new(Clock::real()), Partition::FLUSH_STEPS);
         let (settings, alterations) = (TopicSettings::new(topic), IsrChangeQueue::default());
         let partition = Arc::new(Partition::new(index, TOPIC, settings, log, flush_queue, alterations, Arc::default()));
         lead_alone(&partition, 0);

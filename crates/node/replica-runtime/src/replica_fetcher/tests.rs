@@ -220,7 +220,7 @@ fn exchange(leader: &TestReplica, states: &mut FetchStates, appender: &FollowerA
         data.records = Some(Records::Bytes(&records));
         let key = key(partition.partition);
         let (followed, fetched) = (states.partition(&key).unwrap().clone(), states.fetched(&key).unwrap());
-        let outcome = appender.apply(&followed, &fetched, LeaderResponse::of(&data));
+        let outcome = appender.apply(&followed, &fetched, LeaderResponse::of(&data), &mut Default::default());
         states.note(key, outcome, appender, START);
     }
     states.responded(ErrorCode::NONE, 7);

@@ -35,7 +35,8 @@ fn partition(batches: &[Vec<u8>]) -> Arc<Partition> {
     let dir = Arc::new(LogDir::new(disk, PathBuf::from("/data")));
     let log = Log::create(&dir, "jobs-0", Uuid([7; 16]), topic.log_config()).unwrap();
     let metrics = Metrics::new(Clock::sim(SimClock::at(NOW.0)));
-    let partition = led_alone(0, topic, log, FlushQueue::new(&Arc::new(Pool::inline()), metrics, Partition::flush));
+    let partition =
+        led_alone(0, topic, log, FlushQueue::new(&Arc::new(Pool::inline()), metrics, Partition::FLUSH_STEPS));
     for batch in batches {
         let batch = ProducedBatch::of_broker(&Batch::parse(batch).unwrap());
         partition.append(&[batch], NOW, &mut AppendOutcomes::new()).unwrap();

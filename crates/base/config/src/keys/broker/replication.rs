@@ -70,7 +70,10 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The time after which a lagging replica leaves the ISR. Unless set, a stuck one leaves after 7 s."),
     text("replica.selector.class")
         .obeyed(|c: &mut Config, v| put(&mut c.replication.reads_from_closest, selector(v)))
-        .doc("The way to choose the replica from which a consumer reads. Without it, consumers read from the leader."),
+        .doc(
+            "The way to choose the replica from which a consumer reads. Unless set, a consumer with `client.rack` reads \
+             in that rack. If empty, all read from the leader.",
+        ),
     int("replica.socket.receive.buffer.bytes")
         .default("65536")
         .no_effect(SYSTEM_BUFFERS)

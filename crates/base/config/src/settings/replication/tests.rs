@@ -49,7 +49,8 @@ fn throttled_replicas_are_all_or_listed() {
 }
 
 #[test]
-fn consumers_read_from_their_rack_only_with_kafkas_selector() {
+fn consumers_read_from_their_rack_unless_the_selector_is_empty() {
+    assert!(load("").0.reads_from_closest);
     assert!(
         load("replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector").0.reads_from_closest
     );

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use foldhash::fast::FixedState;
 use record::{Offset, ProduceRules, ProducedBatch, RecordErrorBudget, Timestamp};
 use replica_runtime::error_codes::append_failure;
-use replica_runtime::partition::{AckCondition, Partition, PartitionAppendError};
+use replica_runtime::partition::{AckCondition, FlushHold, Partition, PartitionAppendError};
 use smallvec::SmallVec;
 use storage::{AppendError, AppendOutcome, AppendOutcomes};
 
@@ -213,7 +213,12 @@ impl<'f> BulkAppends<'f> {
 
     /// Appends all batches to their partitions and leaves `self` empty. Returns one result for each partition.
     pub fn append_all(&mut self) -> SmallVec<PartitionAppendResult, 1> {
-        let appended = self.partitions.iter_mut().map(PartitionProduceBatches::append).collect();
+        let mut hold = FlushHold::default();
+        let append = |batches: &mut PartitionProduceBatches<'_>| {
+            hold.include(&batches.partition);
+            batches.append()
+        };
+        let appended = self.partitions.iter_mut().map(append).collect();
         self.partitions.clear();
         self.indexes.clear();
         (self.faults, self.loop_work) = Default::default();

@@ -31,7 +31,7 @@ fn partition() -> Arc<Partition> {
     let dir = Arc::new(LogDir::new(disk, PathBuf::from("/data")));
     let topic = TopicConfig::default();
     let log = Log::create(&dir, "t-0", TOPIC, topic.log_config()).unwrap();
-    let flush_queue = FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(Clock::real()), Partition::flush);
+    let flush_queue = FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(Clock::real()), Partition::FLUSH_STEPS);
     led_alone(0, topic, log, flush_queue)
 }
 
@@ -46,6 +46,7 @@ fn consumer(read_committed: bool) -> FetchRequester {
         is_copy: false,
         is_node: false,
         nearer: Box::default(),
+        has_rack: false,
         read_committed,
         authorization: ClientAuthorization::default(),
     }

@@ -21,7 +21,8 @@ fn unflushed(clock: &Clock) -> Arc<Partition> {
     let mut topic = TopicConfig { segment_bytes: 100, ..TopicConfig::default() };
     topic.cleanup.compacts = true;
     let log = Log::create(&dir, "t-0", TOPIC, topic.log_config()).unwrap();
-    let without_threads = FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(clock.clone()), Partition::flush);
+    let without_threads =
+        FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(clock.clone()), Partition::FLUSH_STEPS);
     let (partition, now) = (led_alone(0, topic, log, without_threads), Timestamp(clock.now_ms()));
     for _ in 0..3 {
         let mut builder = BatchBuilder::new(Compression::None);

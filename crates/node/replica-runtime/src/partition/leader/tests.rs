@@ -23,7 +23,7 @@ const NOW: Timestamp = Timestamp(1_000_000);
 const ALL: [i32; 3] = [THIS, 2, 3];
 
 fn flush_queue() -> FlushQueue<Partition> {
-    FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(host::Clock::real()), Partition::flush)
+    FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(host::Clock::real()), Partition::FLUSH_STEPS)
 }
 
 /// Returns an empty partition that this node leads in epoch 0, with the only replica.

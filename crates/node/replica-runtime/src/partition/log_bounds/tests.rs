@@ -45,7 +45,8 @@ fn partition_on(sim: &SimDisk, before: impl FnOnce(&mut Log)) -> Arc<Partition> 
     let dir = Arc::new(LogDir::new(disk, PathBuf::from("/data")));
     let mut log = Log::create(&dir, "t-0", Uuid([7; 16]), LogConfig::default()).unwrap();
     before(&mut log);
-    let flush_queue = FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(host::Clock::real()), Partition::flush);
+    let flush_queue =
+        FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(host::Clock::real()), Partition::FLUSH_STEPS);
     led_alone(5, TopicConfig::default(), log, flush_queue)
 }
 

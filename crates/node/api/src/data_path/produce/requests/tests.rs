@@ -19,7 +19,7 @@ fn led_with_a_follower() -> Arc<Partition> {
     disk.create_dir_all(Path::new("/data")).unwrap();
     let dir = Arc::new(LogDir::new(disk, Path::new("/data").to_owned()));
     let log = Log::create(&dir, "t-0", Uuid([7; 16]), topic.log_config()).unwrap();
-    let flushes = FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(Clock::real()), Partition::flush);
+    let flushes = FlushQueue::new(&Arc::new(Pool::inline()), Metrics::new(Clock::real()), Partition::FLUSH_STEPS);
     let partition = led_alone(0, topic, log, flushes);
     follow(&partition, &assignment(&REPLICAS, &REPLICAS, Some(THIS), 1));
     partition

@@ -7,7 +7,7 @@ use metadata::decide::{LeaderEpochOffsetRange, ReplicaLog};
 use record::LeaderEpoch;
 use storage::Log;
 
-use super::Partition;
+use crate::partition::Partition;
 
 impl Partition {
     /// Returns whether this node leads the partition in an earlier epoch than its log has, because the metadata is

@@ -1,0 +1,206 @@
+//! Makes small appends to many logs durable with one sync: their bytes go to one file a second time.
+//!
+//! ```text
+//! append --> segment (page cache) --add--> pending entries --commit--> .ottla-flushes-7 (synced)
+//!                ^                                                           |
+//!                +-------------------- replay after a power failure ---------+
+//! ```
+//!
+//! **The journal has only bytes of active segments that have done nothing but grow.** Before a log rolls, is truncated,
+//! opened, closed, deleted or renamed, it is *released*: its segment is synced, and an entry voids its earlier ones. So
+//! a replay never undoes such a step, and nothing that works on sealed segments knows of the journal.
+//!
+//! The replay runs before any log is opened. Recovery then finds the segments as if each had been synced.
+//!
+//! A full file is removed in the background, after a sync of the filesystem has made its bytes durable in their
+//! segments. Files go oldest first, because a later one may void entries of an earlier one.
+
+mod replay;
+
+use std::io;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use deletion::{DirKind, Reason, delete_file};
+use host::{File, OpenMode};
+use record::Offset;
+
+use super::flush_journal_state::{JournalFile, JournalWriter};
+use super::{FlushJournal, LastShutdown, LogDir};
+use crate::files;
+use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
+
+/// The start of the names of the journal's files. A rising number follows.
+const PREFIX: &str = ".ottla-flushes-";
+/// The largest number of bytes of one log and flush. Writing more of them twice costs more than a sync of their own.
+const ENTRY_BYTES_MAX: usize = 64 << 10;
+/// The size from which on a commit takes no further entry. It bounds the memory.
+const COMMIT_BYTES_MAX: usize = 32 << 20;
+/// The step by which small commits extend the file with zeros. A sync within the old length needs no commit of the
+/// filesystem's own journal, and so takes about half the time.
+const GROWTH_BYTES: usize = 1 << 20;
+/// The size up to which a commit is small. Larger ones would reach the end of the zeros too soon to gain by them.
+const SMALL_COMMIT_BYTES: usize = GROWTH_BYTES / 8;
+/// The largest number of segments that a release syncs one by one. For more it syncs the filesystem.
+const FEW: usize = 4;
+
+impl LogDir {
+    /// Makes all entries durable that were added to the flush journal so far. An error has failed the log directory.
+    pub(crate) fn commit_flush_journal(self: &Arc<Self>) -> io::Result<()> {
+        let mut writer = self.journal.writer.lock();
+        self.flush_journal().commit(&mut writer)?;
+        if writer.file.take_if(|file| file.end >= self.journal.file_bytes).is_some() {
+            let next = writer.next;
+            drop(writer);
+            self.in_background(move |dir| _ = dir.flush_journal().remove_below(next));
+        }
+        Ok(())
+    }
+}
+
+impl FlushJournal<'_> {
+    /// Copies the bytes at `positions` of `file`, the active segment `segment` of `log`, to the next commit. The caller
+    /// holds the lock of the log, so that the entry can't follow a release that should void it.
+    ///
+    /// Returns `false` if the journal doesn't take the bytes, so that the caller must sync the file.
+    pub(crate) fn add(self, log: &str, segment: Offset, file: &File, positions: Range<u32>) -> bool {
+        // Removing a file of the journal relies on a sync of the filesystem.
+        if positions.len() > ENTRY_BYTES_MAX || !self.0.disk.sync_filesystem_reports_errors() {
+            return false;
+        }
+        let mut pending = self.0.journal.pending.lock();
+        let position = u64::from(positions.start);
+        if pending.commit.len() >= COMMIT_BYTES_MAX
+            || pending.commit.push_bytes(log, segment, positions, |bytes| file.read_exact_at(bytes, position)).is_err()
+        {
+            return false;
+        }
+        match pending.logs.get(log) {
+            Some(known) => assert_eq!(*known, segment, "{log} is released before it gets another active segment"),
+            None => _ = pending.logs.insert(log.into(), segment),
+        }
+        true
+    }
+
+    /// Makes the segments of `logs` independent of the journal, durably. Returns whether the journal had bytes of any,
+    /// whose segment is now synced. The caller keeps these logs from flushing meanwhile.
+    pub(crate) fn release<'l>(self, logs: impl IntoIterator<Item = &'l str>) -> io::Result<bool> {
+        let known = |log| Some((log, *self.0.journal.pending.lock().logs.get(log)?));
+        let held: Vec<_> = logs.into_iter().filter_map(known).collect();
+        if held.is_empty() {
+            return Ok(false);
+        }
+        self.0.check().map_err(io::Error::other)?;
+        self.0.watch_sync(self.sync_segments(&held))?;
+        let mut pending = self.0.journal.pending.lock();
+        for (log, _) in held {
+            pending.logs.remove(log);
+            pending.commit.push_release(log);
+        }
+        drop(pending);
+        self.commit(&mut self.0.journal.writer.lock()).map(|()| true)
+    }
+
+    /// Makes all segments independent of the journal, and removes its files.
+    pub(crate) fn clear(self) -> io::Result<()> {
+        let mut writer = self.0.journal.writer.lock();
+        writer.file = None;
+        if *self.0.journal.oldest.lock() == writer.next { Ok(()) } else { self.remove_below(writer.next) }
+    }
+
+    /// Puts the bytes of the last process's journal back into their segments if `stop` may have taken them, and removes
+    /// the journal. Must precede all other use of the log directory.
+    pub(crate) fn recover(self, stop: LastShutdown) -> io::Result<()> {
+        let entries = self.0.disk.read_dir(&self.0.path)?;
+        let mut numbers: Vec<u64> =
+            entries.iter().filter_map(|entry| entry.name.strip_prefix(PREFIX)?.parse().ok()).collect();
+        numbers.sort_unstable();
+        if numbers.is_empty() {
+            return Ok(());
+        }
+        if stop.may_have_lost_writes() {
+            replay::run(&self.0.disk, &self.0.path, numbers.iter().map(|number| self.path(*number)))?;
+        }
+        self.0.watch_sync(self.0.sync_filesystem())?;
+        numbers.into_iter().try_for_each(|number| self.remove(number))
+    }
+
+    fn sync_segments(self, segments: &[(&str, Offset)]) -> io::Result<()> {
+        let open = |(log, segment): &(&str, Offset)| {
+            self.0.disk.open(&files::path(&self.0.path.join(log), *segment, files::LOG), OpenMode::ReadWrite).ok()
+        };
+        match (segments.len() <= FEW).then(|| segments.iter().map(open).collect::<Option<Vec<_>>>()).flatten() {
+            Some(files) => files.iter().try_for_each(File::sync_data),
+            // This needs no descriptor, and also covers a file that somebody has removed.
+            None => self.0.sync_filesystem(),
+        }
+    }
+
+    fn commit(self, writer: &mut JournalWriter) -> io::Result<()> {
+        // Another thread may have taken the caller's entries, and failed to write them.
+        self.0.check().map_err(io::Error::other)?;
+        let commit = std::mem::take(&mut self.0.journal.pending.lock().commit);
+        let Some(bytes) = commit.finish() else { return Ok(()) };
+        match self.write(writer, bytes) {
+            Ok(file) => self.0.watch_sync(file.sync_data()),
+            // A sync of the filesystem needs neither space nor a descriptor, and makes the same bytes durable.
+            Err(error) if !self.0.failed() && (is_storage_full(&error) || is_out_of_descriptors(&error)) => {
+                writer.file = None;
+                self.remove_below(writer.next)
+            }
+            Err(error) => self.0.watch_sync(Err(error)),
+        }
+    }
+
+    /// Writes a commit to the page cache, and returns the file that has it.
+    fn write(self, writer: &mut JournalWriter, mut bytes: Vec<u8>) -> io::Result<&File> {
+        let (position, len) = writer.file.as_ref().map_or((0, 0), |file| (file.end, file.len));
+        let end = position + bytes.len() as u64;
+        if end > len {
+            if bytes.len() <= SMALL_COMMIT_BYTES {
+                bytes.resize(GROWTH_BYTES.min(self.0.journal.file_bytes as usize).max(bytes.len()), 0);
+            }
+            self.0.space.check(&self.0.disk, &self.0.path, bytes.len() as u64)?;
+        }
+        let file = match writer.file.take() {
+            Some(JournalFile { file, .. }) => file,
+            None => self.create(writer)?,
+        };
+        file.write_all_at(&bytes, position)?;
+        Ok(&writer.file.insert(JournalFile { file, end, len: len.max(position + bytes.len() as u64) }).file)
+    }
+
+    fn create(self, writer: &mut JournalWriter) -> io::Result<File> {
+        let file = self.0.disk.open(&self.path(writer.next), OpenMode::CreateNew)?;
+        writer.next += 1;
+        self.0.watch_sync(self.0.disk.sync_dir(&self.0.path))?;
+        Ok(file)
+    }
+
+    /// Syncs the filesystem, and removes the files below the number `end`, which take no more commits.
+    fn remove_below(self, end: u64) -> io::Result<()> {
+        let mut oldest = self.0.journal.oldest.lock();
+        // An earlier sync may have got the only report of a write error.
+        self.0.check().map_err(io::Error::other)?;
+        self.0.change_whole(|| {
+            self.0.sync_filesystem()?;
+            while *oldest < end {
+                self.remove(*oldest)?;
+                *oldest += 1;
+            }
+            Ok(())
+        })
+    }
+
+    fn remove(self, number: u64) -> io::Result<()> {
+        // A failed directory may have lost pages of segments, which only the journal can bring back.
+        self.0.check().map_err(io::Error::other)?;
+        delete_file(&self.0.disk, DirKind::Data, &self.path(number), &Reason::Outdated)?;
+        self.0.disk.sync_dir(&self.0.path)
+    }
+
+    fn path(self, number: u64) -> PathBuf {
+        self.0.path.join(format!("{PREFIX}{number}"))
+    }
+}
