@@ -3,6 +3,7 @@
 pub mod consumer;
 pub mod cpu_meter;
 pub mod end_to_end_latency;
+pub mod java_clients;
 pub mod librdkafka;
 pub mod multiplexed_connections;
 pub mod producer;

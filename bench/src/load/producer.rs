@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
+use std::ops::Range;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
@@ -61,8 +62,13 @@ pub fn request(topic: &str, batch: &[u8]) -> Vec<u8> {
 
 /// Returns an encoded produce request with one batch for a partition of `topic`.
 pub fn request_to(topic: &str, partition: i32, batch: &[u8]) -> Vec<u8> {
-    let data = PartitionProduceData { index: partition, records: Some(Records::Bytes(batch)) };
-    let topic = TopicProduceData { name: topic, topic_id: Default::default(), partition_data: vec![data].into() };
+    request_to_all(topic, partition..partition + 1, batch)
+}
+
+/// Returns an encoded produce request with the same batch for each of these partitions of `topic`.
+pub fn request_to_all(topic: &str, partitions: Range<i32>, batch: &[u8]) -> Vec<u8> {
+    let data = partitions.map(|index| PartitionProduceData { index, records: Some(Records::Bytes(batch)) });
+    let topic = TopicProduceData { name: topic, topic_id: Default::default(), partition_data: data.collect() };
     let request =
         ProduceRequest { transactional_id: None, acks: -1, timeout_ms: 30_000, topic_data: vec![topic].into() };
     let mut frame = Vec::new();

@@ -8,8 +8,7 @@ use anyhow::{Context as _, Result, ensure};
 use harness::calls::topic_name;
 use harness::connection::{Connection, error_name};
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, DeleteTopicsRequest, ListOffsetsRequest};
+use kafka_protocol::messages::{CreateTopicsRequest, DeleteTopicsRequest};
 use kafka_protocol::protocol::StrBytes;
 use rustix::net::{AddressFamily, SocketFlags, SocketType, socket_with, sockopt};
 use wire::messages::api_versions::ApiVersionsRequest;
@@ -65,6 +64,16 @@ pub fn create(server: &MeasuredServer, topic: &str) -> Result<()> {
 
 /// Creates a topic like [`create`], with the keys and values of `configs`.
 pub fn create_with(server: &MeasuredServer, topic: &str, configs: &[(&str, &str)]) -> Result<()> {
+    create_partitioned(server, topic, 1, configs)
+}
+
+/// Creates a topic like [`create_with`], with this number of `partitions`.
+pub fn create_partitioned(
+    server: &MeasuredServer,
+    topic: &str,
+    partitions: i32,
+    configs: &[(&str, &str)],
+) -> Result<()> {
     let text = |text: &str| StrBytes::from_string(text.to_owned());
     let config = |(key, value): &(&str, &str)| {
         CreatableTopicConfig::default().with_name(text(key)).with_value(Some(text(value)))
@@ -72,20 +81,13 @@ pub fn create_with(server: &MeasuredServer, topic: &str, configs: &[(&str, &str)
     let mut connection = Connection::to(&server.address);
     let creatable = CreatableTopic::default()
         .with_name(topic_name(topic))
-        .with_num_partitions(1)
+        .with_num_partitions(partitions)
         .with_replication_factor(1)
         .with_configs(configs.iter().map(config).collect());
     let request = CreateTopicsRequest::default().with_topics(vec![creatable]).with_timeout_ms(30_000);
     let created = error_name(connection.call(2, &request).topics[0].error_code);
     ensure!(created == "None", "{topic} was not created: {created}");
-    let list = ListOffsetsPartition::default().with_timestamp(-1);
-    let list = ListOffsetsTopic::default().with_name(topic_name(topic)).with_partitions(vec![list]);
-    let request = ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![list]);
-    let deadline = Instant::now() + PATIENCE;
-    while connection.call(1, &request).topics[0].partitions[0].error_code != 0 {
-        ensure!(Instant::now() < deadline, "{topic} has no leader");
-    }
-    Ok(())
+    server.log_end_offsets(topic, partitions).map(drop)
 }
 
 /// Creates a topic with one partition for each of `names`, with few requests.

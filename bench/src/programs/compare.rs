@@ -1,4 +1,4 @@
-//! The program `compare`: runs the everyday load and one record at a time on two binaries of Ottla, in turns.
+//! The program `compare`: runs two rates of the everyday load, and one record at a time, on two binaries in turns.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -12,7 +12,8 @@ use crate::servers::broker_process::Setup;
 use crate::servers::measured_server::allow_descriptors;
 
 /// The loads, each with the share of the run's time by which it ends.
-const LOADS: [(&str, Load, f64); 2] = [("everyday", Load::Everyday, 0.8), ("one-record", Load::OneRecord, 1.0)];
+const LOADS: [(&str, Load, f64); 3] =
+    [("everyday", Load::Everyday, 0.4), ("sparse", Load::Sparse, 0.8), ("one-record", Load::OneRecord, 1.0)];
 
 #[derive(clap::Args)]
 pub struct Options {

@@ -14,12 +14,14 @@ mod page;
 mod rates;
 mod runner;
 mod server;
+mod standard_loads;
 mod starts;
 mod steady_loads;
 #[cfg(test)]
 mod tests;
 mod three_nodes;
 mod tls;
+mod wide_requests;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -52,6 +54,9 @@ pub struct Options {
     /// Shortens all cases and warm-ups, only to see that everything works. The page says so.
     #[arg(long)]
     quick: bool,
+    /// The duration of the case `sustained`, instead of ten minutes. Its segments and retention shrink with it.
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(5..))]
+    sustained_seconds: Option<u64>,
     /// Measures nothing, and writes the page from the JSON of an earlier run.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["with_kafka", "second_build", "only", "quick"])]
     from: Option<PathBuf>,
@@ -100,6 +105,8 @@ fn measure(setup: &Setup, options: &Options, recorder: &mut Recorder) -> Result<
     recorder.save_by_default(setup.dir.join("headline.json"));
     let (begin, stolen) = (Instant::now(), stolen_ms());
     let lengths = if options.quick { Lengths::QUICK } else { Lengths::FULL };
+    let sustained_seconds = options.sustained_seconds.unwrap_or(lengths.sustained_seconds);
+    let lengths = Lengths { sustained_seconds, ..lengths };
     let second_build = options.second_build.clone().map(|ottla| Setup { ottla, ..setup.clone() });
     let plan = Plan { setup, second_build, kafka: options.with_kafka.as_deref(), python: &options.python, lengths };
     facts::add(&plan, &mut recorder.results)?;

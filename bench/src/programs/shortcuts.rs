@@ -37,6 +37,7 @@ pub struct Options {
 #[derive(Clone, Copy, clap::ValueEnum)]
 pub(super) enum Load {
     Everyday,
+    Sparse,
     OneNode,
     OneRecord,
     #[value(name = "replicas-100")]
@@ -73,8 +74,13 @@ impl Load {
     /// Runs one round of the load on new brokers.
     pub(super) fn measure(self, setup: &Setup, python: &Path) -> Result<Figures> {
         match self {
-            Load::Everyday => keyed(&brokers::start_three(setup, None)?.targets()?, python),
-            Load::OneNode => keyed(&[MeasuredServer::of(&brokers::start_one(setup, None)?)?], python),
+            Load::Everyday => keyed(&brokers::start_three(setup, None)?.targets()?, keyed_records::PER_SECOND, python),
+            Load::Sparse => {
+                keyed(&brokers::start_three(setup, None)?.targets()?, keyed_records::PER_SECOND / 5, python)
+            }
+            Load::OneNode => {
+                keyed(&[MeasuredServer::of(&brokers::start_one(setup, None)?)?], keyed_records::PER_SECOND, python)
+            }
             Load::OneRecord => on_one_partition(setup, one_record),
             Load::SmallReplicated => replicated(setup, &SMALL.with_records(1.8e6)),
             Load::LargeReplicated => replicated(setup, &LARGE.with_bytes(0.4e9)),
@@ -89,17 +95,10 @@ impl Load {
     }
 }
 
-fn keyed(nodes: &[MeasuredServer], python: &Path) -> Result<Figures> {
+fn keyed(nodes: &[MeasuredServer], per_second: u64, python: &Path) -> Result<Figures> {
     let (warm_up, round) = (Duration::from_secs(1), Duration::from_secs(2));
-    let plan = keyed_records::Plan {
-        python,
-        partitions: 300,
-        per_second: keyed_records::PER_SECOND,
-        has_consumer: true,
-        warm_up,
-        rounds: 1,
-        round,
-    };
+    let plan =
+        keyed_records::Plan { python, partitions: 300, per_second, has_consumer: true, warm_up, rounds: 1, round };
     let all = keyed_records::measure(nodes, &plan)?;
     Ok(Figures::of([("CPU", "us", all.rounds("CPU us")[0]), ("p50", "ms", all.rounds("p50 ms")[0])]))
 }

@@ -1,4 +1,4 @@
-//! Draws the main figures of a run as SVG: the curves of latency against rate, then panels with a bar for each server.
+//! Draws the main figures of a run as SVG: panels with a bar for each server, then the curves of latency against rate.
 
 use super::cell;
 use super::contents::{CURVES, CurveCase, HIGHEST_RATE, PANELS, Row};
@@ -30,6 +30,14 @@ pub fn svg(results: &Results) -> String {
         parts.push(text(MARGIN, top + 10.0, "class='warning' fill='#cf222e' font-weight='bold'", warning));
         top += LINE;
     }
+    for pair in PANELS.chunks(2) {
+        let column = (WIDTH - MARGIN) / 2.0;
+        for (n, row) in pair.iter().enumerate() {
+            parts.extend(panel(results, row, MARGIN + n as f64 * column, top, column - MARGIN));
+        }
+        top += 38.0
+            + pair.iter().map(|row| Server::measured_in(results, &[row.case]).len()).max().unwrap_or(0) as f64 * LINE;
+    }
     let title = "Latency p99 in ms against records of 1 KiB a second, from a producer through one node to a consumer";
     parts.push(text(MARGIN, top + 12.0, BOLD, title));
     let column = (WIDTH - MARGIN) / CURVES.len() as f64;
@@ -40,14 +48,6 @@ pub fn svg(results: &Results) -> String {
         parts.extend(legend(results, case, left, top + PLOT_HEIGHT + 88.0, column - MARGIN - 6.0));
     }
     top += PLOT_HEIGHT + 104.0 + Server::measured_in(results, &CURVES.map(|case| case.name)).len() as f64 * LINE;
-    for pair in PANELS.chunks(2) {
-        let column = (WIDTH - MARGIN) / 2.0;
-        for (n, row) in pair.iter().enumerate() {
-            parts.extend(panel(results, row, MARGIN + n as f64 * column, top, column - MARGIN));
-        }
-        top += 38.0
-            + pair.iter().map(|row| Server::measured_in(results, &[row.case]).len()).max().unwrap_or(0) as f64 * LINE;
-    }
     let bottom = top;
     let notes = [
         "Clients and server share the cores. \"At least\" means that the clients were the limit. Both axes of the curves \

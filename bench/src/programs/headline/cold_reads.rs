@@ -64,9 +64,13 @@ fn run_at_lowest_priority() -> Result<()> {
 /// Removes the files of the topic with the old records from the page cache, so that they must be read from the disk.
 /// `data` is the broker's data directory.
 pub fn drop_from_page_cache(data: &Path) -> Result<()> {
-    let dir = data.join(format!("{COLD}-0"));
+    evict(&data.join(format!("{COLD}-0")))
+}
+
+/// Writes the files of the log in `dir` to the disk, and removes them from the page cache.
+pub fn evict(dir: &Path) -> Result<()> {
     let mut count = 0;
-    for entry in fs::read_dir(&dir)? {
+    for entry in fs::read_dir(dir)? {
         let file = match File::open(entry?.path()) {
             // The broker is still removing segments that it has uploaded.
             Err(error) if error.kind() == ErrorKind::NotFound => continue,

@@ -71,34 +71,62 @@ pub const INTRODUCTION: &[&str] = &[
      the median of its rounds, with the lowest and the highest round in parentheses, except for the highest rates. CPU \
      time is that of the servers.",
     "Each column of Ottla names its [build](../start/install.md): *release* is `cargo build --release`, as in the \
-     README, and *profile-guided* is that of the packages. Ratios are those of Ottla ({build}).",
+     README. In a column \"Kafka / Ottla\", 1 means that Kafka is as good. Less means that it is better, except where \
+     more is better.",
     "[Measurements](measurements.md) has the figures of single features, such as failover, queues and backups.",
 ];
 
 /// The sections with tables, in the order of the page.
 pub const SECTIONS: &[Section] = &[
     Section {
-        title: "Latency against rate",
+        title: "Standard loads",
         text: &[
-            "Records of 1 KiB go from a producer through one node with 4 partitions to a consumer, with `acks=all`. \
-             The rate rises in [steps](#steps-of-the-curves) until p99 exceeds 50 ms. Latencies count from the time \
-             at which a record was due, so a rate that is not reached exceeds that limit too.",
-            "The real clients have keys, `linger.ms=5` and a group. Java's also have `batch.size=131072` and \
-             `fetch.max.wait.ms=50`. They share the cores with the server. *At least* marks a rate at which the \
-             clients were the limit, so the broker may carry more. The load generator needs less CPU time. It has a \
-             producer and a consumer for each partition, no linger, and five requests in flight. Each request has one \
-             batch of 15 records, which is the default size of Java's batches. So it sends many more requests than \
-             clients that linger, and its curves show the cost of a request rather than that of a record.",
+            "One node takes 20,000 records of 1 KiB a second from Java's producer, and `kafka-consumer-perf-test` reads \
+             them. Records without keys come from `kafka-producer-perf-test`, with the configs of the OpenMessaging \
+             Benchmark: `acks=all`, `linger.ms=1` and `batch.size=131072`. That tool sends no keys, so keyed records \
+             come from a small program with the producer's defaults. There are {single rounds} rounds of {everyday \
+             seconds} s.",
         ],
         rows: &[
-            row("Java: highest rate, records/s (more is better)", "rate-java", HIGHEST_RATE),
-            row("Java: p99 at half of Kafka's highest rate, ms", "rate-java/half", "p99 ms"),
-            row("Java: that p99 beyond the linger, ms", "rate-java/half", BEYOND_LINGER),
-            row("librdkafka: highest rate, records/s (more is better)", "rate-librdkafka", HIGHEST_RATE),
-            row("librdkafka: p99 at half of Kafka's highest rate, ms", "rate-librdkafka/half", "p99 ms"),
-            row("librdkafka: that p99 beyond the linger, ms", "rate-librdkafka/half", BEYOND_LINGER),
-            row("load generator: highest rate, records/s (more is better)", "rate-generator", HIGHEST_RATE),
-            row("load generator: p99 at half of Kafka's highest rate, ms", "rate-generator/half", "p99 ms"),
+            row("no keys, 12 partitions: CPU per record, us", "unkeyed", "CPU us"),
+            row("keys, 100 partitions: CPU per record, us", "keyed", "CPU us"),
+        ],
+    },
+    Section {
+        title: "Sustained writes",
+        text: &["Java's producer sends 50,000 keyed records of 1 KiB a second to 16 partitions of one node, for \
+             {sustained seconds} s, with the configs of the OpenMessaging Benchmark. A consumer reads along. Each \
+             partition fills seven segments, of which retention keeps two. Then the log is removed from the page \
+             cache, and a second consumer with the lowest CPU priority reads an eighth of all records beside the same \
+             load. A latency lasts until the acknowledgement, and includes the linger and the pauses of the \
+             producer's JVM. There is one round."],
+        rows: &[
+            row("first 20 s: latency p99.9, ms", "sustained", "short p99.9 ms"),
+            row("whole run: latency p50, ms", "sustained", "long p50 ms"),
+            row("whole run: latency p99, ms", "sustained", "long p99 ms"),
+            row("whole run: latency p99.9, ms", "sustained", "long p99.9 ms"),
+            row("whole run: longest latency, ms", "sustained", "long max ms"),
+            row("whole run: CPU per record, us", "sustained", "CPU us"),
+            row("while the backlog drains: latency p99, ms", "sustained", "drain p99 ms"),
+            row("while the backlog drains: latency p99.9, ms", "sustained", "drain p99.9 ms"),
+            row("rate of the backlog's consumer, MB/s (more is better)", "sustained", "drain MB/s"),
+        ],
+    },
+    Section {
+        title: "Durable writes to many partitions",
+        text: &[
+            "One request has a record of 100 B for each partition of a topic with `flush.messages=1`. It takes turns \
+                 with the same request to a topic without flushes, and with one `fdatasync` of as many bytes in one \
+                 file. The last two together are the least that a durable request can take. There are {single rounds} \
+                 rounds of up to {single seconds} s.",
+        ],
+        rows: &[
+            row("100 partitions: until all are acknowledged, ms", "wide-100", "durable ms"),
+            row("100 partitions: the same without flushes, ms", "wide-100", "plain ms"),
+            row("100 partitions: durable, as a multiple of the least", "wide-100", "ratio"),
+            row("1,000 partitions: until all are acknowledged, ms", "wide-1000", "durable ms"),
+            row("1,000 partitions: the same without flushes, ms", "wide-1000", "plain ms"),
+            row("1,000 partitions: durable, as a multiple of the least", "wide-1000", "ratio"),
         ],
     },
     Section {
@@ -132,6 +160,30 @@ pub const SECTIONS: &[Section] = &[
         ],
     },
     Section {
+        title: "Latency against rate",
+        text: &[
+            "Records of 1 KiB go from a producer through one node with 4 partitions to a consumer, with `acks=all`. \
+             The rate rises in [steps](#steps-of-the-curves) until p99 exceeds 50 ms. Latencies count from the time \
+             at which a record was due, so a rate that is not reached exceeds that limit too.",
+            "The real clients have keys, `linger.ms=5` and a group. Java's also have `batch.size=131072` and \
+             `fetch.max.wait.ms=50`. They share the cores with the server. *At least* marks a rate at which the \
+             clients were the limit, so the broker may carry more. The load generator needs less CPU time. It has a \
+             producer and a consumer for each partition, no linger, and five requests in flight. Each request has one \
+             batch of 15 records, which is the default size of Java's batches. So it sends many more requests than \
+             clients that linger, and its curves show the cost of a request rather than that of a record.",
+        ],
+        rows: &[
+            row("Java: highest rate, records/s (more is better)", "rate-java", HIGHEST_RATE),
+            row("Java: p99 at half of Kafka's highest rate, ms", "rate-java/half", "p99 ms"),
+            row("Java: that p99 beyond the linger, ms", "rate-java/half", BEYOND_LINGER),
+            row("librdkafka: highest rate, records/s (more is better)", "rate-librdkafka", HIGHEST_RATE),
+            row("librdkafka: p99 at half of Kafka's highest rate, ms", "rate-librdkafka/half", "p99 ms"),
+            row("librdkafka: that p99 beyond the linger, ms", "rate-librdkafka/half", BEYOND_LINGER),
+            row("load generator: highest rate, records/s (more is better)", "rate-generator", HIGHEST_RATE),
+            row("load generator: p99 at half of Kafka's highest rate, ms", "rate-generator/half", "p99 ms"),
+        ],
+    },
+    Section {
         title: "Noisy neighbour",
         text: &["Clients of librdkafka send 1,000 records of 100 B a second through one node, with `linger.ms=0`. In \
                  each of {rounds} rounds the load generator writes {neighbour GB} GB to another topic at \
@@ -159,7 +211,7 @@ pub const SECTIONS: &[Section] = &[
         ],
     },
     Section {
-        title: "Durable writes",
+        title: "Durable writes to one partition",
         text: &["Each record is on disk when it is acknowledged: Ottla runs with `--durable`, and Kafka's topic has \
              `flush.messages=1`. The producers write to one partition, each with one record of 100 B in flight. A \
              latency lasts from the request to its acknowledgement. There are {rounds} rounds of {single seconds} s."],
@@ -254,8 +306,8 @@ pub const MACHINE: &[(&str, &str)] = &[
 pub const METHOD: &[&str] = &[
     "**Cores.** Servers and clients share the machine. For one record at a time and for bulk, the server has one \
      core and the load generator another one. Otherwise the kernel places them.",
-    "**Order.** For the curves and under the clients of librdkafka, one server is measured after the other, Kafka's \
-     curves last. In the other cases the servers take turns in each round.",
+    "**Order.** With Java's clients and librdkafka, and for many partitions, one server is measured after the other, \
+     Kafka last. In the other cases the servers take turns in each round.",
     "**Warm-up.** Kafka gets steps of the load generator for {jvm warm-up} s, and of Java's clients for as long, \
      so that the JVMs compile their code. That process of Kafka then serves all its cases except the start, and that \
      of the clients all servers. Each case begins with load that doesn't count.",
@@ -272,14 +324,14 @@ pub const METHOD: &[&str] = &[
      holds for the other loads at a fixed rate too.",
 ];
 
-/// The panels with bars below the curves of the chart, two in each line.
+/// The panels with bars above the curves of the chart, two in each line.
 pub const PANELS: &[Row] = &[
-    row("Durable, 100 producers on one partition: p99, ms", "durable-100", "p99 ms"),
-    row("Beside a reader of cold data: latency p99, ms", "cold", "p99 ms"),
-    row("One record at a time: CPU per record, us", "one-record", "CPU us"),
-    row("Writing 1 KiB in bulk: CPU s per GB", "bulk-1k", "write"),
-    row("Beside a bulk producer: latency p99, ms", "neighbour", "p99 ms"),
+    row("20 MB/s to 12 partitions: CPU per record, us", "unkeyed", "CPU us"),
+    row("20 MB/s with keys to 100 partitions: CPU per record, us", "keyed", "CPU us"),
+    row("50 MB/s sustained, with retention: latency p99.9, ms", "sustained", "long p99.9 ms"),
+    row("Durable request to 100 partitions, ms", "wide-100", "durable ms"),
     row("Everyday load on three nodes: CPU per record, us", "everyday", "CPU us"),
+    row("One record at a time: CPU per record, us", "one-record", "CPU us"),
     row("Start until the first response, ms", "start", "ms"),
     row("Memory after the start, MB", "start", "MB"),
 ];

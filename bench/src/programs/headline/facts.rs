@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result, ensure};
 
 use super::lengths::Lengths;
 use super::runner::Plan;
-use crate::load::rate_step::java;
+use crate::load::java_clients;
 use crate::results::Results;
 use crate::results::run_conditions::congestion_control;
 
@@ -63,7 +63,7 @@ fn kafka_version(dist: &Path) -> Result<String> {
     let mut files = fs::read_dir(dist.join("libs")).with_context(missing)?;
     let kafka = files.find_map(|file| version(file.ok()?.file_name().to_str()?)).with_context(missing)?;
     fs::metadata(dist.join("bin/kafka-storage.sh")).with_context(missing)?;
-    let java = output(java::launcher(), &["--version"])?;
+    let java = output(java_clients::launcher(), &["--version"])?;
     Ok(format!("{kafka} on {}", java.split_whitespace().take(2).collect::<Vec<_>>().join(" ")))
 }
 

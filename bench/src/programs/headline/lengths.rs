@@ -1,12 +1,12 @@
-//! The lengths of the cases: together at most 13 minutes on two cores.
+//! The lengths of the cases: together about 45 minutes on two cores.
 
 /// The numbers of rounds, and their durations and sizes.
 #[derive(Clone, Copy, PartialEq)]
 pub struct Lengths {
     /// The number of rounds that count, unless a case has a number of its own.
     pub rounds: usize,
-    /// The number of rounds with one record at a time. Their cost depends on how the machine wakes threads, which
-    /// varies most.
+    /// The number of rounds of the loads with small requests. Their cost depends on how the machine wakes threads,
+    /// which varies most.
     pub single_rounds: usize,
     /// The duration in seconds of a round of the everyday load, of its variants, and beside a reader of cold data.
     pub everyday_seconds: u64,
@@ -21,6 +21,10 @@ pub struct Lengths {
     pub jvm_warm_up: u64,
     /// The duration in seconds of each later load on Kafka before it counts, where the load has a fixed rate.
     pub kafka_warm_up: u64,
+    /// The duration in seconds of a load of Java's clients before it counts.
+    pub clients_warm_up: u64,
+    /// The duration in seconds of the sustained load.
+    pub sustained_seconds: u64,
     /// The size in GB of a round of the neighbour's bulk producer.
     pub neighbour_gigabytes: f64,
     /// The duration in seconds of a round with one record at a time, durable or not.
@@ -50,9 +54,11 @@ impl Lengths {
         first_rate: 4_000,
         doublings: 8,
         bisections: 2,
-        step_seconds: 1.0,
+        step_seconds: 2.0,
         jvm_warm_up: 50,
         kafka_warm_up: 4,
+        clients_warm_up: 15,
+        sustained_seconds: 600,
         neighbour_gigabytes: 0.8,
         single_seconds: 1,
         replicated_gigabytes: 0.3,
@@ -75,6 +81,8 @@ impl Lengths {
         step_seconds: 0.5,
         jvm_warm_up: 2,
         kafka_warm_up: 1,
+        clients_warm_up: 8,
+        sustained_seconds: 6,
         neighbour_gigabytes: 0.4,
         single_seconds: 1,
         replicated_gigabytes: 0.05,
@@ -87,13 +95,14 @@ impl Lengths {
     };
 
     /// Returns the lengths that the page names, as facts of the run.
-    pub fn facts(&self) -> [(&'static str, String); 14] {
+    pub fn facts(&self) -> [(&'static str, String); 15] {
         [
             ("rounds", self.rounds.to_string()),
             ("single rounds", self.single_rounds.to_string()),
             ("everyday seconds", self.everyday_seconds.to_string()),
             ("step seconds", self.step_seconds.to_string()),
             ("jvm warm-up", self.jvm_warm_up.to_string()),
+            ("sustained seconds", self.sustained_seconds.to_string()),
             ("neighbour GB", self.neighbour_gigabytes.to_string()),
             ("single seconds", self.single_seconds.to_string()),
             ("replicated GB", self.replicated_gigabytes.to_string()),

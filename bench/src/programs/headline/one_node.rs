@@ -26,7 +26,8 @@ pub fn measure(plan: &Plan<'_>, runner: &mut Runner<'_>) -> Result<()> {
     ON_ONE_NODE.on_floor(plan, runner, 1)?;
     let certificate = Certificate::make()?;
     let keystore = format!("ssl.keystore.location={}", certificate.keystore.display());
-    let settings = [&NO_DELAYS[..], &["ssl.keystore.type=PEM", &keystore]].concat();
+    let retention = format!("log.retention.check.interval.ms={}", plan.lengths.sustained_seconds * 1000 / 20);
+    let settings = [&NO_DELAYS[..], &["ssl.keystore.type=PEM", &keystore, &retention]].concat();
     let mut brokers = Started::none();
     for server in plan.brokers() {
         let mut own_cases = cases().into_iter().filter(|case| !WITH_THREE_NODES.contains(case) && *case != "start");
@@ -43,7 +44,10 @@ pub fn measure(plan: &Plan<'_>, runner: &mut Runner<'_>) -> Result<()> {
         runner.record("neighbour", server, || neighbour::measure(&MeasuredServer::of(brokers.of(server)?)?, &load))?;
     }
     disk::measure(plan, runner, &brokers)?;
-    on_one_partition(plan, runner, &brokers, &certificate)
+    on_one_partition(plan, runner, &brokers, &certificate)?;
+    super::wide_requests::measure(plan, runner, &brokers)?;
+    // Last, because the disk needs a while to recover from the sustained load.
+    super::standard_loads::measure(plan, runner, &brokers)
 }
 
 fn on_one_partition(

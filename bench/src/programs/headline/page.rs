@@ -19,7 +19,7 @@ pub fn markdown(results: &Results) -> String {
             .to_owned(),
     ];
     blocks.extend(results.warnings.iter().map(|warning| wrapped("> ", "> ", &format!("**{warning}**"))));
-    blocks.push("![Latency against rate as curves, and the main other figures as bars](performance.svg)".to_owned());
+    blocks.push("![The main figures as bars, and latency against rate as curves](performance.svg)".to_owned());
     blocks.extend(paragraphs(results, INTRODUCTION));
     for section in SECTIONS {
         blocks.push(format!("## {}", section.title));

@@ -21,7 +21,7 @@ fn troubled() -> Results {
     results.insert("everyday", Server::Kafka.name(), measured("CPU us", &[420.0], Some("all cores were busy")));
     results.insert("tls", Server::Ottla.name(), measured("read", &[0.5], None));
     results.insert("tls", Server::Kafka.name(), Outcome::Failed("offset 7 is missing ".repeat(9)));
-    results.insert("cold", Server::Kafka.name(), Outcome::Failed("no disk".to_owned()));
+    results.insert("keyed", Server::Kafka.name(), Outcome::Failed("no disk".to_owned()));
     results
 }
 
