@@ -52,7 +52,7 @@ pub use path::absolute;
 pub use rng::Rng;
 pub use shortcuts::Shortcut;
 pub use sim::SimDisk;
-pub use thread_pool::Pool;
+pub use thread_pool::{Pace, Pool};
 pub use thread_priority::lower_thread_priority;
 pub use yielding::{transfer_bytes_max, work_in_slices, yield_if_due};
 

@@ -5,6 +5,7 @@ use std::io;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
@@ -25,6 +26,14 @@ enum ThreadPoolBackend {
 /// A task for a [`Pool`]. If it panics, the panic hook reports that, and the thread continues with the next task.
 pub type Task = Box<dyn FnOnce() + Send>;
 
+/// The pause that the thread of a pool makes after each task.
+#[derive(Clone, Copy, Debug)]
+pub struct Pace {
+    pub pause: Duration,
+    /// The number of waiting tasks from which on the thread makes no pause, so that it falls no further behind.
+    pub backlog_max: usize,
+}
+
 impl Pool {
     /// The number of tasks that may wait for a thread. [`Pool::run`] blocks if there are more.
     pub const QUEUED_MAX: usize = 4096;
@@ -34,13 +43,25 @@ impl Pool {
     /// # Errors
     /// The system can't start a thread.
     pub fn new(name: &str, threads: usize) -> io::Result<Pool> {
-        assert!(threads > 0, "a pool needs a thread");
-        let (shared, count) = (Arc::new(SharedTaskQueue::default()), threads);
+        Pool::start(name, threads, None)
+    }
+
+    /// Returns a pool of one thread that spreads a burst of tasks over time.
+    ///
+    /// # Errors
+    /// The system can't start a thread.
+    pub fn paced(name: &str, pace: Pace) -> io::Result<Pool> {
+        Pool::start(name, 1, Some(pace))
+    }
+
+    fn start(name: &str, count: usize, pace: Option<Pace>) -> io::Result<Pool> {
+        assert!(count > 0, "a pool needs a thread");
+        let shared = Arc::new(SharedTaskQueue::default());
         // The pool exists before its threads, so that dropping it stops them if a later one can't start.
         let mut pool = Pool(ThreadPoolBackend::Threads { shared: shared.clone(), threads: Mutex::default() });
         for index in 0..count {
             let shared = shared.clone();
-            let thread = thread::Builder::new().name(format!("{name}-{index}")).spawn(move || shared.work())?;
+            let thread = thread::Builder::new().name(format!("{name}-{index}")).spawn(move || shared.work(pace))?;
             if let ThreadPoolBackend::Threads { threads, .. } = &mut pool.0 {
                 threads.get_mut().push(thread);
             }
@@ -141,10 +162,14 @@ impl SharedTaskQueue {
         self.taken.notify_all();
     }
 
-    fn work(&self) {
+    fn work(&self, pace: Option<Pace>) {
         while let Some(task) = self.pop() {
             // The panic hook has already reported the panic.
             let _ = panic::catch_unwind(AssertUnwindSafe(task));
+            if let Some(Pace { pause, backlog_max }) = pace {
+                let may_pause = |queue: &mut TaskQueue| queue.tasks.len() < backlog_max && !queue.closed;
+                self.filled.wait_while_for(&mut self.lock(), may_pause, pause);
+            }
         }
     }
 

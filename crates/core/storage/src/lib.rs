@@ -11,7 +11,7 @@
 //! them durable ([`Log::begin_flush`]), and raises the log start offset or truncates the end ([`Log::delete_for`]). A
 //! [`LogReader`] reads by offset and by timestamp, and computes what has expired ([`LogReader::retained_from`]). The
 //! caller decides when: this crate has no clock and no threads, except that [`LogDir::open_logs`] opens logs on several
-//! threads.
+//! threads. The pool of [`LogDir::with_background`] starts the write-back of segments.
 //!
 //! | module | holds |
 //! |---|---|

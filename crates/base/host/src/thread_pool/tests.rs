@@ -121,3 +121,20 @@ fn a_task_may_drop_the_last_handle_of_its_pool() {
     drop(go);
     assert_eq!(is_dropped.recv(), Ok(true), "it does not wait for itself");
 }
+
+#[test]
+fn a_paced_pool_pauses_unless_it_is_behind_or_stops() {
+    let pool = Pool::paced("paced", Pace { pause: Duration::from_secs(3600), backlog_max: 3 }).unwrap();
+    let (sender, done) = std::sync::mpsc::sync_channel(4);
+    let queue = |number: u8| {
+        let sender = sender.clone();
+        pool.run(Box::new(move || sender.send(number).unwrap()));
+    };
+    (0..3).for_each(queue);
+    assert_eq!(done.recv(), Ok(0));
+    assert!(done.recv_timeout(Duration::from_millis(50)).is_err(), "the thread makes no pause");
+    queue(3);
+    assert_eq!(done.recv(), Ok(1));
+    pool.stop();
+    assert_eq!(Vec::from_iter(done.try_iter()), [2, 3]);
+}

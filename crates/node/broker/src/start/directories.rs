@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use api::node::random_id;
 use config::Config;
-use host::{DirLock, Disk, Pool, Rng, system};
+use host::{DirLock, Disk, Pace, Pool, Rng, system};
 use record::{BrokerId, Uuid};
 use replica_runtime::log_dirs::{LogDirs, in_parallel};
 use storage::{LastShutdown, LogDir};
@@ -21,6 +21,10 @@ use super::error::StartError;
 use super::kafka_data_dir_takeover::{self, ReplacedKafkaNodeRole};
 use super::meta_properties::{self, DataDirIdentityError};
 use known_log_dirs_file::KnownLogDirs;
+
+/// The pace of the write-back, in pieces of 2 MiB: about 250 MB/s, until 1 GiB waits. A burst that the page cache can
+/// take would otherwise saturate the disk, and delay the node's other clients.
+const WRITE_BACK_PACE: Pace = Pace { pause: Duration::from_millis(8), backlog_max: 512 };
 
 /// The data directories of a starting node: those of `log.dirs` and that of the metadata log.
 pub struct DataDirectories {
@@ -226,7 +230,9 @@ impl DataDirectories {
         let max = (open_files_max / self.dirs.len()).max(1);
         let opened = in_parallel(self.dirs, |DataDirectory { path, fault }| {
             let dir = LogDir::new(disk.clone(), path.clone()).with_open_files_max(max).with_stall_limit(stall_limit);
-            match fault.map_or_else(|| Ok((dir.session().last_use()?, Pool::new("write-back", 1)?)), Err) {
+            match fault
+                .map_or_else(|| Ok((dir.session().last_use()?, Pool::paced("write-back", WRITE_BACK_PACE)?)), Err)
+            {
                 Ok((last, background)) => Ok((Arc::new(dir.with_background(background)), last)),
                 Err(error) => Err((path, error)),
             }
