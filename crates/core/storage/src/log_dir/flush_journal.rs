@@ -7,8 +7,8 @@
 //! ```
 //!
 //! **The journal has only bytes of active segments that have done nothing but grow.** Before a log rolls, is truncated,
-//! opened, closed, deleted or renamed, it is *released*: its segment is synced, and an entry voids its earlier ones. So
-//! a replay never undoes such a step, and nothing that works on sealed segments knows of the journal.
+//! opened, deleted or renamed, it is *released*: its segment is synced, and an entry voids its earlier ones. So a
+//! replay never undoes such a step, and nothing that works on sealed segments knows of the journal.
 //!
 //! The replay runs before any log is opened. Recovery then finds the segments as if each had been synced.
 //!
@@ -38,7 +38,7 @@ const ENTRY_BYTES_MAX: usize = 64 << 10;
 /// The size from which on a commit takes no further entry. It bounds the memory.
 const COMMIT_BYTES_MAX: usize = 32 << 20;
 /// The step by which small commits extend the file with zeros. A sync within the old length needs no commit of the
-/// filesystem's own journal, and so takes about half the time.
+/// filesystem's own journal.
 const GROWTH_BYTES: usize = 1 << 20;
 /// The size up to which a commit is small. Larger ones would reach the end of the zeros too soon to gain by them.
 const SMALL_COMMIT_BYTES: usize = GROWTH_BYTES / 8;

@@ -82,9 +82,7 @@ impl TransactionCompletion {
             has_own_epoch,
             base_timestamp: if needs_base { Timestamp(started_at.0 - 1) } else { Timestamp::NONE },
         };
-        while rollback::holds_transaction(self.published.load().image(), started_at) {
-            sleep(ACCEPTANCE_POLL).await;
-        }
+        self.wait_for_acceptance().await;
         let mut left = match self.revived {
             Some(topic) => self.revived_partitions(topic),
             None => self.ending.partitions.clone(),
@@ -110,6 +108,15 @@ impl TransactionCompletion {
             }
             sleep(pause).await;
             pause = PAUSE_MAX.min(pause * 2);
+            // A node may have shown a rollback meanwhile.
+            self.wait_for_acceptance().await;
+        }
+    }
+
+    /// Waits while the transaction is from before a rollback of the metadata that nobody has accepted.
+    async fn wait_for_acceptance(&self) {
+        while rollback::holds_transaction(self.published.load().image(), self.ending.started_at) {
+            sleep(ACCEPTANCE_POLL).await;
         }
     }
 
