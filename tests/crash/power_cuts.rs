@@ -3,6 +3,7 @@
 //! record before one that survives.
 
 mod flush_and_retention;
+mod flush_journal;
 mod recovery_points;
 mod reordered_writeback;
 

@@ -1,11 +1,13 @@
 //! Checks after a power failure that all records that the broker's checkpoints call flushed are on the disk. The check
-//! reads the files as the power failure left them, before the next start.
+//! reads the files as the power failure left them, before the next start. A record counts if it is in its segment or in
+//! the flush journal.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use harness::batch::{self, crc32c};
 
+use super::flush_journal::FlushJournal;
 use crate::load::records;
 
 /// Checks every log in the data directory `data` that has flushed records, and returns the number of these logs. Fails
@@ -13,11 +15,11 @@ use crate::load::records;
 pub fn check(data: &Path) -> usize {
     let starts = checkpoint(data, "log-start-offset-checkpoint");
     let flushed = checkpoint(data, "recovery-point-offset-checkpoint");
-    let mut checked = 0;
+    let (journal, mut checked) = (FlushJournal::read(data), 0);
     for (log, flushed) in flushed.into_iter().filter(|(log, flushed)| *flushed > 0 && data.join(log).is_dir()) {
         let start = starts.iter().find(|(other, _)| *other == log).map_or(0, |(_, start)| *start);
         let segments = segments(&data.join(&log));
-        let end = end_of(&segments, start);
+        let end = end_of(&segments, start, &journal);
         assert!(end.is_none_or(|end| end >= flushed), "{log} was flushed up to {flushed}, but ends at {end:?}");
         checked += 1;
     }
@@ -27,14 +29,14 @@ pub fn check(data: &Path) -> usize {
 /// Returns the end offset of the contiguous batches in a log on the disk, from the start of the segment that contains
 /// `start`. `segments` has the base offset and path of each segment. If the batches end before `start`, the search
 /// continues with the batch that contains `start`. Returns `None` without a segment.
-fn end_of(segments: &[(i64, PathBuf)], start: i64) -> Option<i64> {
+fn end_of(segments: &[(i64, PathBuf)], start: i64, journal: &FlushJournal) -> Option<i64> {
     let first = segments.iter().rposition(|(base, _)| *base <= start).unwrap_or(0);
     let mut end = segments.get(first)?.0;
     for (base, path) in &segments[first..] {
         if *base != end {
             break;
         }
-        let bytes = fs::read(path).expect("the segment was listed");
+        let bytes = journal.complete(path);
         let mut is_unbroken;
         (end, is_unbroken) = follow(&bytes, end);
         if end < start
