@@ -170,7 +170,9 @@ pub const SECTIONS: &[Section] = &[
              clients were the limit, so the broker may carry more. The load generator needs less CPU time. It has a \
              producer and a consumer for each partition, no linger, and five requests in flight. Each request has one \
              batch of 15 records, which is the default size of Java's batches. So it sends many more requests than \
-             clients that linger, and its curves show the cost of a request rather than that of a record.",
+             clients that linger, and its curves show the cost of a request rather than that of a record. \
+             Within such short steps only Ottla writes to the disk. A virtual machine may pause for some milliseconds \
+             while its host does that, which shows in p99.",
         ],
         rows: &[
             row("Java: highest rate, records/s (more is better)", "rate-java", HIGHEST_RATE),
