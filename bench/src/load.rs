@@ -3,9 +3,11 @@
 pub mod consumer;
 pub mod cpu_meter;
 pub mod end_to_end_latency;
+pub mod http_connection;
 pub mod java_clients;
 pub mod librdkafka;
 pub mod multiplexed_connections;
+pub mod orders;
 pub mod producer;
 pub mod rate_step;
 pub mod record_values;

@@ -19,9 +19,8 @@ use anyhow::{Result, ensure};
 use clap::{Parser, Subcommand};
 
 use programs::{
-    backup, balance_plan, cluster, compaction, compare, connections, console, durable_writes, everyday, fork, headline,
-    idle, lag_scrape, link, memory_limit, queue, rebalances, recovery, registry, shortcuts, slow_disk, tiering,
-    transactions,
+    balance_plan, cluster, compaction, compare, connections, console, durable_writes, everyday, headline, idle, link,
+    memory_limit, operations, queue, rebalances, recovery, registry, shortcuts, slow_disk, tiering, transactions,
 };
 use results::{Recorder, run_conditions, table};
 use servers::broker_process::Setup;
@@ -57,6 +56,8 @@ struct Arguments {
 enum Program {
     /// Measures the main cases beside the floor and Kafka, and writes docs/reference/performance.md with its chart.
     Headline(headline::Options),
+    /// Measures the CPU time of single operations through each interface, at a usual size and at ten times that.
+    Operations(operations::Options),
     /// Measures an everyday load and a noisy neighbour, with clients of librdkafka.
     Everyday(everyday::Options),
     /// Measures the other clients of a node while a producer offers more than one of its disks takes.
@@ -65,14 +66,10 @@ enum Program {
     Queue(queue::Options),
     /// Measures the time in which the balancer plans for a cluster that has grown.
     BalancePlan(balance_plan::Options),
-    /// Measures the time and the disk space for the fork of a topic.
-    Fork(fork::Options),
-    /// Measures the pages and the searches of the web console, and its cost while nobody uses it.
+    /// Measures the searches of the web console, and its cost while nobody uses it.
     Console(console::Options),
     /// Measures the requests to the schema registry, its start with many schemas, and the decoding of records.
     Registry(registry::Options),
-    /// Measures a backup, its verification and its restore, beside `cp` of the same logs.
-    Backup(backup::Options),
     /// Measures tiered storage with SeaweedFS: readers, their neighbours, the replacement of a node, and memory.
     Tiering(tiering::Options),
     /// Measures a link between two clusters, beside MirrorMaker 2.
@@ -91,8 +88,6 @@ enum Program {
     Transactions(transactions::Options),
     /// Measures the duration of rebalances.
     Rebalances(rebalances::Options),
-    /// Measures a scrape of the metrics with the lag of many groups.
-    LagScrape(lag_scrape::Options),
     /// Measures the compaction of a topic, and how long the clients of another topic wait meanwhile.
     Compaction(compaction::Options),
     /// Measures partitions with three replicas: CPU time, latencies, and the time without a leader after a failure.
@@ -127,6 +122,7 @@ fn main() -> Result<()> {
         _ if results.subjects().is_empty() => {}
         _ if json => println!("{}", results::json::encode(results)),
         Program::Headline(_) => println!("{}", headline::tables(results)),
+        Program::Operations(_) => println!("{}", operations::report(results)),
         _ => println!("{}", table::report(results)),
     }
     ended?;
@@ -137,14 +133,13 @@ fn main() -> Result<()> {
 fn run(program: &Program, setup: &Setup, recorder: &mut Recorder) -> Result<()> {
     match program {
         Program::Headline(options) => headline::run(setup, options, recorder),
+        Program::Operations(options) => operations::run(setup, options, recorder),
         Program::Everyday(options) => everyday::run(setup, options, recorder),
         Program::SlowDisk(options) => slow_disk::run(setup, options, recorder),
         Program::Queue(options) => queue::run(setup, options, recorder),
         Program::BalancePlan(options) => balance_plan::run(options, recorder),
-        Program::Fork(options) => fork::run(setup, options, recorder),
         Program::Console(options) => console::run(setup, options, recorder),
         Program::Registry(options) => registry::run(setup, options, recorder),
-        Program::Backup(options) => backup::run(setup, options, recorder),
         Program::Tiering(options) => tiering::run(setup, options, recorder),
         Program::Link(options) => link::run(setup, options, recorder),
         Program::Recovery(options) => recovery::run(setup, options, recorder),
@@ -154,7 +149,6 @@ fn run(program: &Program, setup: &Setup, recorder: &mut Recorder) -> Result<()> 
         Program::Compare(options) => compare::run(setup, options, recorder),
         Program::Transactions(options) => transactions::run(setup, options, recorder),
         Program::Rebalances(options) => rebalances::run(setup, options, recorder),
-        Program::LagScrape(options) => lag_scrape::run(setup, options, recorder),
         Program::Compaction(options) => compaction::run(setup, options, recorder),
         Program::Cluster(options) => cluster::run(setup, options, recorder),
         Program::Floor(_) => unreachable!("the floor has no results"),

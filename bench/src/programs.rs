@@ -1,6 +1,5 @@
 //! One module for each command of `ottla-bench`. README.md describes them.
 
-pub mod backup;
 pub mod balance_plan;
 pub mod cluster;
 pub mod compaction;
@@ -9,12 +8,11 @@ pub mod connections;
 pub mod console;
 pub mod durable_writes;
 pub mod everyday;
-pub mod fork;
 pub mod headline;
 pub mod idle;
-pub mod lag_scrape;
 pub mod link;
 pub mod memory_limit;
+pub mod operations;
 pub mod queue;
 pub mod rebalances;
 pub mod recovery;

@@ -293,6 +293,22 @@ fn events_resume_without_a_loss_and_end_with_their_reader() {
 }
 
 #[test]
+fn reads_in_a_row_share_a_thread_that_sees_a_topic_anew() {
+    let site = Site::single();
+    let (topic, http) = (create(&site, "1"), site.http());
+    let read = |value: &str| {
+        site.ottla(&["produce", &topic], value.as_bytes());
+        assert_eq!(http.get(&format!("/api/v1/topics/{topic}/records/0/0/value")).text, value);
+        let threads = site.nodes[0].threads().into_iter().filter(|thread| thread.name == "console-records");
+        threads.map(|thread| thread.id).min().expect("the thread waits for the next read")
+    };
+    let first = read("old");
+    site.ottla(&["topic", "delete", &topic, "--yes", "--now"], b"");
+    site.ottla(&["topic", "create", &topic], b"");
+    assert_eq!(read("new"), first);
+}
+
+#[test]
 fn exports_actions_and_their_commands_keep_every_byte() {
     let site = Site::single();
     let ((topic, copy), http) = ((create(&site, "1"), create(&site, "1")), site.http());

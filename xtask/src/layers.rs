@@ -24,7 +24,11 @@ const FOLDERS: &[(&str, &[&str])] = &[
 /// it, and the reason.
 const RESTRICTED: &[(&str, &[&str], &str)] = &[
     ("anyhow", &["bench", "xtask"], "a library returns error types: use thiserror"),
-    ("tokio", &["base/net", "base/store", "node/", "tools/", "links", "cli"], "this crate does not wait for events"),
+    (
+        "tokio",
+        &["base/net", "base/store", "node/", "tools/", "links", "cli", "bench"],
+        "this crate does not wait for events",
+    ),
 ];
 
 /// Returns every dependency that the table of crates does not allow, and every difference between the table

@@ -35,11 +35,6 @@ impl BatchTemplate {
         self.template.len()
     }
 
-    /// Returns the number of records in each batch.
-    pub fn records(&self) -> usize {
-        self.records
-    }
-
     /// Returns a batch whose first record has the timestamp `time`, in milliseconds since 1970.
     pub fn at(&self, time: i64) -> Vec<u8> {
         let mut batch = self.template.clone();

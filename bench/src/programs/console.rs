@@ -1,6 +1,5 @@
-//! The program `console`: measures the pages of the web console, its searches, and what it costs while nobody uses it.
+//! The program `console`: measures the searches of the web console, and what it costs while nobody uses it.
 
-mod pages;
 mod search;
 mod start;
 
@@ -12,8 +11,6 @@ use crate::servers::broker_process::Setup;
 /// A part of the program `console`.
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Measurement {
-    /// The time of each page with many topics and groups.
-    Pages,
     /// The speed of searches, and their effect on a producer and a consumer.
     Search,
     /// The memory and the start of a broker with and without the console.
@@ -26,9 +23,6 @@ pub struct Options {
     /// Runs only these measurements. The default is all of them.
     #[arg(long, value_enum, value_delimiter = ',')]
     only: Vec<Measurement>,
-    /// The numbers of topics with which the pages are measured. There is one group for each ten topics.
-    #[arg(long, value_delimiter = ',', default_value = "1000,10000")]
-    topics: Vec<usize>,
     /// The size of the searched topic, in MB.
     #[arg(long, default_value_t = 1_000)]
     megabytes: usize,
@@ -46,9 +40,6 @@ pub fn run(setup: &Setup, options: &Options, recorder: &mut Recorder) -> Result<
     // The starts go first, because the disk is busy for a while after the other measurements.
     if is_wanted(Measurement::Start) {
         start::measure(setup, options.starts, recorder)?;
-    }
-    if is_wanted(Measurement::Pages) {
-        options.topics.iter().try_for_each(|topics| pages::measure(setup, *topics, recorder))?;
     }
     if is_wanted(Measurement::Search) {
         for value_bytes in [100, 1_024] {

@@ -1,9 +1,7 @@
 //! The program `registry`: measures the requests to the schema registry, its start, and the decoding of records.
 
 mod decoding;
-mod http_connection;
 mod requests;
-mod schemas;
 mod start;
 
 use std::time::Duration;

@@ -11,7 +11,7 @@ mod plan;
 mod proxy;
 mod replacement;
 mod report;
-mod topics;
+pub mod topics;
 mod unused;
 
 use anyhow::Result;

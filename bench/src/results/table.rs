@@ -53,6 +53,11 @@ pub fn report(results: &Results) -> String {
         cells.extend(bases.iter().map(|base| cell(OTTLA).ratio(cell(base))));
         table.row(case, cells);
     }
+    with_conditions(results, &table)
+}
+
+/// Returns `table` between the conditions of its run and the notes on its failures.
+pub fn with_conditions(results: &Results, table: &Table) -> String {
     let mut blocks = vec![results.fill("Commit {commit} on {cpu}, {memory}, {system}; {other load}; {date}")];
     blocks.extend(results.warnings.iter().cloned());
     blocks.push(table.aligned());

@@ -117,6 +117,9 @@ fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
     let default_level = if matches!(&command, Command::Serve(args) if !args.is_temporary()) { "info" } else { "warn" };
     let runs_node = matches!(&command, Command::Serve(_) | Command::Run(_));
     let levels = logging::start(global.log_level.as_deref().unwrap_or(default_level), global.log_format, runs_node)?;
+    if matches!(&command, Command::Client(_)) {
+        host::keep_freed_memory();
+    }
     let output = OutputFormat { json: global.json };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(CommandError::from_io)?;
     runtime.block_on(async {

@@ -8,10 +8,14 @@ use std::process::Command;
 
 use harness::batch::{self, Identity, Record};
 use harness::broker_process::BrokerProcess;
-use harness::calls::{FETCH, fetch_request};
+use harness::calls::{FETCH, fetch_request, topic_name};
 use harness::connection::Connection;
 use harness::tools::{output_of, require};
 use harness::{PATIENCE, ottla_binary, require_optimized_binary};
+use kafka_protocol::messages::create_acls_request::AclCreation;
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use kafka_protocol::messages::{CreateAclsRequest, CreateTopicsRequest, IncrementalAlterConfigsRequest};
 use tempfile::TempDir;
 
 /// A kind of request, and the maximum number of user-mode instructions that the broker may need for one. The limits are
@@ -28,6 +32,8 @@ const KINDS: [RequestBudget; 4] = [
     RequestBudget { name: "fetch one batch", most: 20_800, send: |to| fetch(to, 0, 1) },
     RequestBudget { name: "fetch from 100 idle partitions", most: 95_000, send: fetch_idle },
 ];
+const AUTHORIZER: [&str; 2] =
+    ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"];
 const TOPIC: &str = "counted";
 const IDLE_TOPIC: &str = "idle";
 const IDLE_PARTITIONS: i32 = 100;
@@ -44,7 +50,7 @@ fn requests_stay_within_their_instruction_limits() {
         testkit::cannot_run("the limits are for x86-64");
     }
     require("valgrind", &["--version"]);
-    let (mut broker, mut connection) = CountedBroker::start();
+    let (mut broker, mut connection) = CountedBroker::start(&[]);
     connection.create_topic(TOPIC, 1);
     connection.create_topic(IDLE_TOPIC, IDLE_PARTITIONS);
     broker.tell_callgrind(&["instrumentation", "on"]);
@@ -61,6 +67,55 @@ fn requests_stay_within_their_instruction_limits() {
     assert!(above.is_empty(), "{}", above.join("\n"));
 }
 
+#[test(needs_tools, needs_optimized)]
+fn a_change_of_the_metadata_costs_no_more_beside_many_topics_and_acls() {
+    require_optimized_binary();
+    require("valgrind", &["--version"]);
+    let (mut broker, mut connection) = CountedBroker::start(&AUTHORIZER);
+    let [few, many] = [0..100, 100..5_000].map(|numbers| {
+        broker.tell_callgrind(&["instrumentation", "off"]);
+        let names = Vec::from_iter(numbers.map(|number| format!("idle-{number}")));
+        for names in names.chunks(1_000) {
+            create_topics(&mut connection, names);
+            allow_reads(&mut connection, names);
+        }
+        broker.tell_callgrind(&["instrumentation", "on"]);
+        // The cheapest, because the work of timers grows with the cluster.
+        let changes = names[..10].iter().map(|name| broker.instructions(|| change_all(&mut connection, name)));
+        changes.min().unwrap()
+    });
+    assert!(many < 2 * few, "{many} instructions beside 5,000 topics and ACLs, and {few} beside 100");
+}
+
+/// Alters the topic `name`, creates another topic, and adds an ACL. The node applies changes in order, so it has
+/// applied all when the new topic has a leader.
+fn change_all(to: &mut Connection, name: &str) {
+    let config = AlterableConfig::default().with_name("retention.ms".into()).with_value(Some("123456789".into()));
+    let topic = AlterConfigsResource::default().with_resource_type(2).with_resource_name(topic_name(name).0);
+    let request = IncrementalAlterConfigsRequest::default().with_resources(vec![topic.with_configs(vec![config])]);
+    assert_eq!(to.call(1, &request).responses[0].error_code, 0);
+    let new = [format!("beside-{name}")];
+    allow_reads(to, &new);
+    create_topics(to, &new);
+}
+
+fn create_topics(to: &mut Connection, names: &[String]) {
+    let topic = CreatableTopic::default().with_num_partitions(1).with_replication_factor(1);
+    let topics = names.iter().map(|name| topic.clone().with_name(topic_name(name))).collect();
+    let response = to.call(7, &CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(60_000));
+    assert!(response.topics.iter().all(|topic| topic.error_code == 0), "{:?}", response.topics[0]);
+    to.await_leader(names.last().unwrap(), 0);
+}
+
+fn allow_reads(to: &mut Connection, topics: &[String]) {
+    // Kafka's numbers for a topic, its whole name, Read and Allow.
+    let acl = AclCreation::default().with_resource_type(2).with_resource_pattern_type(3).with_operation(3);
+    let acl = acl.with_permission_type(3).with_principal("User:alice".into()).with_host("*".into());
+    let creations = topics.iter().map(|topic| acl.clone().with_resource_name(topic_name(topic).0)).collect();
+    let response = to.call(2, &CreateAclsRequest::default().with_creations(creations));
+    assert!(response.results.iter().all(|result| result.error_code == 0), "{:?}", response.results[0]);
+}
+
 /// A broker that runs under valgrind, which counts its instructions. The process is killed when the value is dropped.
 struct CountedBroker {
     process: BrokerProcess,
@@ -71,7 +126,7 @@ struct CountedBroker {
 
 impl CountedBroker {
     /// Starts a broker and connects to it. Counting is off, because it would make the start several times slower.
-    fn start() -> (CountedBroker, Connection) {
+    fn start(settings: &[&str]) -> (CountedBroker, Connection) {
         let home = tempfile::tempdir().unwrap();
         let mut valgrind = Command::new("valgrind");
         valgrind
@@ -79,6 +134,7 @@ impl CountedBroker {
             // Valgrind makes the first appends so slow that their connection would move to another thread.
             .args(["--set", "ottla.slow.disk.ms=3600000"])
             .args(["--set", "num.network.threads=1", "--listen", "127.0.0.1:0", "--data", "data"])
+            .args(settings.iter().flat_map(|setting| ["--set", setting]))
             .current_dir(&home)
             // The pipes to vgdb lie there, and a killed valgrind doesn't remove them.
             .env("TMPDIR", home.path());

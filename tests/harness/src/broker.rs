@@ -382,6 +382,7 @@ pub fn serve<S: AsRef<OsStr>>(data: &Path, options: &[S]) -> Command {
 
 /// A thread of a broker's process.
 pub struct BrokerThread {
+    pub id: u32,
     /// The first 15 bytes of the name.
     pub name: String,
     /// The nice value, which is higher for a lower priority.
@@ -391,8 +392,13 @@ pub struct BrokerThread {
 impl BrokerThread {
     /// Parses the thread's file `stat` in `/proc`.
     fn of(stat: &str) -> Option<BrokerThread> {
-        let (name, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
-        Some(BrokerThread { name: name.to_owned(), nice: fields.split(' ').nth(16)?.parse().ok()? })
+        let (id, rest) = stat.split_once(" (")?;
+        let (name, fields) = rest.rsplit_once(") ")?;
+        Some(BrokerThread {
+            id: id.parse().ok()?,
+            name: name.to_owned(),
+            nice: fields.split(' ').nth(16)?.parse().ok()?,
+        })
     }
 }
 

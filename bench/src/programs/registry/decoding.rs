@@ -9,8 +9,8 @@ use harness::connection::Connection;
 use harness::unused_address;
 use serde_json::Value;
 
-use super::http_connection::HttpConnection;
-use super::schemas;
+use crate::load::http_connection::HttpConnection;
+use crate::load::orders;
 use crate::results::{Figures, OTTLA, Recorder};
 use crate::servers::broker_process::{Broker, Setup};
 
@@ -19,8 +19,8 @@ pub fn measure(setup: &Setup, records: usize, count: usize, recorder: &mut Recor
     let console = unused_address();
     let broker = Broker::start(setup, &["--console", &console])?;
     let mut orders = tempfile::tempfile_in(&setup.dir)?;
-    orders.write_all((1..=records).map(schemas::order).collect::<String>().as_bytes())?;
-    let formats = [("AVRO", schemas::avro(0)), ("JSON", schemas::json()), ("PROTOBUF", schemas::PROTOBUF.to_owned())];
+    orders.write_all((1..=records).map(orders::order).collect::<String>().as_bytes())?;
+    let formats = [("AVRO", orders::avro(0)), ("JSON", orders::json()), ("PROTOBUF", orders::PROTOBUF.to_owned())];
     for (format, schema) in formats {
         Connection::open(&broker).create_topic(format, 1);
         HttpConnection::open(&console)?.register(&format!("{format}-value"), format, &schema)?;
@@ -53,7 +53,7 @@ pub fn measure(setup: &Setup, records: usize, count: usize, recorder: &mut Recor
 fn check_decoded(output: &[u8], records: usize) -> Result<()> {
     let text = String::from_utf8_lossy(output);
     let last = text.lines().next_back().and_then(|line| line.parse::<Value>().ok());
-    let is_whole = text.lines().count() == records && last == Some(schemas::order(records).parse::<Value>()?);
+    let is_whole = text.lines().count() == records && last == Some(orders::order(records).parse::<Value>()?);
     ensure!(is_whole, "the records were not decoded; the last line is {:?}", text.lines().next_back());
     Ok(())
 }

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, anyhow};
 use harness::unused_address;
 
-use super::http_connection::HttpConnection;
-use super::schemas;
+use crate::load::http_connection::HttpConnection;
+use crate::load::orders;
 use crate::results::{Figures, OTTLA, Recorder};
 use crate::servers::broker_process::Setup;
 use crate::servers::nodes::{COUNT, Nodes, leader_of};
@@ -53,7 +53,7 @@ pub fn measure(setup: &Setup, duration: Duration, count: usize, recorder: &mut R
 }
 
 fn register(http: &mut HttpConnection, number: usize) -> Result<()> {
-    http.register(&format!("topic-{number}-value"), "AVRO", &schemas::avro(number))
+    http.register(&format!("topic-{number}-value"), "AVRO", &orders::avro(number))
 }
 
 /// Returns the responses a second that `connections` connections to `console` get within `duration`.

@@ -9,8 +9,8 @@ use harness::unused_address;
 use record::{BatchBuilder, Compression, Timestamp};
 use serde_json::json;
 
-use super::http_connection::HttpConnection;
-use super::schemas;
+use crate::load::http_connection::HttpConnection;
+use crate::load::orders;
 use crate::load::setup_requests::first_response;
 use crate::load::topic_fill::{self, now_ms};
 use crate::results::{Figures, OTTLA, Recorder};
@@ -62,7 +62,7 @@ fn batch(numbers: std::ops::Range<usize>) -> Vec<u8> {
     let (mut builder, now) = (BatchBuilder::new(Compression::None), Timestamp(now_ms()));
     for number in numbers {
         let subject = format!("topic-{}-value", number / VERSIONS_PER_SUBJECT);
-        let (version, schema) = (number % VERSIONS_PER_SUBJECT + 1, schemas::avro(number));
+        let (version, schema) = (number % VERSIONS_PER_SUBJECT + 1, orders::avro(number));
         let key = format!(r#"{{"keytype":"SCHEMA","subject":"{subject}","version":{version},"magic":1}}"#);
         let value =
             json!({"subject": subject, "version": version, "id": number + 1, "schema": schema, "deleted": false});

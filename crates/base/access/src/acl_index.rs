@@ -1,34 +1,34 @@
 //! [`AclIndex`]: ACLs, arranged so that a decision looks at few of them.
 //!
 //! ```text
-//! principal --hash table--> its ACLs, sorted by the type of the resource, the kind of the pattern, and the name
+//! principal --hash table--> the type of the resource and the kind of the pattern --hash table--> name --> ACLs
 //! ```
 //!
 //! A decision searches the ACLs of the client's principal and those of `User:*`: for the name of the resource, for each
-//! beginning of the name that some ACL has, and for `*`. So the number of ACLs for other principals and resources
-//! hardly matters.
+//! beginning of the name that is as long as a prefix, and for `*`. So the number of ACLs for other principals and
+//! resources hardly matters. The maps are persistent, so a clone with one more ACL shares the others.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
-use crate::acl::{Acl, EVERY_NAME, Resource};
+use rpds::HashTrieMapSync;
+
+use crate::acl::{Acl, Resource};
 use crate::acl_hosts::AclHosts;
 use crate::acl_types::{Operation, Pattern, Permission, ResourceType};
+use crate::by_resource::ByResource;
 use crate::client_identity::Client;
 
 /// The principal in ACLs that are about all clients.
 const EVERYBODY: &str = "User:*";
 
 /// ACLs, arranged for fast decisions.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct AclIndex {
-    by_principal: HashMap<Arc<str>, SortedAcls>,
-    all: SortedAcls,
+    /// The ACLs of each pattern are sorted, so that the reason for a decision doesn't depend on their history.
+    by_principal: HashTrieMapSync<Arc<str>, ByResource<IndexedAcl>>,
+    /// An item for each ACL of any principal.
+    all: ByResource<()>,
 }
-
-/// ACLs that are sorted by [`IndexedAcl::key`].
-#[derive(Debug, Default)]
-struct SortedAcls(Vec<IndexedAcl>);
 
 #[derive(Debug, Clone)]
 struct IndexedAcl {
@@ -40,17 +40,41 @@ struct IndexedAcl {
 
 impl FromIterator<Arc<Acl>> for AclIndex {
     fn from_iter<I: IntoIterator<Item = Arc<Acl>>>(acls: I) -> AclIndex {
-        let all = SortedAcls::new(acls.into_iter().map(IndexedAcl::new).collect());
-        let mut by_principal: HashMap<Arc<str>, SortedAcls> = HashMap::new();
-        // Taken in sorted order, so the list of each principal is sorted too.
-        for entry in &all.0 {
-            by_principal.entry(Arc::clone(&entry.acl.principal)).or_default().0.push(entry.clone());
-        }
-        AclIndex { by_principal, all }
+        let mut index = AclIndex::default();
+        acls.into_iter().for_each(|acl| index.add(acl));
+        index
     }
 }
 
 impl AclIndex {
+    pub fn add(&mut self, acl: Arc<Acl>) {
+        self.all.edit(&acl, |all| all.push(()));
+        let entry = IndexedAcl::new(Arc::clone(&acl));
+        self.edit(&acl, |entries| entries.insert(entries.partition_point(|other| other.acl < acl), entry));
+    }
+
+    /// Removes one ACL that equals `acl`.
+    ///
+    /// # Panics
+    /// The index has no such ACL.
+    pub fn remove(&mut self, acl: &Acl) {
+        self.all.edit(acl, |all| _ = all.pop());
+        self.edit(acl, |entries| {
+            entries.remove(entries.iter().position(|entry| *entry.acl == *acl).expect("the ACL was added"));
+        });
+    }
+
+    /// Changes the ACLs that have the principal and the pattern of `acl`.
+    fn edit(&mut self, acl: &Acl, change: impl FnOnce(&mut Vec<IndexedAcl>)) {
+        let mut own = self.by_principal.get(&acl.principal).cloned().unwrap_or_default();
+        // Removed first, so that `own` is changed in place unless a clone of the index shares it.
+        self.by_principal.remove_mut(&acl.principal);
+        own.edit(acl, change);
+        if !own.is_empty() {
+            self.by_principal.insert_mut(Arc::clone(&acl.principal), own);
+        }
+    }
+
     /// Returns the ACL that decides whether the client may use `operation` on `resource`: one that denies it, or else
     /// one that allows it. Returns `None` if no ACL is about that.
     pub fn decide(&self, client: &Client<'_>, operation: Operation, resource: Resource<'_>) -> Option<&Acl> {
@@ -86,7 +110,7 @@ impl AclIndex {
         let is_denied = |acl: &Acl| {
             let name = &*acl.resource_name;
             self.of(client).any(|entries| {
-                entries.prefixes(Resource { kind, name }).flatten().any(denies)
+                entries.prefixes(Resource { kind, name }).any(denies)
                     || acl.pattern == Pattern::Literal && entries.named(Resource { kind, name }).iter().any(denies)
             })
         };
@@ -100,77 +124,8 @@ impl AclIndex {
     }
 
     /// Returns the ACLs that may be about the client: those of its principal, and those of everybody.
-    fn of(&self, client: &Client<'_>) -> impl Iterator<Item = &SortedAcls> {
+    fn of(&self, client: &Client<'_>) -> impl Iterator<Item = &ByResource<IndexedAcl>> {
         [client.principal, EVERYBODY].into_iter().filter_map(|principal| self.by_principal.get(principal))
-    }
-}
-
-impl SortedAcls {
-    fn new(mut entries: Vec<IndexedAcl>) -> SortedAcls {
-        entries.sort_by(|one, other| one.key().cmp(&other.key()));
-        SortedAcls(entries)
-    }
-
-    /// Returns the ACLs that are about `resource`, the most specific ones first.
-    fn matching<'r>(&'r self, resource: Resource<'_>) -> impl Iterator<Item = &'r IndexedAcl> {
-        let for_every_name = match resource.name {
-            // `named(resource)` has these already.
-            EVERY_NAME => &[],
-            _ => self.named(Resource { kind: resource.kind, name: EVERY_NAME }),
-        };
-        self.named(resource).iter().chain(self.prefixes(resource).flatten()).chain(for_every_name)
-    }
-
-    /// Returns the ACLs that have the name of `resource` as a whole.
-    fn named(&self, Resource { kind, name }: Resource<'_>) -> &[IndexedAcl] {
-        let key = (kind, Pattern::Literal, name.as_bytes());
-        let entries = &self.0[self.0.partition_point(|entry| entry.key() < key)..];
-        &entries[..entries.iter().take_while(|entry| entry.key() == key).count()]
-    }
-
-    /// Returns the ACLs that have a beginning of the name of `resource`, in one slice for each of these beginnings, the
-    /// longest first.
-    fn prefixes<'r, 'n>(&'r self, Resource { kind, name }: Resource<'n>) -> PrefixedAclIter<'r, 'n> {
-        PrefixedAclIter { entries: &self.0, kind, name: name.as_bytes() }
-    }
-
-    fn of_type(&self, kind: ResourceType) -> &[IndexedAcl] {
-        let entries = &self.0[self.0.partition_point(|entry| entry.acl.resource_type < kind)..];
-        &entries[..entries.partition_point(|entry| entry.acl.resource_type == kind)]
-    }
-}
-
-/// An iterator over the ACLs with a beginning of a name.
-struct PrefixedAclIter<'r, 'n> {
-    /// The ACLs that may still follow, sorted by [`IndexedAcl::key`].
-    entries: &'r [IndexedAcl],
-    kind: ResourceType,
-    /// The longest beginning of the name that an ACL in `entries` can have.
-    name: &'n [u8],
-}
-
-impl<'r> Iterator for PrefixedAclIter<'r, '_> {
-    type Item = &'r [IndexedAcl];
-
-    fn next(&mut self) -> Option<&'r [IndexedAcl]> {
-        loop {
-            // All beginnings of a name are sorted before the name. The last ACL before it has one, or shows how long
-            // they can be.
-            let key = (self.kind, Pattern::Prefixed, self.name);
-            let entries = &self.entries[..self.entries.partition_point(|entry| entry.key() <= key)];
-            let (kind, pattern, prefix) = entries.last()?.key();
-            if (kind, pattern) != (self.kind, Pattern::Prefixed) {
-                return None;
-            }
-            if self.name.starts_with(prefix) {
-                let (earlier, found) =
-                    entries.split_at(entries.partition_point(|entry| entry.key() < (kind, pattern, prefix)));
-                self.entries = earlier;
-                return Some(found);
-            }
-            let common = self.name.iter().zip(prefix).take_while(|(one, other)| one == other).count();
-            (self.entries, self.name) = (entries, &self.name[..common]);
-        }
     }
 }
 
@@ -186,10 +141,6 @@ impl IndexedAcl {
             _ => 0,
         };
         IndexedAcl { hosts: AclHosts::parse(&acl.host), operations: acl.operation.bit() | implied, acl }
-    }
-
-    fn key(&self) -> (ResourceType, Pattern, &[u8]) {
-        (self.acl.resource_type, self.acl.pattern, self.acl.resource_name.as_bytes())
     }
 }
 

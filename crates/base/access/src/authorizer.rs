@@ -22,8 +22,8 @@ pub struct AuthorizerSettings {
     pub allows_everyone_without_acl: bool,
 }
 
-/// The settings of a node together with the ACLs of its cluster.
-#[derive(Debug, Default)]
+/// The settings of a node together with the ACLs of its cluster. Clones share all ACLs that neither of them changes.
+#[derive(Debug, Clone, Default)]
 pub struct Authorizer {
     settings: Arc<AuthorizerSettings>,
     acls: AclIndex,
@@ -53,6 +53,16 @@ impl Authorizer {
     /// Returns an authorizer with the same settings that decides by `acls`.
     pub fn with_acls(&self, acls: impl IntoIterator<Item = Arc<Acl>>) -> Authorizer {
         Authorizer { settings: Arc::clone(&self.settings), acls: acls.into_iter().collect() }
+    }
+
+    /// Adds an ACL, even if an equal one exists.
+    pub fn add(&mut self, acl: Arc<Acl>) {
+        self.acls.add(acl);
+    }
+
+    /// Undoes one call of [`Authorizer::add`].
+    pub fn remove(&mut self, acl: &Acl) {
+        self.acls.remove(acl);
     }
 
     /// Decides whether the client may use `operation` on `resource`.

@@ -20,6 +20,7 @@ mod acl_hosts;
 mod acl_index;
 mod acl_types;
 mod authorizer;
+mod by_resource;
 mod client_identity;
 mod principal;
 

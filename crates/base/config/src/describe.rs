@@ -100,10 +100,11 @@ impl<'a> ConfigLayers<'a> {
         ConfigLayers { config, dynamic, broker, default_broker: dynamic.of_all_brokers() }
     }
 
-    /// Returns all configs of a topic that has set `own`, with their values and sources.
-    pub fn topic(&self, own: &'a Configs) -> Vec<DescribedConfig<'a>> {
+    /// Returns the wanted configs of a topic that has set `own`, with their values and sources.
+    pub fn topic(&self, own: &'a Configs, is_wanted: impl Fn(&str) -> bool) -> Vec<DescribedConfig<'a>> {
+        let keys = topic::KEYS.iter().filter(|key| is_wanted(key.info.name));
         // Kafka lists an internal key only if it is set.
-        let keys = topic::KEYS.iter().filter(|key| !key.info.internal || own.value(key.info.name).is_some());
+        let keys = keys.filter(|key| !key.info.internal || own.value(key.info.name).is_some());
         keys.map(|key| self.topic_key(&key.info, own)).collect()
     }
 

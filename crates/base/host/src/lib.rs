@@ -16,13 +16,13 @@
 #[macro_use]
 extern crate testkit;
 
+mod allocator;
 mod clock;
 mod descriptor_wait;
 mod direct_io;
 mod disk;
 mod file_slice;
 mod filesystem_types;
-mod malloc_trim;
 mod memory_budget;
 mod open_files_limit;
 mod os_filesystem;
@@ -36,6 +36,7 @@ mod thread_pool;
 mod thread_priority;
 mod yielding;
 
+pub use allocator::{keep_freed_memory, release_unused_memory};
 pub use clock::{Clock, ClockDoubt, ClockNote, ClusterTime, SimClock, coarse_monotonic_ms};
 pub use descriptor_wait::{
     awaiting_descriptors, give_up_awaiting_descriptors, is_descriptor_awaited, is_out_of_descriptors,
@@ -45,7 +46,6 @@ pub use direct_io::DirectFile;
 pub use disk::{DirLock, Disk, File, Filesystem, PageCacheMissCounter};
 pub use file_slice::FileSlice;
 pub use filesystem_types::{DirEntry, FileTimes, OpenMode};
-pub use malloc_trim::release_unused_memory;
 pub use memory_budget::memory_budget;
 pub use open_files_limit::raise_open_files_limit;
 pub use path::absolute;

@@ -1,20 +1,23 @@
 //! The image: the cluster metadata at one offset of the metadata log.
 //!
-//! An image consists of a few `Arc`s and is cheap to clone. The first change of a part in a clone copies that part's
-//! map of `Arc`s, and the first change of a topic copies that topic. A controller clones the published image, applies a
-//! batch to the clone and publishes it, while readers keep the previous one.
+//! An image is cheap to clone. A controller clones the published image, applies a batch to the clone and publishes it,
+//! while readers keep the previous one. Both share all that the batch doesn't change: the large parts are persistent
+//! maps, which also know what has changed between two images (ADR 52). The first change of a topic copies that topic.
 
 mod acls;
 mod broker;
+mod change_log;
 mod config;
 mod delegation_tokens;
 mod deleted_topics;
 mod links;
+mod partition_counts;
 mod quotas;
 mod remote_logs;
 mod scram;
 mod snapshot;
 mod topic;
+mod topics;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,16 +27,19 @@ use record::{BrokerId, PartitionIndex, ProducerId, TopicId, Uuid};
 
 pub use acls::Acls;
 pub use broker::Broker;
+pub use change_log::ChangeLog;
 pub use config::ConfigsByResourceName;
 pub use config_types::dynamic::Configs;
 pub use delegation_tokens::DelegationTokens;
 pub use deleted_topics::DeletedTopics;
 pub use links::Links;
+pub use partition_counts::PartitionCounts;
 pub use quotas::{AppliedQuota, CLIENT_ID, ClientQuotas, IP, QuotaOwner, USER, owner as quota_owner};
 pub use remote_logs::RemoteLogs;
 pub use scram::{ScramIterationsAndSaltLen, ScramUsers};
 pub(crate) use snapshot::partition_record;
-pub use topic::{Partition, Topic, Topics};
+pub use topic::{Partition, Topic};
+pub use topics::Topics;
 
 use crate::features::{self, METADATA_VERSION};
 use crate::records::KeptTopicRecord;
@@ -50,9 +56,9 @@ pub struct Image {
     cluster_id: Uuid,
     brokers: Arc<BTreeMap<BrokerId, Arc<Broker>>>,
     controllers: Arc<BTreeMap<BrokerId, Arc<RegisterControllerRecord>>>,
-    topics: Arc<Topics>,
+    topics: Topics,
     deleted_topics: Arc<DeletedTopics>,
-    remote_logs: Arc<RemoteLogs>,
+    remote_logs: RemoteLogs,
     broker_configs: Arc<BTreeMap<BrokerId, Arc<Configs>>>,
     default_broker_configs: Arc<Configs>,
     client_metrics: Arc<ConfigsByResourceName>,
@@ -103,9 +109,9 @@ impl Image {
             cluster_id,
             brokers: Arc::default(),
             controllers: Arc::default(),
-            topics: Arc::default(),
+            topics: Topics::default(),
             deleted_topics: Arc::default(),
-            remote_logs: Arc::default(),
+            remote_logs: RemoteLogs::default(),
             broker_configs: Arc::default(),
             default_broker_configs: Arc::default(),
             client_metrics: Arc::default(),
@@ -165,6 +171,25 @@ impl Image {
     /// Returns all registered brokers, sorted by id.
     pub fn brokers(&self) -> impl Iterator<Item = &Arc<Broker>> {
         self.brokers.values()
+    }
+
+    /// Returns whether this image shares the registrations and configs of all brokers with `other`. A change of these
+    /// can matter to any partition.
+    pub fn shares_brokers_with(&self, other: &Image) -> bool {
+        let configs = |image: &Image, id| image.broker_configs(id).map(Arc::as_ptr);
+        Arc::ptr_eq(&self.brokers, &other.brokers)
+            && Arc::ptr_eq(&self.default_broker_configs, &other.default_broker_configs)
+            && self.brokers.keys().all(|id| configs(self, *id) == configs(other, *id))
+    }
+
+    /// Returns the topics that are new or may have changed since the image `before`, sorted by name. A change of a
+    /// topic's remote log counts too.
+    pub fn changed_topics(&self, before: &Image) -> Vec<&Arc<Topic>> {
+        let mut changed = self.topics.changed_since(&before.topics);
+        changed.extend(self.remote_logs.changed_topics(&before.remote_logs).filter_map(|id| self.topic_by_id(id)));
+        changed.sort_by_key(|topic| &topic.name);
+        changed.dedup_by_key(|topic| topic.id);
+        changed
     }
 
     /// Returns whether `broker` has a log directory for new partitions.
@@ -375,26 +400,26 @@ impl Image {
             Record::UnregisterController(r) => {
                 Arc::make_mut(&mut self.controllers).remove(&r.controller_id);
             }
-            Record::Topic(r) => Arc::make_mut(&mut self.topics).insert(r)?,
+            Record::Topic(r) => self.topics.insert(r)?,
             Record::RemoveTopic(r) => {
-                Arc::make_mut(&mut self.topics).remove(r.topic_id)?;
-                Arc::make_mut(&mut self.links).apply(record);
+                self.topics.remove(r.topic_id)?;
+                if self.links.knows(r.topic_id) {
+                    Arc::make_mut(&mut self.links).apply(record);
+                }
             }
             Record::Link(_) | Record::Mirror(_) | Record::CheckpointEnds(_) | Record::RemoveLink(_) => {
                 Arc::make_mut(&mut self.links).apply(record)
             }
             Record::KeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).keep(r),
             Record::DiscardKeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).discard(r.topic_id),
-            Record::RemoteLog(r) => Arc::make_mut(&mut self.remote_logs).insert(r),
-            Record::RemoveRemoteLog(r) => Arc::make_mut(&mut self.remote_logs).remove(r.id),
-            Record::RemoteStore(r) => Arc::make_mut(&mut self.remote_logs).store = Some(r.id),
-            Record::TopicOrigin(r) => {
-                Arc::make_mut(&mut self.topics).topic_mut(r.topic_id)?.origin = Some(Arc::new(r.clone()));
-            }
-            Record::Partition(r) => Arc::make_mut(&mut self.topics).put(r)?,
-            Record::PartitionChange(r) => Arc::make_mut(&mut self.topics).topic_mut(r.topic_id)?.change(r)?,
-            Record::ClearElr(r) if r.topic_name.is_empty() => Arc::make_mut(&mut self.topics).clear_elr(),
-            Record::ClearElr(r) => Arc::make_mut(&mut self.topics).named_mut(&r.topic_name)?.clear_elr(),
+            Record::RemoteLog(r) => self.remote_logs.insert(r),
+            Record::RemoveRemoteLog(r) => self.remote_logs.remove(r.id),
+            Record::RemoteStore(r) => self.remote_logs.store = Some(r.id),
+            Record::TopicOrigin(r) => self.topics.topic_mut(r.topic_id)?.origin = Some(Arc::new(r.clone())),
+            Record::Partition(r) => self.topics.put(r)?,
+            Record::PartitionChange(r) => self.topics.change(r)?,
+            Record::ClearElr(r) if r.topic_name.is_empty() => self.topics.clear_elr()?,
+            Record::ClearElr(r) => self.topics.named_mut(&r.topic_name)?.clear_elr(),
             Record::Config(r) => self.set_config(r)?,
             Record::ProducerIds(r) => self.next_producer_id = r.next_producer_id,
             Record::HighestSchemaId(r) => self.highest_schema_id = self.highest_schema_id.max(r.schema_id),
@@ -447,8 +472,7 @@ impl Image {
         let unknown = || RecordApplyError::UnknownResource(r.resource_type, Arc::clone(&r.resource_name));
         match &r.resource().ok_or_else(unknown)? {
             ConfigResource::Topic(name) => {
-                Arc::make_mut(&mut Arc::make_mut(&mut self.topics).named_mut(name)?.configs)
-                    .assign(&r.name, r.value.as_ref());
+                Arc::make_mut(&mut self.topics.named_mut(name)?.configs).assign(&r.name, r.value.as_ref());
             }
             ConfigResource::Broker(id) => config::assign_in(Arc::make_mut(&mut self.broker_configs), id, r),
             ConfigResource::DefaultBroker => {

@@ -55,9 +55,9 @@ pub(crate) fn mark(image: &Image, topic: TopicId, wanted: Option<Growth>) -> Opt
 
 /// Returns the topics to which the controller adds replicas as brokers join.
 pub fn growing_topics(image: &Image) -> impl Iterator<Item = &Topic> {
-    let marks = image.broker_configs(OWNER).filter(|_| is_supported(image)).into_iter().flat_map(|all| all.iter());
-    let automatic = marks.filter(|(_, value)| ***value == *Growth::Automatic.name());
-    automatic.filter_map(|(key, _)| Some(&**image.topic_by_id(marked_topic(key)?)?))
+    let marks = image.broker_configs(OWNER).filter(|_| is_supported(image)).into_iter();
+    let automatic = marks.flat_map(|all| all.below(PREFIX)).filter(|(_, value)| *value == Growth::Automatic.name());
+    automatic.filter_map(|(id, _)| Some(&**image.topic_by_id(id.parse().ok()?)?))
 }
 
 /// Returns whether the cluster metadata has nobody's choice of `min.insync.replicas` for `topic`.

@@ -43,7 +43,7 @@ pub(crate) struct SealedSegmentsLock {
     pub(crate) is_closed: bool,
     /// The state of the log that its inventory is known to describe.
     pub(crate) inventory: Option<InventoryVersion>,
-    /// The base offsets of the segments that have durably left the inventory, to be rewritten.
+    /// The base offsets of the segments that have durably left the inventory, to be rewritten or removed.
     pub(crate) unlisted: Range<Offset>,
 }
 

@@ -44,7 +44,7 @@ type Wanted<'t> = (&'t Topic, Option<Arc<MirrorRecord>>);
 
 /// Returns whether a topic of `earlier` is missing in `later`.
 pub fn has_lost_topic(earlier: &Image, later: &Image) -> bool {
-    earlier.topics().iter().any(|topic| later.topic_by_id(topic.id).is_none())
+    !later.topics().deleted_since(earlier.topics()).is_empty()
 }
 
 /// Compares the clusters once. With `refreshes`, also reads the configs of existing mirrors, and the ACLs.

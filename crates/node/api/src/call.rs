@@ -26,8 +26,8 @@ use wire::messages::api_versions::ApiVersion;
 use wire::messages::fetch::FetchResponse;
 use wire::messages::node_state::NodeStateRequest;
 use wire::{
-    Api as _, ApiKey, DecodeError, EncodedResponseInfo, Message, Reader, RecordsHole, RequestHeader, Response, Text,
-    Versions,
+    Api as _, ApiKey, DecodeError, EncodedResponseInfo, ErrorCode, Message, Reader, RecordsHole, RequestHeader,
+    Response, Text, Versions,
 };
 
 use crate::clients::activity::response_errors;
@@ -213,6 +213,14 @@ pub struct Responder {
     limits: Option<Arc<ClientQuotaAllowances>>,
 }
 
+/// A response without records, which any thread may have encoded.
+pub struct EncodedResponse {
+    api: ApiKey,
+    /// The bytes of the response, with its size field.
+    frame: Vec<u8>,
+    info: EncodedResponseInfo,
+}
+
 impl Api {
     /// Returns the entry of `apis` for the API and version of a request; `None` if they aren't served.
     pub fn find<'a>(apis: &'a [Api], header: &RequestHeader<'_>) -> Option<&'a Api> {
@@ -321,14 +329,22 @@ impl HandlerResult {
         }
     }
 
-    /// Returns the result of a handler that has told the client where leaders are. A node that may have been replaced
-    /// closes the connection after the response, because the client would continue asking it and learn nothing new.
+    /// Returns the result of a handler that has told the client where leaders are; see [`directions`].
     pub fn after_directions(node: &Node) -> HandlerResult {
-        if !node.partitions.may_be_replaced.load(Ordering::Relaxed) {
-            return HandlerResult::Done;
+        match node.partitions.may_be_replaced.load(Ordering::Relaxed) {
+            true => HandlerResult::Later(Box::pin(std::future::ready(directions(node, |_| {})))),
+            false => HandlerResult::Done,
         }
-        let reason = "this node may have been replaced, so the client must ask another one".into();
-        HandlerResult::Later(Box::pin(std::future::ready(DeferredResponse::WriteAndClose(Box::new(|_| {}), reason))))
+    }
+}
+
+/// Returns a response that tells the client where leaders are. A node that may have been replaced closes the connection
+/// after it, because the client would continue asking it and learn nothing new.
+pub fn directions(node: &Node, write: impl FnOnce(&mut Outbox) + 'static) -> DeferredResponse {
+    let reason = "this node may have been replaced, so the client must ask another one";
+    match node.partitions.may_be_replaced.load(Ordering::Relaxed) {
+        true => DeferredResponse::WriteAndClose(Box::new(write), reason.into()),
+        false => DeferredResponse::write(write),
     }
 }
 
@@ -424,12 +440,31 @@ impl Responder {
             bytes = frame_bytes(&out[start..]);
         };
         outbox.push(encode, files);
-        // The pause depends on the size of the response, so `throttle_time_ms` is filled in after the encoding.
         outbox.set_throttle_time_at(encoded.throttle_time_at);
-        requests::answered(R::API_KEY, self.arrival, bytes, &encoded.errors);
+        self.count(R::API_KEY, bytes, &encoded.errors, outbox);
+    }
+
+    /// Encodes `response`, which contains no records from segment files, for [`Responder::send`].
+    pub fn encode<'r, R: Response + Message<'r>>(&self, response: &R) -> EncodedResponse {
+        let mut frame = Vec::new();
+        let info = wire::encode_response(&mut frame, &mut Vec::new(), self.correlation_id, self.version, response);
+        EncodedResponse { api: R::API_KEY, frame, info }
+    }
+
+    /// Writes an encoded response to the outbox.
+    pub fn send(&self, EncodedResponse { api, frame, info }: &EncodedResponse, outbox: &mut Outbox) {
+        let start = outbox.push_frame(&frame[4..]) - 4;
+        outbox.set_throttle_time_at(info.throttle_time_at.map(|at| start + at));
+        self.count(*api, frame.len() as u64, &info.errors, outbox);
+    }
+
+    /// Counts the latest response for the metrics and the quotas. The client's pause depends on its size, so
+    /// `throttle_time_ms` is filled in only here, after the encoding.
+    fn count(&self, api: ApiKey, bytes: u64, errors: &[ErrorCode], outbox: &mut Outbox) {
+        requests::answered(api, self.arrival, bytes, errors);
         outbox.notes().bytes += bytes;
-        response_errors::note(outbox.notes(), R::API_KEY, &encoded.errors);
-        self.apply_throttle(R::API_KEY, bytes, outbox);
+        response_errors::note(outbox.notes(), api, errors);
+        self.apply_throttle(api, bytes, outbox);
     }
 }
 

@@ -14,6 +14,7 @@ mod lanes;
 pub mod link_commits;
 pub mod links;
 pub mod listener_view;
+pub mod listings;
 pub mod log_levels;
 pub mod login;
 pub mod node;

@@ -24,6 +24,9 @@ pub struct ThreadPools {
     pub disk_lookups: BlockingPool,
     /// The queue for the steps of undeletes and forks. They run one at a time, because they may copy segments.
     pub topic_copies: BlockingPool,
+    /// The thread for responses about all partitions of a large cluster. It never waits for a disk, so that clients
+    /// and operators learn of a disk that hangs.
+    pub listings: BlockingPool,
 }
 
 impl ThreadPools {
@@ -32,15 +35,16 @@ impl ThreadPools {
     /// # Errors
     /// The operating system refuses another thread.
     pub fn start() -> io::Result<ThreadPools> {
-        Ok(ThreadPools::of(Pool::new("pool", GENERAL_THREADS)?, Pool::new("look-up", LOOKUP_THREADS)?))
+        let (general, lookups) = (Pool::new("pool", GENERAL_THREADS)?, Pool::new("look-up", LOOKUP_THREADS)?);
+        Ok(ThreadPools::of(general, lookups, Pool::new("listings", 1)?))
     }
 
     /// Returns pools without threads, which do all work at once. Only simulations use them.
     pub fn inline() -> ThreadPools {
-        ThreadPools::of(Pool::inline(), Pool::inline())
+        ThreadPools::of(Pool::inline(), Pool::inline(), Pool::inline())
     }
 
-    fn of(general: Pool, lookups: Pool) -> ThreadPools {
+    fn of(general: Pool, lookups: Pool, listings: Pool) -> ThreadPools {
         let (general, lookups) = (Arc::new(general), Arc::new(lookups));
         ThreadPools {
             blocking_work: BlockingPool::new(&general, BLOCKING_CALLS_MAX),
@@ -48,6 +52,7 @@ impl ThreadPools {
             lag_searches: BlockingPool::new(&general, 1),
             disk_lookups: BlockingPool::new(&lookups, BLOCKING_CALLS_MAX),
             topic_copies: BlockingPool::new(&general, 1),
+            listings: BlockingPool::new(&Arc::new(listings), BLOCKING_CALLS_MAX),
             general,
         }
     }

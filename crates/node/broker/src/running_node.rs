@@ -198,6 +198,7 @@ impl RunningNode {
         // by this thread.
         self.node.pools.blocking_work.stop();
         self.node.pools.disk_lookups.stop();
+        self.node.pools.listings.stop();
         self.node.cluster.peers.stop();
         // Before the thread `hosting`, through which the controller's last images and answers go.
         self.controller.into_iter().for_each(ControllerThread::stop);

@@ -24,7 +24,6 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use access::Authorizer;
 use api::clients::Clients;
 use api::links::LinkService;
 use api::log_levels::LogLevels;
@@ -431,7 +430,7 @@ async fn warn_while_unheard(node: &Node) -> Infallible {
 async fn until_replicas_are_known(node: &Node, mut images: watch::Receiver<Arc<Image>>) {
     let replicas =
         ReplicaDirs { dirs: Arc::clone(&node.partitions.log_dirs), published: Arc::clone(&node.partitions.published) };
-    let has_updates = || !replicas.unreported(node.config.node_id).is_empty() || node.view().leads_in_outdated_epoch();
+    let has_updates = || replicas.has_unreported(node.config.node_id) || node.view().leads_in_outdated_epoch();
     let known = async { while has_updates() && images.changed().await.is_ok() {} };
     // Clients of other partitions must not wait for a report that the controllers refuse.
     let _ = tokio::time::timeout(DIRECTORIES_MAX, known).await;
@@ -554,10 +553,7 @@ fn cluster_of(
 fn first_view(config: &Config, stored: &Image) -> View {
     let delegation = DelegationTokenSecrets::of(config).map(|delegation| delegation.with_tokens(stored.tokens()));
     let view = match &config.authorization {
-        AuthorizerMode::On(settings) => {
-            let acls = stored.acls().iter().map(|(_, acl)| Arc::clone(acl));
-            View::restricted(Authorizer::new(settings.clone(), acls))
-        }
+        AuthorizerMode::On(settings) => View::restricted(settings.clone(), stored.acls()),
         AuthorizerMode::Unset | AuthorizerMode::Off => View::default(),
     };
     view.with_delegation(delegation)

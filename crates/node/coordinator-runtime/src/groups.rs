@@ -362,16 +362,14 @@ impl TopicChanges {
     fn between(before: &Image, next: &Image) -> TopicChanges {
         let mut changes = TopicChanges::default();
         // By id, so that a topic that was deleted and created again under its name counts as deleted.
-        for topic in before.topics().iter().filter(|topic| next.topic_by_id(topic.id).is_none()) {
+        for topic in next.topics().deleted_since(before.topics()) {
             changes.deleted.push((Arc::clone(&topic.name), topic.id));
             changes.names.insert(Arc::clone(&topic.name));
         }
         let no_longer_kept = before.deleted_topics().missing_from(next.deleted_topics());
         changes.no_longer_kept.extend(no_longer_kept.map(|kept| (Arc::clone(&kept.name), kept.topic_id)));
-        for topic in next.topics().iter() {
-            let same = before.topic_by_id(topic.id);
-            let is_same = |old: &Arc<metadata::Topic>| Arc::ptr_eq(old, topic) || old.partitions == topic.partitions;
-            if !same.is_some_and(is_same) {
+        for topic in next.topics().changed_since(before.topics()) {
+            if before.topic_by_id(topic.id).is_none_or(|old| old.partitions != topic.partitions) {
                 changes.names.insert(Arc::clone(&topic.name));
             }
         }

@@ -15,7 +15,7 @@ mod startup_comparison;
 mod stray_logs;
 mod unknown_entries;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ use metadata::decide::may_have_moved;
 use metadata::image::Links;
 use metadata::topic_copy::check_support;
 use metadata::{Configs, Image, Topic};
-use record::{BrokerId, PartitionIndex};
+use record::{BrokerId, PartitionIndex, TopicId};
 use storage::{FlushEveryMessageTopics, Log, LogDirMoveResult};
 
 use crate::internal_topics::{SHARE_STATE_TOPIC, is_internal};
@@ -75,6 +75,8 @@ pub struct HostedLogs {
     /// The topic settings that apply to topics without own values: the configuration file, overridden by changes at run
     /// time.
     defaults: TopicConfig,
+    /// The topics that set `flush.messages` themselves; `true` for those that set it to 1.
+    syncs_by_own_config: HashMap<TopicId, bool>,
     /// The value of `cordoned.log.dirs` from the configuration file: the log directories that take no new partitions.
     static_cordoned: Vec<String>,
     /// The threads that flush logs: a pool for each log directory, so that a slow disk delays only its own logs. They
@@ -115,6 +117,7 @@ impl HostedLogs {
             broker,
             static_defaults: defaults.clone(),
             defaults,
+            syncs_by_own_config: HashMap::new(),
             static_cordoned: cordoned,
             flush_pools,
             flush_queues,
@@ -211,10 +214,9 @@ impl HostedLogs {
         assert!(self.is_compared, "the logs on disk are compared with the metadata before one is opened");
         self.place_staged(image);
         self.restore_adopted(view, image);
-        let topics = image.topics().iter().map(|topic| (topic, view.topic_by_id(topic.id)));
-        let is_complete = |topic: &Arc<Topic>, hosted| is_unchanged(view, topic) || self.hosts_all(hosted, topic);
-        let lacks = topics.filter(|(topic, hosted)| !hosted.is_some_and(|hosted| is_complete(topic, hosted)));
-        let lacks = lacks.map(|(topic, hosted)| (&**topic, hosted)).collect();
+        let changed = image.changed_topics(view.image()).into_iter().map(|one| (&**one, view.topic_by_id(one.id)));
+        let lacks = changed.filter(|(topic, hosted)| !hosted.is_some_and(|hosted| self.hosts_all(hosted, topic)));
+        let lacks = lacks.collect();
         let is_new = self.is_started;
         // Valid for this call only, which creates and renames logs.
         let listed = std::mem::take(&mut self.listed);
@@ -257,12 +259,9 @@ impl HostedLogs {
     /// have changed.
     pub fn follow_leaders(&self, before: &View, next: &View) {
         let mut followed = Vec::new();
-        for hosted in next.topics() {
+        for hosted in next.topics_since(&next.mark()) {
             let known = before.topic_by_id(hosted.id);
             let Some(topic) = next.image().topic_by_id(hosted.id) else { continue };
-            if is_unchanged(before, topic) && known.is_some_and(|known| std::ptr::eq(known, &**hosted)) {
-                continue;
-            }
             let metadata_before = before.image().topic_by_id(hosted.id);
             for partition in hosted.open_partitions() {
                 let index = partition.index();
@@ -349,7 +348,8 @@ impl HostedLogs {
                 }
             }));
         }
-        let mut logs = self.opener.open_all(needed, self.log_counts(view), listed).into_iter();
+        let counts = self.log_counts(view, &needed);
+        let mut logs = self.opener.open_all(needed, counts, listed).into_iter();
         let mut open = |topic: &Topic, hosted: Option<&HostedTopic>, settings: &Arc<TopicSettings>| {
             let partition = |(index, partition): (PartitionIndex, &metadata::Partition)| {
                 if let Some(open) = open_partition(hosted, index) {
@@ -368,11 +368,11 @@ impl HostedLogs {
         topics.iter().zip(&settings).map(|((topic, hosted), settings)| open(topic, *hosted, settings)).collect()
     }
 
-    /// Returns the number of open logs in each log directory, to choose the one for a new log.
-    fn log_counts(&self, view: &View) -> Vec<usize> {
+    /// Returns the number of open logs in each log directory, to choose those for the logs that are `needed`.
+    fn log_counts(&self, view: &View, needed: &[LogToOpen]) -> Vec<usize> {
         let dirs = &self.opener.dirs;
         let mut counts = vec![0; dirs.all().len()];
-        if counts.len() == 1 {
+        if counts.len() == 1 || needed.is_empty() {
             // The numbers only matter for the choice between directories, and counting many partitions takes time.
             return counts;
         }
@@ -460,10 +460,13 @@ impl HostedLogs {
         let defaults = self.defaults_of(image);
         let defaults_changed = defaults != self.defaults;
         self.defaults = defaults;
+        let topics = match defaults_changed || !Arc::ptr_eq(view.image().links(), image.links()) {
+            true => image.topics().iter().collect(),
+            false => image.changed_topics(view.image()),
+        };
         let mut changed = false;
-        for hosted in view.topics() {
-            let (Some(topic), Some(before)) = (image.topic_by_id(hosted.id), view.image().topic_by_id(hosted.id))
-            else {
+        for topic in topics {
+            let (Some(hosted), Some(before)) = (view.topic_by_id(topic.id), view.image().topic_by_id(topic.id)) else {
                 continue;
             };
             // Before the settings, which may let producers in.
@@ -482,17 +485,24 @@ impl HostedLogs {
         changed
     }
 
-    /// Returns the topics that have `flush.messages=1` in the metadata `image`. Returns no topics in a cluster of one
-    /// broker, whose logs are never compared.
-    pub fn synced_topics(&self, image: &Image) -> FlushEveryMessageTopics {
-        const KEY: &str = "flush.messages";
+    /// Returns the topics that have `flush.messages=1` in the metadata `image`, which follows that of `view`. Returns
+    /// no topics in a cluster of one broker, whose logs are never compared.
+    pub fn synced_topics(&mut self, view: &View, image: &Image) -> FlushEveryMessageTopics {
+        for topic in image.topics().deleted_since(view.image().topics()) {
+            self.syncs_by_own_config.remove(&topic.id);
+        }
+        for topic in image.topics().changed_since(view.image().topics()) {
+            match topic.configs.value("flush.messages") {
+                Some(value) => self.syncs_by_own_config.insert(topic.id, value.trim().parse() == Ok(1)),
+                None => self.syncs_by_own_config.remove(&topic.id),
+            };
+        }
         if image.brokers().nth(1).is_none() {
             return FlushEveryMessageTopics::default();
         }
         let by_default = self.defaults_of(image).log_config().flush_messages == 1;
-        let own = |topic: &Topic| Some(topic.configs.value(KEY)?.trim().parse() == Ok(1));
-        let exceptions = image.topics().iter().filter(|topic| own(topic).is_some_and(|own| own != by_default));
-        FlushEveryMessageTopics { by_default, exceptions: exceptions.map(|topic| topic.id).collect() }
+        let exceptions = self.syncs_by_own_config.iter().filter(|(_, syncs)| **syncs != by_default);
+        FlushEveryMessageTopics { by_default, exceptions: exceptions.map(|(id, _)| *id).collect() }
     }
 
     /// Returns the settings for topics without own values: the configuration file, overridden by the dynamic configs of
@@ -528,27 +538,23 @@ impl HostedLogs {
     pub fn retire(&mut self, view: &View, image: &Image, now: Duration) {
         assert!(!view.is_newer_than(image), "only newer metadata says that a topic was deleted");
         let mut retired = Vec::new();
-        for hosted in view.topics() {
-            let Some(topic) = image.topic_by_id(hosted.id) else {
-                if let partitions @ 1.. = hosted.open_partitions().count() {
-                    let is_kept = image.deleted_topics().by_id(hosted.id).is_some();
-                    tracing::info!(topic = &*hosted.name, partitions, is_kept, "removing the logs of a deleted topic");
-                }
-                retired.extend(
-                    hosted.open_partitions().map(|partition| (&**hosted, partition, partition.hosting().retire())),
-                );
-                continue;
-            };
-            if is_unchanged(view, topic) {
-                continue;
+        let deleted = image.topics().deleted_since(view.image().topics());
+        for hosted in deleted.into_iter().filter_map(|topic| view.topic_by_id(topic.id)) {
+            if let partitions @ 1.. = hosted.open_partitions().count() {
+                let is_kept = image.deleted_topics().by_id(hosted.id).is_some();
+                tracing::info!(topic = &*hosted.name, partitions, is_kept, "removing the logs of a deleted topic");
             }
+            retired.extend(hosted.open_partitions().map(|partition| (hosted, partition, partition.hosting().retire())));
+        }
+        for topic in image.topics().changed_since(view.image().topics()) {
+            let Some(hosted) = view.topic_by_id(topic.id) else { continue };
             // Without any replica in the metadata, this log may be all that is left of the partition.
             let has_moved = |partition: &&Arc<Partition>| {
                 let metadata = topic.partition(partition.index());
                 metadata.is_some_and(|metadata| !metadata.replicas.is_empty() && !self.has_replica(metadata))
             };
             let moved = hosted.open_partitions().filter(has_moved);
-            retired.extend(moved.map(|partition| (&**hosted, partition, partition.hosting().retire_replica())));
+            retired.extend(moved.map(|partition| (hosted, partition, partition.hosting().retire_replica())));
         }
         erased_topics::after_change(&self.opener.dirs, view.image(), image, self.opener.clock.expiry_ms());
         if !Arc::ptr_eq(view.image().deleted_topics(), image.deleted_topics()) {
@@ -702,11 +708,6 @@ impl HostedLogs {
 
 /// A partition that was taken out of service, with its topic and its log.
 type RetiredPartition<'v> = (&'v HostedTopic, &'v Arc<Partition>, OutOfServiceLog);
-
-/// Returns whether the metadata of `topic` is the same as in `view`. Images share the topics that have not changed.
-fn is_unchanged(view: &View, topic: &Arc<Topic>) -> bool {
-    view.image().topic_by_id(topic.id).is_some_and(|before| Arc::ptr_eq(before, topic))
-}
 
 fn pairs(configs: &Configs) -> impl Iterator<Item = (&str, &str)> {
     configs.iter().map(|(key, value)| (&**key, &**value))

@@ -274,6 +274,10 @@ impl RemoteStore {
         waker: &Waker,
     ) -> Result<Loaded, TierError> {
         let cache = self.cache_of(part);
+        // The indexes of partitions that must wait would push out those of the others.
+        if demand == Demand::Spare && self.chunks.is_crowded() && !cache.has(part) {
+            return Err(TierError::Pending);
+        }
         if cache.request(part, demand, waker) == Request::New {
             let (this, dir) = (Arc::clone(self), Arc::clone(dir));
             if let Err(error) = cache.pool.spawn(move || this.download(part, &dir)) {

@@ -6,10 +6,12 @@
 
 use std::sync::Arc;
 
-use access::Authorizer;
-use foldhash::HashMap;
+use access::{Authorizer, AuthorizerSettings};
+use foldhash::fast::RandomState;
 use metadata::Image;
+use metadata::image::{Acls, ChangeLog};
 use record::{PartitionIndex, Uuid};
+use rpds::HashTrieMapSync;
 use security::authentication::DelegationTokenSecrets;
 use wire::{ErrorCode, KafkaError};
 
@@ -26,12 +28,22 @@ pub struct View {
     quorum: Arc<quorum::QuorumStatus>,
     /// The ACLs in force; `None` if all clients may do everything.
     authorizer: Option<Arc<Authorizer>>,
+    /// The ACLs that the authorizer has. Those of the first view are newer than its empty image.
+    acls: Arc<Acls>,
     /// The secrets of the delegation tokens; `None` if the node serves no tokens.
     delegation: Option<Arc<DelegationTokenSecrets>>,
     strays: Arc<[Stray]>,
-    by_name: HashMap<Arc<str>, Arc<HostedTopic>>,
-    by_id: HashMap<Uuid, Arc<HostedTopic>>,
+    by_name: HashTrieMapSync<Arc<str>, Arc<HostedTopic>, RandomState>,
+    by_id: HashTrieMapSync<Uuid, Arc<HostedTopic>, RandomState>,
+    /// The changes of the topics, in the metadata or on this node.
+    changes: ChangeLog,
+    /// The changes up to the view before this one. Those of this view may not have reached the partitions yet.
+    settled: ViewMark,
 }
+
+/// A point in the history of the views, at which a task has seen all topics. The default lies before all views.
+#[derive(Clone, Default)]
+pub struct ViewMark(ChangeLog);
 
 /// A topic of the cluster, with those of its partitions that this node hosts.
 pub struct HostedTopic {
@@ -54,10 +66,11 @@ pub enum HostedPartition {
 }
 
 impl View {
-    /// Returns a view without topics, in which `authorizer` decides what clients may do. The views that follow it have
-    /// the ACLs of their images.
-    pub fn restricted(authorizer: Authorizer) -> View {
-        View { authorizer: Some(Arc::new(authorizer)), ..View::default() }
+    /// Returns a view without topics, in which `acls` decide what clients may do. The views that follow it have the
+    /// ACLs of their images.
+    pub fn restricted(settings: AuthorizerSettings, acls: &Arc<Acls>) -> View {
+        let authorizer = Authorizer::new(settings, acls.iter().map(|(_, acl)| Arc::clone(acl)));
+        View { authorizer: Some(Arc::new(authorizer)), acls: Arc::clone(acls), ..View::default() }
     }
 
     /// Returns the authorizer, which decides what clients may do; `None` if they may do everything.
@@ -104,8 +117,7 @@ impl View {
     /// Returns whether a request that names this number of partitions has far more than the cluster. Each of them would
     /// cost the controller a message, although it takes four bytes in the request.
     pub fn are_too_many_partitions(&self, named: usize) -> bool {
-        let existing = || self.image().topics().iter().map(|topic| topic.partitions.len()).sum::<usize>();
-        named > UNKNOWN_PARTITIONS_MAX && named - UNKNOWN_PARTITIONS_MAX > existing()
+        named > UNKNOWN_PARTITIONS_MAX + self.image().topics().partition_counts().all
     }
 
     /// Returns the state of the quorum that keeps the metadata log: its leader, voters and offsets.
@@ -148,6 +160,19 @@ impl View {
         self.by_id.values()
     }
 
+    /// Returns the topics that may have changed since `mark`. After a change of a broker, these are all topics.
+    pub fn topics_since(&self, mark: &ViewMark) -> Vec<&HostedTopic> {
+        match self.changes.since(&mark.0) {
+            Some(ids) => ids.into_iter().filter_map(|id| self.topic_by_id(id)).collect(),
+            None => self.topics().map(Arc::as_ref).collect(),
+        }
+    }
+
+    /// Returns the mark for a task that has dealt with all [`View::topics_since`] its last one.
+    pub fn mark(&self) -> ViewMark {
+        self.settled.clone()
+    }
+
     /// Returns whether this node leads any partition in an earlier epoch than its log has.
     pub fn leads_in_outdated_epoch(&self) -> bool {
         self.topics().flat_map(|topic| topic.open_partitions()).any(|open| open.leads_in_outdated_epoch())
@@ -182,19 +207,25 @@ impl View {
     /// Returns the view that follows this one, for the metadata `image`. `opened` are the topics that are new or have
     /// changed; topics that `image` lacks are left out.
     pub fn next(&self, image: Arc<Image>, opened: Vec<HostedTopic>) -> View {
-        let mut next = self.clone();
-        next.by_id.retain(|id, _| image.topic_by_id(*id).is_some());
-        // Compares ids, because a new topic may have the name of a deleted one.
-        next.by_name.retain(|_, topic| image.topic_by_id(topic.id).is_some());
+        let mut next = View { settled: ViewMark(self.changes.clone()), ..self.clone() };
+        // Before the new topics, which may have the names of deleted ones.
+        for topic in image.topics().deleted_since(self.image.topics()) {
+            next.by_id.remove_mut(&topic.id);
+            next.by_name.remove_mut(&topic.name);
+        }
+        let changed = image.changed_topics(&self.image).into_iter().map(|topic| topic.id);
+        changed.chain(opened.iter().map(|topic| topic.id)).for_each(|id| next.changes.note(id, image.topics().len()));
+        if !image.shares_brokers_with(&self.image) {
+            next.changes = ChangeLog::unrelated();
+        }
         for topic in opened.into_iter().map(Arc::new) {
-            next.by_name.insert(Arc::clone(&topic.name), Arc::clone(&topic));
-            next.by_id.insert(topic.id, topic);
+            next.by_name.insert_mut(Arc::clone(&topic.name), Arc::clone(&topic));
+            next.by_id.insert_mut(topic.id, topic);
         }
-        // Images share what has not changed, so the authorizer is built again only after a change of the ACLs.
-        if let Some(authorizer) = next.authorizer.as_mut().filter(|_| !Arc::ptr_eq(self.image.acls(), image.acls())) {
-            let acls = image.acls().iter().map(|(_, acl)| Arc::clone(acl));
-            *authorizer = Arc::new(authorizer.with_acls(acls));
+        if let Some(authorizer) = next.authorizer.as_mut().filter(|_| !Arc::ptr_eq(&self.acls, image.acls())) {
+            image.acls().update(Arc::make_mut(authorizer), &self.acls);
         }
+        next.acls = Arc::clone(image.acls());
         if let Some(delegation) = next.delegation.as_mut().filter(|_| !Arc::ptr_eq(self.image.tokens(), image.tokens()))
         {
             *delegation = Arc::new(delegation.with_tokens(image.tokens()));

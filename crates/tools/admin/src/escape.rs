@@ -17,7 +17,9 @@ pub enum KeptControlChars {
 /// aren't UTF-8.
 pub fn escaped(bytes: &[u8], keep: KeptControlChars) -> Cow<'_, str> {
     let is_safe = |one: char| !is_control(one) || keep == KeptControlChars::Layout && matches!(one, '\n' | '\t');
-    if let Some(text) = std::str::from_utf8(bytes).ok().filter(|text| text.chars().all(is_safe)) {
+    // Without an early exit, the compiler tests many bytes at a time.
+    let is_plain = || bytes.iter().fold(true, |is_plain, byte| is_plain & (b' '..=b'~').contains(byte));
+    if let Some(text) = std::str::from_utf8(bytes).ok().filter(|text| is_plain() || text.chars().all(is_safe)) {
         return Cow::Borrowed(text);
     }
     let mut text = String::with_capacity(bytes.len());

@@ -1,5 +1,6 @@
 //! Formatting of times, sizes, numbers, and bytes that may not be text, for people to read.
 
+use std::fmt::Write;
 use std::time::Duration;
 
 use base64::Engine;
@@ -18,7 +19,15 @@ pub fn time(timestamp: Timestamp) -> String {
     let at = UtcDateTime::UNIX_EPOCH + time::Duration::milliseconds(timestamp.0 % CYCLE_MS);
     let year = i64::from(at.year()) + timestamp.0 / CYCLE_MS * 400;
     let (month, day, (hour, minute, second, ms)) = (u8::from(at.month()), at.day(), at.as_hms_milli());
-    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z")
+    let mut text = String::with_capacity(32);
+    write!(text, "{year:04}").expect("a string takes all text");
+    // `ottla consume` formats a time for each record, for which `write!` would need longer than for all the rest.
+    let digit = |number: u16| char::from(b'0' + (number % 10) as u8);
+    for (mark, number) in [('-', month), ('-', day), ('T', hour), (':', minute), (':', second)] {
+        text.extend([mark, digit(u16::from(number) / 10), digit(number.into())]);
+    }
+    text.extend(['.', digit(ms / 100), digit(ms / 10), digit(ms), 'Z']);
+    text
 }
 
 /// Formats a number of bytes with a binary unit, such as `1.5 MiB`.

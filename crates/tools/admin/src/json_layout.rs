@@ -31,7 +31,10 @@ pub fn indented(bytes: &[u8]) -> Option<String> {
 
 /// Returns valid `json` without the white space between its tokens.
 pub fn compact(json: &str) -> String {
-    tokens(json).collect()
+    match memchr::memchr3(b' ', b'\n', b'\t', json.as_bytes()).or_else(|| memchr::memchr(b'\r', json.as_bytes())) {
+        None => json.to_owned(),
+        Some(_) => tokens(json).fold(String::with_capacity(json.len()), |out, token| out + token),
+    }
 }
 
 /// Returns the tokens of valid `json`: each string with its quotes, and every other character but white space.

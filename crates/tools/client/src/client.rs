@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use host::{Clock, Rng};
@@ -53,6 +54,7 @@ struct SharedClientState {
     slots: Mutex<HashMap<(Address, ConnectionPurpose), Arc<ConnectionSlot>>>,
     known: Mutex<MetadataCache>,
     registry_leader: Mutex<Option<Address>>,
+    is_held_up: AtomicBool,
     clock: Clock,
     rng: Rng,
 }
@@ -229,6 +231,7 @@ impl Client {
             slots: Mutex::default(),
             known: Mutex::default(),
             registry_leader: Mutex::default(),
+            is_held_up: AtomicBool::new(false),
             clock: Clock::real(),
             rng: Rng::os(),
         };
@@ -508,6 +511,16 @@ impl Client {
     /// Returns the broker that has given the latest response of the schema registry; `None` after a failure.
     pub(crate) fn registry_leader(&self) -> MutexGuard<'_, Option<Address>> {
         self.shared.registry_leader.lock()
+    }
+
+    /// Returns whether a quota or a silent broker has held up a [`BatchReader`](crate::BatchReader) of this client.
+    /// Later requests may wait behind that one, and a new client's would not.
+    pub fn is_held_up(&self) -> bool {
+        self.shared.is_held_up.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn note_held_up(&self) {
+        self.shared.is_held_up.store(true, Ordering::Relaxed);
     }
 
     /// Returns the connection to the broker at `address` for `purpose`, and opens it if necessary.

@@ -11,13 +11,14 @@ use harness::tools::{output_of, run};
 use harness::{Broker, ottla_binary};
 use serde_json::json;
 
-use super::{Backup, assert_warns, broker_with, commit, failure, fields, objects, write};
+use super::{Backup, assert_warns, broker_with, commit, commit_as, failure, fields, objects, write};
 use crate::cli::ottla;
 use crate::client_library::proxy::{Fault, Faults, Proxy};
 use crate::transactions::writer::{Writer, coordinator_of};
 
 const LIST_OFFSETS: i16 = 2;
 const OFFSET_FETCH: i16 = 9;
+const FIND_COORDINATOR: i16 = 10;
 const DESCRIBE_CONFIGS: i16 = 32;
 const DESCRIBE_SHARE_GROUP_OFFSETS: i16 = 90;
 const RESTORE_BATCHES: i16 = 20016;
@@ -60,6 +61,22 @@ fn offsets_are_read_before_the_ends_and_a_topic_keeps_its_copy_if_one_is_unreada
     // The log start offsets come before the groups; the high watermarks follow, around the last stable offsets.
     let (before, after) = (&seen[..first_of_groups.unwrap()], &seen[last_of_groups.unwrap()..]);
     assert_eq!([lookups(before), lookups(after), lookups(&seen)], [1, 3, 4], "{seen:?}");
+}
+
+/// A link's checkpoint reads the offsets in the same way.
+#[test]
+fn the_offsets_of_many_groups_take_as_many_requests_as_those_of_one() {
+    let (broker, _, faults) = broker_behind_proxy();
+    let [one, many] = [0..1, 1..150].map(|groups| {
+        groups.clone().for_each(|group| commit_as(&broker, &format!("group-{group}"), "orders", 0));
+        let backup = Backup::new();
+        faults.lock().unwrap().seen.clear();
+        backup.copy(&broker, &[]);
+        let listed = objects(&broker, &["backup", "list", &backup.path]);
+        assert_eq!(fields(&listed, "topic", "groups")[1].as_array().unwrap().len(), groups.end);
+        faults.lock().unwrap().seen.iter().filter(|api| [OFFSET_FETCH, FIND_COORDINATOR].contains(api)).count()
+    });
+    assert_eq!(many, one);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use kafka_protocol::messages::{BrokerId, ListOffsetsRequest};
 
 use super::*;
+use crate::operations::http::{address_in, get};
 
 /// Returns the offset that ListOffsets finds in `t` for `timestamp`.
 fn listed(broker: &Broker, timestamp: i64) -> i64 {
@@ -67,6 +68,45 @@ fn a_segment_of_several_objects_returns_unchanged_through_a_smaller_cache() {
         });
         assert!(fetched.records == batch, "{} bytes at {offset}: {}", fetched.records.len(), fetched.error);
     }
+}
+
+#[test(long)]
+fn a_replay_of_more_partitions_than_the_cache_holds_downloads_each_byte_once() {
+    const PARTITIONS: i32 = 12;
+    const RECORDS: i64 = 8;
+    const VALUE_BYTES: usize = 500_000;
+    let store = DirectoryStore::new();
+    let options = store.options(&["ottla.tier.cache.bytes=25165824"]);
+    let broker = Broker::own(&Vec::from_iter(options.iter().map(String::as_str).chain(["--metrics", "127.0.0.1:0"])));
+    let mut connection = Connection::open(&broker);
+    connection.create_topic("t", PARTITIONS);
+    let batch = batch::encode(Identity::NONE, &[Record::of(vec![7; VALUE_BYTES])]);
+    for partition in (0..PARTITIONS).flat_map(|partition| [partition; RECORDS as usize]) {
+        connection.produce("t", partition, batch.clone()).unwrap();
+    }
+    succeed(&broker, "topic alter t --set remote.storage.enable=true --set local.retention.ms=1");
+    assert_eventually!((0..PARTITIONS).all(|partition| broker.log_bytes("t", partition) == 0), "not in the store");
+    // As Java's consumer does, this one moves the partitions that got records to the end of its list.
+    let mut request = fetch_request("t", 0, 0, 1 << 20).with_min_bytes(1).with_max_wait_ms(500).with_max_bytes(2 << 20);
+    let first = request.topics[0].partitions[0].clone();
+    request.topics[0].partitions = (0..PARTITIONS).map(|index| first.clone().with_partition(index)).collect();
+    connection.call(FETCH, &request);
+    // A slow consumer: longer than the cache keeps a chunk that its reader has left.
+    std::thread::sleep(std::time::Duration::from_secs(6));
+    testkit::wait_until("all records are read", || {
+        for data in connection.call(FETCH, &request).responses.remove(0).partitions {
+            let (wanted, count) = (&mut request.topics[0].partitions, data.records.unwrap().len() / batch.len());
+            if let Some(at) = wanted.iter().position(|one| one.partition == data.partition_index && count > 0) {
+                wanted[at].fetch_offset += count as i64;
+                wanted[at..].rotate_left(1);
+            }
+        }
+        request.topics[0].partitions.iter().all(|one| one.fetch_offset == RECORDS)
+    });
+    let (_, page) = get(&address_in(&broker.stderr()).unwrap(), "/metrics");
+    let downloaded = page.lines().find_map(|line| line.strip_prefix("ottla_tier_download_bytes_total ")).unwrap();
+    let times = downloaded.parse::<f64>().unwrap() / (f64::from(PARTITIONS) * RECORDS as f64 * VALUE_BYTES as f64);
+    assert!((1.0..1.2).contains(&times), "each byte was downloaded {times} times");
 }
 
 #[test(long)]

@@ -43,7 +43,7 @@ fn line(described: &[DescribedConfig<'_>], name: &str) -> String {
 }
 
 fn of_topic(config: &Config, image: &Image, name: &str) -> String {
-    line(&ConfigLayers::new(config, image).topic(&image.topic("t").unwrap().configs), name)
+    line(&ConfigLayers::new(config, image).topic(&image.topic("t").unwrap().configs, |_| true), name)
 }
 
 #[test]

@@ -10,6 +10,9 @@ use crate::codec::{CodecError, Compression, DecompressionLimits, Decompressor};
 /// tiny records almost twice as large, because it encodes their timestamps again.
 const BATCH_BYTES_MAX: usize = 2 * DecompressionLimits::LARGEST_BATCH.max_decompressed_bytes;
 
+/// The size of the decompressed records up to which a reader keeps all of them, in bytes.
+const KEPT_BYTES_MAX: usize = 512 << 10;
+
 /// A reader that returns the records of a batch in pieces, each of which has whole records.
 pub struct RecordPieces<'a> {
     header: BatchHeader,
@@ -27,9 +30,25 @@ impl<'a> RecordPieces<'a> {
     pub(crate) fn new(header: BatchHeader, body: &'a [u8], record_bytes_max: usize) -> Result<Self, RecordError> {
         let stream = match header.attributes.compression().map_err(|id| RecordError::UnknownCodec { id })? {
             Compression::None => None,
-            codec => Some(Decompressor::new(codec, body, BATCH_BYTES_MAX)?),
+            codec => Some(Decompressor::new(codec, body, BATCH_BYTES_MAX)?.keeping(KEPT_BYTES_MAX)),
         };
         Ok(RecordPieces { header, body, stream, record_bytes_max, index: 0, returned_len: 0 })
+    }
+
+    /// Returns the header of the batch.
+    pub(crate) fn header(&self) -> &BatchHeader {
+        &self.header
+    }
+
+    /// Goes back to the first record. The records of a usual batch are still there, and are not decompressed again.
+    pub(crate) fn rewind(&mut self) -> Result<(), RecordError> {
+        if self.stream.as_mut().is_some_and(|stream| !stream.rewind()) {
+            // First, so that the new stream gets the thread's decoder.
+            self.stream = None;
+            *self = RecordPieces::new(self.header, self.body, self.record_bytes_max)?;
+        }
+        (self.index, self.returned_len) = (0, 0);
+        Ok(())
     }
 
     /// Returns the next records; `None` after the last one.

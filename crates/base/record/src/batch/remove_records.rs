@@ -4,38 +4,39 @@
 //! copied byte for byte. Only if the batch gets a delete horizon (KIP-534), the timestamps in them are encoded again:
 //! the horizon takes the place of the base timestamp, to which they are relative.
 
-use super::Batch;
 use super::header::{BatchHeader, HEADER_LEN, LOG_OVERHEAD};
 use super::malformed_record::MalformedRecord;
+use super::record_pieces::RecordPieces;
 use super::records::RecordError;
 use super::restored::seal;
 use super::varint::{ByteCursor, put_varint, varint_len};
-use crate::codec::{Compression, Compressor, DecompressionLimits, compress};
+use crate::codec::{Compression, Compressor, compress};
 use crate::ids::Timestamp;
 
 /// The number of bytes of records above which a new batch is compressed in pieces. One call is cheaper for a smaller
 /// batch, and writes its size into a zstd frame.
 const PENDING_BYTES_MAX: usize = 4 << 20;
 
-/// Returns `batch` with only those records whose element in `keeps` is `true`. With `delete_horizon`, that time becomes
-/// the batch's delete horizon. Otherwise a batch that has one keeps it. Decompresses only a few records at a time.
+/// Returns the batch of `pieces` with only those records whose element in `keeps` is `true`, whichever were read
+/// before. With `delete_horizon`, that time becomes the batch's delete horizon. Otherwise a batch that has one keeps
+/// it.
 ///
 /// # Errors
-/// The records can't be read. [`Batch::record_pieces`] finds that before.
+/// The records can't be read.
 ///
 /// # Panics
 /// If the new batch would exceed 2 GiB, the limit of the format.
 pub fn retain_records(
-    batch: &Batch<'_>,
+    mut pieces: RecordPieces<'_>,
     keeps: &[bool],
     delete_horizon: Option<Timestamp>,
 ) -> Result<Vec<u8>, RecordError> {
-    let header = batch.header();
+    pieces.rewind()?;
+    let header = *pieces.header();
     let base_timestamp = delete_horizon.unwrap_or(header.base_timestamp);
     let codec = header.attributes.compression().unwrap_or_default();
     let mut kept = KeptRecords { codec, pending: Vec::new(), earlier: None };
     let (mut keeps, mut record_count, mut largest) = ((0..).zip(keeps), 0, None);
-    let mut pieces = batch.record_pieces(DecompressionLimits::LARGEST_BATCH.max_decompressed_bytes)?;
     while let Some(piece) = pieces.next_piece()? {
         let mut cursor = ByteCursor::new(piece.rest());
         while !cursor.is_empty()
@@ -57,7 +58,7 @@ pub fn retain_records(
         Some(_) => header.attributes.with_delete_horizon(),
         None => header.attributes,
     };
-    Ok(sealed(BatchHeader { attributes, base_timestamp, max_timestamp, record_count, ..*header }, kept.finish()))
+    Ok(sealed(BatchHeader { attributes, base_timestamp, max_timestamp, record_count, ..header }, kept.finish()))
 }
 
 /// The records of a batch that is rewritten.

@@ -18,6 +18,8 @@ pub(crate) struct Decompressor<'a> {
     allowed: usize,
     /// The number of bytes that may still be decompressed before the limit `allowed` is reached.
     left: usize,
+    /// The number of bytes that stay in `bytes` although the caller has read them.
+    kept_max: usize,
 }
 
 enum CodecDecoder<'a> {
@@ -39,7 +41,19 @@ impl<'a> Decompressor<'a> {
             Compression::Lz4 => CodecDecoder::Lz4(lz4::Lz4Decoder::new(input)),
             Compression::Zstd => CodecDecoder::Zstd(zstd::ZstdDecoder::new(input)?),
         };
-        Ok(Decompressor { codec, source, bytes: Vec::new(), at: 0, end: 0, allowed, left: allowed })
+        Ok(Decompressor { codec, source, bytes: Vec::new(), at: 0, end: 0, allowed, left: allowed, kept_max: 0 })
+    }
+
+    /// Returns a decompressor that removes nothing before it has `bytes` that the caller has read.
+    pub(crate) fn keeping(self, bytes: usize) -> Decompressor<'a> {
+        Decompressor { kept_max: bytes, ..self }
+    }
+
+    /// Makes all decompressed bytes unread again. Returns `false`, and changes nothing, if some are removed.
+    pub(crate) fn rewind(&mut self) -> bool {
+        let is_whole = self.end == self.allowed - self.left;
+        self.at = if is_whole { 0 } else { self.at };
+        is_whole
     }
 
     /// Returns the decompressed bytes that the caller has not [passed](Stream::pass).
@@ -93,7 +107,7 @@ impl<'a> Decompressor<'a> {
             _ => 0,
         };
         let start = self.at.min(self.end.saturating_sub(window));
-        if start > 0 && start >= 3 * window {
+        if start > self.kept_max && start >= 3 * window {
             self.bytes.copy_within(start..self.end, 0);
             (self.at, self.end) = (self.at - start, self.end - start);
         }

@@ -140,7 +140,7 @@ impl SeedTopic {
 }
 
 fn configs(written: &WrittenValue<'_>) -> Option<Vec<(String, String)>> {
-    written.fields()?.0.into_iter().map(|(key, value)| Some((key, value.into_string()?))).collect()
+    written.fields()?.0.into_iter().map(|(key, value)| Some((key.into_owned(), value.into_string()?))).collect()
 }
 
 fn error_in(file: &str, line: u64, reason: impl Display) -> CommandError {

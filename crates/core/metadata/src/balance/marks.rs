@@ -64,10 +64,7 @@ pub struct MarkedMove {
 impl BalancerMarks {
     /// Returns the marks in `image`. Those of later releases are left out.
     pub fn read(image: &Image) -> BalancerMarks {
-        let below = |prefix: &'static str| {
-            let all = image.broker_configs(OWNER).into_iter().flat_map(|configs| configs.iter());
-            all.filter_map(move |(key, value)| Some((key.strip_prefix(prefix)?, &**value)))
-        };
+        let below = |prefix| image.broker_configs(OWNER).into_iter().flat_map(move |configs| configs.below(prefix));
         let nodes = |prefix| below(prefix).filter_map(|(id, _)| id.parse().ok().map(BrokerId)).collect();
         BalancerMarks {
             is_paused: value(image, PAUSED).is_some(),

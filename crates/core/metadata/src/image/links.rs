@@ -71,6 +71,11 @@ impl Links {
         self.checkpoint_ends.values().filter(move |of| of.link_id == link && self.mirror(of.topic_id).is_none())
     }
 
+    /// Returns whether the removal of `topic` changes the links.
+    pub(super) fn knows(&self, topic: TopicId) -> bool {
+        self.mirrors.contains_key(&topic) || self.checkpoint_ends.contains_key(&topic)
+    }
+
     pub(super) fn apply(&mut self, record: &Record) {
         match record {
             Record::Link(link) => drop(self.links.insert(link.id, Arc::new(link.clone()))),

@@ -1,17 +1,19 @@
 //! The remote logs of tiered topics, and their store.
 
-use std::collections::BTreeMap;
-
 use record::{TopicId, Uuid};
+use rpds::RedBlackTreeMapSync;
 
 use super::Image;
+use super::change_log::ChangeLog;
 use crate::records::{Record, RemoteLogRecord, RemoteStoreRecord};
 
 /// The remote logs of the cluster, also those whose objects are still to be removed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct RemoteLogs {
-    by_id: BTreeMap<Uuid, RemoteLogRecord>,
-    by_topic: BTreeMap<TopicId, Uuid>,
+    by_id: RedBlackTreeMapSync<Uuid, RemoteLogRecord>,
+    by_topic: RedBlackTreeMapSync<TopicId, Uuid>,
+    /// The changes of `by_topic`.
+    changes: ChangeLog,
     /// The id in the marker object of the store; `None` until a broker has written the marker.
     pub store: Option<Uuid>,
 }
@@ -34,18 +36,34 @@ impl RemoteLogs {
         self.by_id.values()
     }
 
+    /// Returns the topics that have another remote log than in `before`, or none any more.
+    pub(super) fn changed_topics(&self, before: &RemoteLogs) -> impl Iterator<Item = TopicId> {
+        let all = || self.by_topic.keys().chain(before.by_topic.keys()).copied().collect();
+        let ids = self.changes.since(&before.changes).unwrap_or_else(all);
+        ids.into_iter().filter(|id| self.of_topic(*id) != before.of_topic(*id))
+    }
+
     pub(super) fn insert(&mut self, log: &RemoteLogRecord) {
-        if let Some(before) = self.by_id.insert(log.id, log.clone()) {
-            self.by_topic.remove(&before.topic_id);
+        self.detach(log.id);
+        self.by_id.insert_mut(log.id, log.clone());
+        if log.topic_id != TopicId::ZERO {
+            self.by_topic.insert_mut(log.topic_id, log.id);
+            self.changes.note(log.topic_id, self.by_topic.size());
         }
-        self.by_topic.extend((log.topic_id != TopicId::ZERO).then_some((log.topic_id, log.id)));
     }
 
     pub(super) fn remove(&mut self, id: Uuid) {
-        if let Some(before) = self.by_id.remove(&id) {
-            self.by_topic.remove(&before.topic_id);
-        }
+        self.detach(id);
+        self.by_id.remove_mut(&id);
         self.store.take_if(|_| self.by_id.is_empty());
+    }
+
+    /// Takes the remote log `id` from its topic.
+    fn detach(&mut self, id: Uuid) {
+        if let Some(log) = self.by_id.get(&id) {
+            self.by_topic.remove_mut(&log.topic_id);
+            self.changes.note(log.topic_id, self.by_topic.size());
+        }
     }
 
     pub(super) fn records(&self) -> impl Iterator<Item = Record> {

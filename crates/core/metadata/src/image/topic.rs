@@ -1,7 +1,5 @@
-//! The topics and partitions in the cluster metadata.
+//! A topic and its partitions in the cluster metadata.
 
-use std::collections::{BTreeMap, HashMap};
-use std::ops::Bound;
 use std::sync::Arc;
 
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
@@ -9,100 +7,6 @@ use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
 use super::{Configs, RecordApplyError};
 use crate::records::{DoubtfulElection, PartitionChangeRecord, PartitionRecord, TopicOriginRecord, TopicRecord};
 use crate::reserved_directory_ids;
-
-/// All topics of the cluster, by name and by id.
-///
-/// Names map to ids, and ids to topics. Each topic is thus stored once, and can be changed without a copy if no other
-/// image shares it.
-#[derive(Debug, Clone, PartialEq, Default)]
-pub struct Topics {
-    ids: BTreeMap<Arc<str>, TopicId>,
-    topics: HashMap<TopicId, Arc<Topic>>,
-}
-
-impl Topics {
-    /// Returns the number of topics.
-    pub fn len(&self) -> usize {
-        self.ids.len()
-    }
-
-    /// Returns whether there are no topics.
-    pub fn is_empty(&self) -> bool {
-        self.ids.is_empty()
-    }
-
-    /// Returns a topic by its name; `None` if it does not exist.
-    pub fn named(&self, name: &str) -> Option<&Arc<Topic>> {
-        self.by_id(*self.ids.get(name)?)
-    }
-
-    /// Returns a topic by its id; `None` if it does not exist.
-    pub fn by_id(&self, id: TopicId) -> Option<&Arc<Topic>> {
-        self.topics.get(&id)
-    }
-
-    /// Returns all topics, sorted by name.
-    pub fn iter(&self) -> impl Iterator<Item = &Arc<Topic>> {
-        self.from("")
-    }
-
-    /// Returns the topics whose name is `first` or follows it in alphabetical order, sorted by name.
-    pub fn from<'a>(&'a self, first: &str) -> impl Iterator<Item = &'a Arc<Topic>> + use<'a> {
-        self.ids.range::<str, _>((Bound::Included(first), Bound::Unbounded)).map(|(_, id)| &self.topics[id])
-    }
-
-    /// Returns all topics in an arbitrary order, which is faster than [`Topics::iter`].
-    pub(crate) fn in_any_order(&self) -> impl Iterator<Item = &Arc<Topic>> {
-        self.topics.values()
-    }
-
-    pub(super) fn insert(&mut self, r: &TopicRecord) -> Result<(), RecordApplyError> {
-        if self.ids.contains_key(&r.name) || self.topics.contains_key(&r.topic_id) {
-            return Err(RecordApplyError::TopicExists(Arc::clone(&r.name)));
-        }
-        self.ids.insert(Arc::clone(&r.name), r.topic_id);
-        self.topics.insert(r.topic_id, Arc::new(Topic::new(r)));
-        Ok(())
-    }
-
-    pub(super) fn remove(&mut self, id: TopicId) -> Result<(), RecordApplyError> {
-        let topic = self.topics.remove(&id).ok_or(RecordApplyError::UnknownTopicId(id))?;
-        self.ids.remove(&topic.name);
-        Ok(())
-    }
-
-    /// Creates a partition, or replaces its state.
-    pub(super) fn put(&mut self, r: &PartitionRecord) -> Result<(), RecordApplyError> {
-        let topic = self.topics.get(&r.topic_id).ok_or(RecordApplyError::UnknownTopicId(r.topic_id))?;
-        // The first partition of a topic shares its lists with the topic before. Many topics have only one partition.
-        let neighbour = match topic.partitions.is_empty() {
-            true => self.ids.range::<str, _>((Bound::Unbounded, Bound::Excluded(&*topic.name))).next_back(),
-            false => None,
-        };
-        let neighbour = neighbour.map(|(_, id)| Arc::clone(&self.topics[id]));
-        self.topic_mut(r.topic_id)?.put(r, neighbour.as_ref().map_or(&[], |topic| &topic.partitions))
-    }
-
-    pub(super) fn topic_mut(&mut self, id: TopicId) -> Result<&mut Topic, RecordApplyError> {
-        self.topics.get_mut(&id).map(Arc::make_mut).ok_or(RecordApplyError::UnknownTopicId(id))
-    }
-
-    /// Removes the eligible leader replicas of all topics. Topics without any stay shared with other images.
-    pub(super) fn clear_elr(&mut self) {
-        let has_elr = |topic: &Topic| {
-            topic
-                .partitions
-                .iter()
-                .any(|partition| !partition.elr().is_empty() || !partition.last_known_elr().is_empty())
-        };
-        self.topics.values_mut().filter(|topic| has_elr(topic)).for_each(|topic| Arc::make_mut(topic).clear_elr());
-    }
-
-    pub(super) fn named_mut(&mut self, name: &Arc<str>) -> Result<&mut Topic, RecordApplyError> {
-        let id = *self.ids.get(name).ok_or_else(|| RecordApplyError::UnknownTopic(Arc::clone(name)))?;
-        self.topic_mut(id)
-    }
-}
 
 /// A topic with its partitions and configs.
 #[derive(Debug, Clone, PartialEq)]
@@ -125,7 +29,7 @@ impl Topic {
         origin.flat_map(|origin| std::iter::once(origin.source_id).chain(origin.former_ids.iter().copied()))
     }
 
-    fn new(r: &TopicRecord) -> Topic {
+    pub(super) fn new(r: &TopicRecord) -> Topic {
         Topic {
             name: Arc::clone(&r.name),
             id: r.topic_id,
@@ -146,7 +50,7 @@ impl Topic {
     }
 
     /// Creates a partition, or replaces its state. The first one may share its lists with `others`.
-    fn put(&mut self, r: &PartitionRecord, others: &[Partition]) -> Result<(), RecordApplyError> {
+    pub(super) fn put(&mut self, r: &PartitionRecord, others: &[Partition]) -> Result<(), RecordApplyError> {
         // The number of a partition is its place in the list, so a new one must follow the last.
         let at = usize::try_from(r.partition_id.0).ok().filter(|at| *at <= self.partitions.len());
         let at = at.ok_or(RecordApplyError::UnknownPartition(self.id, r.partition_id))?;
@@ -164,6 +68,10 @@ impl Topic {
         let at = usize::try_from(r.partition_id.0).map_err(|_| unknown.clone())?;
         self.partitions.get_mut(at).ok_or(unknown)?.assign(r);
         Ok(())
+    }
+
+    pub(super) fn has_elr(&self) -> bool {
+        self.partitions.iter().any(|partition| !partition.elr().is_empty() || !partition.last_known_elr().is_empty())
     }
 
     /// Removes the eligible leader replicas of all partitions. Changes no epoch, like Apache Kafka.

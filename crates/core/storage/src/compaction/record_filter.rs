@@ -86,8 +86,8 @@ impl CompactionRecordFilter<'_> {
             // The first compaction only sets the horizon, so that consumers have `delete.retention.ms` to read the
             // marker.
             None => {
-                let all = vec![true; header.record_count as usize];
-                retain_records(batch, &all, Some(self.new_horizon())).map(BatchRetentionDecision::Replace)
+                let (pieces, all) = (batch.record_pieces(RECORD_BYTES_MAX)?, vec![true; header.record_count as usize]);
+                retain_records(pieces, &all, Some(self.new_horizon())).map(BatchRetentionDecision::Replace)
             }
         }
     }
@@ -126,7 +126,7 @@ impl CompactionRecordFilter<'_> {
         let needs_horizon = has_tombstone && is_mapped && header.delete_horizon().is_none();
         match needs_horizon {
             false if !keeps.contains(&false) => Ok(BatchRetentionDecision::Keep),
-            _ => retain_records(batch, &keeps, needs_horizon.then(|| self.new_horizon()))
+            _ => retain_records(pieces, &keeps, needs_horizon.then(|| self.new_horizon()))
                 .map(BatchRetentionDecision::Replace),
         }
     }

@@ -15,7 +15,9 @@ use crate::files::io_errors::is_storage_full;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_position::LogPosition;
 use crate::retention::append_times::AppendTimes;
-use crate::segment::rename_for_deletion::{RetiredSegmentRange, retire, retired_before};
+use crate::segment::rename_for_deletion::{
+    RetiredSegmentRange, first_file_between_segments, retire, retire_known, retired_before,
+};
 use crate::shared_log::SegmentList;
 
 impl Log {
@@ -119,26 +121,49 @@ impl Log {
         let first = list.all()[gone].base_offset;
         assert!(gone == 0 || first <= start, "only segments below the log start offset are deleted");
         // On a full disk no checkpoint says that these segments have expired.
-        if self.files().stops_at_missing_batches() {
-            shared.store_inventory_without(&mut sealed, Offset(0)..first)?;
+        let is_unlisted = sealed.unlisted.start == Offset(0) && first <= sealed.unlisted.end;
+        // All expired segments leave the inventory at once, because each write of it costs as much as the log is long.
+        let leaving = Offset(0)..list.from(start)[0].base_offset;
+        let must_unlist = self.files().stops_at_missing_batches() && !is_unlisted;
+        if must_unlist {
+            shared.store_inventory_without(&mut sealed, leaving.clone())?;
             self.unflushed.names = true;
         }
         self.keep_state_at(first)?;
+        if must_unlist {
+            sealed.unlisted = leaving;
+        }
         // The flag stays set after an error, so that the next call also returns the files renamed so far.
         let again = std::mem::replace(&mut self.is_retiring, true);
         // The list first, then the marks, then the names: a reader with the old list then looks for the new names.
         self.shared.segments.store(Arc::new(SegmentList::new(list.all()[gone..].to_vec())));
         list.all()[..gone].iter().for_each(|segment| segment.mark_retired());
-        let mut retired = retire(self.dir.disk(), &self.path(), RetiredSegmentRange::Below(first))?;
-        if again {
-            retired.extend(retired_before(self.dir.disk(), &self.path())?);
-        }
+        let retired = match self.only_segments_below {
+            (end, truncations) if first <= end && truncations == sealed.truncations && !again => {
+                retire_known(self.dir.disk(), &self.path(), list.all()[..gone].iter().map(|one| one.base_offset))?
+            }
+            _ => self.retire_listed(first, again, sealed.truncations)?,
+        };
         self.is_retiring = false;
         if self.shared.durable_end.load().offset < first {
             // Some retired records never became durable. Their removal now is, so recovery does not look for them.
             self.dir.watch_sync(self.dir.disk().sync_dir(&self.path()))?;
             self.publish_durable(LogPosition { offset: first, segment: first, position: 0 });
         }
+        Ok(retired)
+    }
+
+    /// Renames all files below `first` that the directory has, and notes how far later calls can do without a listing.
+    /// With `again`, also returns the files that an earlier call has renamed.
+    fn retire_listed(&mut self, first: Offset, again: bool, truncations: u64) -> io::Result<Vec<PathBuf>> {
+        let (disk, path, list) = (self.dir.disk(), self.path(), self.shared.segments.load());
+        let mut retired = retire(disk, &path, RetiredSegmentRange::Below(first))?;
+        if again {
+            retired.extend(retired_before(disk, &path)?);
+        }
+        let is_base = |offset| list.from(offset)[0].base_offset == offset;
+        let end = first_file_between_segments(disk, &path, self.active.segment().base_offset, is_base)?;
+        self.only_segments_below = (end, truncations);
         Ok(retired)
     }
 

@@ -47,6 +47,9 @@ pub struct Log {
     /// `true` while files of segments that left the log may still have their old names, because an error has
     /// interrupted their renaming.
     pub(super) is_retiring: bool,
+    /// The offset below which all files belong to segments, and the number of truncations at which a listing has shown
+    /// that. Only the active segment gets files at other offsets.
+    pub(super) only_segments_below: (Offset, u64),
     /// The lowest log start offset that the log can have after a crash.
     pub(super) durable_start: Offset,
     /// The end offset at which the last process closed the log, or -1 if it did not close the log. If the log still
@@ -97,6 +100,7 @@ impl Log {
             unflushed,
             last_snapshot,
             is_retiring,
+            only_segments_below: (Offset(0), 0),
             durable_start,
             closed_at,
             owes_checkpoints: false,

@@ -8,8 +8,8 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::io;
 use std::path::Path;
+use std::{fmt, io};
 
 use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
@@ -45,6 +45,10 @@ struct CachedCheckpointOffsets {
     offsets: Option<BTreeMap<String, Offset>>,
     /// `true` if the offsets in memory differ from those in the checkpoint file.
     changed: bool,
+    /// The number of logs that this process has removed from memory.
+    removals: usize,
+    /// The number of these removals that the checkpoint file has.
+    stored_removals: usize,
     /// `true` if there was a valid checkpoint file when this process read it first.
     was_found: bool,
 }
@@ -125,10 +129,11 @@ impl OffsetCheckpointFile {
         for log in logs {
             offsets.remove(log);
         }
-        let has_forgotten = offsets.len() < before;
-        state.changed |= has_forgotten;
+        let removed = before - offsets.len();
+        state.removals += removed;
+        state.changed |= removed > 0;
         // An earlier call may have removed logs and found no room to write the file.
-        if !state.changed {
+        if state.removals == state.stored_removals {
             return Ok(());
         }
         // `store` locks `storing` before `offsets`.
@@ -141,14 +146,16 @@ impl OffsetCheckpointFile {
         let _storing = self.storing.lock();
         let mut state = self.offsets.lock();
         let Some(offsets) = state.offsets.as_ref().filter(|_| state.changed) else { return Ok(()) };
-        let text = encode(offsets);
+        let (text, removals) = (encode(offsets), state.removals);
         // Cleared before the write, so that a change during the write sets it again.
         state.changed = false;
         // Other threads note offsets under this lock, and must not wait for the syncs.
         drop(state);
         let stored = self.replace(disk, dir, &text);
-        if stored.is_err() {
-            self.offsets.lock().changed = true;
+        let mut state = self.offsets.lock();
+        state.changed |= stored.is_err();
+        if stored.is_ok() {
+            state.stored_removals = removals;
         }
         stored
     }
@@ -198,10 +205,9 @@ impl OffsetCheckpointFile {
 fn encode(offsets: &BTreeMap<String, Offset>) -> Vec<u8> {
     let lines = offsets.iter().filter_map(|(name, offset)| {
         let (topic, partition) = name.rsplit_once('-')?;
-        Some(format!("{topic} {partition} {offset}"))
+        Some(fmt::from_fn(move |f| write!(f, "{topic} {partition} {offset}")))
     });
-    let lines: Vec<String> = lines.collect();
-    checkpoint::encode(lines.iter())
+    checkpoint::encode(Vec::from_iter(lines).into_iter())
 }
 
 fn decode(bytes: &[u8]) -> Option<BTreeMap<String, Offset>> {

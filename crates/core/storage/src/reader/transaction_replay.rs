@@ -126,6 +126,10 @@ pub(crate) fn in_batches(
 /// Returns the producers in the newest snapshot of a log that covers no batch from `end` on, and the offset up to which
 /// the snapshot covers the log.
 pub(crate) fn producers_up_to(log: &LogFiles, end: Offset) -> io::Result<(ProducerStates, Offset)> {
+    // Each upload asks for the start of its segment, and a listing costs as much as the log is long.
+    if let Some(snapshot) = snapshot::load(log.disk(), log.dir(), end)? {
+        return Ok((snapshot.producers, end));
+    }
     let offsets = files::offsets(log.disk(), log.dir(), files::SNAPSHOT)?;
     first_snapshot(log, offsets.into_iter().rev().filter(|offset| *offset <= end))
 }

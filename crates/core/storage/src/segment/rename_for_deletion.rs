@@ -24,6 +24,9 @@ const EXTENSIONS: [&str; 8] = [
     files::LOG,
 ];
 
+/// An offset, and the extensions of the files that may have it in their names.
+type SegmentFiles = (Offset, Vec<&'static str>);
+
 /// The segments that leave a log, at its start or at its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RetiredSegmentRange {
@@ -49,12 +52,38 @@ pub(crate) fn retire_keeping(
     range: RetiredSegmentRange,
     keep: Option<&TruncatedBatchesDir>,
 ) -> io::Result<Vec<PathBuf>> {
-    let segments = files_on(disk, dir, range)?;
+    let mut segments = files_on(disk, dir, range)?;
     // Segments leave from one end only, so that a crash at any point leaves a log without a hole.
-    let in_order: Vec<_> = match range {
-        RetiredSegmentRange::Below(_) => segments.into_iter().collect(),
-        RetiredSegmentRange::From(_) => segments.into_iter().rev().collect(),
-    };
+    if let RetiredSegmentRange::From(_) = range {
+        segments.reverse();
+    }
+    rename_in_order(disk, dir, &segments, keep)
+}
+
+/// Renames the files of the oldest segments, which begin at `bases`, as [`retire`] does. Doesn't list the directory, so
+/// it misses files at other offsets: see [`first_file_between_segments`].
+pub(crate) fn retire_known(disk: &Disk, dir: &Path, bases: impl Iterator<Item = Offset>) -> io::Result<Vec<PathBuf>> {
+    rename_in_order(disk, dir, &Vec::from_iter(bases.map(|base| (base, EXTENSIONS.to_vec()))), None)
+}
+
+/// Returns the lowest offset in the name of a file below `end` at which no segment begins, or else `end`. A shutdown
+/// leaves a snapshot of the producers at such an offset.
+pub(crate) fn first_file_between_segments(
+    disk: &Disk,
+    dir: &Path,
+    end: Offset,
+    is_base: impl Fn(Offset) -> bool,
+) -> io::Result<Offset> {
+    let mut offsets = files_on(disk, dir, RetiredSegmentRange::Below(end))?.into_iter().map(|(offset, _)| offset);
+    Ok(offsets.find(|offset| !is_base(*offset)).unwrap_or(end))
+}
+
+fn rename_in_order(
+    disk: &Disk,
+    dir: &Path,
+    in_order: &[SegmentFiles],
+    keep: Option<&TruncatedBatchesDir>,
+) -> io::Result<Vec<PathBuf>> {
     let mut retired = Vec::new();
     for (index, (offset, extensions)) in in_order.iter().enumerate() {
         // Without this sync a power failure could keep a later rename and lose an earlier one.
@@ -65,7 +94,7 @@ pub(crate) fn retire_keeping(
             let path = files::path(dir, *offset, extension);
             match keep {
                 Some(keep) if *extension == files::LOG && keep.take(disk, &path, *offset)? => {}
-                _ => retired.push(rename(disk, &path)?),
+                _ => retired.extend(rename(disk, &path)?),
             }
         }
     }
@@ -80,7 +109,7 @@ pub(crate) fn retired_before(disk: &Disk, dir: &Path) -> io::Result<Vec<PathBuf>
     Ok(renamed.map(|entry| dir.join(entry.name)).collect())
 }
 
-fn files_on(disk: &Disk, dir: &Path, range: RetiredSegmentRange) -> io::Result<BTreeMap<Offset, Vec<&'static str>>> {
+fn files_on(disk: &Disk, dir: &Path, range: RetiredSegmentRange) -> io::Result<Vec<SegmentFiles>> {
     let mut found: BTreeMap<Offset, Vec<&'static str>> = BTreeMap::new();
     for entry in disk.read_dir(dir)? {
         let parsed =
@@ -92,7 +121,7 @@ fn files_on(disk: &Disk, dir: &Path, range: RetiredSegmentRange) -> io::Result<B
             found.entry(offset).or_default().push(extension);
         }
     }
-    Ok(found)
+    Ok(found.into_iter().collect())
 }
 
 impl RetiredSegmentRange {
@@ -106,10 +135,13 @@ impl RetiredSegmentRange {
     }
 }
 
-fn rename(disk: &Disk, path: &Path) -> io::Result<PathBuf> {
+/// Returns the new path; `None` if there is no such file.
+fn rename(disk: &Disk, path: &Path) -> io::Result<Option<PathBuf>> {
     let mut name = path.as_os_str().to_owned();
     name.push(files::DELETED);
     let retired = PathBuf::from(name);
-    disk.rename(path, &retired)?;
-    Ok(retired)
+    match disk.rename(path, &retired) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        renamed => renamed.map(|()| Some(retired)),
+    }
 }

@@ -162,6 +162,24 @@ fn epochs_missing_in_the_checkpoint_are_restored_from_the_batches() {
     }
 }
 
+/// A listing or an inventory for each step would make the expiry of a long log grow with the square.
+#[test]
+fn an_expiry_in_steps_reads_and_writes_as_often_for_many_segments_as_for_few() {
+    let [few, many] = [20, 200].map(|segments| {
+        let sim = SimDisk::new();
+        let mut log = create(&sim, small());
+        (0..segments).for_each(|_| _ = append(&mut log, &[batch(Compression::None, &[1], 500)]));
+        log.flush().unwrap();
+        let kinds = [DiskOperationKind::Read, DiskOperationKind::Write];
+        let before = calls(&sim, &kinds);
+        while !log.expire_some(Offset(segments - 1), 2).unwrap().is_empty() {}
+        let made = calls(&sim, &kinds) - before;
+        assert_eq!(files(&sim, ".log").len(), 1);
+        made
+    });
+    assert_eq!(many, few);
+}
+
 fn at_one() -> Vec<u8> {
     batch(Compression::None, &[1], 50)
 }

@@ -212,7 +212,7 @@ impl SimulatedReplicas {
 
     /// Describes the logs of the partitions without a leader.
     pub fn leaderless_logs(&self) -> ReplicaLogs {
-        self.integrity.doubts().logs_to_report(&self.view, self.appender.this)
+        self.integrity.doubts().logs_to_report(&self.view, &Default::default(), self.appender.this)
     }
 
     /// Puts new partitions in the place of those that this broker leads, as the end of a move to another log directory

@@ -169,7 +169,7 @@ impl MetadataApplier {
         if view.is_newer_than(&image) {
             return;
         }
-        let synced = self.hosting.synced_topics(&image);
+        let synced = self.hosting.synced_topics(&view, &image);
         self.integrity.before_settings(&synced);
         let has_new_settings = self.hosting.configure(&view, &image);
         // Before the new logs open: a topic that was created again uses the directory names of the deleted one.

@@ -12,7 +12,7 @@ use wire::messages::create_acls::AclCreation;
 
 /// Returns the ACLs on the cluster that `image` has.
 pub fn encode(image: &Image) -> Array<'_, AclCreation<'_>> {
-    let on_cluster = image.acls().iter().filter(|(_, acl)| acl.resource_type == ResourceType::Cluster);
+    let on_cluster = image.acls().of_resource(ResourceType::Cluster, None);
     let encoded = on_cluster.map(|(_, acl)| AclCreation {
         resource_type: acl.resource_type.code(),
         resource_name: &acl.resource_name,

@@ -55,7 +55,7 @@ impl ShareCoordinators {
             return;
         }
         // Only a topic that this node has seen and that is gone now counts as deleted.
-        let gone = before.image().topics().iter().filter(|topic| next.image().topic_by_id(topic.id).is_none());
+        let gone = next.image().topics().deleted_since(before.image().topics()).into_iter();
         let mut deleted: Vec<DeletedTopic> = gone.map(|topic| (Arc::clone(&topic.name), topic.id)).collect();
         let no_longer_kept = before.image().deleted_topics().missing_from(next.image().deleted_topics());
         deleted.extend(no_longer_kept.map(|kept| (Arc::clone(&kept.name), kept.topic_id)));

@@ -4,10 +4,14 @@
 use std::borrow::Cow;
 
 use access::{Operation, Resource};
-use api::call::{Call, HandlerResult};
+use api::call::{Call, EncodedResponse, HandlerResult, Responder};
 use api::listener_view::ListenerClusterView;
+use api::listings;
+use api::node::Node;
 use net::Outbox;
 use quorum::QuorumStatus;
+use replica_runtime::view::View;
+use security::authorization::ClientAuthorization;
 use security::listeners::audience::ListenerAudience;
 use wire::messages::describe_cluster::{
     DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse, NodeStatus, StatusLoss, StatusStall,
@@ -41,87 +45,113 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         call.respond(outbox, &DescribeClusterResponse { error_code, error_message, ..Default::default() });
         return HandlerResult::Done;
     }
-    let cluster_id = call.node.cluster.id.to_string();
-    let response = DescribeClusterResponse {
-        endpoint_type: served,
-        cluster_id: &cluster_id,
-        cluster_authorized_operations: call
-            .authorization()
-            .operations_on_cluster(request.include_cluster_authorized_operations),
-        last_own_api_key: if request.include_status { ApiKey::last_own().0 } else { 0 },
-        ..Default::default()
-    };
+    let query = ClusterQuery { listener, authorization: call.authorization(), request };
     if served == CONTROLLERS {
-        let status = &call.node.cluster.quorum.state().status;
+        let (status, cluster_id) = (&call.node.cluster.quorum.state().status, call.node.cluster.id.to_string());
         let brokers = controllers(status, &call.node.config.listeners[listener].name);
         let is_known = |id: &i32| brokers.iter().any(|node| node.broker_id == *id);
         let controller_id = status.leader.map(|leader| leader.0).filter(is_known).unwrap_or(-1);
-        call.respond(outbox, &DescribeClusterResponse { controller_id, brokers, ..response });
+        let response = DescribeClusterResponse { controller_id, brokers, ..query.response(CONTROLLERS, &cluster_id) };
+        call.respond(outbox, &response);
         return HandlerResult::Done;
     }
-    let cluster = ListenerClusterView::new(call.view, call.node, listener);
-    let included = cluster.brokers().filter(|(broker, _)| !broker.fenced || request.include_fenced_brokers);
-    let brokers = included.map(|(broker, endpoint)| DescribeClusterBroker {
-        broker_id: broker.id.0,
-        host: &endpoint.host,
-        port: i32::from(endpoint.port),
-        rack: broker.rack.as_deref(),
-        is_fenced: broker.fenced,
-    });
-    let (controller_id, brokers) = (cluster.controller().0, brokers.collect());
-    respond_with_status(call, &request, DescribeClusterResponse { controller_id, brokers, ..response }, outbox);
+    if query.request.include_status && (query.may(Operation::Describe) || query.may(Operation::ClusterAction)) {
+        return listings::respond(call, outbox, move |node, view, responder| query.with_status(node, view, responder));
+    }
+    query.respond_without_status(call, outbox);
     HandlerResult::Done
 }
 
-/// Sends `response`, with the status of this node if the client has requested it.
-/// Without Describe or ClusterAction on the cluster, the client learns only whether the metadata is rolled back, and
-/// the losses in the topics that it may read.
-fn respond_with_status(
-    call: &Call<'_>,
-    request: &DescribeClusterRequest,
-    response: DescribeClusterResponse<'_>,
-    outbox: &mut Outbox,
-) {
-    let (node, may) = (call.node, |operation| call.authorization().may(operation, Resource::CLUSTER));
-    if !request.include_status || !(may(Operation::Describe) || may(Operation::ClusterAction)) {
-        // Backups and links must know this, and need no permission on the cluster.
-        let is_metadata_rolled_back = request.include_status && call.view.is_rolled_back();
-        let losses = if request.include_status { node_status::losses(node, call.view) } else { Vec::new() };
-        let losses = losses.iter().map(|loss| StatusLoss { note_path: "", ..loss.status() });
-        let losses =
-            losses.filter(|loss| call.authorization().may(Operation::Read, Resource::topic(loss.topic))).collect();
-        let status = NodeStatus { is_metadata_rolled_back, losses, ..NodeStatus::default() };
-        call.respond(outbox, &DescribeClusterResponse { status, ..response });
-        return;
+/// A DescribeCluster request, with the facts about its client.
+struct ClusterQuery {
+    listener: usize,
+    authorization: ClientAuthorization,
+    request: DescribeClusterRequest,
+}
+
+impl ClusterQuery {
+    fn may(&self, operation: Operation) -> bool {
+        self.authorization.may(operation, Resource::CLUSTER)
     }
-    let health = node.cluster.peers.quorum_health(node.clock.monotonic());
-    let (overridden, mistakes) = match may(Operation::DescribeConfigs) {
-        true => (config::overridden(&node.config, call.view.image().as_ref()), &node.config.listener_mistakes[..]),
-        false => (Vec::new(), &[][..]),
-    };
-    let (losses, hung) = (node_status::losses(node, call.view), node.partitions.log_dirs.hung_paths());
-    let stalled = node.cluster.stalled_disks.at(node.clock.monotonic());
-    let stalls =
-        stalled.iter().map(|one| StatusStall { broker_id: one.broker.0, path: &one.path, level: one.level as i8 });
-    let cluster = ListenerClusterView::new(call.view, node, call.connection.listener);
-    let unlisted = call.view.image().brokers().filter(|broker| !broker.fenced && cluster.alive(broker.id).is_none());
-    let failed = node.partitions.log_dirs.failed_paths();
-    let mut of_tiering = tier_runtime::status::problems(call.view, &node.partitions.remote_store);
-    of_tiering.extend(tier_runtime::status::topic_without_remote_log(call.view));
-    let may_read = |topic: &&str| call.authorization().may(Operation::Read, Resource::topic(topic));
-    let (readable, hidden): (Vec<_>, Vec<_>) = node_status::topics_in_transactions(call.view).partition(may_read);
-    let status = NodeStatus {
-        failed_log_dirs: failed.iter().map(String::as_str).collect(),
-        tiering_problems: of_tiering.iter().map(String::as_str).collect(),
-        topics_in_transactions: readable.into(),
-        has_hidden_transactions: !hidden.is_empty(),
-        unlisted_brokers: unlisted.map(|broker| broker.id.0).collect(),
-        stalled_disks: stalls.collect(),
-        hung_log_dirs: hung.iter().map(String::as_str).collect(),
-        listener_mistakes: mistakes.iter().map(String::as_str).collect(),
-        ..node_status::status(node, call.view, &health, &overridden, &losses)
-    };
-    call.respond(outbox, &DescribeClusterResponse { status, ..response });
+
+    fn may_read(&self, topic: &str) -> bool {
+        self.authorization.may(Operation::Read, Resource::topic(topic))
+    }
+
+    /// Returns the response without any nodes.
+    fn response<'r>(&self, endpoint_type: i8, cluster_id: &'r str) -> DescribeClusterResponse<'r> {
+        let has_operations = self.request.include_cluster_authorized_operations;
+        DescribeClusterResponse {
+            endpoint_type,
+            cluster_id,
+            cluster_authorized_operations: self.authorization.operations_on_cluster(has_operations),
+            last_own_api_key: if self.request.include_status { ApiKey::last_own().0 } else { 0 },
+            ..Default::default()
+        }
+    }
+
+    /// Returns the response with the brokers of `cluster`.
+    fn with_brokers<'r>(&self, cluster: ListenerClusterView<'r>, cluster_id: &'r str) -> DescribeClusterResponse<'r> {
+        let included = cluster.brokers().filter(|(broker, _)| !broker.fenced || self.request.include_fenced_brokers);
+        let brokers = included.map(|(broker, endpoint)| DescribeClusterBroker {
+            broker_id: broker.id.0,
+            host: &endpoint.host,
+            port: i32::from(endpoint.port),
+            rack: broker.rack.as_deref(),
+            is_fenced: broker.fenced,
+        });
+        let (controller_id, brokers) = (cluster.controller().0, brokers.collect());
+        DescribeClusterResponse { controller_id, brokers, ..self.response(BROKERS, cluster_id) }
+    }
+
+    /// Responds with the brokers. A client that requests the status without Describe or ClusterAction on the cluster
+    /// learns whether the metadata is rolled back, and the losses in the topics that it may read. Backups and links
+    /// must know these.
+    fn respond_without_status(&self, call: &Call<'_>, outbox: &mut Outbox) {
+        let (node, view, is_requested) = (call.node, call.view, self.request.include_status);
+        let losses = if is_requested { node_status::losses(node, view) } else { Vec::new() };
+        let losses = losses.iter().map(|loss| StatusLoss { note_path: "", ..loss.status() });
+        let status = NodeStatus {
+            is_metadata_rolled_back: is_requested && view.is_rolled_back(),
+            losses: losses.filter(|loss| self.may_read(loss.topic)).collect(),
+            ..NodeStatus::default()
+        };
+        let cluster_id = node.cluster.id.to_string();
+        let response = self.with_brokers(ListenerClusterView::new(view, node, self.listener), &cluster_id);
+        call.respond(outbox, &DescribeClusterResponse { status, ..response });
+    }
+
+    /// Encodes the response with the brokers and the status of this node. Walks all partitions.
+    fn with_status(&self, node: &Node, view: &View, responder: &Responder) -> EncodedResponse {
+        let health = node.cluster.peers.quorum_health(node.clock.monotonic());
+        let (overridden, mistakes) = match self.may(Operation::DescribeConfigs) {
+            true => (config::overridden(&node.config, view.image().as_ref()), &node.config.listener_mistakes[..]),
+            false => (Vec::new(), &[][..]),
+        };
+        let (losses, hung) = (node_status::losses(node, view), node.partitions.log_dirs.hung_paths());
+        let stalled = node.cluster.stalled_disks.at(node.clock.monotonic());
+        let stalls =
+            stalled.iter().map(|one| StatusStall { broker_id: one.broker.0, path: &one.path, level: one.level as i8 });
+        let (cluster, cluster_id) = (ListenerClusterView::new(view, node, self.listener), node.cluster.id.to_string());
+        let unlisted = view.image().brokers().filter(|broker| !broker.fenced && cluster.alive(broker.id).is_none());
+        let failed = node.partitions.log_dirs.failed_paths();
+        let mut of_tiering = tier_runtime::status::problems(view, &node.partitions.remote_store);
+        of_tiering.extend(tier_runtime::status::topic_without_remote_log(view));
+        let (readable, hidden): (Vec<_>, Vec<_>) =
+            node_status::topics_in_transactions(view).partition(|topic| self.may_read(topic));
+        let status = NodeStatus {
+            failed_log_dirs: failed.iter().map(String::as_str).collect(),
+            tiering_problems: of_tiering.iter().map(String::as_str).collect(),
+            topics_in_transactions: readable.into(),
+            has_hidden_transactions: !hidden.is_empty(),
+            unlisted_brokers: unlisted.map(|broker| broker.id.0).collect(),
+            stalled_disks: stalls.collect(),
+            hung_log_dirs: hung.iter().map(String::as_str).collect(),
+            listener_mistakes: mistakes.iter().map(String::as_str).collect(),
+            ..node_status::status(node, view, &health, &overridden, &losses)
+        };
+        responder.encode(&DescribeClusterResponse { status, ..self.with_brokers(cluster, &cluster_id) })
+    }
 }
 
 /// Returns the voters of the quorum, each with its address at the listener with this name, or with its first address.

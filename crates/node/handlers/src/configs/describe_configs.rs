@@ -1,7 +1,7 @@
 //! DescribeConfigs (key 32), versions 1-4: the configs in force and their sources. v1 synonyms (KIP-226), v3 types
 //! (KIP-569), v4 flexible.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use access::Operation;
 use api::call::{Call, HandlerResult};
@@ -101,11 +101,15 @@ fn find<'a>(
 ) -> ResourceConfigs<'a> {
     let (this, name) = (call.node.config.node_id.0, resource.resource_name);
     call.authorization().check_configs(Operation::DescribeConfigs, resource.resource_type, name)?;
+    // A tree compares a name with a single key faster than a table hashes it.
+    let keys: BTreeSet<&str> = resource.configuration_keys.iter().flatten().collect();
+    let is_wanted = |name: &str| keys.is_empty() || keys.contains(name);
     let mut all = match (resource.resource_type, name) {
         (TOPIC, name) => {
             check_topic_name(name)
                 .map_err(|error| KafkaError::new(ErrorCode::INVALID_TOPIC_EXCEPTION, error.kafka_message(name)))?;
-            layers.topic(&call.view.image().topic(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?.configs)
+            layers
+                .topic(&call.view.image().topic(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?.configs, is_wanted)
         }
         (BROKER, "") => layers.default_broker(),
         (BROKER, name) => match name.parse::<i32>() {
@@ -123,10 +127,7 @@ fn find<'a>(
         (GROUP, name) => layers.group(name),
         _ => return Err(invalid_request(ErrorCode::INVALID_REQUEST.message())),
     };
-    if let Some(keys) = resource.configuration_keys.as_ref().filter(|keys| !keys.is_empty()) {
-        let keys: HashSet<&str> = keys.iter().collect();
-        all.retain(|described| keys.contains(described.name));
-    }
+    all.retain(|described| is_wanted(described.name));
     Ok(all)
 }
 

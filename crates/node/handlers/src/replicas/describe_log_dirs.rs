@@ -9,12 +9,14 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::call::{Call, HandlerResult, Responder};
+use api::call::{Call, EncodedResponse, HandlerResult, Responder};
+use api::listings;
+use api::node::Node;
 use host::absolute;
 use net::Outbox;
 use replica_runtime::hosting::LogDirMove;
 use replica_runtime::partition::Partition;
-use replica_runtime::view::HostedTopic;
+use replica_runtime::view::{HostedTopic, View};
 use storage::LogDir;
 use wire::messages::describe_log_dirs::{
     DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
@@ -60,24 +62,30 @@ const SEGMENTS_MAX: usize = 1024;
 /// Page cache queries run on a pool thread, for one request at a time, because they need at least one system call for
 /// each segment.
 pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
-    let dirs = requested_dirs(call, &request);
-    let responder = call.responder();
     let now = request.include_followers.then(|| call.node.clock.monotonic());
     let has_compaction = request.include_compaction;
     let with_progress = move |described, partition: &Partition| {
         let described = if has_compaction { with_compaction(described, partition) } else { described };
         with_followers(described, partition, now)
     };
+    let sized = move |partition: &Partition| with_progress(log(partition), partition);
+    if request.topics.is_none() && !request.include_cache {
+        return listings::respond(call, outbox, move |node, view, responder| {
+            encode(responder, &describe(requested_dirs(node, view, None), sized))
+        });
+    }
+    let (dirs, responder) = (requested_dirs(call.node, call.view, requested_topics(&request)), call.responder());
     if !request.include_cache {
-        respond(responder, &describe(dirs, |partition| with_progress(log(partition), partition)), outbox);
+        responder.send(&encode(&responder, &describe(dirs, sized)), outbox);
         return HandlerResult::Done;
     }
     let work = move || {
         let mut budget = PageCacheQueryBudget(SEGMENTS_MAX);
-        describe(dirs, |partition| with_progress(log_with_cache(partition, &mut budget), partition))
+        let dirs = describe(dirs, |partition| with_progress(log_with_cache(partition, &mut budget), partition));
+        (encode(&responder, &dirs), responder)
     };
-    let respond = move |dirs: Vec<DescribedLogDir>, outbox: &mut Outbox| respond(responder, &dirs, outbox);
-    HandlerResult::Later(call.node.pools.page_cache_queries.respond(work, respond))
+    let send = |(response, responder): (_, Responder), outbox: &mut Outbox| responder.send(&response, outbox);
+    HandlerResult::Later(call.node.pools.page_cache_queries.respond(work, send))
 }
 
 /// The number of segments that a DescribeLogDirs request may still look up in the page cache.
@@ -93,29 +101,36 @@ impl PageCacheQueryBudget {
     }
 }
 
-fn requested_dirs(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> Vec<LogDirToDescribe> {
-    let requested = request.topics.as_ref().map(|topics| {
-        let mut requested: RequestedTopics<'_> = HashMap::new();
-        for topic in topics {
-            requested.entry(topic.topic).or_default().extend(&topic.partitions);
-        }
-        requested
-    });
-    let dirs = call.node.partitions.log_dirs.all().iter().map(|dir| LogDirToDescribe {
+/// Returns the partitions that a request names; `None` for all.
+fn requested_topics<'r>(request: &DescribeLogDirsRequest<'r>) -> Option<RequestedTopics<'r>> {
+    let mut requested: RequestedTopics<'_> = HashMap::new();
+    for topic in request.topics.as_ref()? {
+        requested.entry(topic.topic).or_default().extend(&topic.partitions);
+    }
+    Some(requested)
+}
+
+fn requested_dirs(node: &Node, view: &View, requested: Option<RequestedTopics<'_>>) -> Vec<LogDirToDescribe> {
+    let dirs = node.partitions.log_dirs.all().iter().map(|dir| LogDirToDescribe {
         dir: Arc::clone(dir),
-        is_cordoned: call.node.partitions.log_dirs.is_cordoned(dir),
-        topics: if dir.failed() { Vec::new() } else { topics_in(dir, call, requested.as_ref()) },
+        is_cordoned: node.partitions.log_dirs.is_cordoned(dir),
+        topics: if dir.failed() { Vec::new() } else { topics_in(dir, node, view, requested.as_ref()) },
     });
     dirs.collect()
 }
 
 /// Returns the logs in `dir`, by topic: those that the client requested, or all if `requested` is `None`.
-fn topics_in(dir: &Arc<LogDir>, call: &Call<'_>, requested: Option<&RequestedTopics<'_>>) -> Vec<TopicLogsInDir> {
-    let copies = call.node.cluster.log_dir_moves.moving_to(dir);
+fn topics_in(
+    dir: &Arc<LogDir>,
+    node: &Node,
+    view: &View,
+    requested: Option<&RequestedTopics<'_>>,
+) -> Vec<TopicLogsInDir> {
+    let copies = node.cluster.log_dir_moves.moving_to(dir);
     match requested {
-        None => call.view.topics().filter_map(|topic| topic_in(dir, topic, None, &copies)).collect(),
+        None => view.topics().filter_map(|topic| topic_in(dir, topic, None, &copies)).collect(),
         Some(requested) => {
-            let hosted = requested.iter().filter_map(|(name, indexes)| Some((call.view.topic(name)?, indexes)));
+            let hosted = requested.iter().filter_map(|(name, indexes)| Some((view.topic(name)?, indexes)));
             hosted.filter_map(|(topic, indexes)| topic_in(dir, topic, Some(indexes), &copies)).collect()
         }
     }
@@ -150,10 +165,10 @@ fn describe(dirs: Vec<LogDirToDescribe>, mut log: impl FnMut(&Partition) -> Desc
     dirs.into_iter().map(describe).collect()
 }
 
-fn respond(responder: Responder, dirs: &[DescribedLogDir], outbox: &mut Outbox) {
+fn encode(responder: &Responder, dirs: &[DescribedLogDir]) -> EncodedResponse {
     let paths: Vec<String> = dirs.iter().map(|dir| absolute(dir.requested.dir.path())).collect();
     let results = dirs.iter().zip(&paths).map(|(dir, path)| result(dir, path)).collect();
-    responder.respond(outbox, &DescribeLogDirsResponse { results: Array::Vec(results), ..Default::default() });
+    responder.encode(&DescribeLogDirsResponse { results: Array::Vec(results), ..Default::default() })
 }
 
 fn result<'d>(DescribedLogDir { requested, topics }: &'d DescribedLogDir, path: &'d str) -> DescribeLogDirsResult<'d> {

@@ -1,6 +1,7 @@
 //! ListPartitionReassignments (key 46), version 0: partitions whose replicas move to other brokers (KIP-455).
 
 use api::call::{Call, HandlerResult};
+use api::listings;
 use metadata::{Partition, Topic};
 use net::Outbox;
 use record::{BrokerId, PartitionIndex};
@@ -12,19 +13,18 @@ use wire::messages::list_partition_reassignments::{
 
 /// Responds with the requested partitions whose replicas are moving; with all of them if the request names no topics.
 pub fn handle(call: &Call<'_>, request: ListPartitionReassignmentsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
-    let image = call.view.image();
-    let topics: Vec<OngoingTopicReassignment<'_>> = match &request.topics {
-        None => image.topics().iter().filter_map(|topic| reassignments(topic, topic.partitions())).collect(),
-        Some(topics) => {
-            let requested = topics.iter().filter_map(|requested| {
-                let topic = image.topic(requested.name)?;
-                let indexes = requested.partition_indexes.iter().map(PartitionIndex);
-                reassignments(topic, indexes.filter_map(|index| Some((index, topic.partition(index)?))))
-            });
-            requested.collect()
-        }
+    let Some(topics) = &request.topics else {
+        return listings::respond(call, outbox, |_, view, responder| {
+            let topics = view.image().topics().iter().filter_map(|topic| reassignments(topic, topic.partitions()));
+            responder.encode(&ListPartitionReassignmentsResponse { topics: topics.collect(), ..Default::default() })
+        });
     };
-    call.respond(outbox, &ListPartitionReassignmentsResponse { topics: topics.into(), ..Default::default() });
+    let topics = topics.iter().filter_map(|requested| {
+        let topic = call.view.image().topic(requested.name)?;
+        let indexes = requested.partition_indexes.iter().map(PartitionIndex);
+        reassignments(topic, indexes.filter_map(|index| Some((index, topic.partition(index)?))))
+    });
+    call.respond(outbox, &ListPartitionReassignmentsResponse { topics: topics.collect(), ..Default::default() });
     HandlerResult::Done
 }
 

@@ -31,8 +31,7 @@ pub fn handle(call: &Call<'_>, request: DescribeAclsRequest<'_>, outbox: &mut Ou
             return HandlerResult::Done;
         }
     };
-    let all = call.view.image().acls().iter().map(|(_, acl)| acl);
-    let mut matching: Vec<&Arc<Acl>> = all.filter(|acl| filter.matches(acl)).collect();
+    let mut matching = Vec::from_iter(call.view.image().acls().matching(&filter).into_iter().map(|(_, acl)| acl));
     matching.sort_unstable();
     let resource = |acl: &Acl| (acl.resource_type, acl.pattern, Arc::clone(&acl.resource_name));
     let resources = matching.chunk_by(|one, next| resource(one) == resource(next)).map(described);

@@ -10,8 +10,7 @@ use wire::messages::commit_link::is_acl_of_link;
 /// The ACLs that a link has copied for that name are meant for its mirror, so then only Delete on the cluster counts.
 pub(super) fn check_delete(call: &Call<'_>, name: &str) -> Result<(), ErrorCode> {
     let (image, authorization) = (call.view.image(), call.authorization());
-    let acls = image.acls().iter();
-    let mut of_name = acls.filter(|(_, acl)| acl.resource_type == ResourceType::Topic && *acl.resource_name == *name);
+    let mut of_name = image.acls().of_resource(ResourceType::Topic, Some(name));
     if of_name.any(|(id, _)| image.links().iter().any(|link| is_acl_of_link(id, link.id))) {
         return authorization.check(Operation::Delete, Resource::CLUSTER);
     }

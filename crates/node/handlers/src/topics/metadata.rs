@@ -9,9 +9,11 @@ mod auto_create;
 mod response;
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
-use api::call::{Call, HandlerResult};
+use api::call::{Call, HandlerResult, directions};
 use api::listener_view::ListenerClusterView;
+use api::listings;
 use net::{DeferredResponse, Outbox};
 use record::Uuid;
 use wire::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseTopic};
@@ -32,6 +34,9 @@ pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox
         return HandlerResult::Later(Box::pin(std::future::ready(DeferredResponse::Close(reason))));
     }
     let query = MetadataQuery::new(call, &request, topics);
+    if query.is_for_all_topics() && listings::is_large(call.view) {
+        return list_all(call, query);
+    }
     // Before version 4 a client can't forbid the creation.
     let may_create = call.version() < 4 || request.allow_auto_topic_creation;
     let missing = if may_create { auto_create::missing_topics(call, &query) } else { Vec::new() };
@@ -41,6 +46,19 @@ pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox
         return HandlerResult::after_directions(call.node);
     }
     auto_create::create_then_respond(call, query, missing, refused)
+}
+
+/// Responds with all topics of a large cluster, away from the event loop.
+fn list_all(call: &Call<'_>, query: MetadataQuery) -> HandlerResult {
+    let (node, view) = (Arc::clone(call.node), Arc::clone(call.view));
+    let listed = call.node.pools.listings.run(move || (query.answer(&node, &view, &[]), query));
+    let node = Arc::clone(call.node);
+    HandlerResult::Later(Box::pin(async move {
+        match listed.await {
+            Ok((answer, query)) => directions(&node, move |outbox| query.send(answer, outbox)),
+            Err(unfinished) => unfinished.close(),
+        }
+    }))
 }
 
 /// Returns the topics that a Metadata request names, each once; `None` for all topics. Version 0 cannot send a null

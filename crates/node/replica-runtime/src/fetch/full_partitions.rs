@@ -202,9 +202,7 @@ impl FullFetchPartitions {
                     // Before the read, so that no change after it is missed.
                     watched.register(partition, *number, changes);
                     let max_bytes = limits.remaining(result.totals.bytes, watched.request.max_bytes());
-                    // Only the first batch of the whole response may exceed the limits (KIP-74).
-                    let read =
-                        watched.read(partition, sender, max_bytes, result.totals.bytes == 0, mode).within(limits);
+                    let read = watched.read(partition, sender, max_bytes, &result.totals, mode).within(limits);
                     if watched.idle.is_some() {
                         return false;
                     }
@@ -332,11 +330,11 @@ impl WatchedFetchPartition {
         partition: &Arc<Partition>,
         sender: &FetchRequester,
         max_bytes: u32,
-        at_least_one_batch: bool,
+        before: &FetchReadTotals,
         mode: ReadMode,
     ) -> PartitionRead {
         let (is_first, position) = (self.is_first, self.next_position);
-        let options = ReadAttemptOptions { sender, is_first, position, max_bytes, at_least_one_batch, mode };
+        let options = ReadAttemptOptions { sender, is_first, position, max_bytes, before, mode };
         let read = PartitionRead::new(partition, &self.request, options);
         self.next_position = read.next_position(self.request.fetch_offset);
         self.is_first &= !read.has_succeeded();

@@ -14,12 +14,15 @@ use super::limits::FetchLimits;
 use super::requester::{FetchRequester, FollowerBroker};
 use crate::error_codes::{append_failure, read_failure};
 use crate::partition::{Partition, ReadUpperBound};
+use crate::remote_store::Demand;
 use crate::view::{HostedTopic, View};
 
 /// The first version of Fetch that names topics by id (KIP-516).
 pub const TOPIC_IDS_FROM: i16 = 13;
 /// The first version of Fetch in which consumers may read from followers (KIP-392).
 const READS_FROM_FOLLOWERS_FROM: i16 = 11;
+/// The number of partitions for which a fetch starts downloads from tiered storage however full the cache is.
+const DEMANDED_DOWNLOADS_MAX: usize = 2;
 
 /// The name or the id of a topic, as the fetch request gives it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -79,8 +82,8 @@ pub struct ReadAttemptOptions<'s> {
     pub position: Option<LogPosition>,
     /// The most bytes of records to read from the partition.
     pub max_bytes: u32,
-    /// `true` to return the first batch even if it is larger than `max_bytes`, so that the client gets past it.
-    pub at_least_one_batch: bool,
+    /// The results of the partitions before this one in the read attempt.
+    pub before: &'s FetchReadTotals,
     /// The mode of the read: with [`ReadMode::CachedOnly`], it uses only the page cache and never blocks on the disk.
     pub mode: ReadMode,
 }
@@ -137,7 +140,8 @@ pub struct FetchReadTotals {
     available: u64,
     /// `true` when a partition has an error or a diverging log, which the response reports without delay.
     is_urgent: bool,
-    is_downloading: bool,
+    /// The number of partitions whose records must come from tiered storage or from a repair.
+    awaited: usize,
     /// `true` when a follower gets to know a higher high watermark or log start offset.
     has_offsets: bool,
 }
@@ -374,14 +378,17 @@ impl PartitionFetchRequest {
         upper: LogPosition,
         options: &ReadAttemptOptions<'_>,
     ) -> Result<Option<(FileSlice, Vec<AbortedTransaction>)>, ReadError> {
-        let ReadAttemptOptions { sender, position: hint, max_bytes, at_least_one_batch, mode, .. } = *options;
+        let ReadAttemptOptions { sender, position: hint, max_bytes, before, mode, .. } = *options;
+        // Only the first batch of the whole response may exceed the limits (KIP-74).
+        let at_least_one_batch = before.bytes == 0;
+        let demand = if before.awaited < DEMANDED_DOWNLOADS_MAX { Demand::Now } else { Demand::Spare };
         let (purpose, verification) = (sender.purpose(), self.verification);
         // A follower also refuses a wrong leader epoch. The read below can't end on an event loop, so this is reached.
         if verification == Verification::All && self.end == ReadUpperBound::LogEnd && mode == ReadMode::MayBlock {
             partition.leading().verify_from(self.fetch_offset, max_bytes);
         }
         let limits = ReadOptions { upper, max_bytes, at_least_one_batch, hint, mode, purpose, verification };
-        partition.read(self.fetch_offset, limits, sender.reads_committed())
+        partition.read_on(demand, self.fetch_offset, limits, sender.reads_committed())
     }
 
     /// Returns the end of the last leader epoch that the client's log shares with the partition's; `None` unless the
@@ -654,13 +661,13 @@ impl FetchReadTotals {
         self.bytes += read.len();
         self.available = self.available.saturating_add(read.available(request, max_bytes));
         self.is_urgent |= read.is_urgent() && !read.awaits_records;
-        self.is_downloading |= read.awaits_records;
+        self.awaited += usize::from(read.awaits_records);
         self.has_offsets |= read.has_offsets;
     }
 
     /// Returns whether the response has no records, and tiered storage or a repair may soon give some.
     pub fn awaits_download(&self) -> bool {
-        self.is_downloading && self.bytes == 0 && !self.is_urgent
+        self.awaited > 0 && self.bytes == 0 && !self.is_urgent
     }
 
     /// Returns whether the fetch responds before its deadline: at once, or soon with new offsets.

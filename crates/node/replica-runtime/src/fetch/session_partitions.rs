@@ -306,8 +306,7 @@ impl SessionPartitions {
                 Ok(partition) => {
                     // Before the read, so that no change after it is missed.
                     queued.register(&partition, number, &self.changes);
-                    // Only the first batch of the whole response may exceed the limits (KIP-74).
-                    queued.read(&partition, sender, max_bytes, result.totals.bytes == 0, mode).within(limits)
+                    queued.read(&partition, sender, max_bytes, &result.totals, mode).within(limits)
                 }
                 Err(code) => PartitionRead::failed(code),
             };
@@ -410,11 +409,11 @@ impl SessionPartition {
         partition: &Arc<Partition>,
         sender: &FetchRequester,
         max_bytes: u32,
-        at_least_one_batch: bool,
+        before: &FetchReadTotals,
         mode: ReadMode,
     ) -> PartitionRead {
         let (is_first, position) = (self.is_first, self.next_position);
-        let options = ReadAttemptOptions { sender, is_first, position, max_bytes, at_least_one_batch, mode };
+        let options = ReadAttemptOptions { sender, is_first, position, max_bytes, before, mode };
         let read = PartitionRead::new(partition, &self.request, options);
         self.next_position = read.next_position(self.request.fetch_offset);
         self.is_first &= !read.has_succeeded();

@@ -22,8 +22,9 @@ struct GoneTopic<'a> {
 /// Empties the quarantine of the topics that were erased between the metadata `before` and `after`. A kept topic that
 /// has only expired at `now_ms` is not among them.
 pub(super) fn after_change(dirs: &LogDirs, before: &Image, after: &Image, now_ms: i64) {
-    let live = before.topics().iter().map(|topic| GoneTopic { id: topic.id, name: &topic.name, deleted_ms: i64::MAX });
-    let kept = before.deleted_topics().iter().filter(|kept| !kept.is_expired(now_ms));
+    let live = after.topics().deleted_since(before.topics()).into_iter();
+    let live = live.map(|topic| GoneTopic { id: topic.id, name: &topic.name, deleted_ms: i64::MAX });
+    let kept = before.deleted_topics().missing_from(after.deleted_topics()).filter(|kept| !kept.is_expired(now_ms));
     let kept = kept.map(|kept| GoneTopic { id: kept.topic_id, name: &kept.name, deleted_ms: kept.deleted_ms });
     let is_gone = |id| after.topic_by_id(id).is_none() && after.deleted_topics().by_id(id).is_none();
     let gone = Vec::from_iter(live.chain(kept).filter(|topic| is_gone(topic.id)));

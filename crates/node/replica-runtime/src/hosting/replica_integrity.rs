@@ -17,7 +17,7 @@ use parking_lot::{Mutex, MutexGuard};
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
 use storage::{FlushEveryMessageTopics, LastShutdown, LogDir, ReplicaDurabilityMarker};
 
-use crate::view::View;
+use crate::view::{View, ViewMark};
 
 type PartitionKey = (TopicId, PartitionIndex);
 
@@ -27,11 +27,12 @@ pub struct PossiblyIncompleteReplicas(Arc<Mutex<BTreeSet<PartitionKey>>>);
 
 impl PossiblyIncompleteReplicas {
     /// Describes the logs of `broker` in `view` that the controller needs: those of partitions without a leader, and
-    /// those that are newer than the metadata. Returns none while the broker is fenced.
-    pub fn logs_to_report(&self, view: &View, broker: BrokerId) -> ReplicaLogs {
+    /// those that are newer than the metadata. Looks only at the topics that have changed `since`. Returns none while
+    /// the broker is fenced.
+    pub fn logs_to_report(&self, view: &View, since: &ViewMark, broker: BrokerId) -> ReplicaLogs {
         let mut logs = ReplicaLogs::new();
         let Some(registered) = view.image().broker(broker).filter(|registered| !registered.fenced) else { return logs };
-        for hosted in view.topics() {
+        for hosted in view.topics_since(since) {
             let Some(topic) = view.image().topic_by_id(hosted.id) else { continue };
             for (index, partition) in topic.partitions() {
                 let Some(open) = hosted.open_partition(index) else { continue };
@@ -55,9 +56,10 @@ impl PossiblyIncompleteReplicas {
     }
 }
 
-/// Returns the elections that count as clean in `view`, although their leaders lack records of this broker.
-pub fn refuted_elections(view: &View) -> Vec<RefutedElection> {
-    let partitions = view.topics().flat_map(|topic| topic.open_partitions());
+/// Returns the elections that count as clean in `view`, although their leaders lack records of this broker. Looks
+/// only at the topics that have changed `since`.
+pub fn refuted_elections(view: &View, since: &ViewMark) -> Vec<RefutedElection> {
+    let partitions = view.topics_since(since).into_iter().flat_map(|topic| topic.open_partitions());
     partitions
         .filter_map(|open| open.following().refuted_election())
         .filter(|election| election.is_update(view.image()))

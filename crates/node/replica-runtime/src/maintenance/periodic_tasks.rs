@@ -29,7 +29,7 @@ use crate::hosting::LogsLoadedFlag;
 use crate::log_dirs::{Trash, store_clock_note};
 use crate::metadata_freshness::MetadataFreshness;
 use crate::partition::{Partition, RetentionError};
-use crate::view::{HostedTopic, View};
+use crate::view::{HostedTopic, View, ViewMark};
 use clock_jumps::ClockJumpDetector;
 pub use node_wide_task::SharedTaskDeadline;
 use schedule::{OPEN_OFFLINE_INTERVAL, PeriodicTaskKind, TaskSchedule};
@@ -104,7 +104,7 @@ impl PeriodicTasksThread {
 impl PeriodicTasks {
     fn run(&self, mut schedule: TaskSchedule, signals: &Receiver<PeriodicTasksSignal>) {
         let (mut jumps, mut was_in_doubt) = (ClockJumpDetector::from(&self.clock), false);
-        let mut applied = AppliedMetadataNote::default();
+        let (mut applied, mut retained) = (AppliedMetadataNote::default(), ViewMark::default());
         loop {
             let is_in_doubt = self.is_clock_in_doubt();
             if std::mem::replace(&mut was_in_doubt, is_in_doubt) && !is_in_doubt {
@@ -126,7 +126,13 @@ impl PeriodicTasks {
             match signal {
                 Ok(PeriodicTasksSignal::SettingsChanged(noted)) => {
                     let _ = noted.try_send(());
-                    schedule.run_now(PeriodicTaskKind::Retention, self.clock.monotonic())
+                    match self.awaits_metadata() {
+                        true => schedule.postpone(PeriodicTaskKind::Retention, self.clock.monotonic()),
+                        false => {
+                            let since = std::mem::replace(&mut retained, self.published.load().mark());
+                            self.apply_retention(&mut jumps, &since);
+                        }
+                    }
                 }
                 Ok(PeriodicTasksSignal::Stop) | Err(RecvTimeoutError::Disconnected) => return,
                 Err(RecvTimeoutError::Timeout) => {}
@@ -146,7 +152,7 @@ impl PeriodicTasks {
                 self.dir.losses().check_loss_notes();
             }
             PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
-            PeriodicTaskKind::Retention => self.apply_retention(jumps),
+            PeriodicTaskKind::Retention => self.apply_retention(jumps, &ViewMark::default()),
             PeriodicTaskKind::Producers => self.each(|partition| partition.upkeep().expire_producers(expiry)),
             PeriodicTaskKind::Trust => self.each(|partition| partition.reader().age_trust()),
             PeriodicTaskKind::Checkpoints => self.write_checkpoints(),
@@ -185,18 +191,23 @@ impl PeriodicTasks {
 
     /// Calls `work` for each open partition whose log lies in this log directory.
     fn each(&self, mut work: impl FnMut(&Arc<Partition>)) {
-        self.partitions(&self.published.load_full()).for_each(|(_, partition)| work(partition));
+        self.partitions(&self.published.load_full(), &ViewMark::default()).for_each(|(_, partition)| work(partition));
     }
 
-    /// Returns the open partitions whose logs lie in this log directory, with their topics.
-    fn partitions<'v>(&'v self, view: &'v View) -> impl Iterator<Item = (&'v HostedTopic, &'v Arc<Partition>)> {
-        let all = view.topics().flat_map(|topic| topic.open_partitions().map(move |of| (&**topic, of)));
+    /// Returns the open partitions in this log directory whose topics have changed `since`, with these topics.
+    fn partitions<'v>(
+        &'v self,
+        view: &'v View,
+        since: &ViewMark,
+    ) -> impl Iterator<Item = (&'v HostedTopic, &'v Arc<Partition>)> + use<'v> {
+        let all =
+            view.topics_since(since).into_iter().flat_map(|topic| topic.open_partitions().map(move |of| (topic, of)));
         all.filter(|(_, partition)| Arc::ptr_eq(partition.dir(), &self.dir))
     }
 
-    /// Removes expired records from all logs of the directory. The new log start offsets are on disk before the first
-    /// record disappears, so no crash brings one back.
-    fn apply_retention(&self, jumps: &mut ClockJumpDetector) {
+    /// Removes expired records from the logs whose topics have changed `since`. The new log start offsets are on disk
+    /// before the first record disappears, so no crash brings one back.
+    fn apply_retention(&self, jumps: &mut ClockJumpDetector, since: &ViewMark) {
         if self.dir.failed() {
             return;
         }
@@ -208,7 +219,9 @@ impl PeriodicTasks {
         if view.is_rolled_back() {
             return;
         }
-        let expired = self.partitions(&view).filter_map(|(topic, partition)| {
+        // Each jump is reported once, and concerns all logs.
+        let since = if set_ahead_ms > 0 { &ViewMark::default() } else { since };
+        let expired = self.partitions(&view, since).filter_map(|(topic, partition)| {
             let noted = partition.upkeep().mark_expired(trusted, set_ahead_ms);
             Some((topic, partition, unless_retired(topic, partition, noted)?))
         });

@@ -38,15 +38,26 @@ struct RemotePart<'p> {
 
 impl Partition {
     /// Reads like [`LogReader::read`], or with `finds_aborted` like [`LogReader::read_committed`].
-    #[inline]
     pub fn read(&self, from: Offset, options: ReadOptions, finds_aborted: bool) -> Result<Records, ReadError> {
+        self.read_on(Demand::Now, from, options, finds_aborted)
+    }
+
+    /// Reads like [`Partition::read`], and asks for records in tiered storage with `demand`.
+    #[inline]
+    pub(crate) fn read_on(
+        &self,
+        demand: Demand,
+        from: Offset,
+        options: ReadOptions,
+        finds_aborted: bool,
+    ) -> Result<Records, ReadError> {
         let local = |from| match finds_aborted {
             true => self.reader.read_committed(from, options),
             false => Ok(self.reader.read(from, options)?.map(|records| (records, Vec::new()))),
         };
         local(from).or_else(|refusal| {
             let remote = self.remote_part_with(from, refusal)?;
-            let Some(batches) = remote.read(from, options.max_bytes)? else { return local(remote.offsets.end) };
+            let Some(batches) = remote.read(demand, from, options.max_bytes)? else { return local(remote.offsets.end) };
             let records = batches.slice();
             if records.len > options.max_bytes && !options.at_least_one_batch {
                 return Ok(None);
@@ -76,7 +87,7 @@ impl Partition {
         let Range { start: from, end } = offsets;
         self.reader.list_batches(offsets, options, finds_aborted).or_else(|refusal| {
             let remote = self.remote_part_with(from, refusal)?;
-            let Some(mut batches) = remote.read(from, options.max_bytes)? else {
+            let Some(mut batches) = remote.read(Demand::Now, from, options.max_bytes)? else {
                 let mut listing = self.reader.list_batches(remote.offsets.end..end, options, finds_aborted)?;
                 listing.offsets.start = from;
                 return Ok(listing);
@@ -163,13 +174,13 @@ impl RemotePart<'_> {
         let TieredReplica { store, waker, place, .. } = &*self.tiered;
         let load = Box::new(move |part| {
             let loaded = store.load(part, demand, &self.partition.dir, waker);
-            if demand == Demand::Now { loaded.map_err(|error| self.for_client(part, error)) } else { loaded }
+            if demand == Demand::Ahead { loaded } else { loaded.map_err(|error| self.for_client(part, error)) }
         });
         RemoteReader { place: *place, manifest: &self.manifest, load }
     }
 
-    fn read(&self, from: Offset, max_bytes: u32) -> Result<Option<RemoteBatches>, ReadError> {
-        Ok(self.reader(Demand::Now).read(from..self.offsets.end, max_bytes)?)
+    fn read(&self, demand: Demand, from: Offset, max_bytes: u32) -> Result<Option<RemoteBatches>, ReadError> {
+        Ok(self.reader(demand).read(from..self.offsets.end, max_bytes)?)
     }
 
     /// Returns the error for a client that has not got `part`, and has a round look into a failure.

@@ -208,7 +208,7 @@ fn exchange(leader: &TestReplica, states: &mut FetchStates, appender: &FollowerA
         is_first: true,
         position: None,
         max_bytes: SIZES.max,
-        at_least_one_batch: true,
+        before: &Default::default(),
         mode: ReadMode::MayBlock,
     };
     let partitions: Vec<FetchPartition> = request.topics.iter().flat_map(|topic| topic.partitions.to_vec()).collect();

@@ -106,7 +106,8 @@ fn a_letter_has_the_headers_of_its_record_but_none_that_imitates_the_brokers() {
 #[test]
 fn deleted_and_damaged_records_get_letters_without_a_copy_and_markers_get_none() {
     let whole = batch(Compression::Lz4, &[b"a", b"bb", b"ccc", b"dddd"]);
-    let compacted = record::retain_records(&Batch::parse(&whole).unwrap(), &[true, false, true, false], None).unwrap();
+    let pieces = Batch::parse(&whole).unwrap().record_pieces(usize::MAX).unwrap();
+    let compacted = record::retain_records(pieces, &[true, false, true, false], None).unwrap();
     let mut damaged = batch(Compression::None, &[b"e"]);
     *damaged.last_mut().unwrap() ^= 1;
     let source = partition(&[batch(Compression::None, &[b"expired"]), compacted, damaged]);

@@ -37,19 +37,25 @@ impl Round<'_> {
             return Ok(());
         }
         let manifest = self.tiered.records().manifest;
-        let mut verified = self.partition.local_start().max(manifest.start);
-        self.repeat(|round| {
-            let end = round.partition.reader().segment_around(round.partition.local_start()).1;
-            let is_listed = |end| end <= manifest.end || planted::is(Bug::SegmentsGoBeforeUpload);
-            let Some(end) = end.filter(|end| *end <= limit && is_listed(*end)) else { return Ok(None) };
+        let mut end = self.partition.local_start();
+        let mut verified = end.max(manifest.start);
+        let checked = self.repeat(|round| {
+            let next = round.partition.reader().segment_around(end).1;
+            let is_listed = |next| next <= manifest.end || planted::is(Bug::SegmentsGoBeforeUpload);
+            let Some(next) = next.filter(|next| *next <= limit && is_listed(*next)) else { return Ok(None) };
             if !planted::is(Bug::SegmentsGoBeforeUpload) {
-                verified = round.verify_up_to(&manifest, verified, end)?;
+                verified = round.verify_up_to(&manifest, verified, next)?;
             }
-            let bytes = round.partition.reader().bytes_in(Offset(0)..end)?;
-            round.check_role()?;
-            round.discard(round.partition.tiering().release_local(round.tiered, end).map_err(TierError::local)?);
+            let bytes = round.partition.reader().bytes_in(end..next)?;
+            end = next;
             Ok(Some(bytes as i64))
-        })
+        });
+        // All at once, because each removal rewrites the list of the log's segments.
+        if end > self.partition.local_start() {
+            self.check_role()?;
+            self.discard(self.partition.tiering().release_local(self.tiered, end).map_err(TierError::local)?);
+        }
+        checked
     }
 
     /// Checks that the store has the local records from `verified` up to `end`. Returns the end of the checked ones.

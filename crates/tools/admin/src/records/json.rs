@@ -3,6 +3,7 @@
 //! Bytes that aren't UTF-8 are written in base64, in a field whose name ends with `_base64`. No JSON value is built
 //! first, because a consumer prints up to a million records per second.
 
+use core::fmt::NumBuffer;
 use std::io::{self, Write};
 
 use base64::display::Base64Display;
@@ -43,8 +44,10 @@ pub fn write_decoded_record(
 ) -> io::Result<()> {
     out.write_all(b"{\"topic\":")?;
     serde_json::to_writer(&mut *out, &*record.topic)?;
-    let (partition, offset, timestamp) = (record.partition, record.offset, record.timestamp);
-    write!(out, ",\"partition\":{partition},\"offset\":{offset},\"timestamp\":{timestamp},")?;
+    write_number(out, b",\"partition\":", record.partition.0.into())?;
+    write_number(out, b",\"offset\":", record.offset.0)?;
+    write_number(out, b",\"timestamp\":", record.timestamp.0)?;
+    out.write_all(b",")?;
     if let Some(count) = delivery_count {
         write!(out, "\"delivery_count\":{count},")?;
     }
@@ -69,19 +72,27 @@ pub fn write_content(out: &mut impl Write, record: &ConsumerRecord, hex: HexPart
     out.write_all(b"]")
 }
 
+/// Writes `number` in decimal digits after `prefix`, several times faster than `write!`.
+pub fn write_number(out: &mut impl Write, prefix: &[u8], number: i64) -> io::Result<()> {
+    out.write_all(prefix)?;
+    out.write_all(number.format_into(&mut NumBuffer::new()).as_bytes())
+}
+
 /// Writes `bytes` as the JSON field `name`, `name_hex` or `name_base64`.
 fn write_bytes(out: &mut impl Write, name: &str, bytes: Option<&[u8]>, is_hex: bool) -> io::Result<()> {
-    let Some(bytes) = bytes else { return write!(out, "\"{name}\":null") };
+    out.write_all(b"\"")?;
+    out.write_all(name.as_bytes())?;
+    let Some(bytes) = bytes else { return out.write_all(b"\":null") };
     if is_hex {
-        write!(out, "\"{name}_hex\":\"")?;
+        out.write_all(b"_hex\":\"")?;
         out.write_all(&hex::encode(bytes))?;
         return out.write_all(b"\"");
     }
     match std::str::from_utf8(bytes) {
         Ok(text) => {
-            write!(out, "\"{name}\":")?;
+            out.write_all(b"\":")?;
             Ok(serde_json::to_writer(out, text)?)
         }
-        Err(_) => write!(out, "\"{name}_base64\":\"{}\"", Base64Display::new(bytes, &STANDARD)),
+        Err(_) => write!(out, "_base64\":\"{}\"", Base64Display::new(bytes, &STANDARD)),
     }
 }

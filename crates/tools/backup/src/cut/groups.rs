@@ -22,7 +22,8 @@ const SHARE_STATE_TOPIC: &str = "__share_group_state";
 const NO_START: Offset = Offset(-1);
 /// The maximum number of times that the offsets are read while coordinators move.
 const ATTEMPTS: usize = 3;
-/// The number of groups that are read at a time. Each takes two round trips, which are slow between regions.
+/// The number of groups that are read at a time, of those that take two round trips each: share groups, and groups
+/// whose coordinator is not ready.
 const GROUPS_AT_A_TIME: usize = 64;
 
 /// The offsets of groups by the name of the topic. A topic has an error if one of its offsets can't be read.
@@ -83,30 +84,42 @@ fn unavailable(reason: String) -> RequestError {
 }
 
 async fn offsets_of(admin: &Admin, groups: &[GroupListing]) -> Result<(OffsetsByTopic, DeniedGroups), RequestError> {
-    let (mut by_topic, mut denied) = (OffsetsByTopic::new(), Vec::new());
-    for groups in groups.chunks(GROUPS_AT_A_TIME) {
-        let reads: Vec<_> = groups.iter().map(|listed| offsets_of_group(admin, listed)).collect();
-        for (listed, offsets) in groups.iter().zip(join_all(reads).await) {
-            let offsets = match offsets {
+    let ids: Vec<&str> = groups.iter().filter(|listed| !is_share(listed)).map(|listed| &*listed.group_id).collect();
+    let mut at_once = admin.last_committed_offsets_at_once(&ids).await;
+    let mut read: Vec<_> = groups.iter().map(|listed| at_once.remove(&listed.group_id).map(Ok)).collect();
+    let mut missing: Vec<_> = groups.iter().zip(&mut read).filter(|(_, offsets)| offsets.is_none()).collect();
+    for some in missing.chunks_mut(GROUPS_AT_A_TIME) {
+        let reads: Vec<_> = some.iter().map(|(listed, _)| offsets_of_group(admin, listed)).collect();
+        for ((_, offsets), found) in some.iter_mut().zip(join_all(reads).await) {
+            **offsets = Some(match found {
                 Err(RequestError::Refused(refusal)) if refusal.code == ErrorCode::GROUP_AUTHORIZATION_FAILED => {
-                    denied.push((listed.group_id.clone(), refusal));
-                    continue;
+                    Err(refusal)
                 }
-                offsets => offsets?,
-            };
-            for (TopicPartition { topic, partition }, found) in offsets {
-                match (by_topic.entry(topic).or_insert(Ok(Vec::new())), found) {
-                    (Ok(of_topic), Ok(CommittedOffset { offset, metadata, .. })) => {
-                        let (group, is_share) = (listed.group_id.clone(), is_share(listed));
-                        of_topic.push(GroupOffset { group, is_share, partition, offset, metadata });
-                    }
-                    (of_topic, Err(refusal)) => *of_topic = Err(refusal),
-                    (Err(_), Ok(_)) => {}
-                }
-            }
+                found => Ok(found?),
+            });
+        }
+    }
+    let (mut by_topic, mut denied) = (OffsetsByTopic::new(), Vec::new());
+    for (listed, offsets) in groups.iter().zip(read) {
+        match offsets.expect("each group was read") {
+            Ok(offsets) => add(&mut by_topic, listed, offsets),
+            Err(refusal) => denied.push((listed.group_id.clone(), refusal)),
         }
     }
     Ok((by_topic, denied))
+}
+
+fn add(by_topic: &mut OffsetsByTopic, listed: &GroupListing, offsets: Outcomes<TopicPartition, CommittedOffset>) {
+    for (TopicPartition { topic, partition }, found) in offsets {
+        match (by_topic.entry(topic).or_insert(Ok(Vec::new())), found) {
+            (Ok(of_topic), Ok(CommittedOffset { offset, metadata, .. })) => {
+                let (group, is_share) = (listed.group_id.clone(), is_share(listed));
+                of_topic.push(GroupOffset { group, is_share, partition, offset, metadata });
+            }
+            (of_topic, Err(refusal)) => *of_topic = Err(refusal),
+            (Err(_), Ok(_)) => {}
+        }
+    }
 }
 
 async fn offsets_of_group(

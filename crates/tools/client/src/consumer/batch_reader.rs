@@ -223,6 +223,7 @@ impl BatchReader {
                 calls.spawn(async move { (id, partitions, response.await) });
             }
             for (id, partitions, response) in calls.join_all().await {
+                let response = response.inspect_err(|_| self.client.note_held_up());
                 let mut response = response.unwrap_or_else(|_| Err(timed_out(format!("broker {id}"))));
                 for partition in partitions {
                     let result = response.as_mut().ok().and_then(|results| results.remove(&partition));
@@ -366,6 +367,9 @@ fn read_response(
     Refusal::check(response.error_code, || format!("broker {}", leader.id))?;
     let all: Vec<PartitionData<'_>> = response.responses.iter().flat_map(|topic| topic.partitions.to_vec()).collect();
     leader.pauses.note(leader.id, response.throttle_time_ms);
+    if response.throttle_time_ms > 0 {
+        leader.client.note_held_up();
+    }
     if all.is_empty() {
         leader.pauses.check(leader.id, leader.config.timeout)?;
     }

@@ -1,12 +1,14 @@
 //! Decoding of fetched batches into records that own their bytes.
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use record::{Batch, DecompressionLimits, Offset, PartitionIndex, Record, Timestamp};
+use record::{Batch, DecompressionLimits, Offset, PartitionIndex, Record};
 
 use super::{ConsumerRecord, Damage};
+
+/// The length of the shortest record, in bytes.
+const RECORD_LEN_MIN: usize = 7;
 
 /// The offsets of the records that a consumer wants from a batch.
 #[derive(Clone, Copy, Debug)]
@@ -40,70 +42,24 @@ pub(crate) fn decode_batch(
     if batch.header().attributes.is_control() {
         return Ok(());
     }
-    let mut arena = RecordArena { bytes: Vec::with_capacity(batch.body().len()) };
-    let mut parts = Vec::new();
     // Brokers take batches that shrink by any ratio, such as a large value of zeros. The size bounds the memory.
-    let limits = DecompressionLimits::LARGEST_BATCH;
-    for record in batch.records(&limits, scratch)? {
-        let record = record?;
+    let records = batch.records(&DecompressionLimits::LARGEST_BATCH, scratch)?;
+    // One copy for all records. A record that the caller keeps must not keep a whole response in memory.
+    let (borrowed, owned) = (records.rest(), Bytes::copy_from_slice(records.rest()));
+    let keep = |part: &[u8]| owned.slice(borrowed.subslice_range(part).expect("a part of the records"));
+    let count = usize::try_from(batch.header().record_count).unwrap_or(0);
+    let mut decoded = Vec::with_capacity(count.min(borrowed.len() / RECORD_LEN_MIN));
+    for record in records {
+        let Record { offset, timestamp, key, value, headers, .. } = record?;
         // Brokers send whole batches, so the first one may begin before the fetch offset.
-        if span.contains(record.offset) {
-            parts.push(arena.keep(&record));
+        if span.contains(offset) {
+            let headers = headers.map(|header| (keep(header.key), header.value.map(keep))).collect();
+            let (topic, key, value) = (Arc::clone(topic), key.map(keep), value.map(keep));
+            decoded.push(ConsumerRecord { topic, partition, offset, timestamp, key, value, headers });
         }
     }
-    let bytes = Bytes::from(arena.bytes);
-    out.extend(parts.into_iter().map(|parts| parts.into_record(&bytes, Arc::clone(topic), partition)));
+    out.extend(decoded);
     Ok(())
-}
-
-/// One allocation for all keys, values and headers of a batch.
-struct RecordArena {
-    bytes: Vec<u8>,
-}
-
-/// A record whose key, value and headers are ranges in the [`RecordArena`].
-struct ArenaRecord {
-    offset: Offset,
-    timestamp: Timestamp,
-    key: Option<Range<usize>>,
-    value: Option<Range<usize>>,
-    headers: Vec<(Range<usize>, Option<Range<usize>>)>,
-}
-
-impl RecordArena {
-    fn keep(&mut self, record: &Record<'_>) -> ArenaRecord {
-        ArenaRecord {
-            offset: record.offset,
-            timestamp: record.timestamp,
-            key: record.key.map(|key| self.add(key)),
-            value: record.value.map(|value| self.add(value)),
-            headers: record
-                .headers
-                .map(|header| (self.add(header.key), header.value.map(|value| self.add(value))))
-                .collect(),
-        }
-    }
-
-    fn add(&mut self, bytes: &[u8]) -> Range<usize> {
-        let start = self.bytes.len();
-        self.bytes.extend_from_slice(bytes);
-        start..self.bytes.len()
-    }
-}
-
-impl ArenaRecord {
-    fn into_record(self, bytes: &Bytes, topic: Arc<str>, partition: PartitionIndex) -> ConsumerRecord {
-        let headers = self.headers.into_iter();
-        ConsumerRecord {
-            topic,
-            partition,
-            offset: self.offset,
-            timestamp: self.timestamp,
-            key: self.key.map(|key| bytes.slice(key)),
-            value: self.value.map(|value| bytes.slice(value)),
-            headers: headers.map(|(key, value)| (bytes.slice(key), value.map(|value| bytes.slice(value)))).collect(),
-        }
-    }
 }
 
 #[cfg(test)]

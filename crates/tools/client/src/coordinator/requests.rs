@@ -12,7 +12,7 @@ use super::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
 use crate::{Address, Broker, Client, Refusal, RequestError};
 
 /// The key type that stands for groups in FindCoordinator requests.
-const GROUP: i8 = 0;
+pub(crate) const GROUP: i8 = 0;
 /// The key type that stands for transactional ids.
 const TRANSACTIONS: i8 = 1;
 

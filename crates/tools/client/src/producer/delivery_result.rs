@@ -146,23 +146,36 @@ impl Delivery {
         Delivery { batch, index, timestamp }
     }
 
+    /// Returns the result if it is known already, which is cheaper than awaiting it. Returns `None` otherwise, and for
+    /// a record whose batch was split.
+    pub fn now(&self) -> Option<Result<Delivered, SendError>> {
+        let BatchOutcome::Done(result) = &*self.batch.borrow() else { return None };
+        Some(result.clone().map(|stored| stored.of_record(self.index, self.timestamp)))
+    }
+
     async fn wait(self) -> Result<Delivered, SendError> {
         let Delivery { mut batch, mut index, timestamp } = self;
-        let stored = loop {
+        loop {
             match outcome_of(&mut batch).await {
                 BatchOutcome::Split(parts) => {
                     let part = parts.iter().rfind(|part| part.first <= index).expect("the first part begins at 0");
                     (batch, index) = (part.outcome.clone(), index - part.first);
                 }
-                BatchOutcome::Done(result) => break result?,
+                BatchOutcome::Done(result) => return Ok(result?.of_record(index, timestamp)),
                 BatchOutcome::Pending => return Err(SendError::Ended),
             }
-        };
-        Ok(Delivered {
-            partition: stored.partition,
-            offset: stored.base_offset.map(|offset| offset + index),
-            timestamp: if stored.append_time == Timestamp::NONE { timestamp } else { stored.append_time },
-        })
+        }
+    }
+}
+
+impl DeliveredBatchMetadata {
+    /// Returns the place of the record at `index` in the batch, to which the producer gave `timestamp`.
+    fn of_record(self, index: i64, timestamp: Timestamp) -> Delivered {
+        Delivered {
+            partition: self.partition,
+            offset: self.base_offset.map(|offset| offset + index),
+            timestamp: if self.append_time == Timestamp::NONE { timestamp } else { self.append_time },
+        }
     }
 }
 

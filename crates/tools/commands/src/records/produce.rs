@@ -7,6 +7,7 @@ mod input_lines;
 mod json_records;
 mod progress;
 mod request_limit;
+mod sent_lines;
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -17,7 +18,7 @@ use admin::formatting::{plural, size};
 use admin::schemas::Side;
 use client::{Admin, Header, PartitionIndex, Producer, ProducerConfig, ProducerRecord, SendError};
 use serde_json::{Value, json};
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::Notify;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -26,15 +27,14 @@ use crate::output::OutputFormat;
 use crate::records::json::splitter::{JsonSplitter, JsonText};
 use args::InputForm;
 pub use args::ProduceArgs;
-use delivery_counts::{DeliveryCounts, ProducedInputLine};
+use delivery_counts::DeliveryCounts;
 use encoding::RecordEncoders;
 use input_lines::ProduceInputLines;
 use json_records::JsonRecordReader;
 use progress::ProduceProgress;
 use request_limit::RequestLimit;
+use sent_lines::{ProducedInputLine, SentLines};
 
-/// The largest number of sent lines without an acknowledgement. The next line is sent when the oldest has one.
-const UNDELIVERED_MAX: usize = 1 << 17;
 /// The longest wait for acknowledgements after Ctrl-C or SIGTERM.
 const GRACE: Duration = Duration::from_secs(5);
 
@@ -62,7 +62,7 @@ pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputForm
     // Before this line, a signal ends the process, and no line was sent.
     let mut signals = SignalListener::listen()?;
     let progress = ProduceProgress::start(input.len(), output.json);
-    let (sent, received) = mpsc::channel(UNDELIVERED_MAX);
+    let (sent, received) = sent_lines::channel();
     let stop = Arc::new(Notify::new());
     let stop_at_failure = (!args.keep_going).then(|| stop.clone());
     let counts = DeliveryCounts::new(&args, client.admin(), progress.clone(), stop_at_failure);
@@ -167,7 +167,7 @@ struct LineProducerTask<'a> {
     encoders: RecordEncoders,
     producer: &'a Producer,
     progress: &'a ProduceProgress,
-    sent: mpsc::Sender<ProducedInputLine>,
+    sent: SentLines,
     limit: RequestLimit,
     /// `true` if the input is divided into JSON objects, not into lines.
     reads_objects: bool,
@@ -205,6 +205,7 @@ impl LineProducerTask<'_> {
             if !goes_on {
                 return Ok(());
             }
+            self.sent.hand_over().await;
             self.read += chunk.len() as u64;
             self.progress.show(self.read, self.lines);
             // Lets the other tasks notice signals and failures, even if input is always available.
@@ -277,7 +278,7 @@ impl LineProducerTask<'_> {
 
     /// Sends the record whose key, value and headers the object `text` describes.
     async fn send_described(
-        &self,
+        &mut self,
         text: &JsonText,
         json: &JsonRecordReader<'_>,
         added: &[Header<'_>],
@@ -293,7 +294,7 @@ impl LineProducerTask<'_> {
     }
 
     /// Sends the object `text` as a value with a schema.
-    async fn send_value(&self, text: &JsonText, headers: &[Header<'_>]) -> Result<bool, CommandError> {
+    async fn send_value(&mut self, text: &JsonText, headers: &[Header<'_>]) -> Result<bool, CommandError> {
         match self.encoders.encode_object(&text.bytes) {
             Ok(value) => {
                 let (partition, value) = (self.args.partition.map(PartitionIndex), value.as_deref());
@@ -307,11 +308,12 @@ impl LineProducerTask<'_> {
 
     /// Gives the record of the latest line, with `len` bytes, to the producer, or reports why the line has none.
     /// Returns `false` if the command stops, because it is known already that the line can't be delivered.
-    async fn send(&self, record: Result<ProducerRecord<'_>, CommandError>, len: usize) -> Result<bool, CommandError> {
+    async fn send(
+        &mut self,
+        record: Result<ProducerRecord<'_>, CommandError>,
+        len: usize,
+    ) -> Result<bool, CommandError> {
         let record = async { self.limit.check(record?).await }.await;
-        // The counting task receives lines as long as this task sends them.
-        let slot = self.sent.reserve().await.map_err(CommandError::failed)?;
-        // The slot is reserved before the send, so that no cancellation comes between a taken record and its count.
         let delivery = match record {
             Ok(record) => match self.producer.send(record).await {
                 // The topic isn't available, so no other line can be sent either.
@@ -321,7 +323,10 @@ impl LineProducerTask<'_> {
             Err(error) => Err(error),
         };
         let goes_on = delivery.is_ok() || self.args.keep_going;
-        slot.send(ProducedInputLine { number: self.lines, len, is_object: self.reads_objects, delivery });
+        // No cancellation can come between a taken record and this line.
+        if self.sent.push(ProducedInputLine { number: self.lines, len, is_object: self.reads_objects, delivery }) {
+            self.sent.hand_over().await;
+        }
         Ok(goes_on)
     }
 

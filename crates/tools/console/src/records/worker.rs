@@ -1,5 +1,4 @@
-//! The threads that read records. Each has a low priority and connections of its own, so that a search delays neither
-//! the console nor the broker's clients. A thread ends with its job, or as soon as nobody waits for the result.
+//! Runs reads of records on a [`ReaderThread`]. A job ends as soon as nobody waits for its result.
 
 use std::any::Any;
 use std::pin::Pin;
@@ -10,12 +9,11 @@ use admin::schemas::Registry;
 use bytes::Bytes;
 use client::Client;
 use net::http::guarded;
-use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
 use super::output::Output;
-use crate::web::{Call, LongWork, Permit, Problem};
+use crate::web::{Call, LongWork, Permit, Problem, ReaderJob, ReaderThread};
 
 /// The longest time that a read waits for others to end before it is refused.
 const QUEUE_TIME: Duration = Duration::from_secs(3);
@@ -56,7 +54,14 @@ async fn run<T: Send + 'static>(
     job: impl FnOnce(Client) -> Work<T> + Send + 'static,
 ) -> Result<T, Problem> {
     let job: Job = Box::new(|client| Box::pin(async { Ok(Box::new(job(client).await?) as AnyResult) }));
-    let result = start(call, Arc::new(wait_for_permit(call).await?), job)?.await.map_err(|_| crashed())??;
+    let (job, result) = reporting(job, Arc::new(wait_for_permit(call).await?));
+    let thread = match call.idle_reader().take() {
+        Some(idle) => idle.run(job).or_else(|job| start(call, job))?,
+        None => start(call, job)?,
+    };
+    let result = result.await.map_err(|_| crashed())??;
+    // Only after a success, because a job that has ended otherwise may have left requests on the connections.
+    call.idle_reader().set(Some(thread));
     Ok(*result.downcast::<T>().expect("the job returns a T"))
 }
 
@@ -66,7 +71,9 @@ pub fn stream(call: &Call, job: impl FnOnce(Client, Output) -> Work<()> + Send +
     let job: Job =
         Box::new(|client| Box::pin(async { job(client, Output(sender)).await.map(|()| Box::new(()) as AnyResult) }));
     let permit = Arc::new(call.begin(LongWork::Stream)?);
-    Ok(Pieces { pieces, result: start(call, Arc::clone(&permit), job)?, permit })
+    let (job, result) = reporting(job, Arc::clone(&permit));
+    start(call, job)?;
+    Ok(Pieces { pieces, result, permit })
 }
 
 impl Pieces {
@@ -90,44 +97,28 @@ async fn wait_for_permit(call: &Call) -> Result<Permit, Problem> {
     }
 }
 
-fn start(call: &Call, permit: Arc<Permit>, job: Job) -> Result<oneshot::Receiver<Result<AnyResult, Problem>>, Problem> {
+/// Returns `job` in the form for a thread, and the receiver of its result.
+fn reporting(job: Job, permit: Arc<Permit>) -> (ReaderJob, oneshot::Receiver<Result<AnyResult, Problem>>) {
     let (mut sender, result) = oneshot::channel();
-    let connector = call.connector();
-    let run = move || {
-        let runtime = match low_priority_runtime() {
-            Ok(runtime) => runtime,
-            Err(error) => return drop(sender.send(Err(no_thread(&error)))),
+    let run = async move |client| {
+        let result = tokio::select! {
+            result = job(client) => result,
+            () = sender.closed() => return,
         };
-        let result = runtime.block_on(async {
-            tokio::select! {
-                result = job(connector.client()) => Some(result),
-                () = sender.closed() => None,
-            }
-        });
         // Before the result is known, so that the caller's next request finds the place free.
         drop(permit);
-        if let Some(result) = result {
-            let _ = sender.send(result);
-        }
-        // A lookup of a host name may still block.
-        runtime.shutdown_background();
+        let _ = sender.send(result);
     };
-    std::thread::Builder::new().name("console-records".to_owned()).spawn(run).map_err(|error| no_thread(&error))?;
-    Ok(result)
+    (Box::new(|client| Box::pin(run(client))), result)
 }
 
-/// Lowers the priority of this thread, and creates its runtime. The runtime's blocking threads render records.
-fn low_priority_runtime() -> std::io::Result<Runtime> {
-    host::lower_thread_priority();
-    Builder::new_current_thread().enable_all().on_thread_start(host::work_in_slices).build()
+fn start(call: &Call, job: ReaderJob) -> Result<ReaderThread, Problem> {
+    let no_thread = |error| Problem::new(503, format!("The console can't start a thread to read records: {error}."));
+    ReaderThread::start(call.connector(), job).map_err(no_thread)
 }
 
 fn of_read(problem: Problem) -> Problem {
     problem.needing("Read on the topic")
-}
-
-fn no_thread(error: &std::io::Error) -> Problem {
-    Problem::new(503, format!("The console can't start a thread to read records: {error}."))
 }
 
 fn crashed() -> Problem {
@@ -138,15 +129,6 @@ fn crashed() -> Problem {
 mod tests {
     use super::*;
     use crate::web::Permits;
-
-    #[test]
-    fn the_thread_that_renders_works_in_slices_too() {
-        let worker = std::thread::spawn(|| {
-            let runtime = low_priority_runtime().unwrap();
-            runtime.block_on(runtime.spawn_blocking(host::transfer_bytes_max)).unwrap()
-        });
-        assert!(worker.join().unwrap() < host::transfer_bytes_max());
-    }
 
     #[tokio::test]
     async fn an_unread_piece_keeps_the_place_of_its_stream() {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use client::{Delivered, Delivery, Header, Producer, ProducerRecord, SendError};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::timeout;
 
 use super::error::{DENIED, RestError};
 use super::new_record::NewRecord;
@@ -38,18 +38,22 @@ pub async fn store(
         let message = format!("Nothing was written, because topic `{topic}` has no partition {missing}.");
         return Err(RestError::new(404, message).with_code(not_found.partition));
     }
-    let deadline = Instant::now() + DELIVERY_DEADLINE;
     let mut deliveries = Vec::with_capacity(records.len());
-    for record in records {
-        let blocked = SendError::Blocked { reason: "the producer is busy", after: DELIVERY_DEADLINE };
-        deliveries.push(timeout_at(deadline, send(producer, topic, record)).await.unwrap_or(Err(blocked)));
+    let sending = async {
+        for record in records {
+            deliveries.push(send(producer, topic, record).await);
+        }
+    };
+    if timeout(DELIVERY_DEADLINE, sending).await.is_err() {
+        let blocked = || Err(SendError::Blocked { reason: "the producer is busy", after: DELIVERY_DEADLINE });
+        deliveries.resize_with(records.len(), blocked);
     }
     producer.end_batches(topic);
     let mut results = Vec::with_capacity(records.len());
     for delivery in deliveries {
         // The producer ends each delivery by its own deadline.
         results.push(match delivery {
-            Ok(delivery) => delivery.await.map_err(|error| RestError::from(Problem::of_sent(error))),
+            Ok(delivery) => result_of(delivery).await.map_err(|error| RestError::from(Problem::of_sent(error))),
             Err(error) => Err(Problem::from(error).into()),
         });
     }
@@ -58,6 +62,13 @@ pub async fn store(
     match results.first() {
         Some(Err(error)) if is_denied => Err(error.clone()),
         _ => Ok(results),
+    }
+}
+
+async fn result_of(delivery: Delivery) -> Result<Delivered, SendError> {
+    match delivery.now() {
+        Some(result) => result,
+        None => delivery.await,
     }
 }
 

@@ -5,9 +5,9 @@ use admin::{datetime, formatting};
 use client::{Delivered, Timestamp};
 use futures_util::future::LocalBoxFuture;
 use http::Method;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 
 use super::delivery::{self, METADATA_DEADLINE, NotFoundCodes};
 use super::error::RestError;
@@ -78,6 +78,29 @@ struct JsonData<'a> {
 /// The `type` and the `size` of the key and of the value of a record, as its report repeats them.
 type Sizes = [Option<(&'static str, usize)>; 2];
 
+/// The response for a record that is stored.
+#[derive(Serialize)]
+struct Report<'a> {
+    error_code: u16,
+    cluster_id: &'a str,
+    topic_name: &'a str,
+    partition_id: i32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    offset: Option<i64>,
+    timestamp: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<DataReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<DataReport>,
+}
+
+#[derive(Serialize)]
+struct DataReport {
+    #[serde(rename = "type")]
+    format: &'static str,
+    size: usize,
+}
+
 async fn cluster_id(call: &Call) -> Result<String, Problem> {
     Ok(within(METADATA_DEADLINE, call.admin().describe_cluster()).await?.id)
 }
@@ -116,10 +139,14 @@ async fn produce(call: &Call) -> Result<Reply, RestError> {
         return Err(RestError::new(404, format!("There is no cluster `{cluster}`. GET /v3/clusters returns the id.")));
     }
     let results = delivery::store(call, topic, &records, &NOT_FOUND).await?;
-    let mut reports = String::new();
+    let mut reports = Vec::new();
     for (result, sizes) in results.into_iter().zip(sizes) {
-        let report = result.map_or_else(|error| json!(error), |stored| report(cluster, topic, stored, sizes));
-        reports.extend([report.to_string().as_str(), "\r\n"]);
+        let written = match result {
+            Ok(stored) => serde_json::to_writer(&mut reports, &Report::new(cluster, topic, stored, sizes)),
+            Err(error) => serde_json::to_writer(&mut reports, &error),
+        };
+        written.expect("a report has only numbers and strings");
+        reports.extend(b"\r\n");
     }
     Ok(Reply::bytes(200, MEDIA_TYPE, reports))
 }
@@ -179,21 +206,11 @@ fn timestamp(text: &str) -> Result<Timestamp, InvalidInput> {
         .ok_or_else(|| InvalidInput::new("the timestamp is no time since 1970, such as 2026-11-21T14:02:00Z"))
 }
 
-fn report(cluster: &str, topic: &str, stored: Delivered, sizes: Sizes) -> Value {
-    let mut report = json!({
-        "error_code": 200,
-        "cluster_id": cluster,
-        "topic_name": topic,
-        "partition_id": stored.partition.0,
-        "timestamp": formatting::time(stored.timestamp),
-    });
-    if let Some(offset) = stored.offset {
-        report["offset"] = offset.0.into();
+impl<'a> Report<'a> {
+    fn new(cluster_id: &'a str, topic_name: &'a str, stored: Delivered, sizes: Sizes) -> Report<'a> {
+        let [key, value] = sizes.map(|data| data.map(|(format, size)| DataReport { format, size }));
+        let (partition_id, offset) = (stored.partition.0, stored.offset.map(|offset| offset.0));
+        let timestamp = formatting::time(stored.timestamp);
+        Report { error_code: 200, cluster_id, topic_name, partition_id, offset, timestamp, key, value }
     }
-    for (field, data) in ["key", "value"].into_iter().zip(sizes) {
-        if let Some((format, size)) = data {
-            report[field] = json!({ "type": format, "size": size });
-        }
-    }
-    report
 }

@@ -1,5 +1,6 @@
 //! [`Call`]: one request of a user who is let in.
 
+use std::cell::Cell;
 use std::rc::Rc;
 use std::str::FromStr;
 
@@ -19,6 +20,7 @@ use super::permissions::Permissions;
 use super::permits::{Permit, Permits};
 use super::problem::Problem;
 use super::public_address::base_url;
+use super::reader_thread::ReaderThread;
 use super::url::Url;
 use super::values::{Fields, Values};
 use super::visitor::Visitor;
@@ -180,6 +182,11 @@ impl Call {
     /// [`Producer::end_batches`] after its records.
     pub fn producer(&self) -> &Producer {
         self.request.visitor.clients.producer()
+    }
+
+    /// Returns the place of the thread that waits for the user's next read.
+    pub fn idle_reader(&self) -> &Cell<Option<ReaderThread>> {
+        &self.request.visitor.clients.idle_reader
     }
 
     /// Returns a source of clients with their own connections, for another thread or for reads that wait.

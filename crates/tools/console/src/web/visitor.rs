@@ -1,6 +1,6 @@
 //! [`Visitor`]: a user who is let in, with the clients that act as that user.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::time::Duration;
@@ -10,6 +10,7 @@ use net::http::network_of;
 
 use super::gate::Connector;
 use super::permissions::Permissions;
+use super::reader_thread::ReaderThread;
 
 /// The longest time for which the console's producers try to store a record.
 pub const DELIVERY_DEADLINE: Duration = Duration::from_secs(15);
@@ -50,12 +51,20 @@ pub struct UserClients {
     is_kept: bool,
     client: OnceCell<Client>,
     producer: OnceCell<Producer>,
+    /// The thread of the user's last read, which waits for the next one.
+    pub idle_reader: Cell<Option<ReaderThread>>,
 }
 
 impl UserClients {
     /// Creates the clients of the user for whom `connector` stands. `is_kept` is `false` if they serve one request.
     pub fn new(connector: Connector, is_kept: bool) -> UserClients {
-        UserClients { connector, is_kept, client: OnceCell::new(), producer: OnceCell::new() }
+        UserClients {
+            connector,
+            is_kept,
+            client: OnceCell::new(),
+            producer: OnceCell::new(),
+            idle_reader: Cell::new(None),
+        }
     }
 
     /// Returns the client for requests that don't wait.

@@ -6,6 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::test_batches::{OwnedRecord, any_codec, any_records, build, three_records, with_header};
+use crate::{Batch, BatchBuilder, DecompressionLimits};
 use crate::{Header, Offset, Record};
 
 const LIMITS: DecompressionLimits =
@@ -29,7 +30,7 @@ fn records_of(bytes: &[u8]) -> Vec<(i64, OwnedRecord)> {
 }
 
 fn rebuild(bytes: &[u8], keeps: &[bool], delete_horizon: Option<Timestamp>) -> Vec<u8> {
-    retain_records(&Batch::parse(bytes).unwrap(), keeps, delete_horizon).unwrap()
+    retain_records(Batch::parse(bytes).unwrap().record_pieces(usize::MAX).unwrap(), keeps, delete_horizon).unwrap()
 }
 
 proptest! {
@@ -126,5 +127,18 @@ fn pieces_report_a_wrong_record_count() {
             let bytes = with_header(&three_records(codec), |header| header.record_count = count);
             assert_eq!(in_pieces(&bytes, 1_000), Err(RecordError::Malformed { index: count - 1, reason }));
         }
+    }
+}
+
+#[test]
+fn records_that_were_read_are_retained_whether_the_reader_still_has_them_or_not() {
+    for (codec, count) in Compression::ALL.into_iter().flat_map(|codec| [(codec, 3), (codec, 30), (codec, 300)]) {
+        let mut builder = BatchBuilder::new(codec);
+        (0..count).for_each(|n| _ = builder.append(Timestamp(n), None, Some(&[n as u8; 10_000]), &[]));
+        let (bytes, keeps) = (builder.build(), Vec::from_iter((0..count).map(|n| n % 3 != 1)));
+        let unread = || Batch::parse(&bytes).unwrap().record_pieces(usize::MAX).unwrap();
+        let mut read = unread();
+        while read.next_piece().unwrap().is_some() {}
+        assert!(retain_records(read, &keeps, None) == retain_records(unread(), &keeps, None), "{count} in {codec:?}");
     }
 }

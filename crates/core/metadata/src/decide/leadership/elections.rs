@@ -135,6 +135,9 @@ pub(crate) fn balance(
     defaults: &TopicReplicationDefaults,
     intent: &BalanceLeaders,
 ) -> ControllerDecision<bool> {
+    if intent.imbalance == ElectionReason::NoLeader && image.topics().partition_counts().leaderless == 0 {
+        return ControllerDecision { reply: false, records: Vec::new() };
+    }
     let rules = PartitionChangeRules::new(image, defaults);
     let needs_leader = |known: &PartitionRef<'_>| match intent.imbalance {
         ElectionReason::NoLeader => known.partition.leader.is_none(),

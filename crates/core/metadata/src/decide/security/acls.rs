@@ -31,8 +31,8 @@ pub struct DeleteAcls {
 pub(crate) fn create(image: &Image, intent: &CreateAcls) -> Result<ControllerDecision<()>, Refusal> {
     check_ranges(image, intent)?;
     // Also drops an ACL that the request has twice.
-    let mut known: HashSet<&Acl> = image.acls().iter().map(|(_, acl)| &**acl).collect();
-    let new = intent.acls.iter().filter(|(_, acl)| known.insert(acl));
+    let mut requested = HashSet::new();
+    let new = intent.acls.iter().filter(|(_, acl)| !image.acls().contains(acl) && requested.insert(acl));
     let records: Vec<_> = new.map(|(id, acl)| AccessControlEntryRecord::new(*id, acl).into()).collect();
     check_size(records.len())?;
     Ok(ControllerDecision { records, reply: () })
@@ -60,7 +60,7 @@ pub(crate) fn delete(image: &Image, intent: &DeleteAcls) -> Result<ControllerDec
     check_size(intent.filters.len())?;
     let (mut removed, mut reply, mut matches) = (BTreeSet::new(), Vec::with_capacity(intent.filters.len()), 0);
     for filter in &intent.filters {
-        let matching: Vec<_> = image.acls().iter().filter(|(_, acl)| filter.matches(acl)).collect();
+        let matching = image.acls().matching(filter);
         matches += matching.len();
         // Checked after each filter, because the reply repeats an ACL for every filter that matches it.
         check_size(matches)?;

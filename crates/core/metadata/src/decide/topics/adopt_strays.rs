@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 
-use super::create_topics::{ConfigCheck, MAX_PARTITIONS_PER_BATCH, TakenNames};
+use super::create_topics::{ConfigCheck, MAX_PARTITIONS_PER_BATCH, check_name};
 use super::replica_placement::check_replicas;
 use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::directory_of_new_replica;
@@ -71,7 +71,7 @@ fn topic_records(image: &Image, intent: &AdoptStrays) -> Result<Vec<Record>, Ref
         let text = "The id is reserved, or its topic was deleted without these logs. Read them with `ottla log dump`.";
         return Err(Refusal::InvalidRequest(text.into()));
     }
-    TakenNames::of(image).check(&intent.name)?;
+    check_name(image, &intent.name)?;
     let configs: BTreeMap<&str, &str> = intent.configs.iter().map(|(key, value)| (&**key, &**value)).collect();
     (intent.check_configs)(&configs)?;
     let name: Arc<str> = intent.name.as_str().into();

@@ -7,7 +7,7 @@ use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
 use wire::messages::commit_link::MIRROR;
 use wire::messages::restore_batches::UNFINISHED_RESTORE;
 
-use super::create_topics::{ConfigCheck, TakenNames};
+use super::create_topics::{ConfigCheck, check_name};
 use super::replica_placement::ReplicaPlacer;
 use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::directory_of_new_replica;
@@ -65,7 +65,7 @@ impl CopyTopic {
         if !self.is_undelete && source.configs.contains_key(UNFINISHED_RESTORE) {
             return Err(Refusal::InvalidRequest("The restore of the source from a backup is unfinished.".into()));
         }
-        TakenNames::of(image).check(&self.name)?;
+        check_name(image, &self.name)?;
         // Without a change the source's configs are taken as they are, also those that this release doesn't know.
         if !self.config_overrides.is_empty() {
             let overrides = self.config_overrides.iter();

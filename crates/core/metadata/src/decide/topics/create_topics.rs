@@ -137,7 +137,8 @@ struct TopicCreator<'a> {
     intent: &'a CreateTopics,
     /// The number of times that each topic name occurs in the request; 0 after its result was returned.
     occurrences: HashMap<&'a str, usize>,
-    names: TakenNames<'a>,
+    /// The names of the topics that the request has created so far, by their [`collision_form`].
+    created: HashMap<String, String>,
     placement: ReplicaPlacer<'a>,
     records: Vec<Record>,
 }
@@ -152,7 +153,7 @@ impl<'a> TopicCreator<'a> {
             image,
             intent,
             occurrences,
-            names: TakenNames::of(image),
+            created: HashMap::new(),
             placement: ReplicaPlacer::new(image).avoiding(&intent.unfit),
             records: Vec::new(),
         }
@@ -170,7 +171,10 @@ impl<'a> TopicCreator<'a> {
     }
 
     fn create_one(&mut self, topic: &NewTopic) -> Result<CreatedTopic, Refusal> {
-        self.names.check(&topic.name)?;
+        check_name(self.image, &topic.name)?;
+        if let Some(other) = self.created.get(&*collision_form(&topic.name)) {
+            return Err(collision(&topic.name, other));
+        }
         rollback::check_creation(self.image)?;
         check_configs(topic, self.intent.check_configs)?;
         let own = configs(topic);
@@ -182,8 +186,7 @@ impl<'a> TopicCreator<'a> {
             replication_factor: partitions[0].replicas.len() as i16,
             configs: own_configs(topic),
         };
-        // Later topics of this request must not collide with this one, which the image doesn't have yet.
-        self.names.collisions.extend(Some(collision_entry(&topic.name)).filter(|(_, name)| may_collide(name)));
+        self.created.insert(collision_form(&topic.name).into_owned(), topic.name.clone());
         self.record(topic, partitions);
         self.records.extend(remote_log);
         let is_unchosen = self.intent.defaults.grows && topic.replication_factor == -1 && topic.assignments.is_empty();
@@ -251,43 +254,21 @@ impl<'a> TopicCreator<'a> {
     }
 }
 
-/// The names that a new topic must not have.
-pub(super) struct TakenNames<'a> {
-    image: &'a Image,
-    /// The names of topics that contain `.` or `_`, by their [`collision_form`].
-    collisions: HashMap<String, String>,
-}
-
-impl<'a> TakenNames<'a> {
-    /// Collects the names of the topics in `image`.
-    pub(super) fn of(image: &'a Image) -> TakenNames<'a> {
-        let existing = image.topics().iter().map(|topic| &*topic.name);
-        TakenNames { image, collisions: existing.filter(|name| may_collide(name)).map(collision_entry).collect() }
+/// Checks that a new topic in the cluster `image` may have this name.
+pub(super) fn check_name(image: &Image, name: &str) -> Result<(), Refusal> {
+    if name == METADATA_TOPIC {
+        return Err(Refusal::InvalidRequest(format!("Creation of internal topic {METADATA_TOPIC} is prohibited.")));
     }
-
-    /// Checks that a new topic may have this name.
-    pub(super) fn check(&self, name: &str) -> Result<(), Refusal> {
-        if name == METADATA_TOPIC {
-            return Err(Refusal::InvalidRequest(format!("Creation of internal topic {METADATA_TOPIC} is prohibited.")));
-        }
-        check_topic_name(name).map_err(|e| Refusal::InvalidTopic(e.kafka_message(name)))?;
-        if self.image.topic(name).is_some() {
-            return Err(Refusal::TopicAlreadyExists(name.to_owned()));
-        }
-        // Names of metrics write both `.` and `_` as `_`.
-        match self.collisions.get(&*collision_form(name)) {
-            Some(other) => Err(Refusal::InvalidTopic(format!("Topic '{name}' collides with existing topic: {other}"))),
-            None => Ok(()),
-        }
+    check_topic_name(name).map_err(|e| Refusal::InvalidTopic(e.kafka_message(name)))?;
+    if image.topic(name).is_some() {
+        return Err(Refusal::TopicAlreadyExists(name.to_owned()));
     }
+    image.topics().colliding_with(name).map_or(Ok(()), |other| Err(collision(name, &other.name)))
 }
 
-fn may_collide(name: &str) -> bool {
-    name.contains(['.', '_'])
-}
-
-fn collision_entry(name: &str) -> (String, String) {
-    (collision_form(name).into_owned(), name.to_owned())
+/// Returns the refusal of a name whose metrics would be those of the topic `other`.
+fn collision(name: &str, other: &str) -> Refusal {
+    Refusal::InvalidTopic(format!("Topic '{name}' collides with existing topic: {other}"))
 }
 
 fn positive(count: i64) -> Option<usize> {

@@ -57,12 +57,7 @@ impl<'a> ReplicaPlacer<'a> {
             if broker.is_active() { active.push(candidate) } else { fenced.push(candidate) }
         }
         let mut placement = ReplicaPlacer { image, active, fenced, successions: HashMap::new() };
-        // The only broker gets all replicas, whatever it has.
-        if placement.active.len() + placement.fenced.len() > 1 {
-            image.topics().in_any_order().flat_map(|topic| &topic.partitions).for_each(|partition| {
-                placement.count(&partition.replicas);
-            });
-        }
+        image.topics().partition_counts().by_replicas().for_each(|(replicas, count)| placement.count(replicas, count));
         placement
     }
 
@@ -75,15 +70,15 @@ impl<'a> ReplicaPlacer<'a> {
         self
     }
 
-    fn count(&mut self, replicas: &[BrokerId]) {
+    fn count(&mut self, replicas: &[BrokerId], partitions: usize) {
         if let [leader, successor, ..] = replicas {
-            *self.successions.entry((*leader, *successor)).or_default() += 1;
+            *self.successions.entry((*leader, *successor)).or_default() += partitions;
         }
         for (nth, id) in replicas.iter().enumerate() {
             for candidates in [&mut self.active, &mut self.fenced] {
                 if let Ok(at) = candidates.binary_search_by_key(id, |candidate| candidate.id) {
-                    candidates[at].replicas += 1;
-                    candidates[at].leaders += usize::from(nth == 0);
+                    candidates[at].replicas += partitions;
+                    candidates[at].leaders += if nth == 0 { partitions } else { 0 };
                 }
             }
         }
@@ -123,7 +118,7 @@ impl<'a> ReplicaPlacer<'a> {
             let follower = self.best(&self.active, &chosen, turn).or_else(|| self.best(&self.fenced, &chosen, |at| at));
             chosen.push(follower.expect("the replication factor is at most the number of brokers"));
         }
-        self.count(&chosen);
+        self.count(&chosen, 1);
         chosen
     }
 

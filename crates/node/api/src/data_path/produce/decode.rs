@@ -210,7 +210,7 @@ fn is_write_of_node(context: &ProduceValidationContext<'_>, header: &RequestHead
         && image.brokers().nth(1).is_some()
         && (config.audit.topic.as_deref() == Some(&*topic.name) || takes_letters())
         // Without an ACL on the cluster, `allow.everyone.if.no.acl.found` gives ClusterAction to every client.
-        && image.acls().iter().any(|(_, acl)| acl.resource_type == ResourceType::Cluster)
+        && image.acls().of_resource(ResourceType::Cluster, None).next().is_some()
         && context.authorization.may(Operation::ClusterAction, Resource::CLUSTER)
 }
 

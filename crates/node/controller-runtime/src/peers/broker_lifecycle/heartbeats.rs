@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use controller::{Heartbeat, HeartbeatReply};
 use metadata::decide::{BrokerEpoch, RegisterBroker, ReportLogDirs};
-use metadata::{Image, LogEnd, MetadataOp, Reply};
+use metadata::{MetadataOp, Reply};
 use net::outgoing::Connection;
 use observer::{BrokerLifecycleAction, BrokerLifecycleResponse, BrokerLifecycleStateMachine, Registration};
 use record::Offset;
@@ -33,22 +33,6 @@ struct HeartbeatResult {
     connection: Option<Arc<Connection>>,
 }
 
-/// The number of replicas in sync in the whole cluster, and the end of the metadata log at which it was counted.
-#[derive(Default)]
-struct InSyncCount(usize, LogEnd);
-
-impl InSyncCount {
-    /// Counts the replicas in `image`, and returns whether they are fewer than before.
-    fn has_fallen(&mut self, image: &Image) -> bool {
-        if self.1 == image.end() {
-            return false;
-        }
-        let partitions = image.topics().iter().flat_map(|topic| topic.partitions.iter());
-        let before = std::mem::replace(self, InSyncCount(partitions.map(|one| one.isr.len()).sum(), image.end()));
-        self.0 < before.0
-    }
-}
-
 /// Registers the broker, then sends heartbeats until the node may stop, or until the controllers don't accept the
 /// broker.
 pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) -> LifecycleEnd {
@@ -64,7 +48,7 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
     let mut awaited: Option<(Duration, Offset)> = None;
     // Newer metadata are worth a heartbeat at once if the latest one gave no lease for lack of them.
     let mut is_behind = false;
-    let mut in_sync = InSyncCount::default();
+    let mut in_sync = 0;
     loop {
         let applied = report_image(&mut manager, &mut lifecycle, &mut in_sync);
         if let Some((sent_at, _)) = awaited.take_if(|(_, end)| applied >= *end) {
@@ -116,16 +100,18 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
     }
 }
 
-/// Passes the newest metadata of this node to `manager`, and returns their end.
+/// Passes the newest metadata of this node to `manager`, and returns their end. `in_sync` is the number of replicas in
+/// sync in the whole cluster at the last call.
 fn report_image(
     manager: &mut BrokerLifecycleStateMachine,
     lifecycle: &mut BrokerLifecycleContext,
-    in_sync: &mut InSyncCount,
+    in_sync: &mut usize,
 ) -> Offset {
     let image = Arc::clone(&lifecycle.images.borrow_and_update());
     manager.applied(&image);
     // After a crash, the controller must know that this broker may have committed records with fewer replicas.
-    if in_sync.has_fallen(&image) {
+    let in_sync_now = image.topics().partition_counts().replicas_in_sync;
+    if in_sync_now < std::mem::replace(in_sync, in_sync_now) {
         manager.hurry(lifecycle.clock.monotonic());
     }
     image.end().offset

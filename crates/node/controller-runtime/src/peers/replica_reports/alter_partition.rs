@@ -16,7 +16,7 @@ use host::Clock;
 use metadata::decide::MAX_PARTITIONS_PER_BATCH;
 use metadata::{Image, MetadataOp, Reply};
 use replica_runtime::partition::{IsrChangeQueue, Partition};
-use replica_runtime::view::View;
+use replica_runtime::view::{View, ViewMark};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 use wire::messages::alter_partition::AlterPartitionResponse;
@@ -51,14 +51,18 @@ impl Peers {
     /// Requests the changes of ISRs until the node stops. `images` has a new version after each change of the published
     /// view.
     pub(in crate::peers) async fn keep_in_sync(self, led: IsrUpdateContext, mut images: watch::Receiver<Arc<Image>>) {
-        let mut next_check = Instant::now();
+        let (mut next_full_check, mut next_check, mut checked) = (Instant::now(), Instant::now(), ViewMark::default());
         loop {
             let partitions = tokio::select! {
                 queued = led.queue.take() => queued,
                 () = sleep_until(next_check) => {
-                    // As in Kafka, a follower that has stopped leaves the set after at most 1.5 times the allowed lag.
-                    next_check = Instant::now() + (led.max_lag / 2).max(PAUSE);
-                    led.all()
+                    if Instant::now() >= next_full_check {
+                        // As in Kafka, a follower that has stopped leaves after at most 1.5 times the allowed lag.
+                        (next_full_check, checked) = (Instant::now() + (led.max_lag / 2).max(PAUSE), ViewMark::default());
+                    }
+                    next_check = next_full_check;
+                    let view = led.published.load();
+                    led_partitions(&view, &std::mem::replace(&mut checked, view.mark()))
                 }
                 changed = images.changed() => {
                     if changed.is_err() {
@@ -75,7 +79,7 @@ impl Peers {
             for batch in wanted.chunks(MAX_PARTITIONS_PER_BATCH) {
                 let outcomes = self.request_alterations(batch, &image).await;
                 if !isr_changes::settle(batch, outcomes, &led.queue) {
-                    next_check = next_check.min(Instant::now() + PAUSE);
+                    (next_check, checked) = (next_check.min(Instant::now() + PAUSE), ViewMark::default());
                 }
             }
         }
@@ -104,8 +108,12 @@ impl Peers {
 impl IsrUpdateContext {
     /// Returns the partitions that this node may lead, because it has their logs open.
     pub(super) fn all(&self) -> Vec<Arc<Partition>> {
-        let view = self.published.load();
-        let open = view.topics().flat_map(|topic| topic.open_partitions());
-        open.filter(|partition| partition.is_led_here()).cloned().collect()
+        led_partitions(&self.published.load(), &ViewMark::default())
     }
+}
+
+/// Returns the partitions that this node leads among those of the topics that have changed `since`.
+fn led_partitions(view: &View, since: &ViewMark) -> Vec<Arc<Partition>> {
+    let open = view.topics_since(since).into_iter().flat_map(|topic| topic.open_partitions());
+    open.filter(|partition| partition.is_led_here()).cloned().collect()
 }

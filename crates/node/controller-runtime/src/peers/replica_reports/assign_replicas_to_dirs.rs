@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use metadata::decide::{AssignReplicasToDirs, DirAssignment};
 use metadata::{Image, MetadataOp};
+use replica_runtime::view::ViewMark;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, timeout};
 use wire::messages::assign_replicas_to_dirs::AssignReplicasToDirsRequest;
 use wire::messages::assign_replicas_to_dirs::request::{DirectoryData, PartitionData, TopicData};
 
-use super::replica_dirs::ReplicaDirs;
+use super::replica_dirs::{ReplicaDirs, has_withdrawn};
 use crate::peers::Peers;
 
 /// The largest number of replicas in one request, as in Apache Kafka.
@@ -35,7 +36,7 @@ impl Peers {
         let Some(replicas) = replicas else { return Ok(()) };
         let view = replicas.published.load_full();
         let has_others = view.image().brokers().nth(1).is_some();
-        let is_needed = has_others || view.leads_in_outdated_epoch() || !replicas.unreported(self.0.node).is_empty();
+        let is_needed = has_others || view.leads_in_outdated_epoch() || replicas.has_unreported(self.0.node);
         if is_needed { self.start() } else { Ok(()) }
     }
 
@@ -46,21 +47,33 @@ impl Peers {
         replicas: ReplicaDirs,
         mut images: watch::Receiver<Arc<Image>>,
     ) {
+        let mut reported = ViewMark::default();
         loop {
             // Before the view is read, so that a change during the report isn't missed.
             images.borrow_and_update();
-            let (has_withdrawn, unreported) = (replicas.has_withdrawn(), replicas.unreported(self.0.node));
+            let view = replicas.published.load_full();
+            let unreported = replicas.unreported(&view, &reported, self.0.node);
+            let done = (unreported.is_empty() && !has_withdrawn(&view, &reported)).then(|| view.mark());
+            // The wait may be long, and an old view keeps retired partitions alive.
+            drop(view);
             for assignments in unreported.chunks(REPLICAS_MAX) {
                 self.assign(&replicas, assignments).await;
             }
             // A report that didn't arrive is repeated.
-            if unreported.is_empty() && !has_withdrawn {
+            if let Some(mark) = done {
+                reported = mark;
                 tokio::select! {
                     changed = images.changed() => if changed.is_err() { return },
-                    () = replicas.dirs.withdrawals.notified() => continue,
+                    () = replicas.dirs.withdrawals.notified() => {
+                        reported = ViewMark::default();
+                        continue;
+                    }
                 }
             }
-            sleep(PAUSE).await;
+            // A replica is withdrawn without a change of the view.
+            if timeout(PAUSE, replicas.dirs.withdrawals.notified()).await.is_ok() {
+                reported = ViewMark::default();
+            }
         }
     }
 

@@ -10,14 +10,14 @@ use metadata::decide::{RecoverPartitions, ReplicaLog, ReplicaLogs};
 use metadata::{Image, MetadataOp};
 use record::{PartitionIndex, TopicId, Uuid};
 use replica_runtime::hosting::{PossiblyIncompleteReplicas, refuted_elections};
-use replica_runtime::view::View;
+use replica_runtime::view::{View, ViewMark};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use wire::messages::report_logs::{ReportLogsRequest, ReportedElection, ReportedEpoch, ReportedLog};
 
 use crate::peers::Peers;
 
-/// The shortest time between two checks of all partitions.
+/// The shortest time between two checks of the partitions.
 const PAUSE: Duration = Duration::from_millis(10);
 /// The time after which a report is repeated, because the controller may have changed or has waited for a broker that
 /// died.
@@ -36,16 +36,19 @@ impl Peers {
         // From then on the metadata has every leader epoch of the time before this start.
         self.in_service(incarnation, images.clone()).await;
         published.load().refute_damaged_epochs();
+        let mut reported = ViewMark::default();
         loop {
             // Before the view is read, so that a change during the report isn't missed.
             images.borrow_and_update();
             let view = published.load_full();
-            let logs = doubts.logs_to_report(&view, self.0.node);
+            let logs = doubts.logs_to_report(&view, &reported, self.0.node);
             let is_compared = self.has_comparing_controller(view.image());
             // A follower that has refuted an election continues to join the ISR, which changes the view.
-            let mut refuted = if is_compared { refuted_elections(&view) } else { Vec::new() };
+            let mut refuted = if is_compared { refuted_elections(&view, &reported) } else { Vec::new() };
             let is_waiting = !logs.is_empty() || !refuted.is_empty();
-            if is_waiting && is_compared {
+            if !is_waiting && is_compared {
+                reported = view.mark();
+            } else if is_compared {
                 self.send_logs(logs).await;
                 // The next report has the rest.
                 refuted.truncate(RecoverPartitions::LOGS_MAX);

@@ -12,7 +12,7 @@ use metadata::decide::DirAssignment;
 use metadata::reserved_directory_ids;
 use record::{BrokerId, Uuid};
 use replica_runtime::log_dirs::LogDirs;
-use replica_runtime::view::View;
+use replica_runtime::view::{View, ViewMark};
 
 /// The replicas of this node's broker, with the log directories that they lie in.
 #[derive(Clone)]
@@ -24,14 +24,19 @@ pub struct ReplicaDirs {
 }
 
 impl ReplicaDirs {
-    /// Returns the log directory of each replica of `broker` for which the cluster metadata should have another one.
-    pub fn unreported(&self, broker: BrokerId) -> Vec<DirAssignment> {
-        let view = self.published.load();
+    /// Returns whether the cluster metadata should have another log directory for any replica of `broker`.
+    pub fn has_unreported(&self, broker: BrokerId) -> bool {
+        !self.unreported(&self.published.load(), &ViewMark::default(), broker).is_empty()
+    }
+
+    /// Returns the log directory of each replica of `broker` for which the metadata of `view` should have another one.
+    /// Looks only at the topics that have changed `since`.
+    pub(super) fn unreported(&self, view: &View, since: &ViewMark, broker: BrokerId) -> Vec<DirAssignment> {
         let image = view.image();
         let Some(registered) = image.broker(broker) else { return Vec::new() };
         let is_choice_known = self.dirs.all().len() == 1 || image.brokers().count() == 1;
         let mut unreported = Vec::new();
-        for hosted in view.topics().filter(|hosted| hosted.has_replicas()) {
+        for hosted in view.topics_since(since).into_iter().filter(|hosted| hosted.has_replicas()) {
             let Some(topic) = image.topic_by_id(hosted.id) else { continue };
             for (index, partition) in topic.partitions() {
                 let Some(known) = partition.directory(broker) else { continue };
@@ -47,12 +52,12 @@ impl ReplicaDirs {
         }
         unreported
     }
+}
 
-    /// Returns whether a replica is withdrawn. Nothing but its own progress ends that.
-    pub fn has_withdrawn(&self) -> bool {
-        let view = self.published.load();
-        view.topics().flat_map(|topic| topic.open_partitions()).any(|open| open.following().is_withdrawn())
-    }
+/// Returns whether a replica of a topic that has changed `since` is withdrawn. Nothing but its own progress ends that.
+pub(super) fn has_withdrawn(view: &View, since: &ViewMark) -> bool {
+    let mut partitions = view.topics_since(since).into_iter().flat_map(|topic| topic.open_partitions());
+    partitions.any(|open| open.following().is_withdrawn())
 }
 
 /// The place of a replica's log on this node.

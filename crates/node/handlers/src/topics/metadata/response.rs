@@ -1,7 +1,7 @@
 //! Builds the response to a Metadata request from one view of the cluster.
 
 use access::{Operation, Resource};
-use api::call::{Call, Responder};
+use api::call::{Call, EncodedResponse, Responder};
 use api::listener_view::ListenerClusterView;
 use api::node::Node;
 use net::Outbox;
@@ -42,6 +42,13 @@ pub struct MetadataQuery {
     has_cluster_operations: bool,
     /// `true` if the response says what the client may do with each topic.
     has_topic_operations: bool,
+}
+
+/// The response to a Metadata request.
+pub struct MetadataAnswer {
+    response: EncodedResponse,
+    /// The name of the first topic with an error.
+    failed_topic: Option<String>,
 }
 
 impl MetadataQuery {
@@ -85,6 +92,25 @@ impl MetadataQuery {
     /// Responds with the brokers and the requested topics in `view`. `failures` are the topics that could not be
     /// created.
     pub fn respond(&self, node: &Node, view: &View, failures: &[AutoTopicCreationFailure], outbox: &mut Outbox) {
+        self.send(self.answer(node, view, failures), outbox);
+    }
+
+    /// Returns whether the client requests all topics.
+    pub fn is_for_all_topics(&self) -> bool {
+        self.topics.is_none()
+    }
+
+    /// Writes a response to the outbox.
+    pub fn send(&self, answer: MetadataAnswer, outbox: &mut Outbox) {
+        self.responder.send(&answer.response, outbox);
+        // A client that may not describe its topic gets no further than this request.
+        if let Some(topic) = answer.failed_topic.filter(|_| outbox.notes().errors().is_some()) {
+            outbox.notes().explain_error(&topic, None);
+        }
+    }
+
+    /// Builds the response for [`MetadataQuery::send`].
+    pub fn answer(&self, node: &Node, view: &View, failures: &[AutoTopicCreationFailure]) -> MetadataAnswer {
         let cluster = ListenerClusterView::new(view, node, self.listener);
         let cluster_id = view.image().cluster_id().to_string();
         let mut topics = self.topics(cluster, failures);
@@ -101,16 +127,11 @@ impl MetadataQuery {
             cluster_authorized_operations: self.authorization.operations_on_cluster(self.has_cluster_operations),
             ..Default::default()
         };
-        self.responder.respond(outbox, &response);
         let has_error = |topic: &MetadataResponseTopic<'_>| {
             !topic.error_code.is_none() || topic.partitions.iter().any(|partition| !partition.error_code.is_none())
         };
-        // A client that may not describe its topic gets no further than this request.
-        if outbox.notes().errors().is_some()
-            && let Some(topic) = response.topics.iter().find(has_error)
-        {
-            outbox.notes().explain_error(topic.name.unwrap_or_default(), None);
-        }
+        let failed_topic = response.topics.iter().find(has_error).map(|topic| topic.name.unwrap_or_default().into());
+        MetadataAnswer { response: self.responder.encode(&response), failed_topic }
     }
 
     fn topics<'v>(

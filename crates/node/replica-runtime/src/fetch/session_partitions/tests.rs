@@ -70,7 +70,7 @@ fn open(
         is_first: true,
         position: None,
         max_bytes: 1000,
-        at_least_one_batch: true,
+        before: &Default::default(),
         mode: ReadMode::CachedOnly,
     };
     let read = PartitionRead::new(partition, &request, options);

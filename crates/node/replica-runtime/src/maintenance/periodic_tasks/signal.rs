@@ -9,8 +9,8 @@ const NOTE_WAIT_MAX: Duration = Duration::from_millis(250);
 /// A signal that wakes a thread for periodic work before its next task is due.
 #[derive(Debug)]
 pub enum PeriodicTasksSignal {
-    /// The settings of topics have changed. The thread applies retention at once, because a new `retention.ms` must
-    /// hold from now on. Before that it notes the applied metadata, and says so on the channel.
+    /// The settings of topics have changed. The thread applies retention to them at once, because a new `retention.ms`
+    /// must hold from now on. Before that it notes the applied metadata, and says so on the channel.
     SettingsChanged(SyncSender<()>),
     /// The node is stopping, so the thread must end.
     Stop,

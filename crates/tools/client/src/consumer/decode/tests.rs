@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use record::{BatchBuilder, Compression, Header};
+use record::{BatchBuilder, Compression, Header, Timestamp};
 
 use super::*;
 

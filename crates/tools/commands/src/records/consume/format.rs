@@ -6,7 +6,7 @@ use admin::escape::{KeptControlChars, escaped, escaped_json};
 use admin::formatting::time;
 use admin::json_layout::indented;
 use admin::records::hex;
-use admin::records::json::{HexParts, write_decoded_record};
+use admin::records::json::{HexParts, write_decoded_record, write_number};
 use admin::schemas::DecodedRecord;
 use client::{ConsumerRecord, ShareRecord};
 
@@ -118,7 +118,9 @@ impl RecordFormatter {
         if self.with_topic {
             write!(out, "{}\t", record.topic)?;
         }
-        write!(out, "{}\t{}\t{}\t", record.partition, record.offset, time(record.timestamp))?;
+        write_number(out, b"", record.partition.0.into())?;
+        write_number(out, b"\t", record.offset.0)?;
+        ["\t", &time(record.timestamp), "\t"].iter().try_for_each(|text| out.write_all(text.as_bytes()))?;
         self.write_part(out, RecordPart::Key, key)?;
         out.write_all(b"\t")?;
         self.write_part(out, RecordPart::Value, value)?;

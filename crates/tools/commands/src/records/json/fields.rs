@@ -1,35 +1,49 @@
 //! The fields of a JSON object in their order, each with its text. A map of `serde_json` loses the order, repeated
 //! names, and the digits of long numbers.
 
+use std::borrow::Cow;
+use std::fmt::Display;
+
 use admin::invalid_input::InvalidInput;
 use admin::json_layout::compact;
-use serde_json::value::RawValue;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value};
 
 use super::splitter::JsonText;
 
-/// The names of the fields with the JSON of a key and of a value that have a schema.
-pub const DECODED: [&str; 2] = ["key_decoded", "value_decoded"];
-
-/// A JSON value together with its text.
+/// A JSON value as the input has it. Only strings are decoded.
 pub struct WrittenValue<'t> {
-    /// The value that the text stands for; null in the fields [`DECODED`], of which only the text is read.
-    pub value: Value,
+    /// The content of a string; `None` for another value.
+    pub string: Option<Cow<'t, str>>,
     /// The text of the value in the input.
     pub text: &'t str,
 }
 
+/// The content of a string, which is borrowed unless it has escapes.
+#[derive(Deserialize)]
+struct StringContent<'t>(#[serde(borrow)] Cow<'t, str>);
+
 /// The fields of a JSON object. Reading a field removes it, so that the unknown fields remain.
-pub struct JsonFields<'t>(pub Vec<(String, WrittenValue<'t>)>);
+pub struct JsonFields<'t>(pub Vec<(Cow<'t, str>, WrittenValue<'t>)>);
 
 impl<'t> WrittenValue<'t> {
+    /// The value null.
+    pub const NULL: WrittenValue<'static> = WrittenValue { string: None, text: "null" };
+
+    /// Returns whether the value is null.
+    pub fn is_null(&self) -> bool {
+        self.text == "null"
+    }
+
+    /// Returns a whole number; `None` for another value.
+    pub fn as_i64(&self) -> Option<i64> {
+        self.text.parse().ok()
+    }
+
     /// Returns the content of a string, or the JSON of another value without its white space; `None` for null.
     pub fn into_string(self) -> Option<String> {
-        match self.value {
-            Value::Null => None,
-            Value::String(text) => Some(text),
-            _ => Some(compact(self.text)),
-        }
+        (!self.is_null()).then(|| self.string.map_or_else(|| compact(self.text), Cow::into_owned))
     }
 
     /// Returns the fields of an object; `None` for another value.
@@ -71,23 +85,23 @@ impl<'t> JsonFields<'t> {
     pub fn take_as<T>(
         &mut self,
         name: &str,
-        expected: &str,
+        expected: impl Display,
         convert: impl FnOnce(WrittenValue<'t>) -> Option<T>,
     ) -> Result<Option<T>, InvalidInput> {
-        let written = self.take(name)?.filter(|written| !written.value.is_null());
+        let written = self.take(name)?.filter(|written| !written.is_null());
         let refused = || InvalidInput::new(format!("`{name}` must be {expected}"));
         written.map(|written| convert(written).ok_or_else(refused)).transpose()
     }
 
     /// Removes the field `name` and returns its whole number, which must be at least `min` and fit into `T`.
     pub fn take_number<T: TryFrom<i64>>(&mut self, name: &str, min: i64) -> Result<Option<T>, InvalidInput> {
-        let convert = |written: WrittenValue<'_>| written.value.as_i64().filter(|&n| n >= min)?.try_into().ok();
-        self.take_as(name, &format!("a whole number from {min} on"), convert)
+        let convert = |written: WrittenValue<'_>| written.as_i64().filter(|&n| n >= min)?.try_into().ok();
+        self.take_as(name, format_args!("a whole number from {min} on"), convert)
     }
 
     /// Removes the field `name` and returns its string.
     pub fn take_string(&mut self, name: &str) -> Result<Option<String>, InvalidInput> {
-        self.take_as(name, "a string", |written| written.value.as_str().map(str::to_owned))
+        self.take_as(name, "a string", |written| written.string.map(Cow::into_owned))
     }
 
     /// Fails if a field remains, because its name is probably mistyped. The error has `known`, a list of valid fields.
@@ -100,14 +114,9 @@ impl<'t> JsonFields<'t> {
 
 fn fields(json: &str) -> Option<JsonFields<'_>> {
     let fields = list(json, ['{', '}'], |rest| {
-        let Value::String(name) = next_value(rest)?.value else { return None };
+        let name = next_value(rest)?.string?;
         skip(rest, ':')?;
-        // Decoded data may be deeper, or have larger numbers, than a `Value` holds.
-        let written = match DECODED.contains(&name.as_str()) {
-            true => WrittenValue { value: Value::Null, text: next_text(rest)? },
-            false => next_value(rest)?,
-        };
-        Some((name, written))
+        Some((name, next_value(rest)?))
     });
     fields.map(JsonFields)
 }
@@ -135,20 +144,25 @@ fn skip(rest: &mut &str, mark: char) -> Option<()> {
 }
 
 fn next_value<'t>(rest: &mut &'t str) -> Option<WrittenValue<'t>> {
-    let mut values = Deserializer::from_str(rest).into_iter::<Value>();
-    let value = values.next()?.ok()?;
-    let text;
-    (text, *rest) = rest.split_at_checked(values.byte_offset())?;
-    Some(WrittenValue { value, text })
+    *rest = rest.trim_ascii_start();
+    if !rest.starts_with('"') {
+        return Some(WrittenValue { string: None, text: next_text(rest)? });
+    }
+    let (StringContent(string), text) = next(rest)?;
+    Some(WrittenValue { string: Some(string), text })
 }
 
 /// Takes the JSON value at the start of `rest`, and returns its text.
 pub fn next_text<'t>(rest: &mut &'t str) -> Option<&'t str> {
-    let mut values = Deserializer::from_str(rest).into_iter::<&RawValue>();
-    values.next()?.ok()?;
+    next::<IgnoredAny>(rest).map(|(_, text)| text)
+}
+
+fn next<'t, T: Deserialize<'t>>(rest: &mut &'t str) -> Option<(T, &'t str)> {
+    let mut values = Deserializer::from_str(rest).into_iter::<T>();
+    let value = values.next()?.ok()?;
     let text;
     (text, *rest) = rest.split_at_checked(values.byte_offset())?;
-    Some(text)
+    Some((value, text))
 }
 
 /// Returns the reason why `json`, the content of `text`, is no object.

@@ -8,9 +8,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use client::{Header, PartitionIndex, ProducerRecord, Timestamp};
 use schema::Framed;
-use serde_json::Value;
 
-use super::fields::{DECODED, JsonFields, WrittenValue};
+use super::fields::{JsonFields, WrittenValue};
 
 /// The names of the fields with a key: as text, in base64, and in hexadecimal digits.
 const KEY: [&str; 3] = ["key", "key_base64", "key_hex"];
@@ -45,7 +44,7 @@ impl JsonRecord {
         fields.take("offset")?;
         fields.take("delivery_count")?;
         // These fields only describe the bytes.
-        for name in DECODED.into_iter().chain(["key_schema", "value_schema"]) {
+        for name in ["key_decoded", "value_decoded", "key_schema", "value_schema"] {
             fields.take(name)?;
         }
         let value = take_bytes(&mut fields, VALUE)?;
@@ -56,7 +55,7 @@ impl JsonRecord {
             key: take_bytes(&mut fields, KEY)?.flatten(),
             value: None,
             headers: fields.take("headers")?.map(|written| headers(&written)).transpose()?.unwrap_or_default(),
-            timestamp: fields.take_as("timestamp", time, |written| timestamp(&written.value))?,
+            timestamp: fields.take_as("timestamp", time, |written| timestamp(&written))?,
         };
         fields.refuse_others("a record has `value`, and may have `key`, `headers`, `timestamp` and `partition`")?;
         let value = value.ok_or_else(|| InvalidInput::new("the field `value` is missing; null makes a tombstone"))?;
@@ -107,9 +106,9 @@ pub struct UnencodedJson<'t> {
 pub fn take_json<'t>(fields: &mut JsonFields<'t>, side: Side) -> Result<Option<UnencodedJson<'t>>, InvalidInput> {
     let names @ [name, base64, digits] = if side == Side::Key { KEY } else { VALUE };
     let schema = fields.take(&format!("{name}_schema"))?;
-    let message = schema.and_then(|schema| Some(schema.value["message"].as_str()?.to_owned()));
-    let written = fields.0.iter().find(|(found, written)| found == name && !written.value.is_null());
-    let written = written.map(|(_, written)| (written.text, written.value.as_str().is_some_and(has_schema_id)));
+    let message = schema.and_then(|schema| schema.fields()?.take_string("message").ok()?);
+    let written = fields.0.iter().find(|(found, written)| found == name && !written.is_null());
+    let written = written.map(|(_, written)| (written.text, written.string.as_deref().is_some_and(has_schema_id)));
     let json = match (fields.take(&format!("{name}_decoded"))?, written) {
         (Some(decoded), _) => UnencodedJson { text: decoded.text, is_decoded: true, message },
         (None, _) if fields.has(base64) || fields.has(digits) => return Err(only_bytes(side)),
@@ -120,7 +119,7 @@ pub fn take_json<'t>(fields: &mut JsonFields<'t>, side: Side) -> Result<Option<U
     for name in names {
         fields.take(name)?;
     }
-    fields.0.push((name.to_owned(), WrittenValue { value: Value::Null, text: "null" }));
+    fields.0.push((name.into(), WrittenValue::NULL));
     Ok(Some(json))
 }
 
@@ -143,11 +142,11 @@ fn take_bytes(fields: &mut JsonFields<'_>, names: [&str; 3]) -> Result<Option<Nu
         (None, _) => return Ok(None),
         (Some(one), Some(other)) => return Err(InvalidInput::new(format!("`{one}` and `{other}` exclude each other"))),
         (Some(name), None) if name == base64 => {
-            fields.take_as(base64, "a string in base64", |written| STANDARD.decode(written.value.as_str()?).ok())?
+            fields.take_as(base64, "a string in base64", |written| STANDARD.decode(written.string.as_deref()?).ok())?
         }
         (Some(name), None) if name == digits => {
             let expected = "a string with two hexadecimal digits for each byte";
-            fields.take_as(digits, expected, |written| hex::decode(written.value.as_str()?).ok())?
+            fields.take_as(digits, expected, |written| hex::decode(written.string.as_deref()?).ok())?
         }
         (Some(_), None) => fields.take(text)?.and_then(text_bytes),
     };
@@ -167,18 +166,18 @@ fn headers(written: &WrittenValue<'_>) -> Result<Vec<(Vec<u8>, Nullable)>, Inval
         fields.refuse_others("a header has `key` and `value`")?;
         key.flatten().zip(value).ok_or_else(wrong)
     };
-    match written.value {
-        Value::Null => Ok(Vec::new()),
-        Value::Array(_) => written.elements().ok_or_else(wrong)?.iter().map(header).collect(),
-        _ => {
+    match written.elements() {
+        Some(elements) => elements.iter().map(header).collect(),
+        None if written.is_null() => Ok(Vec::new()),
+        None => {
             let fields = written.fields().ok_or_else(wrong)?.0.into_iter();
-            Ok(fields.map(|(name, value)| (name.into_bytes(), text_bytes(value))).collect())
+            Ok(fields.map(|(name, value)| (name.into_owned().into_bytes(), text_bytes(value))).collect())
         }
     }
 }
 
-fn timestamp(value: &Value) -> Option<Timestamp> {
-    value.as_i64().or_else(|| datetime::parse(value.as_str()?).ok()).map(Timestamp)
+fn timestamp(written: &WrittenValue<'_>) -> Option<Timestamp> {
+    written.as_i64().or_else(|| datetime::parse(written.string.as_deref()?).ok()).map(Timestamp)
 }
 
 #[cfg(test)]

@@ -10,6 +10,8 @@ use super::encoding::Utf8Converter;
 /// The length of the longest object in bytes. Brokers take requests of 100 MiB by default, and hexadecimal digits
 /// need two bytes for one.
 const LEN_MAX: usize = 256 << 20;
+/// The largest room in bytes with which a text begins.
+const RESERVED_MAX: usize = 4 << 10;
 
 /// A part of the input that should be one JSON object.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -30,6 +32,8 @@ pub struct JsonSplitter {
     /// The number of objects and arrays that are open in `text`.
     depth: usize,
     text: JsonText,
+    /// The length of the previous text, in bytes. The next one is probably as long.
+    last_len: usize,
     /// The number of line ends so far: LF, CRLF or CR.
     line_ends: u64,
     follows_cr: bool,
@@ -65,7 +69,15 @@ impl JsonSplitter {
             let (line, max) = (self.text.line, LEN_MAX >> 20);
             return Err(InvalidInput::new(format!("line {line} is longer than {max} MiB, the limit of this command")));
         }
-        Ok(self.converter.convert(chunk).iter().filter_map(|&byte| self.step(byte)).collect())
+        let (chunk, mut texts) = (self.converter.convert(chunk), Vec::new());
+        let mut rest = &*chunk;
+        while let [byte, after @ ..] = rest {
+            if let Some(text) = self.step(*byte) {
+                texts.push(text);
+            }
+            rest = if self.state == SplitterState::InString { self.take_content(after) } else { after };
+        }
+        Ok(texts)
     }
 
     /// Returns the texts that the end of the input has cut off.
@@ -120,15 +132,34 @@ impl JsonSplitter {
         (self.state == InObject && self.depth == 0).then(|| self.end())
     }
 
+    /// Takes the start of `bytes` that leaves a string open and has no line end, as [`JsonSplitter::step`] would, but
+    /// at once. Returns the rest.
+    fn take_content<'b>(&mut self, bytes: &'b [u8]) -> &'b [u8] {
+        let mut rest = bytes;
+        loop {
+            rest = match rest {
+                [] | [b'"' | b'\r' | b'\n', ..] | [b'\\'] | [b'\\', b'\r' | b'\n', ..] => break,
+                [b'\\', _, after @ ..] | [_, after @ ..] => after,
+            };
+        }
+        let content = &bytes[..bytes.len() - rest.len()];
+        self.text.bytes.extend_from_slice(content);
+        if let Some(&last) = content.trim_ascii_end().last() {
+            self.last_mark = last;
+        }
+        rest
+    }
+
     fn begin(&mut self, byte: u8, line: u64) {
         self.state = if byte == b'{' { SplitterState::InObject } else { SplitterState::InOtherText };
         // In a line such as `[INFO] text`, the bracket began no array.
         self.array_line = self.array_line.filter(|&first| byte == b'{' || first < line);
         (self.depth, self.text.line, self.text.last_line) = (1, line, line);
+        self.text.bytes.reserve((self.last_len * 5 / 4).min(RESERVED_MAX));
     }
 
     fn end(&mut self) -> JsonText {
-        self.state = SplitterState::BetweenObjects;
+        (self.state, self.last_len) = (SplitterState::BetweenObjects, self.text.bytes.len());
         std::mem::take(&mut self.text)
     }
 }

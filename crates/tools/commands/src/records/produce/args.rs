@@ -142,7 +142,8 @@ impl ProduceArgs {
         let separator = self.key_separator.as_deref().unwrap_or(":").as_bytes();
         // The JSON of a key may have the separator in it.
         let from = if self.encoding.encodes(Side::Key) { leading_json_len(line).unwrap_or(0) } else { 0 };
-        let at = from + line[from..].windows(separator.len()).position(|window| window == separator)?;
+        let mut starts = memchr::memchr_iter(*separator.first()?, &line[from..]).map(|at| from + at);
+        let at = starts.find(|at| line[*at..].starts_with(separator))?;
         Some((unless_null(&line[..at]), unless_null(&line[at + separator.len()..])))
     }
 }

@@ -5,11 +5,14 @@ use std::time::Duration;
 
 use admin::formatting::{count, plural};
 use client::{Acks, Admin, Delivered, Delivery, ErrorCode, SendError};
-use tokio::sync::{Notify, mpsc};
+use futures_util::FutureExt;
+use tokio::sync::Notify;
+use tokio::task::unconstrained;
 use tokio::time::timeout;
 
 use super::args::ProduceArgs;
 use super::progress::ProduceProgress;
+use super::sent_lines::UncountedLines;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::signals::StopSignal;
 
@@ -17,17 +20,6 @@ use crate::input::signals::StopSignal;
 const LISTED_MAX: u32 = 10;
 /// The time without an acknowledgement after which the user gets a message.
 const REPORT_AFTER: Duration = Duration::from_secs(10);
-
-/// A line of the input, with the pending delivery of its record or the reason why it wasn't sent.
-pub struct ProducedInputLine {
-    /// The number of the line, from 1.
-    pub number: u64,
-    /// The length of the line in bytes without its line end; for JSON, that of the key, the value and the headers.
-    pub len: usize,
-    /// `true` if the record comes from a JSON object, which may have several lines or share its line.
-    pub is_object: bool,
-    pub delivery: Result<Delivery, CommandError>,
-}
 
 /// The counts of input lines whose records were stored, failed, or have no known result.
 pub struct DeliveryCounts {
@@ -101,37 +93,27 @@ impl DeliveryCounts {
     }
 
     /// Waits for the result of each line's record, in order, and counts it, until no more lines are sent.
-    pub async fn count(mut self, mut lines: mpsc::Receiver<ProducedInputLine>) -> DeliveryCounts {
-        loop {
-            let line = match lines.try_recv() {
-                Ok(line) => line,
-                Err(_) => {
-                    self.report();
-                    match lines.recv().await {
-                        Some(line) => line,
-                        None => return self,
-                    }
+    pub async fn count(mut self, mut lines: UncountedLines) -> DeliveryCounts {
+        while let Some(group) = lines.next().await {
+            for line in group {
+                (self.last, self.has_objects) = (line.number, line.is_object);
+                match line.delivery {
+                    Ok(delivery) => self.settle((line.number, line.len), delivery).await,
+                    Err(failure) => self.fail(line.number, failure.kind(), failure.to_string()),
                 }
-            };
-            (self.last, self.has_objects) = (line.number, line.is_object);
-            match line.delivery {
-                Ok(delivery) => self.settle((line.number, line.len), delivery).await,
-                Err(failure) => self.fail(line.number, failure.kind(), failure.to_string()),
+            }
+            if !lines.has_more() {
+                self.report();
             }
         }
+        self
     }
 
     /// Waits for the result of a sent line's record and counts it.
     async fn settle(&mut self, (number, len): (u64, usize), delivery: Delivery) {
-        let mut delivery = delivery.into_future();
-        let outcome = tokio::select! {
-            biased;
-            outcome = &mut delivery => outcome,
-            // The outcome isn't there yet: report earlier failures before waiting for it.
-            () = std::future::ready(()) => {
-                self.report();
-                self.wait(number, delivery).await
-            }
+        let outcome = match delivery.now() {
+            Some(outcome) => outcome,
+            None => self.wait(number, delivery).await,
         };
         match outcome {
             Ok(_) => {
@@ -152,12 +134,15 @@ impl DeliveryCounts {
         }
     }
 
-    /// Waits for the result of a line's record. Prints a message if there is none for 10 seconds.
-    async fn wait(
-        &self,
-        number: u64,
-        mut delivery: impl Future<Output = Result<Delivered, SendError>> + Unpin,
-    ) -> Result<Delivered, SendError> {
+    /// Waits for the result of a line's record, and reports earlier failures meanwhile. Prints a message if there is no
+    /// result for 10 seconds.
+    async fn wait(&mut self, number: u64, delivery: Delivery) -> Result<Delivered, SendError> {
+        let mut delivery = delivery.into_future();
+        // The parts of a batch that was split may have their results already.
+        if let Some(outcome) = unconstrained(&mut delivery).now_or_never() {
+            return outcome;
+        }
+        self.report();
         match timeout(REPORT_AFTER, &mut delivery).await {
             Ok(outcome) => outcome,
             Err(_) => {

@@ -4,6 +4,7 @@
 use std::io::{self, Read};
 use std::path::Path;
 
+use memchr::{memchr, memrchr};
 use tokio::sync::mpsc;
 
 use crate::command_error::CommandError;
@@ -101,11 +102,12 @@ impl ProduceInputLines {
 
 /// Returns the lines of a chunk without their line ends: LF, and CRLF unless `raw` is set.
 fn split(chunk: &[u8], raw: bool) -> impl Iterator<Item = &[u8]> {
-    let lines = chunk.split_inclusive(|&byte| byte == b'\n');
-    lines.map(move |line| match line.strip_suffix(b"\n") {
-        Some(ended) if !raw => ended.strip_suffix(b"\r").unwrap_or(ended),
-        Some(ended) => ended,
-        None => line,
+    let mut rest = chunk;
+    std::iter::from_fn(move || {
+        let Some(end) = memchr(b'\n', rest) else { return (!rest.is_empty()).then(|| std::mem::take(&mut rest)) };
+        let line = &rest[..end];
+        rest = &rest[end + 1..];
+        Some(line.strip_suffix(b"\r").filter(|_| !raw).unwrap_or(line))
     })
 }
 
@@ -142,10 +144,7 @@ fn read_chunk(
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(error),
         }
-        // `contains` is much faster than `rposition` within a long line.
-        if chunk[seen..].contains(&b'\n')
-            && let Some(last) = chunk[seen..].iter().rposition(|&byte| byte == b'\n')
-        {
+        if let Some(last) = memrchr(b'\n', &chunk[seen..]) {
             *rest = chunk.split_off(seen + last + 1);
             return Ok(Some(chunk));
         }
